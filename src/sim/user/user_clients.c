@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* user_clients.c -- asks the user's code for the requests of workload.h, and reports their outcomes. */
+/* user_clients.c -- connects the simulated clients (workload.h) with the user's callbacks.
+ * `command` and `query` supply the bytes of each request, and `done` gets its outcome. */
 #include "user_run.h"
 
 #include <inttypes.h>

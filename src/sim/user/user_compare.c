@@ -6,8 +6,8 @@
 #include "array.h"
 #include "checksum.h"
 
-/* A replay of all commands on a new machine is repeated this often, because a machine that uses
- * random numbers may match by chance. */
+/* All commands are replayed on a new machine up to this many times. One replay is not enough,
+ * because a machine that uses random numbers may reach the expected states by chance. */
 #define REPLAYS 4u
 
 static uint64_t fingerprint_unordered(const struct byte_buffer *bytes)
@@ -118,7 +118,9 @@ void user_reference_close(struct decree_sim *sim)
 
 /* ---- comparisons ---- */
 
-/* Returns true if new machines that only apply the commands match the reference. */
+/* Replays the run's commands up to `step` on new machines, without any load or restart. Returns
+ * true if all their states equal those of sim->reference, the machine that defines the expected
+ * states. */
 static bool compare_replays_match(struct decree_sim *sim, size_t step)
 {
     bool differs = false;

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* user_disk.c -- makes all calls to a user's state machine that keeps its state on disk. An
- * error or a wrong position fails the run.
+/* user_disk.c -- makes all calls to a user's state machine that keeps its state on disk. An error
+ * fails the run. So does an open that returns a position (struct decree_position, which names the
+ * last applied slot) that the machine was never given.
  *
- * This file also wraps such a machine in the interface of an in-memory machine. So the code for
- * the reference machine and for the trials can handle both kinds.
+ * This file also wraps such a machine in the interface of an in-memory machine. So the comparisons
+ * in user_compare.c and the tests of loads in user_trials.c can handle both kinds.
  */
 #include "user_run.h"
 

@@ -3,9 +3,10 @@
  *
  * The engine's jobs take virtual time, as they would on a thread.
  *
- * The simulator's own machine is not saved in the node's files here. It is rebuilt from the
- * node's decisions. If the node skips some slots, their commands are taken from the run's copy
- * of the log.
+ * Beside the user's machine, each node runs the simulator's own (sim_machine.h), which the checkers
+ * of the log need. Here it is not saved in the node's files, but rebuilt from the node's decisions.
+ * A node skips slots if the state that it opens or loads already includes them. Their commands are
+ * then taken from the run's copy of the log.
  */
 #include "user_run.h"
 
@@ -105,10 +106,10 @@ static void guest_watch(struct user_node *guest, bool tries)
     folder->prng = tries || guest->disk.is_halting ? &guest->machine.sim->prng : NULL;
 }
 
-/* Tests a crash during or right after a call of the user's machine. A spare machine must recover
- * from the files that the crash would leave. These are the files either just before one of the
- * call's fsyncs, or at the end of the call. durable_step is the last step that is durable at the
- * end of the call. */
+/* Tests a crash during or right after a call of the user's machine. A temporary second instance of
+ * the machine must recover from the files that the crash would leave. These are the files either
+ * just before one of the call's fsyncs, or at the end of the call. durable_step is the index in
+ * sim->steps of the last state that must survive a crash at the end of the call. */
 static void guest_try_call(struct user_node *guest, const char *call, size_t durable_step)
 {
     struct user_disk_node *disk = &guest->disk;
@@ -414,8 +415,9 @@ static void runner_wait(void *context)
 
 /* ---- the functions of struct sim_guest ---- */
 
-/* Gives the engine the user's machine. It also resets the node's decisions, because a start may
- * open a second engine, which begins with the first slot again. */
+/* Gives the engine the user's machine. It also empties node->history, the list of the decided
+ * commands that the node has seen. A start that finds damage opens a second engine, which begins
+ * with the first slot again. */
 static void guest_configure(void *context, struct sim_node *node, struct engine_config *config,
                             struct engine_checks *checks)
 {

@@ -41,8 +41,9 @@ int user_disk_reopen(struct user_machine *machine, size_t durable_step, const ch
     return user_failed(sim) ? DECREE_CLOSED : 0;
 }
 
-/* It is not enough that the spare machine opens the files. It must then apply a command, close, and
- * open its files a second time. */
+/* Opens `files`, which a crash has left, in a temporary instance of the user's machine. One open
+ * does not show that the machine has cleaned up after the crash. So the instance must then apply a
+ * command, close, and open its files a second time. */
 void user_try_crash(const struct user_machine *machine, struct folder_model *files,
                     size_t durable_step, const char *when)
 {

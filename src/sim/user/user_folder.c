@@ -184,7 +184,8 @@ static void folder_note_name(struct user_folder *folder, const char *text)
     model->names[model->name_count++] = name;
 }
 
-/* Returns true if the names from the index `first` on repeat those of the folder's last listing. */
+/* model->names has all listings of the folder in a row, and a new one begins at the index `first`.
+ * Returns true if the new listing equals the one before it. */
 static bool model_repeats_look(const struct folder_model *model, size_t first)
 {
     size_t count = model->name_count - first, before = 0;

@@ -38,7 +38,9 @@ struct folder_name {
 struct folder_model {
     struct folder_file *files;
     size_t file_count, file_room;
-    struct folder_name *names; /* sorted by look, and then by text */
+    /* The names of all listings of the folder, sorted by the listing's number (`look`), and then by
+     * text. */
+    struct folder_name *names;
     size_t name_count, name_room;
     size_t last_look;
 };
@@ -47,7 +49,9 @@ struct user_folder {
     char path[FOLDER_PATH_BYTES];
     struct folder_model model;
     bool is_modelled;
-    const char *mistake; /* the first thing that has failed, or that the model cannot follow */
+    /* NULL, or the text of the first problem. Either a file operation of the simulator has failed,
+     * or the folder has something that the model does not support, such as a subfolder. */
+    const char *mistake;
     uint64_t fsyncs;
     /* If this is not NULL, one fsync is chosen at random, and `moment` becomes a copy of the model
      * just before it. */

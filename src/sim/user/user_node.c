@@ -16,17 +16,22 @@
 #include "bytes.h"
 
 #define HEADER_BYTES 16u
-/* A save lets at most this many turns pass while it waits for a command. */
+/* A save pauses until the machine applies more commands, to test applies in the middle of a save.
+ * It pauses for at most this many turns in all. */
 #define IDLE_TURNS_MAX 200u
 /* The number of calls of save_next in one turn grows by one after every SINGLE_CALLS calls, so that
  * a long save comes to an end. */
 #define SINGLE_CALLS 16u
 
 struct guest_save {
-    struct byte_buffer head, user; /* `head` has the header and the simulator's own state. */
-    size_t given;                  /* how many bytes of `head` and `user` the engine has got */
+    /* `head` has the first three fields of the saved state, as the top of this file shows them.
+     * `user` has the fourth, which the user's machine writes. */
+    struct byte_buffer head, user;
+    size_t given; /* how many bytes of `head` and `user` the engine has got */
     size_t step, awaited_step;
-    uint64_t idle_turns; /* how many more turns the save may wait for a command */
+    /* The save pauses until the machine has reached awaited_step, so that commands are applied in
+     * its middle. It may pause for this many more turns. */
+    uint64_t idle_turns;
     bool complete;
 };
 
@@ -78,8 +83,9 @@ static void *guest_save_begin(void *context)
     return save;
 }
 
-/* Continues the user's save in this turn, unless it waits for a command. It returns what the
- * machine's save_next would. */
+/* Calls the user's save_next, and returns its result. But to have commands applied in the middle of
+ * the save, this function may first pause: it returns 1 until the machine has reached awaited_step,
+ * or idle_turns are used up. */
 static int guest_save_turn(struct user_machine *machine, struct guest_save *save)
 {
     int more = 1;

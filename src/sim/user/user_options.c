@@ -167,12 +167,12 @@ void user_options_draw(const struct decree_sim_options *options, uint64_t seed,
     assert(sim_options_check(ret_knobs) == NULL);
 }
 
-/* The option `diverge` is switched off. Its faults hit the simulator's own machine, which is not
- * part of the checkpoints of a machine on disk.
+/* The option `diverge` is switched off. Its faults hit the state machine that the simulator runs
+ * beside the user's, and the checkpoints of a machine on disk do not include that one.
  *
- * If the seed deletes the files of machines, it also switches off damage to data directories and
- * changes of members. That ensures that some node always keeps a state.
- */
+ * In some runs, a crash may delete the files of the user's machine. For those runs this function
+ * also switches off damage to data directories and changes of members. That ensures that some node
+ * always keeps a state. */
 bool user_options_for_disk(const struct decree_sim_options *options, struct sim_options *knobs)
 {
     knobs->diverge = 0;

@@ -12,12 +12,17 @@
  *     user_disk.c         those of a machine on disk; user_folder.c has its files
  *     user_compare.c      the reference machine, and comparisons with it
  *     user_upgrade.c      the operator who upgrades and rolls back, and the checks of a switch
- *     user_trials.c       loads into spare machines, each of which isolates one mistake
+ *     user_trials.c       tests of the load function, each for one mistake in the user's code
  *
- * The reference machine applies each decided command once, and never restarts or loads. The run keeps
- * the fingerprint of each of its states, and all other machines must match these.
+ * The reference machine applies each decided command once, and never restarts or loads. The run
+ * keeps the fingerprint of each of its states, and all other machines must match these.
  *
- * After a failure the cluster finishes its event, but the user's code is only called to free memory.
+ * A "spare machine" is a temporary instance of the user's machine, outside the cluster. A "switch"
+ * is the entry of the log at which all machines change to a new version of their commands and state
+ * (struct decree_machine_versions). A "step" is a decided command or a switch.
+ *
+ * After a failure the simulator finishes the event that it is processing, but the user's code is
+ * only called to free memory.
  */
 #ifndef DECREE_SIM_USER_RUN_H
 #define DECREE_SIM_USER_RUN_H
@@ -38,19 +43,22 @@
 
 struct user_fingerprint {
     bool known;
-    uint64_t value;     /* the digest, or the checksum of the saved bytes */
+    /* The result of the user's function `digest` if there is one, and otherwise the checksum of the
+     * saved bytes. */
+    uint64_t value;
     uint64_t unordered; /* This checksum of the saved bytes does not depend on their order. */
 };
 
-/* A step is a decided command or a switch of the version, with the state after it. */
+/* A step is a decided command, or a switch of the user's machine to a new version (struct
+ * decree_machine_versions). This struct also describes the state after the step. */
 struct user_step {
     decree_slot slot;
-    struct decree_value *command; /* NULL for a switch */
+    struct decree_value *command; /* NULL if the step switches the machine to a new version */
     uint32_t version;
     struct user_fingerprint fingerprint;
-    /* These are used only for a machine on disk. `history` is the field of that name in this
-     * step's struct decree_position. `previous` is the result of the step's command in the
-     * simulator's own machine. */
+    /* These are used only for a machine on disk. `history` is a checksum of all steps up to this
+     * one, for struct decree_position. `previous` is the command's result in the state machine that
+     * the simulator runs beside the user's (sim_machine.h): the number that its key had before. */
     uint64_t history, previous;
 };
 
@@ -86,22 +94,25 @@ struct user_disk_node {
     /* A fault has deleted the machine's files or brought back old ones, and it has not synced
      * since. */
     bool is_set_back;
-    /* is_halting says that the node is crashing. ends_within says that the crash comes in the
-     * middle of a call of the machine. The files that survive are then those in folder.moment. */
+    /* is_halting says that the node is crashing. ends_within says that this crash comes while a
+     * function of the user's machine runs. If ends_within is set, folder.moment already has the
+     * files that survive. */
     bool is_halting, ends_within;
     struct decree_disk_machine calls;
     struct runner_job *job;       /* the job that has not run yet */
     struct decree_entry *entries; /* the entries of the last apply, with the user's results */
-    uint64_t *previous;           /* the results of the simulator's own machine for those entries */
+    uint64_t *previous;           /* user_step.previous for each of those entries */
     size_t entry_count, entry_room, previous_room;
 };
 
 struct user_node {
     struct user_machine machine;
-    struct decree_machine host; /* the simulator's own machine */
-    void *result;               /* the result of the last apply */
-    bool refuses;               /* The machine's last save has failed. */
-    uint32_t entered;           /* the version that the engine last told the machine */
+    /* The state machine that the simulator runs beside the user's, for the checkers of the log
+     * (sim_state.h). The user's commands travel inside its commands, as its guests. */
+    struct decree_machine host;
+    void *result;     /* the result of the last apply */
+    bool refuses;     /* The machine's last save has failed. */
+    uint32_t entered; /* the version that the engine last told the machine */
     struct user_disk_node disk;
 };
 
@@ -115,9 +126,11 @@ struct user_programs {
 /* Which programs a node has run during an upgrade. The struct outlives a crash. */
 struct user_host {
     bool runs_old, has_run_new;
-    bool wants_old, wants_new; /* These choose the program of the node's next start. */
-    /* The node's data directory was replaced, and may have lost its agreement to a switch of the
-     * version. */
+    /* These ask that the node's next start runs the old or the new release of the user's program.
+     * At most one is set. upgrade_chooses_old() decides, and may draw at random if neither is. */
+    bool wants_old, wants_new;
+    /* The node's data directory was replaced by an old or a foreign one. That may lack the record
+     * that the node has agreed to switch the user's machine to the new version. */
     bool was_set_back;
     /* This is the member id that the node had when the cluster switched to the new version. It is 0
      * if the node has taken part in no switch. */
@@ -130,7 +143,8 @@ struct user_upgrade {
     /* The operator asks for the switch only when all nodes have run the new program for a while. */
     bool is_patient;
     uint32_t new_ticks; /* All nodes have run the new program for this many heartbeats. */
-    /* These are the times of the first upgrade, and of the first request to switch. */
+    /* From begins_ns on, nodes are restarted with the new program. From asks_ns on, the cluster is
+     * also asked to switch the user's machine to the new version that this program supports. */
     uint64_t begins_ns, asks_ns;
     /* The operator has asked for the switch to the new version, so it may be under way. */
     bool is_asked;
@@ -141,8 +155,8 @@ struct user_upgrade {
 struct user_request {
     struct byte_buffer bytes;
     bool is_query;
-    /* The latest step that any client had seen when the request began. The answer must not be
-     * older. */
+    /* The latest state that any client had seen when the request began, as an index into
+     * decree_sim.steps. The answer must not be older. */
     size_t least_step;
 };
 
@@ -175,10 +189,11 @@ struct decree_sim {
     /* If this is NULL, the machine is in memory, and the following fields are unused. */
     const struct decree_disk_machine *disk;
     decree_sim_make *make;
-    struct sim_state log;    /* all decisions */
-    uint32_t version_in_log; /* the version after the last switch; 0: there was none */
-    /* The value that the next step will have in the field `history` of its struct
-     * decree_position; see applier.h. */
+    struct sim_state log; /* all decisions */
+    /* The version of the user's machine that the log has last switched to, or 0 if it has not. */
+    uint32_t version_in_log;
+    /* The checksum of all steps (commands and switches of the version) up to the one that is added
+     * next. It becomes that step's user_step.history; see applier.h. */
     uint64_t next_history;
     bool sets_back; /* This seed deletes the files of machines, or brings back old ones. */
 };
@@ -197,7 +212,8 @@ bool user_options_for_disk(const struct decree_sim_options *options, struct sim_
 
 /* ---- user_report.c ---- */
 
-/* Returns true if any check has failed, also one of the cluster. */
+/* Returns true if any check has failed: one of the user's machine, or one of the simulated
+ * cluster. */
 bool user_failed(const struct decree_sim *sim);
 
 /* Fails the run at sim->place. cause may be NULL. */
@@ -237,7 +253,7 @@ bool user_machine_can_save(const struct user_machine *machine);
 /* Notes the machine's node and step, so that the report of the next failure names them. */
 void user_machine_enter(const struct user_machine *machine);
 
-/* Applies the next step of the run, which may be a switch. */
+/* Applies the machine's next entry of sim->steps: a command, or a conversion to a new version. */
 void *user_machine_apply(struct user_machine *machine);
 
 /* Calls the user's function that checks the machine's state. */
@@ -285,7 +301,8 @@ void user_disk_make(struct user_machine *machine, struct user_folder *folder);
 int user_disk_open(struct user_machine *machine, struct decree_position *ret_position);
 void user_disk_close(struct user_machine *machine);
 
-/* Applies the next steps of the run. In the entries, the caller sets only is_awaited. */
+/* Applies the machine's next `count` commands from sim->steps. In `entries`, the caller sets only
+ * is_awaited. This function fills in the commands and their positions. */
 int user_disk_apply(struct user_machine *machine, struct decree_entry *entries, uint32_t count);
 int user_disk_convert(struct user_machine *machine, uint32_t from, uint32_t to);
 int user_disk_sync(struct user_machine *machine);
@@ -293,14 +310,13 @@ struct decree_position user_disk_position(const struct user_machine *machine, si
 
 /* ---- user_disk_trials.c ---- */
 
-/* Calls user_disk_open(), and checks the state, which must be at durable_step or later. */
+/* Calls user_disk_open(). Checks that the opened state includes sim->steps up to durable_step at
+ * least, and that it equals the reference machine's state at the same point. */
 int user_disk_reopen(struct user_machine *machine, size_t durable_step, const char *when,
                      struct decree_position *ret_position);
 
-/*
- * Lets a spare machine open the files that a crash of this machine would leave. It takes ownership
- * of `files`.
- */
+/* Lets a temporary instance of the user's machine open `files`, which a crash of `machine` would
+ * leave. This function takes ownership of `files`. */
 void user_try_crash(const struct user_machine *machine, struct folder_model *files,
                     size_t durable_step, const char *when);
 void user_try_busy_save(struct decree_sim *sim);
@@ -330,11 +346,12 @@ void user_compare(struct user_machine *machine, const char *when, const char *ca
 int user_programs_read(struct user_programs *ret_programs, const struct decree_sim_options *options,
                        bool is_on_disk, char *sentence);
 
-/* Returns the versions that the machine's program (old or new) supports, with that program's
- * functions for them. The functions may be NULL. */
+/* A test of an upgrade has an old and a new release of the user's program. This returns the
+ * versions that the machine's release supports, and its callbacks such as `enter` and `convert`.
+ * The callbacks may be NULL. */
 const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine);
 
-/* Tells the machine the version of its present step. */
+/* Calls the user's `enter`, if any, with the version that is in force for the machine's state. */
 void user_machine_name_version(struct user_machine *machine);
 
 /* Chooses whether a starting node runs the old or the new program, and returns true for the old
@@ -349,13 +366,14 @@ void user_upgrade_started(struct decree_sim *sim, const struct sim_node *node);
 /* Call this for the first node that applies a switch to a new version. */
 void user_upgrade_on_switch(struct decree_sim *sim, const struct sim_node *node, uint32_t version);
 
-/* Fails the run unless the engine has named the version of the machine's present step. */
+/* Fails the run unless the engine's last call of `enter` has given the version that is in force for
+ * the machine's present state. */
 void user_expect_version(const struct user_node *guest);
 
 /* ---- user_trials.c ---- */
 
-/* Tests the machine's save and load: saves it at once, and loads the bytes in all the ways that
- * node.h allows. */
+/* Tests the machine's save and load. It makes a whole save with no command in between, and loads
+ * the bytes in all the ways that node.h allows. */
 void user_try_state(struct user_machine *machine);
 
 /* Tests the save and load of the run's last state. Fails the run if the machine can save none of

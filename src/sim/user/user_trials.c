@@ -112,8 +112,9 @@ void user_try_state(struct user_machine *machine)
     byte_buffer_release(&bytes);
 }
 
-/* In a short run, the machine may by chance have refused all of the few saves. In that case a
- * spare machine goes through the run's states, and tries to save each one. */
+/* A machine may refuse a save if it cannot save at that moment (node.h). In a short run, it may by
+ * chance have refused all of the few saves. In that case a temporary instance of the machine goes
+ * through the run's states, and tries to save each one. */
 void user_try_at_end(struct decree_sim *sim)
 {
     struct user_machine spare;

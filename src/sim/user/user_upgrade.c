@@ -19,8 +19,9 @@
 #include "sim_node_inside.h"
 #include "versions.h"
 
-/* A patient operator waits this many heartbeats before it asks for the switch. That is enough for
- * the greetings of the last upgraded node to arrive. */
+/* Once all nodes run the new program, a patient operator waits this many heartbeats before it asks
+ * the cluster to switch to the new version. That is enough for the last upgraded node to greet its
+ * peers, which tells them the versions that it supports. */
 #define PATIENT_TICKS 3u
 
 static bool upgrade_is_planned(const struct decree_sim *sim)
@@ -87,9 +88,10 @@ static bool upgrade_asks(struct user_upgrade *upgrade)
                                : prng_below(&upgrade->prng, 2) == 0;
 }
 
-/* Counts for how many heartbeats all nodes have run the new program. At PATIENT_TICKS the
- * operator may ask for the switch. At that very moment this function may roll one node back,
- * while the others still believe that the node runs the new program. */
+/* Counts for how many heartbeats all nodes have run the new program. From PATIENT_TICKS on, the
+ * operator may ask the cluster to switch to the new version. Just when the count reaches
+ * PATIENT_TICKS, this function may roll one node back, while the others still believe that the node
+ * runs the new program. */
 static void upgrade_be_patient(struct decree_sim *sim)
 {
     struct user_upgrade *upgrade = &sim->upgrade;
@@ -225,8 +227,9 @@ bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
 
 /* ---- checks ---- */
 
-/* Fails the run if a member that took part in the switch runs the old program. The member has
- * recorded on disk that it agreed to the switch, so a start of the old program must be refused. */
+/* Fails the run if the node runs the old program, although it was a member when the cluster
+ * switched to the new version of the user's machine. The member has recorded on disk that it agreed
+ * to that switch, so a start of the old program must be refused. */
 static void upgrade_expect_new(struct decree_sim *sim, const struct sim_node *node)
 {
     const struct user_host *host = &sim->upgrade.hosts[node->id];
