@@ -23,7 +23,8 @@
 struct trial {
     struct sim_run *run;
     unsigned open; /* the number of open requests */
-    unsigned lost; /* the set of the records that are damaged at all nodes */
+    /* Bit i is set if the scenario's journal record i, of RECORDS, is damaged at all nodes. */
+    unsigned lost;
     uint64_t damaged_nodes;
 };
 

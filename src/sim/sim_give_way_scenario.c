@@ -10,8 +10,9 @@
 
 enum direction { SENT = 1, RECEIVED };
 
-/* Prepares three nodes for odd seeds, and five for even seeds. There is no roster, since giving up
- * the lead must also work without one. */
+/* Prepares three nodes for odd seeds, and five for even seeds. The option `roster` stays off, so
+ * the members are fixed. Giving up the lead must work without the engine's management of members
+ * too. */
 void scenario_prepare_small_packets(struct sim_options *options)
 {
     options->nodes = options->seed % 2 == 1 ? 3 : 5;
@@ -80,7 +81,8 @@ static void expect_no_election(struct sim_run *run, uint64_t ns, const char *whe
 }
 
 /* Expects that the second client completes ten operations in five seconds, without an election.
- * Most commands are large, so they cannot pass a faulty link by chance. */
+ * Most commands are larger than PACKET_BYTES_MAX, above which a faulty link loses packets. So the
+ * few small ones cannot make this check pass while writes still depend on that link. */
 static void expect_writes(struct sim_run *run, const char *when)
 {
     uint64_t completed = run->workload.clients[2].completed;
@@ -128,7 +130,8 @@ void scenario_script_first_sends_small(struct sim_run *run)
     limit_packets(run, 1, SENT, PACKET_BYTES_MAX);
     sim_run_for(run, 2 * SIM_SECOND);
     pin_both(run, 1, 2);
-    /* The new leader may pass the lead on once more. */
+    /* The last node, which has the lowest rank, may win the election. It then hands the lead over
+     * to a node of a higher rank (preference.h). The four extra election timeouts are for that. */
     sim_run_for(run, RESUME_NS + 4 * run->options.election);
     expect_writes(run, "at the second site");
     expect_no_election(run, 120 * SIM_SECOND, "while the commands of the first site are stuck");
@@ -142,7 +145,9 @@ void scenario_script_no_better_leader(struct sim_run *run)
     unsigned majority = run->cluster.node_count / 2 + 1, leader, follower;
     uint64_t value_bytes = run->options.value_bytes;
 
-    run->options.value_bytes = 1; /* The leader would wait longer for large commands. */
+    /* A leader waits longer before it gives up the lead if commands are large (give_way.h). Small
+     * commands keep that delay from hiding a wrong election while the disks are stuck. */
+    run->options.value_bytes = 1;
     leader = script_start(run);
     follower = node_after(run, leader, 1);
     for (unsigned i = 1; i <= majority; i++)

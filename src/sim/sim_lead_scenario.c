@@ -29,8 +29,9 @@ static void script_await_leader(struct sim_run *run, unsigned set, unsigned lead
     sim_run_expect(run, sim_cluster_leader(&run->cluster, set) == leader, "%s", expected);
 }
 
-/* Starts the clients, and waits until node 1 leads. It lets some time pass first, because deciding
- * the first roster takes a ballot of its own. */
+/* Starts the clients, and waits until node 1 leads. It lets some time pass first. A new cluster
+ * decides its first list of members, and the leader then begins a new ballot. The scripts count
+ * ballots as changes of leader, so that one must be over before they begin. */
 static void script_begin(struct sim_run *run, unsigned set)
 {
     workload_start(&run->workload, set);

@@ -212,8 +212,9 @@ void scenario_script_foreign_folder(struct sim_run *run)
 void scenario_prepare_old_folder(struct sim_options *options)
 {
     scenario_prepare_roster(options);
-    /* Scenarios have no random faults, but the option old_copy also makes the engines begin with
-     * random numbers. */
+    /* Scenarios have no random faults. But the option old_copy also makes each start begin its
+     * counters at random values (struct engine_numbers). A start on an old copy needs that, or it
+     * would reuse the numbers of commands and ballots from the starts that the copy lacks. */
     options->old_copy = options->seconds;
     options->value_bytes = 1;
     if (options->seed % 2 == 0)
@@ -266,9 +267,9 @@ void scenario_script_old_folder(struct sim_run *run)
     script_expect_repair(run, node, FIRST_THREE);
 }
 
-/* Node 3 returns on an old copy of its disk. The first peer that answers it is node 1, which
- * cannot expose the copy, because it has been down since before the copy was made. Node 2 can,
- * but answers later. */
+/* Node 3 returns on an old copy of its disk. A peer can detect that only if it has seen node 3
+ * further ahead than the copy (marks.h). The first peer that answers is node 1, which has not,
+ * because it has been down since before the copy was made. Node 2 has, but answers later. */
 void scenario_script_late_witness(struct sim_run *run)
 {
     struct sim_node *nodes = run->cluster.nodes, *node = &nodes[3];
@@ -277,8 +278,9 @@ void scenario_script_late_witness(struct sim_run *run)
     sim_node_crash(&nodes[1], false);
     script_serve(run, NODE(2) | NODE(3));
     sim_member_copy(node);
-    /* Wait for a few decisions, which prove that the node has voted since the copy. Usually no
-     * greeting comes in this time. */
+    /* Wait for a few decisions, which prove that the node has voted since the copy. Votes and the
+     * members' occasional greetings both show how far their sender's journal has come. Usually no
+     * greeting comes in this time, so node 2 must learn that from the votes alone. */
     for (decree_slot slot = run->cluster.agreement.highest + 3;
          !run->world.stopped && engine_applied(nodes[2].engine) < slot;)
         sim_run_for(run, run->options.heartbeat / 4);
@@ -298,8 +300,9 @@ void scenario_prepare_no_witness(struct sim_options *options)
     options->clients = 10;
 }
 
-/* A node returns on an old copy of its disk, and can reach only one follower. That follower has
- * not seen the node's later start, so it cannot expose the copy, and forwards the node's
+/* A node is restarted after a copy of its disk was made. Later it returns on that copy, and can
+ * reach only one follower. That follower was cut off from the node during the restart, so it knows
+ * nothing newer than the copy, and cannot detect that the copy is old. It forwards the node's
  * requests to the leader. */
 void scenario_script_no_witness(struct sim_run *run)
 {
@@ -413,8 +416,10 @@ void scenario_script_late_founder(struct sim_run *run)
     sim_run_expect(run, cluster->transfers > 0, "that node 3 loads a checkpoint");
 }
 
-/* Node 4 joins while node 3 is down, and must write checkpoints although it has never heard from
- * node 3. It joins before any journal is shortened, so it loads no peer's checkpoint. */
+/* Node 4 joins while node 3 is down. A node normally shortens its journal only when every member
+ * has said that it can load a checkpoint (abilities.h). Node 4 never hears that from node 3, and
+ * must write checkpoints all the same. It joins before any journal is shortened, so it loads no
+ * peer's checkpoint. */
 void scenario_script_unheard_member(struct sim_run *run)
 {
     struct roster_change change;

@@ -51,7 +51,8 @@ static uint64_t *knob_value(struct sim_options *options, size_t knob)
     return (uint64_t *)(void *)((char *)options + knobs[knob].offset);
 }
 
-/* Compares a name in the table with one on the command line, where underscores may be dashes. */
+/* Compares `knob`, a name in the table, with `name` from the command line. The command line may
+ * have a dash where the table has an underscore. */
 static bool name_same(const char *knob, const char *name)
 {
     for (; *knob != '\0' && *name != '\0'; knob++, name++)
@@ -414,8 +415,10 @@ static void choose_store(struct sim_options *options)
         options->slab_rot = random_between(&prng, 200000, 900000);
 }
 
-/* Draws the rules by which a server saves work. Simulated clients write far less than real ones, so
- * a small burst must count as a high rate. */
+/* Draws the options for two rules by which a server avoids work. At a high rate of records, the
+ * journal does not fill new segments with zeros (hasty_records). And timed tasks run as late as
+ * they may (timer_slack). Simulated clients write far less than real ones, so a small burst must
+ * count as a high rate. */
 static void choose_pace(struct sim_options *options)
 {
     struct prng prng;
@@ -592,7 +595,10 @@ static bool overridden(const struct sim_overrides *overrides, const char *name)
     return overrides->set[sim_knob_index(name)];
 }
 
-/* Switches the roster on or off, so that the faults that the command line asks for can happen. */
+/* Sets the option `roster` to suit the other options on the command line, unless it is given there
+ * itself. With `roster`, the engines manage their list of members as in `decree serve`, which
+ * faults such as `wipe` and `damage` need. The fault `members` changes the voters directly in the
+ * protocol core, and needs `roster` off. */
 static void override_roster(struct sim_options *options, const struct sim_overrides *overrides)
 {
     const struct sim_options *asked = &overrides->values;

@@ -19,8 +19,8 @@
 /* Each client makes this many operations in a burst. */
 #define RUN_BURST_OPERATIONS 3u
 
-/* A run with a guest machine gets this much more time. A guest may refuse to save its state, and
- * the engine then tries again only once a second. */
+/* A run with a second state machine (sim_guest.h) gets this much more time. That machine may refuse
+ * to save its state, and the engine then tries again only once a second. */
 #define RUN_GUEST_NS (60 * SIM_SECOND)
 
 void sim_run_for(struct sim_run *run, uint64_t ns)
@@ -147,7 +147,8 @@ static void run_judge(struct sim_run *run)
     register_clients_check(&run->registers);
 }
 
-/* Starts the clients, which share the operations of the first phase evenly. */
+/* Begins the run's first phase, in which faults happen. It starts the clients and the faults. The
+ * option `operations` says how many requests the clients make in this phase, in equal shares. */
 static void run_begin(struct sim_run *run)
 {
     const struct sim_options *options = &run->options;
@@ -227,11 +228,11 @@ static bool has_first_members(const struct sim_run *run, uint64_t epoch)
 }
 
 /* Heals all nodes, and restores the members and quorums that the options give, because the next
- * phases rely on them. It repeats the request until all nodes have that configuration.
+ * phases rely on them. It proposes that configuration again and again, until all nodes have it.
  *
- * It asks the leader, because another node's command could wait long if the log has room for
- * only a few slots. It insists on a new epoch even if the members are right already, so that
- * earlier requests can no longer take effect.
+ * It asks the leader, because a leader whose log is full drops the commands that other nodes
+ * forward. If the log has room for only a few slots, those could take long. It insists on a new
+ * epoch even if the members are right already, so that earlier requests cannot take effect later.
  */
 static void run_restore_members(struct sim_run *run)
 {
@@ -255,9 +256,9 @@ static void run_restore_members(struct sim_run *run)
     }
 }
 
-/* Returns the time limit of a phase, plus the time for copying `pages` pages of registers to
- * other members. Each page takes a round trip, and with some seeds a page has only a few bytes.
- * The extra time has an upper bound, so that a copy that restarts for ever still fails the run. */
+/* Returns run_limit(), plus the time for `pages` messages ("pages") that copy registers to other
+ * members. Each page takes a round trip, and some seeds limit a page to a few bytes. The extra time
+ * has an upper bound, so that a copy that restarts for ever still fails the run. */
 static uint64_t run_limit_with_copy(const struct sim_run *run, uint64_t pages)
 {
     uint64_t copy_ns = pages * 2 * (run->options.delay + run->options.delay_spread);

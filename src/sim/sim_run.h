@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_run.h -- one run: a simulated cluster with clients of its log and of its registers, faults and
- * checkers, from a seed or a scenario.
+/* sim_run.h -- one run: a simulated cluster with clients of its log and of its registers, faults
+ * and checkers, from a seed or a scenario. A run from a seed has three phases, in this order:
  *
  *     safety       all faults happen
  *     liveness     a quorum is healthy, and must make progress
@@ -34,7 +34,8 @@ struct sim_result {
     /* How many operations the clients have begun, and how many were acknowledged. */
     uint64_t operations, acknowledged;
     uint64_t slots, leaders; /* These count the log's decided slots, and its changes of leader. */
-    /* These count the registers' versions that were seen, and their ballots. */
+    /* `versions` counts the versions of registers that the clients have seen. `ballots` counts the
+     * ballots that nodes have begun for registers. */
     uint64_t versions, ballots;
     /* A "run" is a batch of a register's versions that are proposed together. `runs` counts
      * those with a node's own values. runs_completed counts those in which a node, after phase
@@ -61,7 +62,8 @@ const struct sim_scenario *sim_scenarios(void);
 /* Returns the scenario with this name, or NULL. */
 const struct sim_scenario *sim_scenario_find(const char *name);
 
-/* Returns the scenario of the registers, which is not in the table. */
+/* Returns the scenario "killed_in_turn", which tests the registers. It is not among those of
+ * sim_scenarios(). */
 const struct sim_scenario *sim_register_scenario(void);
 
 /*
@@ -71,7 +73,8 @@ const struct sim_scenario *sim_register_scenario(void);
 void sim_run(const struct sim_options *options, const struct sim_scenario *scenario,
              struct sim_trace *trace, struct sim_result *ret_result);
 
-/* These are the steps of sim_run(), for the lab and for scripts that need a second cluster. */
+/* These are the steps of sim_run(). They serve `decree lab`, which shows a simulation in the
+ * browser, and the scripts of scenarios that need a second cluster. */
 void sim_run_open(struct sim_run *run, const struct sim_options *options, struct sim_trace *trace);
 void sim_run_play(struct sim_run *run, const struct sim_scenario *scenario);
 void sim_run_result(const struct sim_run *run, struct sim_result *ret_result);

@@ -9,7 +9,7 @@
 void scenario_prepare_busy_disk(struct sim_options *options);
 void scenario_script_busy_disk(struct sim_run *run);
 
-/* The following scenarios are about members and their roster. */
+/* The following scenarios are about members: how they join, leave, lose their data and lead. */
 void scenario_prepare_roster(struct sim_options *options);
 void scenario_prepare_wiped_alone(struct sim_options *options);
 void scenario_prepare_old_folder(struct sim_options *options);

@@ -13,21 +13,24 @@
 /* The state of all broadcast checkers. It begins all zero, except for `verdict`. */
 struct broadcast_checks {
     struct verdict *verdict;
-    uint64_t lives[SIM_NODES_MAX + 1]; /* counts the starts ("lives") of each node */
+    /* For each node, this numbers its "lives". A new life begins when the node starts or loads a
+     * state, and in each life the node delivers all messages from the first. */
+    uint64_t lives[SIM_NODES_MAX + 1];
     /* The checker total_order keeps the common order of all nodes here, from index 0. */
     struct message_name *order;
     size_t order_count, order_room;
     /* This counts the messages that each node has delivered since its last start. */
     uint64_t places[SIM_NODES_MAX + 1];
-    /* The checker no_duplication keeps here the life in which each node last delivered each
-     * message. */
+    /* The checker no_duplication keeps here, for each node and message, the node's value of `lives`
+     * at the last delivery. The same value at another delivery shows a duplicate. */
     struct message_table last_life;
     /* The checker no_creation keeps here a checksum of each message's bytes, which is never 0. */
     struct message_table sums;
     /* The checker fifo keeps here the last delivered message, by node and origin. */
     struct message_name last[SIM_NODES_MAX + 1][DECREE_MEMBERS_MAX + 1];
-    /* The checker uniform_agreement records here, for each node and message, the node's value of
-     * `lives` at the delivery. The entry for node 0 is 1 if any node has delivered the message. */
+    /* The checker uniform_agreement records here, for each node and message, the node's count of
+     * starts (the field `lives`) at the delivery. So a delivery before a restart does not count
+     * afterwards. The entry for node 0 is 1 if any node has delivered the message. */
     struct message_table delivered;
     struct message_name *anywhere; /* lists each message that any node has delivered */
     size_t anywhere_count, anywhere_room;
@@ -55,9 +58,9 @@ void no_creation_on_broadcast(struct broadcast_checks *checks, uint64_t now_ns,
 void no_creation_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                             const struct message_name *name, const uint8_t *bytes, uint32_t size);
 
-/* Checks that the node delivers the messages of each origin in order. The node must already have
- * delivered all earlier messages of the origin's same incarnation, and no message of a later
- * incarnation. */
+/* Checks that the node delivers the messages of each origin in order. `name` says in which of its
+ * starts ("incarnations") the origin has sent this message. The node must already have delivered
+ * all earlier messages from that start, and none from a later start. */
 void fifo_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                      const struct message_name *name);
 
@@ -65,7 +68,8 @@ void fifo_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned 
  * must deliver it in the end. */
 void uniform_agreement_on_deliver(struct broadcast_checks *checks, unsigned node,
                                   const struct message_name *name);
-/* Checks at the end of the run that the node has delivered everything since its last start. */
+/* Checks at the end of the run that the node has delivered every message that any node has
+ * delivered. Only the node's deliveries since its last start count. */
 void uniform_agreement_finish(struct broadcast_checks *checks, uint64_t now_ns, unsigned node);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* check_configurations.h -- checks two rules for changes of members. Each decided slot has the
- * votes of a vote quorum of its own configuration, in one ballot. And no member uses the same
- * incarnation in two starts.
+/* check_configurations.h -- checks two rules that must hold while members change, restart and are
+ * repaired. Each decided slot has the votes of a vote quorum of its own configuration, in one
+ * ballot. And each start of a member has a higher number ("incarnation") than its earlier ones.
  *
  * The checker follows the configurations by itself, from the bytes of the decided commands. */
 #ifndef DECREE_SIM_CHECK_CONFIGURATIONS_H
@@ -16,8 +16,8 @@ struct configurations_vote;
 
 struct configurations {
     struct verdict *verdict;
-    /* The members that decide the next slot. The checker does not keep the configuration's
-     * notes. */
+    /* The members that decide the next slot. The field `notes`, which has extra data such as their
+     * addresses, stays empty. */
     struct decree_members members;
     decree_slot decided;
     bool is_forced; /* an operator recovers the cluster, so slots are decided without votes */

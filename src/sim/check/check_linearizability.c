@@ -46,9 +46,10 @@ static bool search_may_take(const struct search *search, uint64_t left, size_t i
     return true;
 }
 
-/* Returns the index of the next operation that has seen the value, or search->count if there is
- * none. Reads come before a swap. Of several reads, the one that was called first is chosen,
- * because the fewest other operations must precede it. */
+/* Of the operations in `left` that have seen `value`, returns the index of the one to order next,
+ * or search->count if there is none. All reads must come before a swap, because the swap overwrites
+ * the value. Of several reads, the one that was called first is chosen, because the fewest other
+ * operations must precede it. */
 static size_t search_next_in_chain(const struct search *search, uint64_t left, uint64_t value)
 {
     size_t next = search->count;
@@ -67,9 +68,10 @@ static size_t search_next_in_chain(const struct search *search, uint64_t left, u
     return next;
 }
 
-/* Appends to the order all operations that depend on this value, directly or through swaps. If
- * the times of the calls forbid that, it appends none and returns false. `left` has a bit for
- * each operation that is not in the order yet. */
+/* Extends the sequential order that the search builds by one chain: the reads of `value`, the swap
+ * that has seen `value`, the reads of that swap's value, and so on. If the times of the calls
+ * forbid that, it adds none of them and returns false. `left` has a bit for each operation that is
+ * not in the order yet. */
 static bool search_take_chain(struct search *search, uint64_t left, uint64_t value)
 {
     size_t next;

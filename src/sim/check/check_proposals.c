@@ -14,7 +14,8 @@ void proposals_release(struct proposals *proposals)
     message_table_release(&proposals->facts);
 }
 
-/* Records a fact under this name. Returns false if the name already has a different value. */
+/* Stores `value` in the table `facts` under the key `name`, a hash from name_of(), unless that key
+ * has an entry already. Returns false if the entry has a different value. */
 static bool state_fact(struct proposals *proposals, uint64_t name, uint64_t value)
 {
     uint64_t before = proposals->facts.count;
@@ -26,8 +27,9 @@ static bool state_fact(struct proposals *proposals, uint64_t name, uint64_t valu
     return *fact == value;
 }
 
-/* Returns the name of the fact that a message states. All fields are hashed in one call, because a
- * short input with a seed is not mixed well enough to avoid collisions. */
+/* Returns the message's key in the table `facts`. It is a hash of the register's key, the ballot
+ * and, for an accept, the version. All fields are hashed in one call, because a short input with a
+ * seed is not mixed well enough to avoid collisions. */
 static uint64_t name_of(const struct decree_register_message *message)
 {
     uint64_t fields[] = {message->ballot.round, message->ballot.node,

@@ -14,8 +14,8 @@
 
 struct proposals { /* The checker's state begins all zero, except for `verdict`. */
     struct verdict *verdict;
-    /* For each key and ballot, this has the start that used it. For each key, version and ballot,
-     * it has a checksum of the value. */
+    /* For each key and ballot, this records during which of its starts the node has used the
+     * ballot. For each key, version and ballot, it has a checksum of the value. */
     struct message_table facts;
     uint64_t ballots;
     /* These count the batches of versions ("runs") that nodes have proposed. `runs` have the node's

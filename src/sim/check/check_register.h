@@ -81,8 +81,8 @@ void register_history_compacted(struct register_history *history, uint64_t now_n
  * second function when the request has returned. */
 uint64_t register_history_forgets(struct register_history *history, uint64_t version);
 void register_history_forgot(struct register_history *history, uint64_t returned, uint64_t first);
-/* Checks the version that an append or a read of the latest version has returned. `highest` is the
- * value of history->highest at the time of the call. */
+/* Checks the version that a client's append, or its read of the latest version, has returned.
+ * `highest` is the value that history->highest had when the client began that operation. */
 void register_history_latest(struct register_history *history, uint64_t now_ns, uint64_t highest,
                              uint64_t version);
 /* Call the first function when a delete begins, and the second when it has ended. `version` is the
@@ -90,19 +90,21 @@ void register_history_latest(struct register_history *history, uint64_t now_ns, 
 void register_history_deletes(struct register_history *history, uint64_t called);
 void register_history_deleted(struct register_history *history, uint64_t called, uint64_t returned,
                               uint64_t version);
-/* These handle a call that has found the key absent. Call the first when the call returns, and the
- * second at the end of the run. `highest` is the value of history->highest at the time of the
- * call. */
+/* These handle a client's operation that has found the key absent. Call the first when the
+ * operation returns, and the second at the end of the run. `highest` is the value that
+ * history->highest had when the operation began. */
 void register_history_absent(struct register_history *history, uint64_t called, uint64_t returned,
                              uint64_t highest);
 void register_history_check_absent(const struct register_history *history, uint64_t now_ns,
                                    uint64_t returned, uint64_t highest);
-/* Checks a set. Call this for each set at the end of the run. `returned` is 0 if its outcome is
- * unknown. If it was refused, no version may have its value. */
+/* Checks a write of the register (a "set") with the value `token`. Call this for each write at the
+ * end of the run. `called` and `returned` are the moments at which it began and ended, and
+ * `returned` is 0 if its outcome is unknown. If it was refused, no version may have its value. */
 void register_history_set(struct register_history *history, uint64_t now_ns, uint64_t called,
                           uint64_t returned, uint64_t token, bool refused);
 
-/* Checks that no version has contradicting bounds. Call this after all calls have been reported. */
+/* Checks that each version has a moment at which it can have taken effect, between the earliest and
+ * the latest that the clients' calls allow. Call this after all calls have been reported. */
 void register_history_check(const struct register_history *history, uint64_t now_ns);
 
 #endif

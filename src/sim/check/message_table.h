@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* message_table.h -- the checkers' hash table, which stores a number for each pair of an observer
- * and a name. The name identifies a message or a command, or is any other three numbers. */
+/* message_table.h -- the checkers' hash table, which maps an observer and a name to a number. The
+ * observer is usually the node that has seen a message, or 0 for an entry about no particular node.
+ * The name is a struct message_name, whose three numbers usually identify a message or a command. A
+ * checker may also give them a meaning of its own. */
 #ifndef DECREE_SIM_MESSAGE_TABLE_H
 #define DECREE_SIM_MESSAGE_TABLE_H
 

@@ -106,8 +106,10 @@ static void node_broadcast(struct broadcasts *broadcasts, struct sim_node *node)
     struct sender *sender = &broadcasts->senders[node->id];
     uint64_t count = random_between(&broadcasts->prng, 1, BURST_MAX);
 
-    /* A node with a wrong data folder must not broadcast. It would send nothing, but the checkers
-     * would see the names of its earlier messages again. */
+    /* A node with a wrong data folder must not broadcast. It may have forgotten its earlier starts,
+     * and would then number new messages like earlier ones. Its engine would not send them. But the
+     * checker no_creation sees each message when it is proposed, and would report the
+     * repetition. */
     if (node->state != SIM_NODE_UP || node->member.folder != SIM_FOLDER_WHOLE)
         return;
     if (sender->incarnation == 0)

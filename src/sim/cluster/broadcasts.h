@@ -32,7 +32,9 @@ struct broadcasts {
     unsigned nodes;
     uint64_t numbers; /* the number of messages made so far */
     uint64_t limit;   /* the limit for `numbers`, which keeps a run short */
-    uint64_t held;    /* how often a node had to hold a message back */
+    /* This counts the decided messages that a node could not deliver at once, because an earlier
+     * message of the same origin was missing. */
+    uint64_t held;
     struct holdback holdbacks[SIM_NODES_MAX + 1];
     struct sender senders[SIM_NODES_MAX + 1];
     struct broadcast_checks checks;

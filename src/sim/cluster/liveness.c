@@ -105,9 +105,9 @@ void liveness_settle(struct workload *workload, unsigned set, uint64_t steady_ns
     }
 }
 
-/* The request is repeated once per election timeout, as a waiting call would repeat it. Another
- * node may win first if the disk is slower than the heartbeats, and a request may have been lost
- * meanwhile. */
+/* The request is repeated once per election timeout. The library repeats it too, while a caller
+ * waits for a hand-over. One request may not be enough: if a sync takes longer than the interval
+ * between heartbeats, another node than `to` may win the election. A request may also get lost. */
 void liveness_hand_over(struct workload *workload, unsigned set, unsigned to, uint64_t limit_ns)
 {
     struct sim_cluster *cluster = workload->cluster;

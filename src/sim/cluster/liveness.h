@@ -10,9 +10,9 @@
 
 #include "workload.h"
 
-/* Runs until the set has had one leader for steady_ns, without any change, and every client has
- * completed two operations since the call; fails the verdict when that takes longer than limit_ns.
- */
+/* Runs until the nodes in the bit mask `set` have had one leader for steady_ns, without any change,
+ * and every client has completed two operations since the call. If that takes longer than limit_ns,
+ * it calls liveness_fail(). */
 void liveness_settle(struct workload *workload, unsigned set, uint64_t steady_ns,
                      uint64_t limit_ns);
 
@@ -24,7 +24,8 @@ void liveness_hand_over(struct workload *workload, unsigned set, unsigned to, ui
  * up to `slot`. Fails the verdict if that takes longer than limit_ns. Stop the clients first. */
 void liveness_drain(struct workload *workload, unsigned set, decree_slot slot, uint64_t limit_ns);
 
-/* Fails the verdict with the state of all nodes, and stops the world. */
+/* Records in the run's verdict (verdict.h) that `expected` has not happened within limit_ns, and
+ * ends the simulation. The text of the failure describes the state of each node. */
 void liveness_fail(struct workload *workload, uint64_t limit_ns, const char *expected);
 
 #endif

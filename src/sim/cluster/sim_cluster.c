@@ -96,7 +96,8 @@ unsigned sim_cluster_everyone(const struct sim_cluster *cluster)
     return ((1u << cluster->node_count) - 1) << 1;
 }
 
-/* The interval is longer than a round trip and a sync take on a healed network. */
+/* The registers retransmit a message after this time. On a healed network, it is longer than a
+ * round trip plus a sync of the disk. */
 uint64_t sim_cluster_retry_ns(const struct sim_cluster *cluster)
 {
     return 2 * cluster->options->heartbeat;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_cluster.h -- simulated nodes that replicate a log and serve registers: the shipped engine with
- * both cores, journal and codec, on a simulated network and disks.
+/* sim_cluster.h -- simulated nodes that replicate a log and serve registers. Each runs the shipped
+ * engine, journal and codec, on a simulated network and disk. The engine has two protocol cores,
+ * one for the log and one for the registers.
  *
  *     clients -> engine (cores) -> journal -> disk.h
  *                       |  \---> sim_machine.h or broadcasts.h, and the checkers, which observe
@@ -100,7 +101,8 @@ struct sim_watch {
     void (*on_checkpoint)(void *context, struct sim_node *node);
     /* The node has loaded a peer's state, and its protocol core has moved to that slot. */
     void (*on_transfer)(void *context, struct sim_node *node);
-    /* An engine with a roster reports an event. */
+    /* A node's engine reports an event. This happens only with the option `roster`, where the
+     * engines manage their list of members, as in `decree serve`. */
     void (*on_event)(void *context, struct sim_node *node, const struct engine_event *event);
 };
 
@@ -141,7 +143,8 @@ struct sim_cluster {
     uint64_t register_pages;
     struct sim_member_counts counts;
     bool has_spread; /* A node has passed a wrong state to another node in a checkpoint. */
-    /* A node has loaded a checkpoint that lacks the checksum of its commands. */
+    /* A node has loaded a checkpoint that lacks the checksum over the decided commands, by which
+     * members compare their logs (struct command_sum). */
     bool has_lacked_sum;
     struct sim_watch watch;
     struct sim_observer observer;
@@ -204,8 +207,9 @@ void sim_node_hand_over(struct sim_node *node, unsigned to);
 void sim_node_campaign(struct sim_node *node);
 void sim_node_wake(struct sim_node *node);
 
-/* Asks a node to change the configuration to `members`. It sets members->epoch to one above the
- * epoch that the node knows. Does nothing if the node is down or frozen. */
+/* Asks a node to change the configuration to `members`. Configurations are numbered, and this
+ * function sets the number members->epoch to one above the latest that the node knows. Does nothing
+ * if the node is down or frozen. */
 void sim_node_configure(struct sim_node *node, struct decree_members *members);
 
 /* Asks a node for a change of the roster. The errors are those of sim_node_propose(). */

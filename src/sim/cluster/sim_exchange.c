@@ -10,12 +10,16 @@
 #define HINT_BYTES 8u
 
 struct sim_stream {
-    /* The saved state of this stream's own node. A receiver appends the arriving bytes to it. */
+    /* The saved state of this stream's own node, which is the sender or the receiver. A saved state
+     * is the list of all decisions so far. So a receiver can keep its own, and append the decisions
+     * that arrive. */
     struct byte_buffer state;
-    /* `at` is the position in `state`. `known` is the size of the state that the receiver
-     * already has. Of those bytes, only the tally (sim_tally.h) is sent. */
+    /* `at` is the position in `state`. `known` is the size of the state that the receiver already
+     * has. Those bytes are not sent, except for the first tally_bytes(). These hold the errors that
+     * faults have injected (sim_tally.h), and may differ between the two nodes. */
     size_t at, known;
-    size_t decisions; /* the receiver's number of decisions at the beginning */
+    /* The receiver's number of decisions when the transfer began. */
+    size_t decisions;
 };
 
 /* Returns the size of the tally (sim_tally.h) in a saved state. The tally comes first, and is

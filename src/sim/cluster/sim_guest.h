@@ -2,8 +2,9 @@
 /* sim_guest.h -- plugs a second state machine, the "guest", into each simulated node. The guest
  * supplies its own requests.
  *
- * Each command of the guest travels inside a command of sim_machine.h, in place of the padding.
- * So all checkers of the log still judge the run.
+ * A command of sim_machine.h ends with filler bytes that vary its size. Each command of the guest
+ * travels inside such a command, in place of the filler. So all checkers of the log still judge the
+ * run.
  */
 #ifndef DECREE_SIM_GUEST_H
 #define DECREE_SIM_GUEST_H

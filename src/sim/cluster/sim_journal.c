@@ -68,7 +68,9 @@ static uint64_t draw_duration_ns(struct sim_journal *journal, enum job_type type
         return random_between(&journal->prng, 0, SIM_MILLISECOND);
     if (type == JOB_SEND || type == JOB_FILL || type == JOB_PIECE)
         return random_between(&journal->luck, 0, 2 * sync_ns);
-    if (type == JOB_FINISH) /* a step syncs a whole file, or reads it back */
+    /* This job is one of the steps that finish a checkpoint. A step may sync the whole file, or
+     * read it back. */
+    if (type == JOB_FINISH)
         return random_between(&journal->luck, 0, 5 * sync_ns);
     return 0;
 }

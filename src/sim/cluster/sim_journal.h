@@ -39,18 +39,21 @@ struct sim_journal {
     /* Copies of the two options with these names, so that they can differ from node to node; see
      * sim_node_open.c. */
     uint64_t checkpoint_bytes, tail_bytes;
-    /* Do not change the order in which numbers are drawn from this generator. The interactive
-     * lab's lessons depend on it. */
+    /* Do not change the order in which numbers are drawn from this generator. The lessons of
+     * `decree lab` play simulations with fixed seeds, and rely on what happens in them. */
     struct prng prng;
-    /* This generator makes the random choices on which the lab's lessons do not depend. */
+    /* A second generator, for further random choices. A draw from it does not shift the numbers of
+     * `prng`, on which the lessons of `decree lab` rely. */
     struct prng luck;
     /* This grows whenever the journal opens or closes. Events that were scheduled before that are
      * ignored. */
     uint64_t life;
     uint64_t stalled_until_ns;
     bool frozen;
-    bool members_are_unknown; /* The owner does not know what the file "members" now contains. */
-    decree_lsn appended_lsn;  /* the last record that was queued */
+    /* The last write of the file "members" has failed or was cut off, and may still have replaced
+     * the file. So the next start reads the file, and reports its contents to owner.kept(). */
+    bool members_are_unknown;
+    decree_lsn appended_lsn; /* the last record that was queued */
 };
 
 /* Call this once for each node. `world`, `disk` and `options` are borrowed. */

@@ -2,8 +2,11 @@
 /* sim_machine.h -- the state machine that simulated clusters replicate: an array of numbers, each 0
  * at first. Clients see each number as a register.
  *
- *     command    0x4b, as for machines/kv/ | operation u64 | kind u8 | key u32 | value u64 | padding
- *                0x47, and the same with a command of sim_guest.h as padding
+ *     command    type u8 | operation u64 | kind u8 | key u32 | value u64 | padding
+ *
+ * The type is 0x4b, the byte with which the commands of machines/kv/ begin too. The padding only
+ * varies the command's size. With the type 0x47, a command for a second state machine
+ * (sim_guest.h) takes the place of the padding.
  *
  * It does not recognise repeated commands: if the log has an operation twice, it applies it twice,
  * and a checker notices.

@@ -20,7 +20,8 @@ struct sim_node;
  * itself. */
 enum sim_folder {
     SIM_FOLDER_WHOLE = 1,
-    /* The folder counts as damaged until the next start. */
+    /* A fault has damaged files in the folder. The next successful start sets any damage aside, so
+     * the folder is SIM_FOLDER_WHOLE from then on, even while the member awaits its repair. */
     SIM_FOLDER_DAMAGED,
     SIM_FOLDER_EMPTIED,
     /* The folder is from another cluster. The checkers ignore its decisions. */
@@ -35,12 +36,17 @@ struct sim_member {
     enum engine_fate fate; /* why the member last ended */
     bool recovers;         /* Its next start makes a new cluster, as `decree recover` does. */
     /* in_doubt says that the member awaits a repair. has_spoken says that it has sent a message
-     * that depends on its incarnation. Both concern only the time since its last start. */
+     * that relies on the number of its present start, such as a vote; see
+     * member_uses_incarnation(). Both concern only the time since its last start. */
     bool in_doubt, has_spoken;
-    uint64_t known_epoch; /* the epoch of the first roster that names its folder; 0: none */
-    uint64_t last_round;  /* the round number of its last heartbeat, across restarts */
-    /* These are the incarnation and the last record in the saved copy of its disk. They are 0 if
-     * there is no copy. */
+    /* The list of members records the random id of each member's data folder. This is the number
+     * ("epoch") of the first list that has the id of this member's folder, or 0 if none has it
+     * yet. */
+    uint64_t known_epoch;
+    uint64_t last_round; /* the round number of its last heartbeat, across restarts */
+    /* These describe the moment at which sim_member_copy() saved a copy of the member's disk: the
+     * number of the member's start, and that of its last journal record. They are 0 if there is no
+     * copy. */
     uint64_t copy_incarnation;
     decree_lsn copy_lsn;
     /* The member runs on an old copy of its disk, and no peer can expose that, because none has
@@ -51,7 +57,8 @@ struct sim_member {
      * that were flipped in that checkpoint. */
     bool is_suspect, edits_checkpoint;
     uint8_t edited_bits;
-    bool has_rot; /* a slab file that its next start may need is damaged */
+    /* A slab file is damaged, and the member may need that file at its next start. */
+    bool has_rot;
     /* These say what the durable file "members" contains. */
     uint64_t kept_epoch;
     bool kept_doubt, can_repair;
@@ -61,10 +68,14 @@ struct sim_member_counts {
     uint64_t changes; /* the changes of members that were accepted */
     uint64_t wipes;
     uint64_t old_copies; /* the old copies of disks that were put back */
-    /* A renewal is a repair through the leader. It also counts in `repairs`. */
+    /* `renewals` counts the repairs in which the leader has helped with a change of the
+     * configuration, so that not all peers had to answer (member_repair.h). They also count in
+     * `repairs`. */
     uint64_t repairs, renewals;
-    /* These count the states that faults have made wrong, the nodes that have ended for that
-     * reason, and the nodes that an operator has told to give up their state. */
+    /* spoiled: how often a fault was injected to make a node's state wrong (sim_tally.h).
+     * noticed: how often a node has ended because it took its state to be wrong.
+     * conceded: how often the operator has ended a node with a wrong state, so that its next start
+     * repairs it. That is needed when the nodes differ and no side has a majority. */
     uint64_t spoiled, noticed, conceded;
 };
 
@@ -104,7 +115,8 @@ void sim_member_on_event(void *context, const struct engine_event *event);
 void sim_member_on_refusal(struct sim_node *node, const struct start_refusal *refusal);
 void sim_member_on_send(struct sim_node *node, const struct peer_message *message);
 
-/* Call this when the first node applies a command that changes the roster. */
+/* Call this once for each command that changes the list of members, as soon as any node applies
+ * it. */
 void sim_member_on_roster(struct sim_cluster *cluster, const struct decree_value *command);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_member_witness.c -- checks a member's messages and the reasons for its end against the true
- * state of its folder; see sim_member.h. */
+/* sim_member_witness.c -- checks a member's behaviour against the true state of its data folder:
+ * which messages it sends, and why it stops itself or refuses to start. See sim_member.h. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -111,7 +111,9 @@ static void member_on_exit(void *context, uint64_t life, void *memory)
         return;
     sim_journal_close(&node->journal);
     sim_node_crash(node, false);
-    if (node->member.fate == ENGINE_FATE_UNFIT) /* The operator will install another program. */
+    /* ENGINE_FATE_UNFIT means that the program is too old for the state machine's version. The
+     * restart lets the simulated operator install another program; see start() in sim_guest.h. */
+    if (node->member.fate == ENGINE_FATE_UNFIT)
         sim_node_restart(node);
 }
 
@@ -198,8 +200,9 @@ void sim_member_on_event(void *context, const struct engine_event *event)
 
 /* ---- messages ---- */
 
-/* Returns true if the message depends on the sender's incarnation. Heartbeats and forwarded
- * commands do not, so a node may send them before its start is durable. */
+/* Returns true if the message relies on the sender's incarnation, which is the number of its
+ * present start. Heartbeats and commands forwarded for other nodes do not. So a node may send those
+ * before the journal record with that number is durable. */
 static bool member_uses_incarnation(const struct decree_message *message)
 {
     if (message->type == DECREE_PROPOSE)
@@ -207,8 +210,9 @@ static bool member_uses_incarnation(const struct decree_message *message)
     return message->type == DECREE_P1A || (message->type == DECREE_P2B && message->count > 0);
 }
 
-/* Checks that the round numbers in a member's heartbeats never go back. Small numbers are exempt,
- * because a node counts from 0 until its start is durable. */
+/* Checks that the numbers of a member's heartbeat rounds never go back. A starting node counts them
+ * from 0, until the journal record with the number of its start is durable. Then it puts that
+ * number into the upper 32 bits. So rounds up to UINT32_MAX are exempt. */
 static void member_check_round(struct sim_node *node, uint64_t round)
 {
     if (round <= UINT32_MAX || node->cluster->options->roster == 0)

@@ -77,7 +77,8 @@ static uint64_t node_world_time(const struct sim_node *node, uint64_t clock_ns)
 
 static void node_turn(void *context, uint64_t life, void *memory);
 
-/* Schedules an event for the node's next turn, unless one is already scheduled by that time. */
+/* Schedules an event for the node's next turn, at node->turn_at_ns. It does nothing if an event is
+ * already scheduled for that time or an earlier one. */
 static void node_add_event(struct sim_node *node)
 {
     unsigned count = node->turn_event_count;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_node_inside.h -- what the files of a simulated node share; only they and its guests include it.
+/* sim_node_inside.h -- what the files of a simulated node share. Besides them, only code that plugs
+ * a second state machine into a node (sim_guest.h) includes it.
  *
- *     sim_node.c         its clock, turns and packets; its life; requests
+ *     sim_node.c         its clock, turns and packets; start, freeze and crash; requests
  *     sim_node_open.c    its settings, and its side of start.h
  */
 #ifndef DECREE_SIM_NODE_INSIDE_H

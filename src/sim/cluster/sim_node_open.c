@@ -36,10 +36,10 @@ static uint64_t settings_around(struct prng *prng, uint64_t number)
     return number == 0 ? 0 : random_magnitude(prng, (number + 3) / 4, 4 * number);
 }
 
-/* Varies the node's limits and timeouts at random, within these bounds. The largest value that
- * the node accepts shrinks by at most half of the option value_bytes. Timeouts only grow, so
- * that network delays stay short compared with the heartbeat interval. The node may keep a
- * register's versions longer than the checker expects, but never shorter. */
+/* Varies the node's limits and timeouts at random, with three restrictions. The largest value that
+ * the node accepts shrinks by at most half of the option value_bytes. Timeouts only grow, so that
+ * network delays stay short compared with the heartbeat interval. The node may keep a register's
+ * versions longer than the checker expects, but never shorter. */
 static void settings_vary_cores(const struct sim_node *node, struct decree_config *core,
                                 struct decree_registers_config *registers)
 {
@@ -169,10 +169,12 @@ static struct engine_numbers node_numbers(const struct sim_node *node,
 
 /* Passes a decision to the checkers.
  *
- * With the option slab_rot, the store may delay its commands until a repair. So this function
- * also applies the command to the simulator's own machine, which must not wait. It skips
- * commands that it has seen already: after damage in the journal, a start opens a second engine,
- * which reports the delayed commands again.
+ * With --etcd, a node has two state machines: the store, and the array of sim_machine.h, which the
+ * checkers observe. Normally the array gets each command when the store applies it. But
+ * with the option slab_rot, the store may delay its commands until a repair, and the array must not
+ * wait. So this function then applies the command to the array. It skips commands that it has seen
+ * already: after damage in the journal, a start opens a second engine, which reports the delayed
+ * commands again.
  */
 static void node_on_decision(void *context, decree_slot slot, const struct decree_command *command)
 {
@@ -265,13 +267,14 @@ static struct sim_node *node_of(void *context)
     return ((struct node_start *)context)->node;
 }
 
-/* Simulates the peers' answers to a starting node. In runs where members change or lose folders,
- * only some peers answer, so that the greetings are tested too. In other runs only a node that
- * joins gets answers.
+/* Simulates the peers' answers to a starting node that asks for their list of members. In runs
+ * where members change or lose folders, only some peers answer. So an emptied folder sometimes
+ * passes the start, and must be caught by the first messages between running members, the
+ * "greetings". In other runs only a node that joins gets answers.
  *
- * A peer that has not heard of this member yet does not answer. Its roster may still list an
- * earlier member at this address. The starting node would then be mistaken for that earlier
- * member with an emptied folder.
+ * A peer that has not heard of this member yet does not answer, because its list may still have an
+ * earlier member at this address. With such an answer, the starting node would be mistaken for that
+ * earlier member with an emptied folder.
  */
 static bool node_ask(void *context, struct start_peers *peers, unsigned attempt)
 {

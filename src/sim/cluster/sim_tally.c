@@ -9,8 +9,8 @@
 #include "sim_node_inside.h"
 
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-/* A checkpoint names the slot after which its checksum of commands begins. This is the offset of
- * that field; see loader.h. */
+/* A checkpoint begins with a checksum over all commands that were decided after some slot, the
+ * "base". This is the offset of the base in the checkpoint; see loader.h. */
 #define SUM_BASE_AT 8u
 
 /* ---- the machine ---- */
@@ -21,8 +21,9 @@ static uint64_t tally_digest(void *context)
 {
     struct sim_node *node = context;
 
-    /* A start that has found damage may leave this machine ahead of its engine; see
-     * node_on_decision(). */
+    /* A start that finds damage opens a second engine, but this machine keeps the commands that the
+     * first one has replayed; see node_on_decision(). Until the second engine has caught up, a
+     * digest would belong to a later slot than the engine's. So it is unknown. */
     if (node->cluster->options->slab_rot != 0 && node->replayed > engine_applied(node->engine))
         return 0;
     return prng_below(&node->prng, 8) == 0 ? 0 : ODD_FACTOR + node->tally.sum + node->tally.error;
@@ -96,9 +97,10 @@ void sim_tally_spoil(struct sim_node *node, enum tally_fault fault)
         node->tally.next = fault;
 }
 
-/* Returns true if checkpoints in this run may lose their checksum of commands, as after an
- * upgrade. In the other runs, faults make that checksum wrong instead. No run does both, because
- * a wrong checksum would be forgotten as soon as a node lost its checksum and began a new one. */
+/* Returns true if this run sometimes removes the checksum over the decided commands from a
+ * checkpoint that a node loads. That simulates an upgrade from a release that does not write this
+ * checksum. In the other runs, faults make the checksum wrong instead. No run does both, because a
+ * wrong checksum would be forgotten as soon as a node lost its checksum and began a new one. */
 static bool tally_upgrades(const struct sim_cluster *cluster)
 {
     return cluster->options->seed % 2 == 0;
@@ -181,8 +183,10 @@ bool sim_tally_has_suspects(struct sim_cluster *cluster)
     return has_suspects;
 }
 
-/* Picks a node whose state is wrong and is disputed by its peers, and tells it to give that
- * state up. Only one node does so at a time, so that the others keep all decisions. */
+/* Acts as the operator when nodes differ and no side has a majority. It picks a node with a wrong
+ * state, and ends it with engine_concede(). That node's next start discards its state and its
+ * decisions, and fetches them from the peers. Only one node is ended at a time, so that the others
+ * still have all decisions. */
 static void tally_decide_dispute(struct sim_cluster *cluster)
 {
     for (unsigned id = 1; id <= cluster->node_count; id++)
@@ -200,9 +204,10 @@ static void tally_decide_dispute(struct sim_cluster *cluster)
     }
 }
 
-/* Returns true if two nodes have the same injected errors. Once a checkpoint has lost its
- * checksum of commands, an error in that checksum may have vanished with it. Different errors of
- * that kind are then accepted, if both nodes have passed a comparison with their peers. */
+/* Returns true if two nodes have the same injected errors. tally.other is the error in the engine's
+ * checksum over the decided commands. If sim_tally_load_piece() has removed that checksum from a
+ * checkpoint, the error may have vanished with it, while tally.other still shows it. So tally.other
+ * may then differ, if each node has found that a majority has its checksums. */
 static bool tally_is_like(const struct sim_node *node, const struct sim_node *other)
 {
     return node->tally.error == other->tally.error &&

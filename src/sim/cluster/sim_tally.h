@@ -25,18 +25,22 @@ struct sim_node;
 enum tally_fault {
     TALLY_WRONG_APPLY = 1, /* The next command has a wrong effect. */
     TALLY_SKIP,            /* The next command has no effect. */
-    TALLY_FLIP,            /* A bit flips, and only the comparison with peers can show it. */
-    TALLY_ROT,             /* A bit flips, and the scrub finds it. */
+    TALLY_FLIP,            /* A bit of the tally flips. Only the peers can show it. */
+    TALLY_ROT,             /* The node's background check of its own state finds damage. */
     /* The next start finds a checkpoint that was made from other commands. */
     TALLY_OTHER_COMMANDS
 };
 
-/* One node's sum of commands, and its errors. It is all zero at a start. */
+/* One node's tally, and the errors that faults have injected into that node. It is all zero at a
+ * start. */
 struct sim_tally {
     uint64_t sum;
-    /* An error that faults have injected. It is added to `sum`. */
+    /* The amount by which faults have falsified the tally. The machine's digest adds it to
+     * `sum`. */
     uint64_t error;
-    uint64_t other; /* If this is not 0, the engine's sum of commands is wrong by these bits. */
+    /* The engine has a checksum over the decided commands, which is separate from `sum`. These are
+     * the bits that faults have flipped in that checksum, in a checkpoint. 0 means none. */
+    uint64_t other;
     enum tally_fault next; /* This fault happens at the next command, unless it is 0. */
     bool is_rotten;
 };
@@ -46,8 +50,9 @@ struct sim_tally {
 struct engine_checks sim_tally_checks(struct sim_node *node);
 void sim_tally_apply(struct sim_node *node, decree_slot slot, uint64_t operation);
 
-/* These save and load the tally, only in runs with the option `compare`. The load must come before
- * the commands of the loaded state. */
+/* These save and load the tally's errors, only in runs with the option `compare`. A saved state
+ * also lists all decided commands (sim_state.h). Load the tally before those are applied again,
+ * because the load resets `sum`. */
 void sim_tally_save(const struct sim_node *node, struct writer *writer);
 void sim_tally_load(struct sim_node *node, struct reader *reader);
 

@@ -2,7 +2,8 @@
 /* sim_transport.c -- the transport of a simulated node. It encodes each message as on a real
  * wire, sends it as a packet of the simulated network, and decodes the packets that arrive.
  *
- * In runs with a roster, the ids of the sender and the receiver are appended to each packet. A
+ * With the option `roster`, a node may run several members one after the other, so its address does
+ * not identify a member. The ids of the sender and the receiver are then appended to each packet. A
  * real transport learns them when the connection opens.
  *
  * The trace, the drawing and the checker of proposals see each message before it is sent.
@@ -172,7 +173,8 @@ static void add_register_message(struct sim_node *node, unsigned to,
         cluster->watch.on_register_promise(cluster->watch.context, node);
 }
 
-/* Notes a message that is about to be sent to the node with this number. */
+/* Shows an outgoing message to the checkers, the trace and the drawing. `to` is the number of the
+ * receiving node. */
 static void sim_sendings_add(struct sim_node *node, unsigned to, const struct peer_message *message)
 {
     assert(peer_message_from(message) == node->member.id);
@@ -242,7 +244,8 @@ static void transport_send(struct transport *transport, const struct peer_messag
     unsigned to = transport_route(node, peer_message_to(message));
 
     assert(to >= 1 && to <= cluster->node_count);
-    /* The receiver has, or had, this node's own address, so the message is dropped. */
+    /* The receiver is another member with this node's own address: one of the two has taken it over
+     * from the other. It cannot be reached, so the message is dropped. */
     if (to == node->id)
         return;
     if (peer_message_is_again(message) && network_waiting(&cluster->network, node->id, to) > 0)

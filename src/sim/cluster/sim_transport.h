@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_transport.h -- the transport port of a node in the simulator, through the shipped codec. */
+/* sim_transport.h -- implements struct transport for a simulated node. Its messages pass through
+ * the shipped encoder and decoder. */
 #ifndef DECREE_SIM_TRANSPORT_H
 #define DECREE_SIM_TRANSPORT_H
 
 #include "sim_cluster.h"
 
-/* In runs with a roster, each packet ends with the ids of its sender and receiver, which take this
- * many bytes. */
+/* With the option `roster`, a node may run different members over time. Each packet then ends with
+ * the member ids of its sender and receiver, which take this many bytes. */
 #define SIM_PACKET_IDS_BYTES 8u
 
 /* The functions for the field `transport` of struct sim_node. */

@@ -8,10 +8,12 @@
 
 void sim_witness_decision(void *context, decree_slot slot, const struct decree_command *command);
 
-/* Applies a command to the node's machine, and returns the number that its key had before. */
+/* Applies a command to the node's machine (sim_machine.h). Returns a pointer to the uint64_t value
+ * that the command's key had before, or NULL if the command is not for that machine. */
 void *sim_witness_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size);
 
-/* Tells the checkers that the node loads a state, and will report all decisions again. */
+/* Tells the checkers that the node loads a state. A simulated node's state is the list of all
+ * decisions (sim_state.h), so the node will report them all again, from slot 1. */
 void sim_witness_load(struct sim_node *node);
 
 /* Call this while the state is being saved or replaced, so that a fault can hit the node then. */

@@ -21,7 +21,8 @@ struct workload_operation {
     struct workload *workload;
     uint32_t key;
     uint64_t deadline_ns;
-    /* The guest's request, while the client waits for it. NULL in a run without a guest. */
+    /* The request for the run's second state machine, the "guest" of sim_guest.h, while the client
+     * waits for it. NULL in a run without a guest. */
     const struct byte_buffer *guest;
     bool taken; /* A node has accepted the operation, so it may take effect. */
 };

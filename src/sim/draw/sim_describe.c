@@ -48,7 +48,9 @@ void sim_describe_message(char *text, size_t size, const struct decree_message *
         snprintf(text, size, "%s %" PRIu64, name, message->round);
         return;
     case DECREE_READ:
-    case DECREE_READ_OK: /* `round` holds an incarnation and a number */
+    case DECREE_READ_OK:
+        /* `round` numbers a batch of reads. Its upper half is the number of the asking node's start
+         * (its incarnation), and its lower half is a counter; see paxos/numbers.h. */
         snprintf(text, size, "%s %" PRIu64 ".%" PRIu64, name, message->round >> 32,
                  message->round & UINT32_MAX);
         return;

@@ -6,8 +6,9 @@
  *           |-------->|         |
  *           |---- - - x         |          a cross: lost
  *
- * Every moment at which something happens has a height of its own. Heights grow with time, by a step
- * that is at least as high as a line of text and at most three of them.
+ * Every moment at which something happens has a y coordinate of its own, and later moments are
+ * lower on the page. The distance between two moments grows with the time between them. It is at
+ * least one line of text, and at most three.
  */
 #include <assert.h>
 #include <inttypes.h>
@@ -416,8 +417,9 @@ static bool same_place(const struct sim_svg_mark *a, const struct sim_svg_mark *
     return a->at_ns == b->at_ns && a->node == b->node;
 }
 
-/* Draws the texts of all marks of one node at one moment, in one line. The line is below the point,
- * so that arrows from the right end above it. */
+/* Draws the texts of all events ("marks") of one node at one moment, in one line. The text is a
+ * little below that moment's y coordinate, so that arrows which arrive from the right at that
+ * moment end above the text. */
 static void draw_mark_texts(const struct drawing *drawing, uint32_t first)
 {
     const struct sim_svg *svg = drawing->svg;

@@ -24,8 +24,9 @@ enum sim_trace_detail {
     SIM_TRACE_EVERYTHING /* heartbeats too */
 };
 
-/* A listener gets the full text of each event, but no messages. A zeroed struct means that there is
- * no listener. */
+/* A listener gets the full text of each event, which sim_trace_put() and sim_trace_mark() record.
+ * It does not get the network messages of sim_trace_send(). A zeroed struct means that there is no
+ * listener. */
 struct sim_trace_listener {
     void *context;
     void (*on_event)(void *context, unsigned node, const char *text);
@@ -50,8 +51,9 @@ struct sim_trace {
 void sim_trace_init(struct sim_trace *trace, FILE *out, enum sim_trace_detail detail,
                     unsigned node_count);
 
-/* The first function returns true if anybody wants events. The second returns true if anybody wants
- * the steps of the protocol. */
+/* The first function returns true if the trace is printed, or has a diagram or a listener. The
+ * second says whether the protocol's steps, such as promises and votes, are to be recorded as
+ * events too. It differs from the first only in that a listener must have set wants_protocol. */
 bool sim_trace_wants(const struct sim_trace *trace);
 bool sim_trace_wants_protocol(const struct sim_trace *trace);
 

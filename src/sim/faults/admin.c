@@ -33,8 +33,10 @@ static void admin_on_answer(void *argument, int error, const struct roster_outco
 }
 
 /* Finds an entry for a new request. It prefers a free one. Otherwise it reuses the entry of a
- * request that has ended as LOST and carries the same risk as the new one, or any risk if the
- * operator hurries. Returns NULL if there is no such entry. */
+ * request that has ended as LOST. That request may still take effect, so admin_risk.c must still
+ * count its danger to the quorums. So the entry must have the same `removes`, `stops` and
+ * `tolerance` as the new request, unless the operator hurries. Returns NULL if there is no such
+ * entry. */
 static struct admin_request *admin_find_place(struct admin *admin, const struct admin_request *next)
 {
     struct admin_request *found = NULL;
@@ -117,9 +119,10 @@ void admin_start_newcomers(struct admin *admin)
     }
 }
 
-/* Now and then does one of three things: it restarts the node, wipes it if its member was
- * removed, or asks to replace its lost member. A removed member is wiped even if it still runs,
- * because it may never learn that it was removed. */
+/* Now and then does one of three things to a node, the simulated computer on which a member runs.
+ * It restarts the node, wipes it if its member was removed, or asks the leader to replace the
+ * member if its data folder is lost. A removed member is wiped even if it still runs, because it
+ * may never learn that it was removed. */
 static void admin_tend(struct admin *admin, struct sim_node *node)
 {
     const struct roster *roster = &admin->cluster->roster;
@@ -175,7 +178,9 @@ static bool admin_folders_are_whole(const struct sim_cluster *cluster)
     return true;
 }
 
-/* Returns true if all nodes will vote, with these quorums. */
+/* Returns true if no further request is needed: once the changes that the list of members already
+ * records are complete, all nodes will vote, with these quorums. Returns false while an earlier
+ * request may still take effect. */
 static bool admin_has_planned(const struct admin *admin, struct roster_quorums quorums)
 {
     const struct roster *roster = &admin->cluster->roster;

@@ -16,13 +16,15 @@
 struct admin_request {
     struct admin *admin;
     bool is_open;
-    /* A request that has ended with the error LOST may still take effect, until the roster reaches
-     * this epoch. */
+    /* A request that has ended with the error LOST may still take effect. Each list of members has
+     * a number, its epoch, and a proposed change is valid only as the successor of one list. So the
+     * request is void once the cluster's epoch has reached this value. */
     uint64_t void_epoch;
     bool removes; /* The request removes a member. */
     bool stops;   /* The request stops a healthy member, whose successor gets its address. */
-    /* If the request sets the voters, this is how many of them the cluster could then lose. For
-     * other requests it is the number of nodes, which means no limit. */
+    /* If the request sets the voters, this field says how many of them the cluster could then lose.
+     * admin_risk.c takes the minimum over all pending requests. So other requests have the number
+     * of nodes here, which never lowers that minimum. */
     int tolerance;
 };
 
@@ -37,10 +39,13 @@ struct admin {
     struct admin_request requests[ADMIN_REQUESTS_MAX];
 };
 
-/* `cluster` is borrowed, and must be released before the admin. */
+/* `cluster` is borrowed. Keep `admin` valid until the cluster is released, because the closing
+ * nodes complete their open requests, which point into `admin`. */
 void admin_init(struct admin *admin, struct sim_cluster *cluster);
 
-/* Begins to look after the nodes, until `tends` is set to false. */
+/* Begins to check the nodes once per heartbeat, until `tends` is set to false. The operator
+ * restarts members that have ended, starts new ones, wipes removed ones, and asks to replace those
+ * whose data folder is lost. */
 void admin_start(struct admin *admin);
 
 /* Starts the new members. A member is new if the latest list of members assigns it to a simulated
@@ -56,9 +61,9 @@ void admin_ask(struct admin *admin, struct sim_node *node, const struct roster_c
 /* Returns true if a request has no answer yet. */
 bool admin_waits(const struct admin *admin);
 
-/* Takes a step towards the goal that all nodes vote, with the quorums of the options, and that
- * no change is pending. Returns true when all nodes have applied such a roster, and no earlier
- * request can still change it. */
+/* Takes one step towards making all nodes voters, with the quorums of the options. Returns true
+ * when all nodes have applied a list of members that says so, no change is pending, and no earlier
+ * request can still take effect. */
 bool admin_restore(struct admin *admin);
 
 /* ---- admin_risk.c ---- */

@@ -85,9 +85,9 @@ static bool risk_is_bearable(const struct risk *risk)
     return risk->losses == 0 || risk->losses + risk->removals <= risk->tolerance;
 }
 
-/* Returns true if a node runs on an old copy of its folder. No change or loss is allowed then.
- * Only a member that has seen the node's later state can detect the old copy, and a new member
- * has not seen it; see fault_old_copy(). */
+/* Returns true if a node runs on an old copy of its folder. The simulator then neither changes the
+ * members nor lets another node lose its records. Only a member that has seen the node's later
+ * state can detect the old copy, and a new member has not seen it; see fault_old_copy(). */
 static bool risk_has_old_copy(const struct sim_cluster *cluster)
 {
     for (unsigned id = 1; id <= cluster->node_count; id++)

@@ -270,8 +270,8 @@ static void on_blink(void *context, uint64_t life, void *memory)
 }
 
 /* Crashes the node and restarts it so quickly that the others do not notice. They simply repeat
- * their questions to it. In one of three cases it soon crashes again, to test that two starts
- * from the same state do not use the same numbers. */
+ * their unanswered messages to it. In one of three cases it soon crashes again. That tests that two
+ * starts from the same state on disk do not reuse numbers, such as those of ballots. */
 static void blink(struct faults *faults, struct sim_node *node)
 {
     uint64_t down_ns = random_between(&faults->prng, 0, SIM_MILLISECOND);
@@ -553,7 +553,7 @@ static void fault_members(struct faults *faults)
 
 /* ---- operators who ask any node for any change of the roster ---- */
 
-/* Returns a node that the latest roster does not use; 0: none. */
+/* Returns a random node whose address no member has in the latest list of members; 0: none. */
 static unsigned changes_draw_unused(struct faults *faults)
 {
     const struct sim_cluster *cluster = faults->cluster;
@@ -628,8 +628,9 @@ static void fault_change(struct faults *faults)
 
 /* ---- data folders that are wiped or damaged, as far as the cluster can survive it ---- */
 
-/* Another node may stay down for this many election timeouts. That is long enough for a repair
- * through the leader (a "renewal"). */
+/* fault_damage() sometimes crashes a second node besides the damaged one, for this many election
+ * timeouts on average. That node cannot answer the damaged one meanwhile. The time is long enough
+ * for the kind of repair that needs a leader, but not all members (a "renewal"). */
 #define AWAY_ELECTIONS 4u
 
 static void fault_wipe(struct faults *faults)
@@ -644,9 +645,11 @@ static void fault_wipe(struct faults *faults)
     sim_member_wipe(node);
 }
 
-/* Crashes a node, and damages its folder. The node can notice that the end of its journal is
- * lost only if it has written the end mark (journal/format.h). So the crash is never a loss of
- * power. In runs where writes may fail, the journal is even closed in an orderly way first. */
+/* Crashes a node, and damages its folder. The node can notice that the end of its journal is lost
+ * only by the end mark, which records how far the journal was durable (journal/end_mark.h). The
+ * mark is written after each sync, but is usually not synced itself, so the crash is never a loss
+ * of power. A failed write of the mark is ignored. So in runs where writes may fail, the journal is
+ * first closed in an orderly way, which writes the mark again. */
 static void fault_damage(struct faults *faults)
 {
     static const char *const texts[] = {"", "SEGMENT ROTS", "CHECKPOINT ROTS", "SEGMENT DELETED",
@@ -680,9 +683,9 @@ static void fault_damage(struct faults *faults)
  * number is large enough to overflow the member's list of its earlier starts. */
 #define LONELY_STARTS_MAX 40u
 
-/* Returns true if the node would need its peers after a start on a copy of its present disk.
- * Only then could the copy be exposed as old. A node that is a quorum by itself would ask
- * nobody. */
+/* Returns true if a copy of the node's present disk is fit to be put back later. The node must then
+ * need its peers for a quorum, because only a peer can notice that the copy is out of date. A node
+ * that is a quorum by itself would ask nobody. */
 static bool copy_needs_peers(const struct sim_node *node)
 {
     return node->member.can_repair && node->member.kept_epoch == node->cluster->roster.epoch;

@@ -22,7 +22,8 @@ struct faults {
  * borrowed. */
 void faults_init(struct faults *faults, struct sim_cluster *cluster);
 
-/* Starts to inject faults. */
+/* Schedules the first fault of each kind that the options enable, and sets the hooks that strike
+ * right after a node's actions. With the option `roster`, it also starts the simulated operator. */
 void faults_start(struct faults *faults);
 
 /* Heals all faults of links and disks, and starts or thaws the nodes in `set`. Each other node is

@@ -222,8 +222,8 @@ static void client_think(struct register_client *client)
              client->turn, NULL);
 }
 
-/* Updates the longest wait and the longest gap. It is not called for a call without an answer,
- * because the client of such a call has left the node. */
+/* Updates the longest wait and the longest gap, when a client gets the answer that it waits for. A
+ * call is not measured if it ends as LOST, or if its client has given up before the answer. */
 static void measure(struct register_clients *clients, const struct register_call *call)
 {
     uint64_t wait_ns = now_of(clients) - call->called_ns;
@@ -354,7 +354,9 @@ static void draw_appending(struct register_clients *clients, struct register_cal
     }
 }
 
-/* Turns some appends into other writes. These draws have a generator of their own. */
+/* With the chance of the option register_mix, replaces a write of the key's next version (an
+ * "append") by a delete, a compare-and-set that expects no version, or a set of a chosen version.
+ * Its random numbers come from mix_prng, so that it takes none from the clients' main generator. */
 static void draw_mix(struct register_clients *clients, struct register_call *call)
 {
     const struct sim_options *options = clients->cluster->options;
@@ -421,8 +423,9 @@ static unsigned pick_node(struct register_client *client)
     return sim_cluster_draw_used(clients->cluster, clients->nodes, &clients->prng);
 }
 
-/* Sometimes adds a burst of sets to an append. Their deadlines differ, so that some sets of one
- * batch are given up while others still wait. */
+/* If `first` is a set of the key's next version, this sometimes sends a burst of further such sets
+ * to the same node, which proposes them as one batch. Their deadlines differ, so that some sets of
+ * that batch are given up while others still wait. */
 static void call_burst(struct register_clients *clients, const struct register_call *first)
 {
     const struct sim_options *options = clients->cluster->options;
@@ -559,9 +562,10 @@ static bool sweep_one(struct register_clients *clients, uint64_t key)
     return false;
 }
 
-/* Reads the versions that have become known during the final reading. A get may complete an
- * unfinished batch of versions, and so reveal versions that were not read yet, or were rightly
- * missing when they were read. Returns false if the node has no room for all these reads now. */
+/* Reads the versions that have become known since register_clients_sweep() began. A proposer may
+ * have left a batch of versions accepted, but not decided. One of the sweep's gets may finish that
+ * batch, and so reveal versions that were not read yet, or did not exist yet when they were read.
+ * Returns false if the node has no room for all these reads now. */
 static bool sweep_revealed(struct register_clients *clients, uint64_t key)
 {
     struct register_sweep *sweep = &clients->sweep;

@@ -40,7 +40,7 @@ struct register_call {
      * burst of sets. */
     unsigned node, client;
     bool answered;
-    /* The call has found the key without a version. */
+    /* The call has found that the key does not exist: it was never set, or is deleted. */
     bool absent;
     bool refused; /* The call has certainly had no effect. */
     bool done;    /* The call has done what was asked. */
@@ -57,13 +57,15 @@ struct register_client {
     uint64_t served_from; /* the value of `completed` when the check of liveness began */
 };
 
+/* The progress of register_clients_sweep(), which reads all versions once more at the end of a
+ * run. */
 struct register_sweep {
     unsigned node;
     uint64_t key;                         /* the next key to read */
     uint64_t versions[REGISTER_KEYS_MAX]; /* the next version to read of each key */
-    uint64_t first;                       /* the number of the first call of this final reading */
-    /* For each key, the versions up to this one were set before the final reading asked for
-     * them. */
+    uint64_t first;                       /* the number of the sweep's first call */
+    /* For each key, the versions up to known[key] existed before register_clients_sweep() asked for
+     * them. Higher versions that turn up must still be read. */
     uint64_t known[REGISTER_KEYS_MAX];
 };
 
@@ -82,14 +84,16 @@ struct register_clients {
     struct register_history histories[REGISTER_KEYS_MAX];
     uint64_t key_count;
     struct register_sweep sweep;
-    /* longest_wait_ns is the longest time that an operation has taken, not counting reads of a
-     * history. longest_gap_ns is the longest time in which no client's call returned, counted
-     * from the clients' start. Both are measured only until the clients first stop. */
+    /* longest_wait_ns is the longest time that an operation has taken, not counting HISTORY
+     * requests, which list a key's versions. longest_gap_ns is the longest time in which no
+     * client's call returned, counted from register_clients_start(). Neither is measured while the
+     * clients are stopped. */
     uint64_t longest_wait_ns, longest_gap_ns;
     uint64_t last_return_ns;
 };
 
-/* `cluster` is borrowed, and must be released before the clients. */
+/* `cluster` is borrowed. Keep `clients` until the cluster is released, because the closing nodes
+ * complete their open calls, which belong to `clients`. */
 void register_clients_init(struct register_clients *clients, struct sim_cluster *cluster);
 void register_clients_release(struct register_clients *clients);
 

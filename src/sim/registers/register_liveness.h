@@ -25,8 +25,8 @@ void register_liveness_sweep(struct register_clients *clients, unsigned node);
  * client has seen, and no deleted version. So this also tests that no node reports that too
  * early.
  *
- * In a run without a roster this does nothing, because only greetings start a catch-up, and such
- * a run has none.
+ * Without the option `roster` this does nothing. A catch-up begins only with a greeting, the
+ * message by which members introduce themselves, and nodes without that option send no greetings.
  */
 void register_convergence_await(struct register_clients *clients);
 

@@ -38,7 +38,7 @@ struct disk_name *disk_names_find(const struct disk_names *names, const char *pa
 /* Carries out a change. It does nothing if the name `from` does not exist. */
 void disk_names_change(struct disk_names *names, const struct disk_change *change);
 
-/* Makes `names` a copy of `from`. */
+/* Replaces all entries of `names` by those of `from`. The files are shared, not copied. */
 void disk_names_copy(struct disk_names *names, const struct disk_names *from);
 
 /* Removes the names whose directory does not exist. */

@@ -17,7 +17,7 @@
 
 #define SIM_NODES_MAX 9u /* Node ids go from 1 to this number. */
 
-/* Why a link is cut: several reasons may hold at a time, and each heals by itself. */
+/* Why a link is cut. Several reasons may hold at a time, and mending one leaves the others. */
 enum network_cut_reason { NETWORK_CUT_SCRIPT = 1, NETWORK_CUT_PARTITION = 2, NETWORK_CUT_CLOG = 4 };
 
 struct network_weather { /* The delays and faults of a link. Chances are per million. */
@@ -32,14 +32,16 @@ struct network_weather { /* The delays and faults of a link. Chances are per mil
 struct network_lane {
     uint64_t last_arrival_ns;
     uint64_t free_ns; /* when all packets that wait in this lane will have been sent */
-    bool is_dead;     /* its connection loses all packets, until the owner replaces it */
+    /* The lane stands for a broken connection, and loses all packets. etcd_links.c clears this flag
+     * when the connection is replaced. */
+    bool is_dead;
 };
 
 struct network_link {
     struct network_weather weather;
     unsigned cut;                 /* the bits of enum network_cut_reason; 0: not cut */
     struct network_lane lanes[2]; /* lanes[1] carries the urgent packets */
-    uint64_t delivered;           /* the number of packets that have arrived */
+    uint64_t delivered;
 };
 
 typedef void network_deliver(void *context, unsigned from, unsigned to, const uint8_t *bytes,

@@ -76,7 +76,8 @@ int sim_wire_read(struct sim_wire *wire, decree_node_id from, decree_node_id to,
                   const uint8_t *bytes, size_t size, struct peer_letter *ret_letter)
 {
     assert(from != to);
-    assert(wire->frame == NULL); /* the previous letter must have been dropped */
+    /* The caller must have freed the previous decoded message with sim_wire_drop(). */
+    assert(wire->frame == NULL);
     return wire->kind == WIRE_FRAME ? read_frame(wire, from, to, bytes, size, ret_letter)
                                     : wire->ops->read(wire, from, to, bytes, size, ret_letter);
 }

@@ -17,7 +17,8 @@
 
 struct sim_wire;
 
-/* The functions for the kinds 1 and 2. Each works like the sim_wire_ function of the same name. */
+/* The functions for the wire formats protobuf (kind 1) and JSON (kind 2). Each works like the
+ * sim_wire_ function of the same name. */
 struct sim_wire_ops {
     void (*init)(struct sim_wire *wire);
     void (*release)(struct sim_wire *wire);
@@ -43,7 +44,8 @@ void sim_wire_release(struct sim_wire *wire);
 /* Encodes the message into wire->bytes. Errors: as encoder_encode(). */
 int sim_wire_write(struct sim_wire *wire, const struct peer_message *message);
 
-/* Decodes the bytes into a letter. Call sim_wire_drop() before the next read. Errors: CORRUPT. */
+/* Decodes the bytes into *ret_letter, a message with its storage. Free it with sim_wire_drop()
+ * before the next read. Errors: CORRUPT. */
 int sim_wire_read(struct sim_wire *wire, decree_node_id from, decree_node_id to,
                   const uint8_t *bytes, size_t size, struct peer_letter *ret_letter);
 void sim_wire_drop(struct sim_wire *wire, const struct peer_letter *letter);
