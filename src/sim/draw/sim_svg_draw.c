@@ -132,7 +132,7 @@ static void put_text(FILE *out, const char *text)
     }
 }
 
-static void descapes_html(FILE *out, const char *class, int x, int y, const char *text)
+static void draw_text(FILE *out, const char *class, int x, int y, const char *text)
 {
     fprintf(out, "<text class=\"%s\" x=\"%d\" y=\"%d\">", class, x, y);
     put_text(out, text);
@@ -189,7 +189,7 @@ static void draw_title(const struct drawing *drawing, const char *title)
             end = next;
         memcpy(end, " ...", 5);
     }
-    descapes_html(drawing->out, "title", 20, 26, text);
+    draw_text(drawing->out, "title", 20, 26, text);
 }
 
 static void draw_head(const struct drawing *drawing, const char *title)
@@ -247,18 +247,18 @@ static void draw_legend(const struct drawing *drawing)
 
     for (size_t i = 0; i < sizeof(arrows) / sizeof(arrows[0]); i++, x += 116) {
         draw_arrow(out, arrows[i].class, x, 46, x + 30, 46);
-        descapes_html(out, arrows[i].class, x + 38, 50, arrows[i].text);
+        draw_text(out, arrows[i].class, x + 38, 50, arrows[i].text);
     }
     draw_cross(out, "cross", x + 6, 46, 4);
-    descapes_html(out, "note", x + 18, 50, "lost");
+    draw_text(out, "note", x + 18, 50, "lost");
     draw_cross(out, "crash", 30, 66, 5);
-    descapes_html(out, "failed", 44, 70, "crash");
+    draw_text(out, "failed", 44, 70, "crash");
     fprintf(out, "<circle class=\"start\" cx=\"112\" cy=\"66\" r=\"4\"/>\n");
-    descapes_html(out, "note", 124, 70, "start");
+    draw_text(out, "note", 124, 70, "start");
     fprintf(out, "<rect class=\"sync\" x=\"189\" y=\"62\" width=\"7\" height=\"7\"/>\n");
-    descapes_html(out, "note", 204, 70, "records synced");
-    descapes_html(out, "leads", 330, 70, "leads");
-    descapes_html(out, "decided", 400, 70, "decided up to a slot");
+    draw_text(out, "note", 204, 70, "records synced");
+    draw_text(out, "leads", 330, 70, "leads");
+    draw_text(out, "decided", 400, 70, "decided up to a slot");
 }
 
 static const char *line_class(enum sim_mark state)
@@ -284,7 +284,7 @@ static void draw_lines(const struct drawing *drawing)
         char name[16];
 
         snprintf(name, sizeof(name), "n%u", node);
-        descapes_html(drawing->out, "node", x_of(node), HEAD_HEIGHT - 20, name);
+        draw_text(drawing->out, "node", x_of(node), HEAD_HEIGHT - 20, name);
         for (uint32_t i = 0; i < svg->mark_count; i++) {
             const struct sim_svg_mark *mark = &svg->marks[i];
 
@@ -306,7 +306,7 @@ static void draw_times(const struct drawing *drawing)
     for (uint32_t i = 0; i < drawing->count; i++) {
         snprintf(text, sizeof(text), "%" PRIu64 ".%03" PRIu64 " ms",
                  drawing->moments[i].at_ns / 1000000, drawing->moments[i].at_ns / 1000 % 1000);
-        descapes_html(drawing->out, "time", MARGIN_LEFT - 4, drawing->moments[i].y + 4, text);
+        draw_text(drawing->out, "time", MARGIN_LEFT - 4, drawing->moments[i].y + 4, text);
     }
 }
 
@@ -341,7 +341,7 @@ static void draw_message(const struct drawing *drawing, const struct sim_svg_mes
 
 /* Returns true if this message needs no label of its own, because its sender has just sent an equal
  * message in the same direction. */
-static bool has_text(const struct sim_svg *svg, uint32_t index)
+static bool repeats_label(const struct sim_svg *svg, uint32_t index)
 {
     const struct sim_svg_message *message = &svg->messages[index];
 
@@ -461,7 +461,7 @@ void sim_svg_draw(const struct sim_svg *svg, FILE *out, const char *title)
     for (uint32_t i = 0; i < svg->message_count; i++)
         draw_message(&drawing, &svg->messages[i]);
     for (uint32_t i = 0; i < svg->message_count; i++)
-        if (!has_text(svg, i))
+        if (!repeats_label(svg, i))
             draw_message_text(&drawing, &svg->messages[i]);
     for (uint32_t i = 0; i < svg->mark_count; i++) {
         if (svg->marks[i].node != 0)
