@@ -249,7 +249,7 @@ def test_rotated_snapshots_make_room_but_the_newest_stays(make_cluster, small_di
         assert done.returncode == status, done.stderr
         return " ".join(sorted(set(os.listdir(small_disk)) - {"other", "db-notes", "db-link", "ballast"}))
 
-    node.client.put(b"a", bytes(200000))
+    node.client.put(b"a", bytes(196000))
     save("other")
     (small_disk / "db-notes").write_text("no snapshot")
     (small_disk / "db-link").symlink_to("other")

@@ -187,29 +187,29 @@ def test_du_warns_at_a_member_that_may_be_behind(make_cluster):
 
 
 def test_a_change_of_members_is_no_change_of_the_leader(make_cluster):
-    cluster = make_cluster(3, CALM).started()
+    cluster = make_cluster(4, CALM).started()
     wait_until(lambda: all("state=settled" in node.text_of_log() for node in cluster.nodes), 60, "the founding ends")
     leader = cluster.wait_for_leader()
+    removed, *followers = [node for node in cluster.nodes if node is not leader]
     decree = Commands("--endpoints", leader.endpoint)
 
-    def changes():
-        counts = {}
-        for node in cluster.nodes:
-            node.client.put(b"k", b"v", timeout=60)  # The member then knows the present leader.
-            with urllib.request.urlopen(f"http://{node.endpoint}/metrics", timeout=SECONDS) as page:
-                counts[node] = int(re.search(rb"^etcd_server_leader_changes_seen_total (\d+)", page.read(), re.M)[1])
-        return counts
-    before, ballots = changes(), leader.ballots()
-    decree("member", "set", f"n1,n2,n3,n4=127.0.0.1:{free_ports(1)[0]}", "--no-wait")
-    wait_until(lambda: "n4 was added, but has not joined" in warnings(leader).get("peer_lost", ""), 60, "n4 is named")
-    decree("member", "set", "n1,n2,n3")
-    assert changes() == before
+    def count_changes(node):
+        node.client.put(b"k", b"v", timeout=60)
+        wait_until(lambda: node.ballots()[1] == cluster.wait_for_leader().ballots()[1], 60, "it follows the present ballot")
+        with urllib.request.urlopen(f"http://{node.endpoint}/metrics", timeout=SECONDS) as page:
+            return int(re.search(rb"^etcd_server_leader_changes_seen_total (\d+)", page.read(), re.M)[1])
+    before, ballots = {node: count_changes(node) for node in (leader, *followers)}, leader.ballots()
+    names = ",".join(node.name for node in before)
+    decree("member", "set", names)
+    removed.wait()
+    assert {node: count_changes(node) for node in before} == before
     assert leader.ballots() != ballots and cluster.wait_for_leader() is leader
 
+    decree("member", "set", f"{names},n5=127.0.0.1:{free_ports(1)[0]}", "--no-wait")
+    wait_until(lambda: "n5 was added, but has not joined" in warnings(leader).get("peer_lost", ""), 60, "n5 is named")
     leader.kill()
-    cluster.nodes.remove(leader)
     cluster.wait_for_leader()
-    assert all(count > before[node] for node, count in changes().items())
+    assert all(count_changes(node) > before[node] for node in followers)
 
 
 def test_streams_that_fail_are_named(make_cluster):

@@ -180,22 +180,19 @@ static int du_print(const Decree__V1__UsageReport *report, ProtobufCBinaryData p
 }
 
 /* A member reports its own copy of the store, so that du also works without a quorum. That copy is
- * old if the member is cut off or its disk is full. A linearizable read then fails. */
+ * old if the member is cut off or its disk is full. A linearizable read then fails. This one
+ * reads the members, so that `decree top` does not show it as a client's load. */
 static void du_warn_if_behind(const struct client *answered)
 {
-    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    Etcdserverpb__RangeResponse *response;
+    Decree__V1__MembersReport *members;
     struct client *client;
     enum grpc_status code;
-    uint8_t key = 0;
 
     if (client_new_probe(&client, answered, CONFIRM_MS) != 0)
         return;
-    request.key = (ProtobufCBinaryData){1, &key};
-    request.count_only = true;
-    code = client_range(client, &request, &response);
+    code = client_members_status(client, true, &members);
     if (code == GRPC_OK)
-        etcdserverpb__range_response__free_unpacked(response, NULL);
+        decree__v1__members_report__free_unpacked(members, NULL);
     if (code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED)
         fprintf(
             stderr,
