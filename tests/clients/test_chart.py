@@ -244,7 +244,7 @@ def test_a_lost_majority_without_tls(network):
 @pytest.mark.parametrize("values, complaint", [
     ("replicas=0", "replicas"), ("replicaCount=3", "replicaCount"), ("storage.size=10", "size"),
     ("tls.certManager=true", "needs tls.enabled"), ("recoverPod=2x", "one of db-0, db-1, db-2."),
-    ("recoverPod=db-3", "Keep the number"), ("recoverPod=db-02", "must be one of"), ("backup.keep=0", "keep"),
+    ("recoverPod=db-3", "number of members"), ("recoverPod=db-02", "must be one of"), ("backup.keep=0", "keep"),
     ("recoverPod=db-1,restoreFile=x", "not both"), ("auth.enabled=true", "needs rootPasswordSecret"),
     ("image.digest=1", "digest"), ("newStoreRevision=-1", "newStoreRevision"),
     ("image.repository=decree:1", "image.tag"), ("image.repository=example.com:5000/decree:v1", "image.tag"),
