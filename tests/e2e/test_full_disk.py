@@ -274,7 +274,7 @@ def test_rotated_snapshots_make_room_but_the_newest_stays(make_cluster, small_di
     assert {"other", "db-notes", "db-link"} <= set(os.listdir(small_disk))
     subprocess.run([DECREE, "snapshot", "status", small_disk / "db-6"], check=True)
 
-    node = make_cluster(1).started().nodes[0]  # Another cluster makes room only among its own snapshots, if just one other is left.
+    node = make_cluster(1).started().nodes[0]  # Another cluster leaves the last snapshot of the first, even on a full disk.
     for _ in range(5):
         node.client.put(b"a", b"")
     assert save("db-8") == "db-6 db-8"
