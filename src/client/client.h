@@ -171,9 +171,9 @@ typedef bool client_members_take(void *context, Decree__V1__MembersReport *repor
 enum grpc_status client_members_observe(struct client *client, uint64_t silence_ms,
                                         client_members_take *take, void *context);
 
-/* Receives one blob of a snapshot; the blob is borrowed. `left` is the number of bytes still to
- * come, not counting the final blob, which holds the SHA-256. Returns false to end the stream. */
-typedef bool client_blob(void *context, uint64_t left, const uint8_t *data, size_t size);
+/* Receives one message of a snapshot, which is borrowed. Its remaining_bytes do not count the final
+ * blob, which holds the SHA-256. Returns false to end the stream. */
+typedef bool client_blob(void *context, const Etcdserverpb__SnapshotResponse *response);
 
 enum client_snapshot_form {
     CLIENT_SNAPSHOT_ETCD = 1,

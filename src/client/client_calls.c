@@ -170,8 +170,7 @@ static bool take_blob(void *context, const uint8_t *message, size_t size)
     taker->is_malformed = response == NULL;
     if (response == NULL)
         return false;
-    more = taker->take(taker->context, response->remaining_bytes, response->blob.data,
-                       response->blob.len);
+    more = taker->take(taker->context, response);
     etcdserverpb__snapshot_response__free_unpacked(response, NULL);
     return more;
 }

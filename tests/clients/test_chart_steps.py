@@ -590,6 +590,17 @@ def test_story_of_an_installation_whose_request_for_an_empty_store_returns(opera
     operator.town.until(lambda: len(operator.identities) == 2, "the second store serves")
 
 
+def test_story_of_notes_that_do_not_know_whether_members_have_left(operator):
+    assert operator.install(3)
+    operator.wait_until_whole()
+    operator.flags = ["--no-hooks"]
+    assert operator.upgrade("replicas=1")
+    assert "keep all claims" in operator.output and "delete pvc" not in operator.output
+    operator.flags = []
+    assert operator.upgrade("replicas=3")
+    operator.wait_until_whole()
+
+
 def test_story_of_wrong_and_withdrawn_requests_for_an_empty_store(town):
     operator = Operator(town, has_backups=False)
     assert operator.deploy("install", "replicas=1,manualFounding=true,extraArgs={--nonsense}", None)  # The pod cannot run.

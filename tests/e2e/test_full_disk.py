@@ -2,6 +2,7 @@
 """test_full_disk.py -- a full disk: nothing acknowledged is lost, and space is all it takes to go on."""
 import json
 import os
+import shutil
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -274,9 +275,30 @@ def test_rotated_snapshots_make_room_but_the_newest_stays(make_cluster, small_di
     assert {"other", "db-notes", "db-link"} <= set(os.listdir(small_disk))
     subprocess.run([DECREE, "snapshot", "status", small_disk / "db-6"], check=True)
 
-    node = make_cluster(1).started().nodes[0]  # Another cluster leaves the last snapshot of the first, even on a full disk.
-    for _ in range(5):
-        node.client.put(b"a", b"")
-    assert save("db-8") == "db-6 db-8"
-    node.client.put(b"c", bytes(1000000))
-    assert save("db-9", 74) == "db-6 db-8"
+
+@pytest.mark.parametrize("begins", ["empty", "restored", "recovered"])
+def test_only_a_cluster_that_began_with_data_makes_room_among_the_snapshots_of_another(make_cluster, small_disk, begins):
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+
+    def save(name):
+        done = subprocess.run([DECREE, "snapshot", "save", name, "--rotate=db-*", "--keep=3", "--endpoints", node.endpoint],
+                              cwd=small_disk, capture_output=True, text=True, timeout=120)
+        assert done.returncode == 0 or (done.returncode == 74 and "snapshots of another cluster" in done.stderr), done.stderr
+        return " ".join(sorted(file.name for file in small_disk.glob("db-*")))
+
+    node.client.put(b"a", bytes(200000))
+    assert [save(f"db-{number}") for number in (1, 2, 3)][-1] == "db-1 db-2 db-3"
+    node.terminate()
+    if begins == "recovered":
+        subprocess.run([DECREE, "recover", "--data", node.data], check=True)
+    else:
+        shutil.rmtree(node.data)
+    if begins == "restored":
+        subprocess.run([DECREE, "snapshot", "restore", small_disk / "db-3", "--data", node.data, "--name", node.name,
+                        "--cluster", cluster.spec], check=True)
+    cluster.started()
+    fill(small_disk)
+    assert save("db-4") == ("db-1 db-2 db-3" if begins == "empty" else "db-2 db-3 db-4")
+    node.client.put(b"b", bytes(1000000))
+    assert save("db-5") == ("db-1 db-2 db-3" if begins == "empty" else "db-3 db-4")

@@ -71,7 +71,7 @@ networkPolicy: true
 backup:
   enabled: false
   schedule: "17 * * * *"
-  # So many snapshots stay. In a full claim the oldest make room for the next, but the newest always stays.
+  # So many snapshots of the present store stay. In a full claim the oldest make room for the next, but the newest always stays.
   keep: 24
   # An existing claim for the snapshots. By default the chart makes NAME-backups, and leaves it when it is uninstalled.
   claim: ""

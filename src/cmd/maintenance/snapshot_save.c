@@ -30,7 +30,7 @@ enum { KEY_ROTATE = 0x300, KEY_KEEP, KEY_FALLBACK };
 static const struct argp_option options[] = {
     {"rotate", KEY_ROTATE, "PATTERN", 0,
      "Delete old snapshots in FILE's folder whose names match, such as 'db-*'. Those of another cluster stay. On a full disk, "
-     "the oldest make room, but the newest of each cluster always stays",
+     "the oldest make room; the newest always stays",
      1},
     {"keep", KEY_KEEP, "N", 0, "With --rotate: how many stay after a save, including FILE", 1},
     {"fallback", KEY_FALLBACK, "HOST:PORT,...", 0,
@@ -115,9 +115,11 @@ static void take_sum(struct saving *saving, const uint8_t *data, size_t size)
     saving->sum_is_right = size == SHA256_BYTES && memcmp(saving->sum, data, size) == 0;
 }
 
-static bool take_blob(void *context, uint64_t left, const uint8_t *data, size_t size)
+static bool take_blob(void *context, const Etcdserverpb__SnapshotResponse *response)
 {
     struct saving *saving = context;
+    const uint8_t *data = response->blob.data;
+    size_t size = response->blob.len;
 
     if (saving->sum_came)
         saving->sum_is_right = false; /* no data may follow the sum */
@@ -125,7 +127,7 @@ static bool take_blob(void *context, uint64_t left, const uint8_t *data, size_t 
         take_sum(saving, data, size);
     else
         sha256_add(saving->sha256, data, size);
-    saving->all_came = left == 0;
+    saving->all_came = response->remaining_bytes == 0;
     saving->write_status = snapshot_target_write(&saving->target, data, size);
     saving->size += saving->write_status == EXIT_OK ? size : 0;
     return saving->write_status == EXIT_OK;
@@ -206,6 +208,27 @@ static void warn_if_outside_series(const struct save_arguments *arguments)
             "Give each snapshot a new name that matches\n");
 }
 
+static bool take_cluster(void *context, const Etcdserverpb__SnapshotResponse *response)
+{
+    *(struct series_cluster *)context = (struct series_cluster){response->identity,
+                                                                response->began_with_data};
+    return false;
+}
+
+/* Learns the server's cluster from the first message of a snapshot. A failed save may not have
+ * received one, because a full disk can refuse even an empty file. */
+static struct series_cluster ask_cluster(const struct save_arguments *arguments)
+{
+    struct series_cluster cluster = {0};
+    struct client *client;
+
+    if (client_connect(&arguments->settings, &client) != EXIT_OK)
+        return cluster;
+    (void)client_snapshot(client, CLIENT_SNAPSHOT_NAMED, SILENCE_MS, take_cluster, &cluster);
+    client_free(client);
+    return cluster;
+}
+
 /* Saves the snapshot. With --rotate, if the disk is full, it deletes old snapshots and tries
  * again. Each time it frees at least as much as the failed attempt had written, so few attempts
  * are needed.
@@ -216,18 +239,22 @@ static void warn_if_outside_series(const struct save_arguments *arguments)
 static int save(struct saving *saving, const struct save_arguments *arguments)
 {
     int status = save_once(saving, arguments);
+    struct series_cluster cluster = {0};
 
     if (arguments->pattern == NULL)
         return status;
+    if (saving->target.is_full)
+        cluster = ask_cluster(arguments);
     while (saving->target.is_full) {
         bool has_deleted = false;
 
-        if (snapshot_series_make_room(arguments->file, arguments->pattern, saving->size,
+        if (snapshot_series_make_room(arguments->file, arguments->pattern, cluster, saving->size,
                                       &has_deleted) != EXIT_OK)
             return status;
         if (!has_deleted)
             return command_fail(
-                status, "decree: the newest snapshot stays, so the disk needs room for two\n");
+                status,
+                "decree: the newest snapshot stays, so the disk needs room for two of this cluster\n");
         status = save_once(saving, arguments);
     }
     /* After a save to a pipe, keep the old snapshots: no new file replaces them. */

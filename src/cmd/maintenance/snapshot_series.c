@@ -42,10 +42,13 @@ struct series {
     struct stat own;
     /* The file being saved is complete, and counts as the newest. */
     bool is_saved;
-    struct snapshot_origin saved; /* the origin of that file; all zero unless is_saved */
+    struct snapshot_origin saved; /* the origin of that file; its revision is 0 unless is_saved */
+    bool may_delete_others;       /* Snapshots of other clusters may be deleted too. */
     struct series_file *files;
     size_t count, capacity;
     uint64_t deleted_count, deleted_bytes;
+    /* The number of snapshots that are of another cluster, or have a file NAME.keep. */
+    uint64_t foreign_count;
 };
 
 static int series_fail(const struct series *series, const char *verb, const char *name)
@@ -109,10 +112,12 @@ static int series_visit(struct series *series, const char *name)
     (void)snprintf(file.name, sizeof(file.name), "%s", name);
     if (is_part)
         return found.st_mtime < time(NULL) - PART_SECONDS ? series_delete(series, &file) : EXIT_OK;
-    return file.bytes > BLOCK_BYTES && file.bytes % BLOCK_BYTES == SHA256_BYTES &&
-                   !series_keeps(series, name)
-               ? series_add(series, &file)
-               : EXIT_OK;
+    if (file.bytes <= BLOCK_BYTES || file.bytes % BLOCK_BYTES != SHA256_BYTES)
+        return EXIT_OK;
+    if (!series_keeps(series, name))
+        return series_add(series, &file);
+    series->foreign_count++;
+    return EXIT_OK;
 }
 
 static int series_compare(const void *left, const void *right)
@@ -180,16 +185,17 @@ static int series_delete_replaced(struct series *series, const char *file, uint6
 {
     int status;
 
-    if (series->count == 0 || series->count + series->is_saved <= kept)
+    if (series->count == 0 || (series->is_saved && series->count < kept))
         return EXIT_OK;
     status = series_read_all(series, file);
     for (size_t i = 0; status == EXIT_OK && i < series->count && series->deleted_bytes <= bytes;
          i++) {
         const struct series_file *old = &series->files[i];
+        bool is_foreign = is_of_other_cluster(old->origin, series->saved);
 
-        if (series->is_saved && is_of_other_cluster(old->origin, series->saved))
-            fprintf(stderr,
-                    "warning: %s/%s stays until you delete it, because it is of another cluster\n",
+        series->foreign_count += is_foreign;
+        if (is_foreign && !series->may_delete_others)
+            fprintf(stderr, "warning: %s/%s stays, because it is of another cluster\n",
                     series->folder, old->name);
         else if (series_count_successors(series, i) >= kept)
             status = series_delete(series, old);
@@ -230,12 +236,19 @@ int snapshot_series_trim(const char *file, const char *pattern, uint64_t count)
     return series_shorten(&series, file, count, UINT64_MAX);
 }
 
-int snapshot_series_make_room(const char *file, const char *pattern, uint64_t bytes,
-                              bool *ret_has_deleted)
+int snapshot_series_make_room(const char *file, const char *pattern, struct series_cluster cluster,
+                              uint64_t bytes, bool *ret_has_deleted)
 {
-    struct series series = {.pattern = pattern};
+    struct series series = {.pattern = pattern,
+                            .saved.identity = cluster.identity,
+                            .may_delete_others = cluster.began_with_data};
     int status = series_shorten(&series, file, 1, bytes);
 
+    if (status == EXIT_OK && series.deleted_count == 0 && series.foreign_count > 0)
+        fprintf(stderr,
+                "decree: snapshots of another cluster, or with a file FILE" BACKUP_KEEP_ENDING
+                ", take room in '%s'. Move them away, or delete those that you do not need\n",
+                series.folder);
     if (status == EXIT_OK)
         *ret_has_deleted = series.deleted_count > 0;
     return status;

@@ -7,8 +7,10 @@
  * the good snapshots.
  *
  * If a snapshot names its cluster, only newer ones of that cluster count. So an emptied or restored
- * store never displaces the snapshots of the store before it. They all stay while the disk has room.
- * On a full disk all but the newest may go, because the new store would otherwise have no backup.
+ * store never displaces the snapshots of the store before it.
+ *
+ * There is one exception. On a full disk, a restored or recovered cluster may delete all but the
+ * newest snapshot of another cluster. It carries the data on, and would otherwise have no backup.
  *
  * Only a plain file with the size of a whole snapshot counts, so that other files stay.
  * NAME stays, and does not count, while a file NAME.keep exists.
@@ -26,11 +28,15 @@
 /* Deletes all snapshots but `file`, which has just been saved, and the newest count - 1 others. */
 int snapshot_series_trim(const char *file, const char *pattern, uint64_t count);
 
-/*
- * Makes room for another attempt to save `file`. It deletes more than `bytes` of old snapshots, if
- * it can.
- */
-int snapshot_series_make_room(const char *file, const char *pattern, uint64_t bytes,
-                              bool *ret_has_deleted);
+/* What a server has said about its cluster; all zero if it has said nothing. */
+struct series_cluster {
+    uint64_t identity;
+    bool began_with_data; /* It was restored or recovered. */
+};
+
+/* Makes room for another attempt to save `file`, a snapshot of `cluster`. It deletes more than
+ * `bytes` of old snapshots, if it can. */
+int snapshot_series_make_room(const char *file, const char *pattern, struct series_cluster cluster,
+                              uint64_t bytes, bool *ret_has_deleted);
 
 #endif

@@ -22,13 +22,13 @@ struct full_saving {
     char sentence[SENTENCE_BYTES];
 };
 
-static bool full_take_blob(void *context, uint64_t left, const uint8_t *data, size_t size)
+static bool full_take_blob(void *context, const Etcdserverpb__SnapshotResponse *response)
 {
     struct full_saving *saving = context;
 
-    (void)left;
     return !atomic_load(&saving->job->is_cancelled) &&
-           snapshot_target_write(&saving->target, data, size) == EXIT_OK;
+           snapshot_target_write(&saving->target, response->blob.data, response->blob.len) ==
+               EXIT_OK;
 }
 
 /* Checks that the server belongs to the expected cluster. Like the functions below, it returns NULL
