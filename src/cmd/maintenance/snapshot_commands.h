@@ -11,7 +11,7 @@ int snapshot_status(int argc, char **argv);
 int snapshot_restore(int argc, char **argv);
 int snapshot_convert(int argc, char **argv);
 
-/* Says of which store a snapshot is, and of which moment. */
+/* The cluster from which a snapshot was saved, and its revision at that time. */
 struct snapshot_origin {
     uint64_t identity; /* of the cluster, or 0 if the file does not name it */
     int64_t revision;  /* 0 if the file is damaged */

@@ -28,7 +28,7 @@
 /* Deletes all snapshots but `file`, which has just been saved, and the newest count - 1 others. */
 int snapshot_series_trim(const char *file, const char *pattern, uint64_t count);
 
-/* What a server has said about its cluster; all zero if it has said nothing. */
+/* The cluster of the server that is being saved. It is all zero if the server does not report it. */
 struct series_cluster {
     uint64_t identity;
     bool began_with_data; /* It was restored or recovered. */
