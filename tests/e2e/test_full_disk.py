@@ -244,10 +244,10 @@ def test_a_full_disk_stops_the_registers_of_a_single_node_too(make_cluster, smal
 def test_rotated_snapshots_make_room_but_the_newest_stays(make_cluster, small_disk):
     node = make_cluster(1).started().nodes[0]
 
-    def save(name, status=0, flags=("--rotate=db-*", "--keep=4")):
+    def save(name, status=0, flags=("--rotate=db-*", "--keep=4"), hint=""):
         done = subprocess.run([DECREE, "snapshot", "save", name, *flags, "--endpoints", node.endpoint, "--timeout=20s"],
                               cwd=small_disk, capture_output=True, text=True)
-        assert done.returncode == status, done.stderr
+        assert done.returncode == status and hint in done.stderr, done.stderr
         return " ".join(sorted(set(os.listdir(small_disk)) - {"other", "db-notes", "db-link", "ballast"}))
 
     node.client.put(b"a", bytes(196000))
@@ -271,34 +271,44 @@ def test_rotated_snapshots_make_room_but_the_newest_stays(make_cluster, small_di
     node.client.put(b"b", bytes(100000))
     assert save("db-6") == "db-4 db-5 db-6"
     node.client.put(b"c", bytes(1000000))
-    assert save("db-7", 74) == "db-6"
+    assert save("db-7", 74, hint="room for two") == "db-6"
+    assert save("new-1", 74, ["--rotate=new-*", "--keep=1"], "no old snapshot") == "db-6"
     assert {"other", "db-notes", "db-link"} <= set(os.listdir(small_disk))
     subprocess.run([DECREE, "snapshot", "status", small_disk / "db-6"], check=True)
 
 
-@pytest.mark.parametrize("begins", ["empty", "restored", "recovered"])
-def test_only_a_cluster_that_began_with_data_makes_room_among_the_snapshots_of_another(make_cluster, small_disk, begins):
+@pytest.mark.parametrize(("begins", "flags"), [("empty", []), ("empty", ["--native"]), ("empty, then recovered", []),
+                                               ("restored", []), ("recovered", [])])
+def test_a_full_disk_costs_no_snapshot_of_the_store_before(make_cluster, small_disk, begins, flags):
+    """A native snapshot does not name its cluster, like one of release 0.3.0. Only its revision protects it."""
     cluster = make_cluster(1).started()
     node = cluster.nodes[0]
 
-    def save(name):
-        done = subprocess.run([DECREE, "snapshot", "save", name, "--rotate=db-*", "--keep=3", "--endpoints", node.endpoint],
+    def save(name, status, *more):
+        done = subprocess.run([DECREE, "snapshot", "save", name, "--rotate=db-*", "--keep=3", "--endpoints", node.endpoint, *more],
                               cwd=small_disk, capture_output=True, text=True, timeout=120)
-        assert done.returncode == 0 or (done.returncode == 74 and "snapshots of another cluster" in done.stderr), done.stderr
+        assert done.returncode == status, done.stderr
+        assert status == 0 or "Move them away" in done.stderr
         return " ".join(sorted(file.name for file in small_disk.glob("db-*")))
 
+    for _ in range(3):
+        node.client.put(b"small", b"value")
     node.client.put(b"a", bytes(200000))
-    assert [save(f"db-{number}") for number in (1, 2, 3)][-1] == "db-1 db-2 db-3"
+    assert [save(f"db-{number}", 0, *flags) for number in (1, 2, 3)][-1] == "db-1 db-2 db-3"
     node.terminate()
-    if begins == "recovered":
-        subprocess.run([DECREE, "recover", "--data", node.data], check=True)
-    else:
+    if begins != "recovered":
         shutil.rmtree(node.data)
     if begins == "restored":
-        subprocess.run([DECREE, "snapshot", "restore", small_disk / "db-3", "--data", node.data, "--name", node.name,
+        subprocess.run([DECREE, "snapshot", "restore", small_disk / "db-1", "--data", node.data, "--name", node.name,
                         "--cluster", cluster.spec], check=True)
+    if begins == "empty, then recovered":
+        cluster.started()
+        node.terminate()
+    if begins.endswith("recovered"):
+        subprocess.run([DECREE, "recover", "--data", node.data], check=True)
     cluster.started()
     fill(small_disk)
-    assert save("db-4") == ("db-1 db-2 db-3" if begins == "empty" else "db-2 db-3 db-4")
-    node.client.put(b"b", bytes(1000000))
-    assert save("db-5") == ("db-1 db-2 db-3" if begins == "empty" else "db-3 db-4")
+    assert save("db-4", 74) == "db-1 db-2 db-3"
+    for name in ("db-1", "db-2"):
+        (small_disk / name).unlink()
+    assert save("db-4", 0) == "db-3 db-4"

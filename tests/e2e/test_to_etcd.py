@@ -162,6 +162,14 @@ def test_the_same_calls_give_the_hash_of_etcd(servers):
         assert json.loads(run(DECREE, "hash", "--endpoints", node.endpoint, *words).stdout)[0]["HashKV"]["hash"] == wanted
 
 
+def test_etcd_restores_a_snapshot_that_names_its_cluster(servers, tmp_path):
+    node = servers.decree()
+    node.client.put(b"key", b"value")
+    file = saved(node, tmp_path / "db-1", "--rotate=db-*", "--keep=1")
+    assert b"decreeCluster" in file.read_bytes()
+    assert pairs(servers.etcd(file).client) == pairs(node.client)
+
+
 def test_the_hash_stays_after_a_bumped_revision(servers, tmp_path):
     """The test builds the database that `etcdutl snapshot restore --bump-revision` would leave. etcd 3.4.23 lacks that flag."""
     (tmp_path / "db").write_bytes(database(

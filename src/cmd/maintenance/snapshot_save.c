@@ -208,62 +208,6 @@ static void warn_if_outside_series(const struct save_arguments *arguments)
             "Give each snapshot a new name that matches\n");
 }
 
-static bool take_cluster(void *context, const Etcdserverpb__SnapshotResponse *response)
-{
-    *(struct series_cluster *)context = (struct series_cluster){response->identity,
-                                                                response->began_with_data};
-    return false;
-}
-
-/* Learns the server's cluster from the first message of a snapshot. A failed save may not have
- * received one, because a full disk can refuse even an empty file. */
-static struct series_cluster ask_cluster(const struct save_arguments *arguments)
-{
-    struct series_cluster cluster = {0};
-    struct client *client;
-
-    if (client_connect(&arguments->settings, &client) != EXIT_OK)
-        return cluster;
-    (void)client_snapshot(client, CLIENT_SNAPSHOT_NAMED, SILENCE_MS, take_cluster, &cluster);
-    client_free(client);
-    return cluster;
-}
-
-/* Saves the snapshot. With --rotate, if the disk is full, it deletes old snapshots and tries
- * again. Each time it frees at least as much as the failed attempt had written, so few attempts
- * are needed.
- *
- * An attempt cannot resume the last one, but starts from the beginning. On a network file
- * system, the error may concern earlier writes, so the bytes written so far may be incomplete.
- */
-static int save(struct saving *saving, const struct save_arguments *arguments)
-{
-    int status = save_once(saving, arguments);
-    struct series_cluster cluster = {0};
-
-    if (arguments->pattern == NULL)
-        return status;
-    if (saving->target.is_full)
-        cluster = ask_cluster(arguments);
-    while (saving->target.is_full) {
-        bool has_deleted = false;
-
-        if (snapshot_series_make_room(arguments->file, arguments->pattern, cluster, saving->size,
-                                      &has_deleted) != EXIT_OK)
-            return status;
-        if (!has_deleted)
-            return command_fail(
-                status,
-                "decree: the newest snapshot stays, so the disk needs room for two of this cluster\n");
-        status = save_once(saving, arguments);
-    }
-    /* After a save to a pipe, keep the old snapshots: no new file replaces them. */
-    if (status != EXIT_OK || saving->target.part[0] == '\0')
-        return status;
-    warn_if_outside_series(arguments);
-    return snapshot_series_trim(arguments->file, arguments->pattern, arguments->kept_count);
-}
-
 /* Asks a server for its store's revision. Returns 0 if the server does not tell it. */
 static int64_t ask_revision(const struct client_settings *settings)
 {
@@ -283,6 +227,58 @@ static int64_t ask_revision(const struct client_settings *settings)
     }
     client_free(client);
     return revision;
+}
+
+static bool take_identity(void *context, const Etcdserverpb__SnapshotResponse *response)
+{
+    struct snapshot_origin *cluster = context;
+
+    cluster->identity = response->identity;
+    return false;
+}
+
+/* Asks the server for its revision and its cluster. The cluster is in the first message of a
+ * snapshot. A failed save may not have received one, because a full disk can refuse even an empty
+ * file. The revision in the result is 0 if the server does not answer. */
+static struct snapshot_origin ask_cluster(const struct save_arguments *arguments)
+{
+    struct snapshot_origin cluster = {.revision = ask_revision(&arguments->settings)};
+    struct client *client;
+
+    if (cluster.revision == 0 || client_connect(&arguments->settings, &client) != EXIT_OK)
+        return (struct snapshot_origin){0};
+    (void)client_snapshot(client, CLIENT_SNAPSHOT_NAMED, SILENCE_MS, take_identity, &cluster);
+    client_free(client);
+    return cluster;
+}
+
+/* Saves the snapshot. With --rotate, if the disk is full, it deletes old snapshots and tries
+ * again. Each time it frees at least as much as the failed attempt had written, so few attempts
+ * are needed.
+ *
+ * An attempt cannot resume the last one, but starts from the beginning. On a network file
+ * system, the error may concern earlier writes, so the bytes written so far may be incomplete.
+ */
+static int save(struct saving *saving, const struct save_arguments *arguments)
+{
+    int status = save_once(saving, arguments);
+    struct snapshot_origin cluster = {0};
+
+    if (arguments->pattern == NULL)
+        return status;
+    if (saving->target.is_full)
+        cluster = ask_cluster(arguments);
+    while (saving->target.is_full) {
+        if (cluster.revision == 0 || snapshot_series_make_room(arguments->file, arguments->pattern,
+                                                               cluster, saving->size) != EXIT_OK)
+            return status;
+        status = save_once(saving, arguments);
+    }
+    /* After a save to a pipe, keep the old snapshots: no new file replaces them. */
+    if (status != EXIT_OK || saving->target.part[0] == '\0')
+        return status;
+    warn_if_outside_series(arguments);
+    return snapshot_series_trim(arguments->file, arguments->pattern, arguments->kept_count);
 }
 
 /* Saves the snapshot from the fallback server that has the highest revision. The fallback exists

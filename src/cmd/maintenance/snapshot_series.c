@@ -20,7 +20,6 @@
 #include "replica_marks.h"
 #include "sentence.h"
 #include "sha256.h"
-#include "snapshot_commands.h"
 
 /* In both formats, a snapshot's size without its SHA-256 is a multiple of this. */
 #define BLOCK_BYTES 512
@@ -42,12 +41,11 @@ struct series {
     struct stat own;
     /* The file being saved is complete, and counts as the newest. */
     bool is_saved;
-    struct snapshot_origin saved; /* the origin of that file; its revision is 0 unless is_saved */
-    bool may_delete_others;       /* Snapshots of other clusters may be deleted too. */
+    struct snapshot_origin cluster; /* the identity and the revision of the running cluster */
     struct series_file *files;
     size_t count, capacity;
     uint64_t deleted_count, deleted_bytes;
-    /* The number of snapshots that are of another cluster, or have a file NAME.keep. */
+    /* The number of snapshots that the cluster cannot replace, or that have a file NAME.keep. */
     uint64_t foreign_count;
 };
 
@@ -155,7 +153,7 @@ static bool is_replaced_by(struct snapshot_origin old, struct snapshot_origin la
 static uint64_t series_count_successors(const struct series *series, size_t index)
 {
     struct snapshot_origin old = series->files[index].origin;
-    uint64_t count = is_replaced_by(old, series->saved);
+    uint64_t count = series->is_saved && is_replaced_by(old, series->cluster);
 
     for (size_t i = index + 1; i < series->count; i++)
         count += is_replaced_by(old, series->files[i].origin);
@@ -168,7 +166,7 @@ static int series_read_all(struct series *series, const char *file)
     char path[PATH_MAX + NAME_MAX + 1];
 
     qsort(series->files, series->count, sizeof(series->files[0]), series_compare);
-    if (series->is_saved && (series->saved = series_read(file)).revision == 0)
+    if (series->is_saved && (series->cluster = series_read(file)).revision == 0)
         return command_fail(EX_IOERR, "decree: '%s' cannot be read back, so nothing is deleted\n",
                             file);
     for (size_t i = 0; i < series->count; i++) {
@@ -191,18 +189,16 @@ static int series_delete_replaced(struct series *series, const char *file, uint6
     for (size_t i = 0; status == EXIT_OK && i < series->count && series->deleted_bytes <= bytes;
          i++) {
         const struct series_file *old = &series->files[i];
-        bool is_foreign = is_of_other_cluster(old->origin, series->saved);
 
-        series->foreign_count += is_foreign;
-        if (is_foreign && !series->may_delete_others)
-            fprintf(stderr, "warning: %s/%s stays, because it is of another cluster\n",
-                    series->folder, old->name);
-        else if (series_count_successors(series, i) >= kept)
+        if (!is_replaced_by(old->origin, series->cluster)) {
+            series->foreign_count++;
+            fprintf(stderr, "warning: %s/%s stays, because %s\n", series->folder, old->name,
+                    is_of_other_cluster(old->origin, series->cluster)
+                        ? "it is of another cluster"
+                        : "it has a later revision than the cluster");
+        } else if (series_count_successors(series, i) >= kept) {
             status = series_delete(series, old);
-        else if (series->is_saved && old->origin.revision > series->saved.revision)
-            fprintf(stderr,
-                    "warning: %s/%s stays, because it has a later revision than the cluster\n",
-                    series->folder, old->name);
+        }
     }
     return status;
 }
@@ -236,20 +232,23 @@ int snapshot_series_trim(const char *file, const char *pattern, uint64_t count)
     return series_shorten(&series, file, count, UINT64_MAX);
 }
 
-int snapshot_series_make_room(const char *file, const char *pattern, struct series_cluster cluster,
-                              uint64_t bytes, bool *ret_has_deleted)
+int snapshot_series_make_room(const char *file, const char *pattern, struct snapshot_origin cluster,
+                              uint64_t bytes)
 {
-    struct series series = {.pattern = pattern,
-                            .saved.identity = cluster.identity,
-                            .may_delete_others = cluster.began_with_data};
+    struct series series = {.pattern = pattern, .cluster = cluster};
     int status = series_shorten(&series, file, 1, bytes);
 
-    if (status == EXIT_OK && series.deleted_count == 0 && series.foreign_count > 0)
-        fprintf(stderr,
-                "decree: snapshots of another cluster, or with a file FILE" BACKUP_KEEP_ENDING
-                ", take room in '%s'. Move them away, or delete those that you do not need\n",
-                series.folder);
-    if (status == EXIT_OK)
-        *ret_has_deleted = series.deleted_count > 0;
-    return status;
+    if (status != EXIT_OK || series.deleted_count > 0)
+        return status;
+    if (series.foreign_count > 0)
+        return command_fail(EX_IOERR,
+                            "decree: snapshots of another cluster, of a later revision, or with a "
+                            "file FILE" BACKUP_KEEP_ENDING " take room in '%s'. Move them away, "
+                            "delete those that you do not need, or enlarge the disk\n",
+                            series.folder);
+    if (series.count > 0)
+        return command_fail(EX_IOERR,
+                            "decree: the newest snapshot stays, so the disk needs room for two\n");
+    return command_fail(EX_IOERR, "decree: '%s' has no old snapshot that could make room\n",
+                        series.folder);
 }

@@ -163,10 +163,8 @@ static bool stream_send_blob(struct snapshot_stream *stream, uint64_t left)
     const struct roster *roster = stream->names_cluster ? backend->ops->roster(backend) : NULL;
     int error;
 
-    if (roster != NULL) {
+    if (roster != NULL)
         response.identity = roster->identity;
-        response.began_with_data = (roster->flags & ROSTER_HAS_BASE) != 0 || roster->former != 0;
-    }
     response.remaining_bytes = left;
     response.blob = (ProtobufCBinaryData){stream->blob_size, stream->blob};
     if (!stream->summed)
