@@ -277,6 +277,27 @@ def test_rotated_snapshots_make_room_but_the_newest_stays(make_cluster, small_di
     subprocess.run([DECREE, "snapshot", "status", small_disk / "db-6"], check=True)
 
 
+def test_a_save_names_the_files_that_take_its_room(make_cluster, small_disk):
+    node = make_cluster(1).started().nodes[0]
+
+    def save(name):
+        return subprocess.run([DECREE, "snapshot", "save", name, "--rotate=db-*", "--keep=9", "--endpoints", node.endpoint],
+                              cwd=small_disk, capture_output=True, text=True, timeout=120)
+
+    node.client.put(b"key", b"needle")
+    assert [save(f"db-{number}").returncode for number in range(1, 5)] == [0] * 4
+    (small_disk / "db-2.keep").touch()
+    os.truncate(small_disk / "db-3", 9000)
+    (small_disk / "db-4").write_bytes((small_disk / "db-4").read_bytes().replace(b"needle", b"noodle"))
+    (small_disk / "db-5.part").write_text("begun")
+    fill(small_disk)
+    done = save("db-6")
+    assert done.returncode == 74 and "the files above take room" in done.stderr
+    assert {line.split()[1] for line in done.stderr.splitlines() if " stays, because " in line} == {
+        "./db-2", "./db-3", "./db-4", "./db-5.part"}
+    assert (small_disk / "db-1").exists()
+
+
 @pytest.mark.parametrize(("begins", "flags"), [("empty", []), ("empty", ["--native"]), ("empty, then recovered", []),
                                                ("restored", []), ("recovered", [])])
 def test_a_full_disk_costs_no_snapshot_of_the_store_before(make_cluster, small_disk, begins, flags):

@@ -341,3 +341,39 @@ def test_rotation_leaves_the_snapshots_of_another_cluster(make_cluster, tmp_path
     assert [save(new, f"db-{number}", 1) for number in (4, 5, 6)][-1] == "db-2 db-3 db-6"
     assert save(old, "db-7", 2) == "db-3 db-6 db-7"
     decree("snapshot", "restore", tmp_path / "db-7", "--data", tmp_path / "restored")
+
+
+def test_rotation_leaves_the_damaged_snapshots_of_another_cluster(make_cluster, tmp_path):
+    """db-1 has only a wrong checksum, and can still be restored. db-2 has lost its head, so nobody knows whose it is."""
+    old, new = (make_cluster(1).started().nodes[0] for _ in range(2))
+
+    def save(node, name, keep):
+        node.client.put(b"key", b"needle")
+        decree("snapshot", "save", tmp_path / name, "--rotate=db-*", f"--keep={keep}", "--endpoints", node.endpoint)
+        return " ".join(sorted(file.name for file in tmp_path.glob("db-*")))
+
+    assert [save(old, f"db-{number}", 2) for number in (1, 2)][-1] == "db-1 db-2"
+    (tmp_path / "db-1").write_bytes((tmp_path / "db-1").read_bytes().replace(b"needle", b"noodle"))
+    (tmp_path / "db-2").write_bytes(bytes(8192) + (tmp_path / "db-2").read_bytes()[8192:])
+    assert [save(new, f"db-{number}", 1) for number in (3, 4, 5)][-1] == "db-1 db-2 db-5"
+    assert save(old, "db-6", 1) == "db-2 db-5 db-6"
+
+
+def test_rotation_does_not_overwrite_a_snapshot_that_has_to_stay(make_cluster, tmp_path):
+    old, new = (make_cluster(1).started().nodes[0] for _ in range(2))
+    file = tmp_path / "db-monday"
+
+    def save(node):
+        node.client.put(b"key", b"value")
+        before = file.read_bytes()
+        done = subprocess.run([DECREE, "snapshot", "save", file, "--rotate=db-*", "--keep=7", "--endpoints", node.endpoint],
+                              timeout=120, capture_output=True, text=True)
+        assert done.returncode == (74 if file.read_bytes() == before else 0), done.stderr
+        assert not list(tmp_path.glob("*.part"))
+        return done.stderr
+
+    file.touch()
+    assert [save(old), save(old)] == ["", ""]
+    assert "is not replaced, because it is of another cluster" in save(new)
+    (tmp_path / "db-monday.keep").touch()
+    assert "is not replaced, because a file with the ending .keep" in save(old)

@@ -4,6 +4,7 @@
 #ifndef DECREE_CMD_SNAPSHOT_COMMANDS_H
 #define DECREE_CMD_SNAPSHOT_COMMANDS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 int snapshot_save(int argc, char **argv);
@@ -14,11 +15,13 @@ int snapshot_convert(int argc, char **argv);
 /* The cluster from which a snapshot was saved, and its revision at that time. */
 struct snapshot_origin {
     uint64_t identity; /* of the cluster, or 0 if the file does not name it */
-    int64_t revision;  /* 0 if the file is damaged */
+    int64_t revision;  /* 0 if the file cannot be read */
+    bool is_damaged;
 };
 
-/* Reads a whole snapshot, as `decree snapshot status` does. If it is damaged, this writes a sentence
- * and returns all zero. */
+/* Reads a whole snapshot, as `decree snapshot status` does. If it is damaged or cannot be read, this
+ * sets is_damaged and writes a sentence. The other fields are then still filled if only its SHA-256
+ * is wrong, because such a file can be restored. */
 struct snapshot_origin snapshot_read_origin(const char *path, char *sentence);
 
 #endif

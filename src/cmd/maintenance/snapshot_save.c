@@ -29,8 +29,8 @@ enum { KEY_ROTATE = 0x300, KEY_KEEP, KEY_FALLBACK };
 
 static const struct argp_option options[] = {
     {"rotate", KEY_ROTATE, "PATTERN", 0,
-     "Delete old snapshots in FILE's folder whose names match, such as 'db-*'. Those of another cluster stay. On a full disk, "
-     "the oldest make room; the newest always stays",
+     "Delete old snapshots in FILE's folder whose names match, such as 'db-*'. Those that --rotate has saved from another "
+     "cluster stay, and so does NAME while a file NAME.keep exists. On a full disk, the oldest make room; the newest always stays",
      1},
     {"keep", KEY_KEEP, "N", 0, "With --rotate: how many stay after a save, including FILE", 1},
     {"fallback", KEY_FALLBACK, "HOST:PORT,...", 0,
@@ -191,8 +191,12 @@ static int save_once(struct saving *saving, const struct save_arguments *argumen
     if (saving->sha256 == NULL)
         return command_fail(EXIT_FAILED, "decree snapshot save: out of memory\n");
     status = snapshot_target_open(&saving->target, arguments->file);
-    if (status == EXIT_OK)
-        status = snapshot_target_close(&saving->target, receive(saving, arguments));
+    if (status == EXIT_OK) {
+        status = receive(saving, arguments);
+        if (status == EXIT_OK && arguments->pattern != NULL && saving->target.part[0] != '\0')
+            status = snapshot_series_check_name(saving->target.path, saving->target.part);
+        status = snapshot_target_close(&saving->target, status);
+    }
     sha256_free(saving->sha256);
     return status;
 }

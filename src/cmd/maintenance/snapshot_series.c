@@ -25,6 +25,7 @@
 #define BLOCK_BYTES 512
 #define PART_ENDING ".part"
 #define PART_SECONDS 600
+#define KEPT_REASON "a file with the ending " BACKUP_KEEP_ENDING " protects it"
 
 struct series_file {
     char name[NAME_MAX + 1];
@@ -45,8 +46,8 @@ struct series {
     struct series_file *files;
     size_t count, capacity;
     uint64_t deleted_count, deleted_bytes;
-    /* The number of snapshots that the cluster cannot replace, or that have a file NAME.keep. */
-    uint64_t foreign_count;
+    uint64_t spared_count; /* the number of calls of series_spare() */
+    bool has_own_left;     /* An undamaged snapshot of the cluster stays, for lack of newer ones. */
 };
 
 static int series_fail(const struct series *series, const char *verb, const char *name)
@@ -62,6 +63,14 @@ static int series_delete(struct series *series, const struct series_file *file)
     fprintf(stderr, "Deleted %s/%s\n", series->folder, file->name);
     series->deleted_count++;
     series->deleted_bytes += file->bytes;
+    return EXIT_OK;
+}
+
+/* Tells the user why a file that matches the pattern is not deleted. */
+static int series_spare(struct series *series, const char *name, const char *reason)
+{
+    fprintf(stderr, "warning: %s/%s stays, because %s\n", series->folder, name, reason);
+    series->spared_count++;
     return EXIT_OK;
 }
 
@@ -82,13 +91,13 @@ static int series_add(struct series *series, const struct series_file *file)
 
 /* Returns true if a file NAME.keep protects this snapshot. It also returns true if that cannot be
  * determined. */
-static bool series_keeps(const struct series *series, const char *name)
+static bool has_keeper(int folder, const char *name)
 {
-    char keeper[NAME_MAX + sizeof(BACKUP_KEEP_ENDING)];
+    char keeper[PATH_MAX + sizeof(BACKUP_KEEP_ENDING)];
     struct stat found;
 
     (void)snprintf(keeper, sizeof(keeper), "%s" BACKUP_KEEP_ENDING, name);
-    return fstatat(dirfd(series->directory), keeper, &found, AT_SYMLINK_NOFOLLOW) == 0 ||
+    return fstatat(folder, keeper, &found, AT_SYMLINK_NOFOLLOW) == 0 ||
            (errno != ENOENT && errno != ENAMETOOLONG);
 }
 
@@ -98,6 +107,7 @@ static int series_visit(struct series *series, const char *name)
     bool is_part = ending != NULL && strcmp(ending, PART_ENDING) == 0;
     struct series_file file;
     char stem[NAME_MAX + 1];
+    const char *reason;
     struct stat found;
 
     (void)snprintf(stem, sizeof(stem), "%.*s", is_part ? (int)(ending - name) : NAME_MAX, name);
@@ -108,14 +118,18 @@ static int series_visit(struct series *series, const char *name)
         return EXIT_OK;
     file = (struct series_file){.written = found.st_mtim, .bytes = (uint64_t)found.st_size};
     (void)snprintf(file.name, sizeof(file.name), "%s", name);
+    if (is_part && found.st_mtime < time(NULL) - PART_SECONDS)
+        return series_delete(series, &file);
     if (is_part)
-        return found.st_mtime < time(NULL) - PART_SECONDS ? series_delete(series, &file) : EXIT_OK;
-    if (file.bytes <= BLOCK_BYTES || file.bytes % BLOCK_BYTES != SHA256_BYTES)
-        return EXIT_OK;
-    if (!series_keeps(series, name))
+        reason = "a save may still be writing it";
+    else if (file.bytes <= BLOCK_BYTES || file.bytes % BLOCK_BYTES != SHA256_BYTES)
+        reason = "it is not a whole snapshot";
+    else if (has_keeper(dirfd(series->directory), name))
+        reason = KEPT_REASON;
+    else
         return series_add(series, &file);
-    series->foreign_count++;
-    return EXIT_OK;
+    /* These files are worth a warning only if they take room that a save lacks. */
+    return series->is_saved || file.bytes == 0 ? EXIT_OK : series_spare(series, name, reason);
 }
 
 static int series_compare(const void *left, const void *right)
@@ -134,19 +148,26 @@ static struct snapshot_origin series_read(const char *path)
     char sentence[SENTENCE_BYTES];
     struct snapshot_origin origin = snapshot_read_origin(path, sentence);
 
-    if (origin.revision == 0)
+    if (origin.is_damaged)
         fprintf(stderr, "warning: %s\n", sentence);
     return origin;
 }
 
-static bool is_of_other_cluster(struct snapshot_origin old, struct snapshot_origin later)
+/* Returns the reason why `later` cannot stand in for `old`, or NULL if it can. */
+static const char *explain_irreplaceable(struct snapshot_origin old, struct snapshot_origin later)
 {
-    return old.identity != 0 && old.identity != later.identity;
+    if (old.revision == 0)
+        return "it cannot be read, and so may be of another cluster";
+    if (old.identity != 0 && later.identity == 0)
+        return "it names its cluster, and the new snapshot does not";
+    if (old.identity != 0 && old.identity != later.identity)
+        return "it is of another cluster";
+    return old.revision > later.revision ? "it has a later revision than the cluster" : NULL;
 }
 
 static bool is_replaced_by(struct snapshot_origin old, struct snapshot_origin later)
 {
-    return later.revision > 0 && later.revision >= old.revision && !is_of_other_cluster(old, later);
+    return !later.is_damaged && explain_irreplaceable(old, later) == NULL;
 }
 
 /* Counts the snapshots that have a later date than the one at `index`, and can replace it. */
@@ -166,7 +187,7 @@ static int series_read_all(struct series *series, const char *file)
     char path[PATH_MAX + NAME_MAX + 1];
 
     qsort(series->files, series->count, sizeof(series->files[0]), series_compare);
-    if (series->is_saved && (series->cluster = series_read(file)).revision == 0)
+    if (series->is_saved && (series->cluster = series_read(file)).is_damaged)
         return command_fail(EX_IOERR, "decree: '%s' cannot be read back, so nothing is deleted\n",
                             file);
     for (size_t i = 0; i < series->count; i++) {
@@ -189,16 +210,16 @@ static int series_delete_replaced(struct series *series, const char *file, uint6
     for (size_t i = 0; status == EXIT_OK && i < series->count && series->deleted_bytes <= bytes;
          i++) {
         const struct series_file *old = &series->files[i];
+        const char *reason = explain_irreplaceable(old->origin, series->cluster);
 
-        if (!is_replaced_by(old->origin, series->cluster)) {
-            series->foreign_count++;
-            fprintf(stderr, "warning: %s/%s stays, because %s\n", series->folder, old->name,
-                    is_of_other_cluster(old->origin, series->cluster)
-                        ? "it is of another cluster"
-                        : "it has a later revision than the cluster");
-        } else if (series_count_successors(series, i) >= kept) {
+        if (reason != NULL)
+            status = series_spare(series, old->name, reason);
+        else if (series_count_successors(series, i) >= kept)
             status = series_delete(series, old);
-        }
+        else if (!old->origin.is_damaged)
+            series->has_own_left = true;
+        else if (!series->is_saved)
+            status = series_spare(series, old->name, "no undamaged snapshot is newer");
     }
     return status;
 }
@@ -240,15 +261,34 @@ int snapshot_series_make_room(const char *file, const char *pattern, struct snap
 
     if (status != EXIT_OK || series.deleted_count > 0)
         return status;
-    if (series.foreign_count > 0)
+    if (series.has_own_left)
+        fputs("decree: the newest snapshot stays, so the disk needs room for two\n", stderr);
+    if (series.spared_count > 0)
         return command_fail(EX_IOERR,
-                            "decree: snapshots of another cluster, of a later revision, or with a "
-                            "file FILE" BACKUP_KEEP_ENDING " take room in '%s'. Move them away, "
-                            "delete those that you do not need, or enlarge the disk\n",
+                            "decree: the files above take room in '%s'. Move them away, delete "
+                            "those that you do not need, or enlarge the disk\n",
                             series.folder);
-    if (series.count > 0)
-        return command_fail(EX_IOERR,
-                            "decree: the newest snapshot stays, so the disk needs room for two\n");
-    return command_fail(EX_IOERR, "decree: '%s' has no old snapshot that could make room\n",
-                        series.folder);
+    return command_fail(
+        EX_IOERR, "decree: '%s' has no old snapshot to delete. Free space, or enlarge the disk\n",
+        series.folder);
+}
+
+int snapshot_series_check_name(const char *file, const char *part)
+{
+    char unused[SENTENCE_BYTES];
+    const char *reason = KEPT_REASON;
+
+    if (access(file, F_OK) != 0)
+        return EXIT_OK;
+    if (!has_keeper(AT_FDCWD, file)) {
+        struct snapshot_origin old = snapshot_read_origin(file, unused);
+
+        reason = old.revision > 0 ? explain_irreplaceable(old, series_read(part)) : NULL;
+    }
+    if (reason == NULL)
+        return EXIT_OK;
+    return command_fail(EX_IOERR,
+                        "decree: '%s' is not replaced, because %s. Save under another name, or "
+                        "move that file away\n",
+                        file, reason);
 }

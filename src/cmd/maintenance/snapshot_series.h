@@ -6,15 +6,16 @@
  * means both a later date and at least the same revision, so that a wrong clock does not displace
  * the good snapshots.
  *
- * A snapshot that names another cluster, or has a later revision than the cluster, always stays.
- * So an emptied or restored store never displaces the snapshots of the store before it. That holds
- * on a full disk too, where the save then fails: only the operator knows which data matter.
+ * A snapshot always stays if it names another cluster, has a later revision than the cluster, or
+ * cannot be read. So an emptied or restored store never displaces the snapshots of the store before
+ * it. That holds on a full disk too, where the save then fails: only the operator knows which data
+ * matter.
  *
  * Only a plain file with the size of a whole snapshot counts, so that other files stay.
  * NAME stays, and does not count, while a file NAME.keep exists.
  * NAME.part is deleted when no save has written to it for ten minutes.
  *
- * Both functions print what they delete on stderr. They return 0, or print an error and return
+ * The functions print what they delete on stderr. They return 0, or print an error and return
  * an exit status.
  */
 #ifndef DECREE_CMD_SNAPSHOT_SERIES_H
@@ -31,5 +32,9 @@ int snapshot_series_trim(const char *file, const char *pattern, uint64_t count);
  * `bytes` of old snapshots, if it can. It fails if it can delete nothing. */
 int snapshot_series_make_room(const char *file, const char *pattern, struct snapshot_origin cluster,
                               uint64_t bytes);
+
+/* Fails if `file` exists and has to stay, so that the new snapshot in `part` may not take its name.
+ */
+int snapshot_series_check_name(const char *file, const char *part);
 
 #endif

@@ -15,6 +15,7 @@
 #include "given_snapshot.h"
 #include "message_json.h"
 #include "output_finish.h"
+#include "sentence.h"
 #include "sha256.h"
 #include "short_text.h"
 #include "snapshot_annex.h"
@@ -89,9 +90,9 @@ static void read_sum(const char *path, uint64_t at, struct status_row *row)
     (void)fclose(file);
 }
 
-static int check_etcd(const char *path, struct status_row *ret_row, char *sentence)
+static int check_etcd(const char *path, bool skips_sum, struct status_row *ret_row, char *sentence)
 {
-    struct etcd_snapshot snapshot = {.path = path};
+    struct etcd_snapshot snapshot = {.path = path, .skips_sum = skips_sum};
     const struct etcd_database *database = &snapshot.database;
     int error = etcd_snapshot_read(&snapshot, NULL, sentence);
 
@@ -120,7 +121,7 @@ static int check_file(const char *path, struct status_row *ret_row, char *senten
     int error = given_snapshot_check(path, &summary, sentence);
 
     if (error != 0)
-        return error == DECREE_INVALID ? check_etcd(path, ret_row, sentence) : error;
+        return error == DECREE_INVALID ? check_etcd(path, false, ret_row, sentence) : error;
     *ret_row = (struct status_row){.revision = header->revision,
                                    .store_revision = header->revision,
                                    .compacted = header->compacted,
@@ -136,11 +137,13 @@ static int check_file(const char *path, struct status_row *ret_row, char *senten
 
 struct snapshot_origin snapshot_read_origin(const char *path, char *sentence)
 {
+    char unused[SENTENCE_BYTES];
     struct status_row row;
+    bool is_damaged = check_file(path, &row, sentence) != 0;
 
-    if (check_file(path, &row, sentence) != 0)
-        return (struct snapshot_origin){0};
-    return (struct snapshot_origin){row.annex.identity, row.store_revision};
+    if (is_damaged && check_etcd(path, true, &row, unused) != 0)
+        return (struct snapshot_origin){.is_damaged = true};
+    return (struct snapshot_origin){row.annex.identity, row.store_revision, is_damaged};
 }
 
 static void snapshot_status_print_json(const struct status_row *row, bool native)
