@@ -293,7 +293,8 @@ def test_hashes_and_snapshots_across_releases(released, tmp_path, request):
         run(released, "snapshot", "restore", tmp_path / "converted", "--data", tmp_path / "back")
         if request.node.callspec.params["released"] not in BEFORE_0_3:
             # A rotated snapshot has a bucket that names its cluster, which the release does not know.
-            run(DECREE, "snapshot", "save", tmp_path / "db-1", "--rotate=db-*", "--keep=1", "--endpoints", cluster.nodes[0].endpoint)
+            run(DECREE, "snapshot", "save", tmp_path / "db-1", "--rotate=db-*", "--keep=1",
+                "--endpoints", cluster.nodes[0].endpoint)
             run(released, "snapshot", "restore", tmp_path / "db-1", "--data", tmp_path / "rotated")
     finally:
         cluster.close()

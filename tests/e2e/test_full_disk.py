@@ -298,6 +298,17 @@ def test_a_save_names_the_files_that_take_its_room(make_cluster, small_disk):
     assert (small_disk / "db-1").exists()
 
 
+def test_a_link_to_a_full_disk_costs_no_snapshot_on_another(make_cluster, small_disk, tmp_path):
+    node = make_cluster(1).started().nodes[0]
+    (small_disk / "far").touch()
+    fill(small_disk)
+    (tmp_path / "db-3").symlink_to(small_disk / "far")
+    statuses = [subprocess.run([DECREE, "snapshot", "save", tmp_path / name, "--rotate=db-*", "--keep=9",
+                                "--endpoints", node.endpoint], timeout=120).returncode for name in ("db-1", "db-2", "db-3")]
+    assert statuses == [0, 0, 74]
+    assert sorted(file.name for file in tmp_path.glob("db-*")) == ["db-1", "db-2", "db-3"]
+
+
 @pytest.mark.parametrize(("begins", "flags"), [("empty", []), ("empty", ["--native"]), ("empty, then recovered", []),
                                                ("restored", []), ("recovered", [])])
 def test_a_full_disk_costs_no_snapshot_of_the_store_before(make_cluster, small_disk, begins, flags):
@@ -306,8 +317,8 @@ def test_a_full_disk_costs_no_snapshot_of_the_store_before(make_cluster, small_d
     node = cluster.nodes[0]
 
     def save(name, status, *more):
-        done = subprocess.run([DECREE, "snapshot", "save", name, "--rotate=db-*", "--keep=3", "--endpoints", node.endpoint, *more],
-                              cwd=small_disk, capture_output=True, text=True, timeout=120)
+        done = subprocess.run([DECREE, "snapshot", "save", name, "--rotate=db-*", "--keep=3", "--endpoints", node.endpoint,
+                               *more], cwd=small_disk, capture_output=True, text=True, timeout=120)
         assert done.returncode == status, done.stderr
         assert status == 0 or "Move them away" in done.stderr
         return " ".join(sorted(file.name for file in small_disk.glob("db-*")))

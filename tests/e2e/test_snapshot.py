@@ -344,7 +344,7 @@ def test_rotation_leaves_the_snapshots_of_another_cluster(make_cluster, tmp_path
 
 
 def test_rotation_leaves_the_damaged_snapshots_of_another_cluster(make_cluster, tmp_path):
-    """db-1 has only a wrong checksum, and can still be restored. db-2 has lost its head, so nobody knows whose it is."""
+    """db-1 has only a wrong checksum, and can still be restored. Nobody knows whose db-0 and db-2 are."""
     old, new = (make_cluster(1).started().nodes[0] for _ in range(2))
 
     def save(node, name, keep):
@@ -352,11 +352,12 @@ def test_rotation_leaves_the_damaged_snapshots_of_another_cluster(make_cluster, 
         decree("snapshot", "save", tmp_path / name, "--rotate=db-*", f"--keep={keep}", "--endpoints", node.endpoint)
         return " ".join(sorted(file.name for file in tmp_path.glob("db-*")))
 
-    assert [save(old, f"db-{number}", 2) for number in (1, 2)][-1] == "db-1 db-2"
+    assert [save(old, f"db-{number}", 3) for number in (0, 1, 2)][-1] == "db-0 db-1 db-2"
+    (tmp_path / "db-0").write_bytes((tmp_path / "db-0").read_bytes().replace(b"decreeCluster", b"decreeBluster"))
     (tmp_path / "db-1").write_bytes((tmp_path / "db-1").read_bytes().replace(b"needle", b"noodle"))
     (tmp_path / "db-2").write_bytes(bytes(8192) + (tmp_path / "db-2").read_bytes()[8192:])
-    assert [save(new, f"db-{number}", 1) for number in (3, 4, 5)][-1] == "db-1 db-2 db-5"
-    assert save(old, "db-6", 1) == "db-2 db-5 db-6"
+    assert [save(new, f"db-{number}", 1) for number in (3, 4, 5)][-1] == "db-0 db-1 db-2 db-5"
+    assert save(old, "db-6", 1) == "db-0 db-2 db-5 db-6"
 
 
 def test_rotation_does_not_overwrite_a_snapshot_that_has_to_stay(make_cluster, tmp_path):

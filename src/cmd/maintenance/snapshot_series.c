@@ -116,6 +116,9 @@ static int series_visit(struct series *series, const char *name)
         !S_ISREG(found.st_mode) ||
         (found.st_dev == series->own.st_dev && found.st_ino == series->own.st_ino))
         return EXIT_OK;
+    /* If the new snapshot's name is a link to another disk, deleting this file makes no room. */
+    if (!series->is_saved && series->own.st_ino != 0 && found.st_dev != series->own.st_dev)
+        return EXIT_OK;
     file = (struct series_file){.written = found.st_mtim, .bytes = (uint64_t)found.st_size};
     (void)snprintf(file.name, sizeof(file.name), "%s", name);
     if (is_part && found.st_mtime < time(NULL) - PART_SECONDS)
@@ -156,8 +159,8 @@ static struct snapshot_origin series_read(const char *path)
 /* Returns the reason why `later` cannot stand in for `old`, or NULL if it can. */
 static const char *explain_irreplaceable(struct snapshot_origin old, struct snapshot_origin later)
 {
-    if (old.revision == 0)
-        return "it cannot be read, and so may be of another cluster";
+    if (old.is_damaged && old.identity == 0)
+        return "it is damaged, and may be of another cluster";
     if (old.identity != 0 && later.identity == 0)
         return "it names its cluster, and the new snapshot does not";
     if (old.identity != 0 && old.identity != later.identity)
@@ -261,7 +264,7 @@ int snapshot_series_make_room(const char *file, const char *pattern, struct snap
 
     if (status != EXIT_OK || series.deleted_count > 0)
         return status;
-    if (series.has_own_left)
+    if (series.has_own_left || series.own.st_size > 0)
         fputs("decree: the newest snapshot stays, so the disk needs room for two\n", stderr);
     if (series.spared_count > 0)
         return command_fail(EX_IOERR,
@@ -269,8 +272,7 @@ int snapshot_series_make_room(const char *file, const char *pattern, struct snap
                             "those that you do not need, or enlarge the disk\n",
                             series.folder);
     return command_fail(
-        EX_IOERR, "decree: '%s' has no old snapshot to delete. Free space, or enlarge the disk\n",
-        series.folder);
+        EX_IOERR, "decree: that disk has no old snapshot to delete. Free space, or enlarge it\n");
 }
 
 int snapshot_series_check_name(const char *file, const char *part)

@@ -6,10 +6,10 @@
  * means both a later date and at least the same revision, so that a wrong clock does not displace
  * the good snapshots.
  *
- * A snapshot always stays if it names another cluster, has a later revision than the cluster, or
- * cannot be read. So an emptied or restored store never displaces the snapshots of the store before
- * it. That holds on a full disk too, where the save then fails: only the operator knows which data
- * matter.
+ * A snapshot always stays if it names another cluster, has a later revision than the cluster, or is
+ * too damaged to show its cluster. So an emptied or restored store never displaces the snapshots of
+ * the store before it. That holds on a full disk too, where the save then fails: only the operator
+ * knows which data matter.
  *
  * Only a plain file with the size of a whole snapshot counts, so that other files stay.
  * NAME stays, and does not count, while a file NAME.keep exists.
