@@ -12,7 +12,7 @@ int snapshot_status(int argc, char **argv);
 int snapshot_restore(int argc, char **argv);
 int snapshot_convert(int argc, char **argv);
 
-/* The cluster from which a snapshot was saved, and its revision at that time. */
+/* The cluster from which a snapshot was saved, and the store's revision at that time. */
 struct snapshot_origin {
     uint64_t identity; /* of the cluster, or 0 if the file does not name it */
     int64_t revision;  /* 0 if the file cannot be read */

@@ -42,12 +42,16 @@ struct series {
     struct stat own;
     /* The file being saved is complete, and counts as the newest. */
     bool is_saved;
-    struct snapshot_origin cluster; /* the identity and the revision of the running cluster */
+    /* The cluster that is being saved. If is_saved is set, this is read from the new file.
+     * Otherwise the server has reported it. */
+    struct snapshot_origin cluster;
     struct series_file *files;
     size_t count, capacity;
     uint64_t deleted_count, deleted_bytes;
-    uint64_t spared_count; /* the number of calls of series_spare() */
-    bool has_own_left;     /* An undamaged snapshot of the cluster stays, for lack of newer ones. */
+    /* The number of files that stay, and that a warning has named. */
+    uint64_t spared_count;
+    /* An undamaged snapshot of this cluster stays, because too few newer ones exist. */
+    bool has_own_left;
 };
 
 static int series_fail(const struct series *series, const char *verb, const char *name)
@@ -131,7 +135,7 @@ static int series_visit(struct series *series, const char *name)
         reason = KEPT_REASON;
     else
         return series_add(series, &file);
-    /* These files are worth a warning only if they take room that a save lacks. */
+    /* Warn of such a file only if the disk is full, and removing the file would free room. */
     return series->is_saved || file.bytes == 0 ? EXIT_OK : series_spare(series, name, reason);
 }
 
@@ -156,7 +160,8 @@ static struct snapshot_origin series_read(const char *path)
     return origin;
 }
 
-/* Returns the reason why `later` cannot stand in for `old`, or NULL if it can. */
+/* Returns NULL if the snapshot `later` can replace the snapshot `old`. Otherwise it returns the
+ * reason why `old` must stay, as the text that follows "because" in a message. */
 static const char *explain_irreplaceable(struct snapshot_origin old, struct snapshot_origin later)
 {
     if (old.is_damaged && old.identity == 0)

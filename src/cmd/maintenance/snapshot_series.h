@@ -9,7 +9,8 @@
  * A snapshot always stays if it names another cluster, has a later revision than the cluster, or is
  * too damaged to show its cluster. So an emptied or restored store never displaces the snapshots of
  * the store before it. That holds on a full disk too, where the save then fails: only the operator
- * knows which data matter.
+ * knows which data matter. An undamaged snapshot that names no cluster is taken for one of the
+ * present cluster.
  *
  * Only a plain file with the size of a whole snapshot counts, so that other files stay.
  * NAME stays, and does not count, while a file NAME.keep exists.
@@ -25,7 +26,8 @@
 
 #include "snapshot_commands.h"
 
-/* Deletes all snapshots but `file`, which has just been saved, and the newest count - 1 others. */
+/* Deletes the snapshots for which `count` newer ones exist. `file` has just been saved, and is one
+ * of those. */
 int snapshot_series_trim(const char *file, const char *pattern, uint64_t count);
 
 /* Makes room for another attempt to save `file`, a snapshot of `cluster`. It deletes more than
@@ -33,8 +35,8 @@ int snapshot_series_trim(const char *file, const char *pattern, uint64_t count);
 int snapshot_series_make_room(const char *file, const char *pattern, struct snapshot_origin cluster,
                               uint64_t bytes);
 
-/* Fails if `file` exists and has to stay, so that the new snapshot in `part` may not take its name.
- */
+/* Checks that the new snapshot in `part` may be renamed to `file`. It fails if that would overwrite
+ * a snapshot that has to stay. */
 int snapshot_series_check_name(const char *file, const char *part);
 
 #endif
