@@ -264,6 +264,12 @@ void range_stream_begin(struct grpc_call *call, const struct range_request *requ
         range_stream_answer_whole(call, request, again);
         return;
     }
+    /* The header names the present revision. The first slice is read later, when the store may have
+     * reached the requested one, so that slice cannot be the one to refuse it. */
+    if (request->revision > kv_revision(call_kv(call))) {
+        etcd_fail(call, ETCD_FUTURE_REVISION);
+        return;
+    }
     stream = range_stream_new(call, request);
     if (stream == NULL) {
         etcd_fail(call, ETCD_NO_MEMORY);
