@@ -382,6 +382,7 @@ void open_engine(struct node *node)
                  .proposals_max = 64,
                  .seed = id},
         .members = &members,
+        .vote_bytes_max = node->vote_bytes_max,
         .hooks = {.context = node, .on_difference = on_difference},
         .machine = {.context = node,
                     .apply = apply,
@@ -428,6 +429,7 @@ int start_all(void **state)
     on_letter = NULL;
     n5->is_released = n5->is_cut_off = *state == &n5->is_released;
     n5->machine_slot = *state == &n5->machine_slot ? 1000 : 0;
+    n5->vote_bytes_max = *state == &n5->vote_bytes_max ? 1 : 0;
     for (uint32_t i = 0; i < NODES; i++) {
         struct roster *roster = &nodes[i].standing.roster;
 

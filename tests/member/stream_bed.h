@@ -39,7 +39,7 @@ struct node {
     struct engine *engine;
     struct standing standing;
     decree_lsn records;
-    uint64_t commands, tail_bytes;
+    uint64_t commands, tail_bytes, vote_bytes_max;
     bool is_cut_off, is_released, is_damaged, can_mend, refuses, waits;
     bool has_rot; /* it has damage in a record that no command needs */
     /* It sends its state only to a peer that has said that it accepts damage. */
@@ -78,7 +78,7 @@ void open_engine(struct node *node);
 
 /* The setup for cmocka. If *state points to n5->is_released, n5 acts as an earlier release
  * without local checkpoints, and begins cut off. If it points to n5->machine_slot, n5's machine
- * begins at slot 1000. */
+ * begins at slot 1000. If it points to n5->vote_bytes_max, one vote fills n5's memory. */
 int start_all(void **state);
 
 int stop_all(void **state);

@@ -347,6 +347,23 @@ static void a_full_member_does_not_count_on_one_that_lags_too_far(void **state)
     assert_true(n5->commands <= 2);
 }
 
+/* n5 lags by a few slots, so it keeps each further vote in memory until none is left. It must then
+ * tell n4 that it cannot vote. */
+static void a_full_member_does_not_count_on_one_without_memory_for_votes(void **state)
+{
+    (void)state;
+    propose(2);
+    fill_disk(n5);
+    propose(2);
+    nodes[2].is_cut_off = true;
+    run(3 * SECOND_NS);
+    engine_note_room(n4->engine, &(struct shortage_room){.is_stuck = true}, 0);
+    run(SECOND_NS);
+    fill_disk(n4);
+    propose(4);
+    assert_true(engine_shortage(n5->engine).is_left_behind);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -373,6 +390,9 @@ int main(void)
         CASE(a_damaged_state_is_no_proof_for_giving_up),
         CASE(a_stuck_peer_is_no_proof_for_giving_up),
         CASE(a_full_member_does_not_count_on_one_that_lags_too_far),
+        cmocka_unit_test_prestate_setup_teardown(
+            a_full_member_does_not_count_on_one_without_memory_for_votes, start_all, stop_all,
+            &nodes[4].vote_bytes_max),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

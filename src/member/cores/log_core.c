@@ -68,12 +68,16 @@ bool log_core_take_over(struct log_core *log, enum decree_event_type type,
     return log_core_step(log, &event) == 0;
 }
 
+bool log_core_is_full(const struct log_core *log)
+{
+    return log->vote_bytes_max != 0 && paxos_ahead_bytes(log->paxos) > log->vote_bytes_max;
+}
+
 bool log_core_has_room(const struct log_core *log, const struct decree_message *message)
 {
     struct decree_status status;
 
-    if (message->pvalue_count == 0 || log->vote_bytes_max == 0 ||
-        paxos_ahead_bytes(log->paxos) <= log->vote_bytes_max)
+    if (message->pvalue_count == 0 || !log_core_is_full(log))
         return true;
     decree_paxos_status(log->paxos, &status);
     if (message->type == DECREE_P2A)

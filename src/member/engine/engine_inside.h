@@ -229,7 +229,7 @@ bool engine_is_paused(const struct engine *engine);
 
 /* Returns true if a lack of disk space has made this member lag by its whole window, the range of
  * slots in which an acceptor may vote. It then cannot vote for a new slot, even if the others need
- * it. */
+ * it. While the memory for votes is used up, the window has only the next slot. */
 bool engine_is_left_behind(const struct engine *engine);
 
 /* Returns false if a message with commands must be dropped, for lack of disk space. */

@@ -52,6 +52,7 @@ struct engine_shortage engine_shortage(const struct engine *engine)
         struct shortage_peers peers = engine_shortage_peers(engine);
 
         state.is_on = shortage_is_on(shortage, &peers, engine->view.now_ns);
+        state.is_left_behind = engine_is_left_behind(engine);
     }
     return state;
 }
@@ -75,6 +76,8 @@ bool engine_is_left_behind(const struct engine *engine)
 {
     uint32_t window = paxos_config(engine->log.paxos)->log_slots_max / 2;
 
+    if (log_core_is_full(&engine->log))
+        window = 1;
     for (uint32_t i = 0; engine->shortage.is_paused && i < engine->peers.count; i++)
         if (peers_progress(&engine->peers, engine->peers.all[i].id).applied >=
             engine->view.applied + window)

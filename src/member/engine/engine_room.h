@@ -17,6 +17,8 @@ struct engine_shortage {
     /* The shortage is lasting: the member has dropped commands for a while, and the cluster
      * continues without it. */
     bool is_on;
+    /* The member lags so far that it cannot vote, even if the others need it. */
+    bool is_left_behind;
     /* The owner must close the engine, delete the machine's files, and start again. */
     bool gives_up;
 };

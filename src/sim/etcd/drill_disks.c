@@ -98,6 +98,11 @@ static void disk_look(void *context)
         disk_give_up(disk);
     if (member->node->state != SIM_NODE_UP)
         return;
+    /* A member whose votes have filled their memory cannot stand in for the lost peer. It must say
+     * so, and the operator then brings the peer back. */
+    if (disk->drill->cluster->options->vote_bytes_max != 0 &&
+        engine_shortage(member->node->engine).is_left_behind)
+        disk->drill->stopped = 0;
     facts = disk_measure(disk);
     orders = disk_guard_judge(&disk->guard, &facts, drill_now(disk->drill));
     member->backend.quota.is_disk_low = disk->guard.is_low;
