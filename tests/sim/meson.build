@@ -109,8 +109,14 @@ test('sim-etcd-seed-8091114', simulate, suite: 'sim', timeout: 180, args: [witho
 # In this run, a compaction takes values that a slow observer has got already.
 test('sim-etcd-seed-8104064', simulate, suite: 'sim', timeout: 180, args: [without_files, '--seed', '8104064', '--keys', '8',
   '--checkpoint-bytes', '0'])
-# In the drills of these runs, the store forgets a former member, and a leader with a full disk gives up its store.
-foreach seed : ['1005610', '1005819']
+foreach seed : [
+    '1005610', # The store forgets a former member during the drill.
+    '1005819', # A leader with a full disk gives up its store.
+    '1009775', # Damage turns the revision of a record into that of the key's write before.
+    '1013113', # A member saves its state while commands wait for a repair, and later reports that state.
+    '1018641', # The votes of a member with a full disk use up their memory.
+    '1018821', # The store reaches the revision of a RangeStream between the request and its first slice.
+]
   test('sim-etcd-seed-' + seed, simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seed', seed])
 endforeach
 # In this run, a member takes a state with a damaged value while the whole member is cut off.

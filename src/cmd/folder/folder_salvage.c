@@ -35,7 +35,7 @@ static void log_loss(void *context, const struct kv_loss *loss)
     if (loss->file != 0 && loss->key.size > 0)
         log_error(logger, "write_lost",
                   "key=\"%s\" revision=%" PRId64
-                  " reason=\"the record is damaged, perhaps in its key too\""
+                  " reason=\"the record is damaged, perhaps in its key or revision too\""
                   " hint=\"unless a later write has replaced it, the key is gone or has an earlier "
                   "value; put or delete it again\"",
                   shown_bytes(loss->key.data, loss->key.size).text, loss->first);

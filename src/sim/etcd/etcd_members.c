@@ -289,6 +289,28 @@ static void states_free(struct both_states *states)
     free(states);
 }
 
+static struct etcd_member *member_of(struct sim_node *node)
+{
+    return &((struct etcd_members *)node->cluster->options->guest->context)->all[node->id];
+}
+
+/* Begins to save the simulator's own state, which is the list of all decisions. It leaves out the
+ * commands that a damaged store has delayed, so that list and store are of the same moment. */
+static void *own_save_begin(void *context)
+{
+    struct etcd_member *member = member_of(context);
+    const struct model *model = &member->members->checks->model;
+    struct sim_state *history = &member->node->history;
+    size_t count = history->count;
+    void *save;
+
+    if (member->step < model->step && model->steps[member->step + 1].slot <= count)
+        history->count = (size_t)model->steps[member->step + 1].slot - 1;
+    save = sim_state_machine(context).save_begin(context);
+    history->count = count;
+    return save;
+}
+
 static void *member_begin_with(struct etcd_member *member, void *store)
 {
     struct decree_machine own = sim_state_machine(member->node);
@@ -300,7 +322,7 @@ static void *member_begin_with(struct etcd_member *member, void *store)
     if (store == NULL) /* The store is incomplete, and cannot be saved. */
         return NULL;
     states = states_new(store);
-    save = own.save_begin(own.context);
+    save = own_save_begin(own.context);
     byte_buffer_append(&states->own, &size, SIZE_BYTES);
     for (int more = 1; more == 1; byte_buffer_grew(&states->own, part))
         more = own.save_next(own.context, save, byte_buffer_reserve(&states->own, 1u << 14),
@@ -425,11 +447,6 @@ static struct decree_machine guest_machine(void *context, struct sim_node *node)
 
 /* ---- streams: the simulator's own state goes beside the store's ---- */
 
-static struct etcd_member *member_of(struct sim_node *node)
-{
-    return &((struct etcd_members *)node->cluster->options->guest->context)->all[node->id];
-}
-
 /* Ends a load of the simulator's own state, which is the list of all decisions, and checks the
  * store. A damaged store delays commands until its repair (EXCHANGE_HELD), but the node goes on
  * recording their decisions. So the node's list may be longer than the loaded one. The load drops
@@ -517,6 +534,7 @@ static struct machine_exchange guest_exchange(void *context, struct sim_node *no
     member->joint.store.give_next = store_give_next;
     member->joint.store.take_spare = store_take_spare;
     member->joint.store.take_switch = store_take_switch;
+    member->joint.other.save_begin = own_save_begin;
     member->joint.other.load_end = own_load_end;
     return joint_exchange_port(&member->joint);
 }
