@@ -24,3 +24,4 @@ test('mutants-sample', mutants_python, suite: 'mutants', timeout: 600, depends: 
   args: [files('run.py'), mutants_folders, files('mutants.txt'), '1..1000', 'skip_sync_before_p2b', 'count_vote_twice'])
 test('mutants-affected', mutants_python, suite: 'mutants', timeout: 60, args: ['-B', files('test_affected.py')])
 test('mutants-changes', mutants_python, suite: 'mutants', timeout: 60, args: ['-B', files('../mutation/test_changes.py')])
+test('mutants-switches', mutants_python, suite: 'mutants', timeout: 60, args: ['-B', files('../mutation/test_switches.py')])

@@ -1,78 +1,144 @@
 # SPDX-License-Identifier: MIT
-"""Measures the tests with bugs that nobody chose: it makes random small changes, and runs the tests that enter each changed line.
+"""Measures the tests with bugs that nobody chose: it makes random small changes, and runs the tests that meet them.
 
-The first run builds a copy of the sources, and runs all tests once to learn their lines. Later runs reuse that until a source
-changes. Read each survivor: it needs a test or a checker, shows dead code, or changes no behaviour.
+One build has all changes, each behind a switch. Each test first runs with all switches off, which shows the changes that it meets.
+Read each survivor: it needs a test or a checker, shows dead code, or changes no behaviour.
+
+A broken program can delete the wrong files, so run this as a user who has nothing to lose.
 """
 import argparse
+import os
 import random
 import sys
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
+from typing import Callable, TypeVar
 
 from changes import Change, find_changes
+from planting import clashes, plant
+from search import Outcome, Search
+from trial import BOARD_BYTES, Test, run_test
 from workshop import SOURCE, Workshop
 
 KERNEL_AND_FEATURES = ["src/" + name for name in "base paxos register member journal machines calls etcd features".split()]
 
+Result = TypeVar("Result")
 
-def draw(paths: list[str], seed: int) -> list[tuple[str, Change]]:
-    """Returns all possible changes in the order that the seed gives them."""
+
+@dataclass(frozen=True)
+class Bug:
+    source: str
+    text: str  # of the unchanged source
+    change: Change
+
+    def place(self) -> str:
+        return f"{self.source}:{self.change.line(self.text)}"
+
+
+def draw(paths: list[str], seed: int) -> list[Bug]:
+    """Returns all possible changes in the order that the seed gives them. A feature's room sim/ is a test itself."""
     files = sorted({file for path in paths for file in [SOURCE / path, *(SOURCE / path).rglob("*")] if file.suffix == ".c"})
-    changes = [(str(file.relative_to(SOURCE)), change) for file in files for change in find_changes(file.read_text())]
-    random.Random(seed).shuffle(changes)
-    return changes
+    texts = {str(file.relative_to(SOURCE)): file.read_text() for file in files if not file.match("features/*/sim/*")}
+    bugs = [Bug(source, text, change) for source, text in texts.items() for change in find_changes(text)]
+    random.Random(seed).shuffle(bugs)
+    return bugs
 
 
-def judge(workshop: Workshop, source: str, change: Change) -> tuple[bool, str]:
-    text = (SOURCE / source).read_text()
-    # gcov counts a statement of several lines at only some of them.
-    line = change.line(text)
-    first = text.count("\n", 0, max(text.rfind(end, 0, change.start) for end in (";\n", "{\n", "}\n")) + 2) + 1
-    tests = [test for test, lines in workshop.tests_of(source) if lines & set(range(min(first, line), line + 1))]
-    failed = workshop.first_to_fail(source, change.apply(text), tests)
-    if failed is not None:
-        return True, f"found by {failed}"
-    reason = f"{len(tests)} tests pass, first {tests[0].name}" if tests else "no test enters the line"
-    return False, f"SURVIVED: {reason}\n{change.describe(text)}"
+def plant_first(workshop: Workshop, drawn: list[Bug], count: int) -> dict[int, Bug]:
+    """Plants the first changes that can have a switch, and returns them by number. A constant expression can have none."""
+    bugs: dict[int, Bug] = {}
+    planted = {}
+    for number, bug in enumerate(drawn[:BOARD_BYTES - 1], 1):
+        if len(bugs) == count:
+            break
+        beside = {earlier: other.change for earlier, other in bugs.items() if other.source == bug.source}
+        text = plant(bug.text, {**beside, number: bug.change})
+        if not any(clashes(bug.text, bug.change, other) for other in beside.values()) and workshop.compiles(bug.source, text):
+            bugs[number], planted[bug.source] = bug, text
+    workshop.copy_sources(planted)
+    return bugs
 
 
-def main() -> None:
+def for_each(tests: list[Test], work: Callable[[Test], Result]) -> list[Result]:
+    """Works on more tests at a time than there are processors, because most tests wait more than they work."""
+    results = []
+    with ThreadPoolExecutor((os.cpu_count() or 1) + 3) as pool:
+        for result in pool.map(work, tests):
+            results.append(result)
+            if len(results) % 25 == 0:
+                print(f"  {len(results)} of {len(tests)} tests", file=sys.stderr, flush=True)
+    return results
+
+
+def run_unchanged(workshop: Workshop, tests: list[Test]) -> dict[str, Outcome]:
+    """Returns the outcomes of the tests that pass with all switches off."""
+    print(f"Building and running {len(tests)} tests, to learn which changes each one meets.", flush=True)
+    workshop.make(sorted({target for test in tests for target in test.targets}))
+    outcomes = for_each(tests, lambda test: run_test(test, test.seconds_max, set()))
+    if left_out := [test.name for test, outcome in zip(tests, outcomes) if not outcome.has_passed]:
+        print(f"Left out, because they fail or are skipped without a change: {' '.join(left_out)}", flush=True)
+    return {test.name: outcome for test, outcome in zip(tests, outcomes) if outcome.has_passed}
+
+
+def measure(bugs: dict[int, Bug], tests: list[Test], unchanged: dict[str, Outcome]) -> None:
+    search = Search(lambda number, name: print(f"{number:4} {bugs[number].place()}: found by {name}", flush=True))
+
+    def examine(test: Test) -> None:
+        # A change can make a test hang. The limit leaves room for a busy machine.
+        run = partial(run_test, test, 10 + 4 * unchanged[test.name].seconds)
+        search.examine(test.name, run, unchanged[test.name].met & bugs.keys())
+
+    for_each(tests, examine)
+    for number, bug in bugs.items():
+        if number not in search.found:
+            names = [test.name for test in tests if number in unchanged[test.name].met]
+            reason = f"{len(names)} tests meet it, first {' '.join(names[:3])}" if names else "no test meets it"
+            print(f"{number:4} {bug.place()}: SURVIVED: {reason}\n{bug.change.describe(bug.text)}")
+    print(f"The tests found {len(search.found)} of {len(bugs)} changes ({100 * len(search.found) // len(bugs)} %).",
+          "With the same options, --only N repeats one, while the sources stay the same.")
+
+
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("paths", nargs="*", metavar="PATH", help="sources or folders to change (default: kernel and features)")
     parser.add_argument("--seed", type=int, default=random.randrange(1, 10**6), help="default: a new one")
     parser.add_argument("--count", type=int, default=300, help="the number of changes (default: 300)")
     parser.add_argument("--only", type=int, nargs="+", metavar="N", help="repeat these changes of the seed")
-    parser.add_argument("--suite", action="append", default=[], help="use only the tests of this suite")
+    parser.add_argument("--suite", action="append", default=[], help="use the tests of this suite (default: all)")
+    parser.add_argument("--test", action="append", default=[], help="use this test")
+    parser.add_argument("--no-suite", action="append", default=[], metavar="SUITE", help="leave out the tests of this suite")
     parser.add_argument("--tests-of", metavar="SOURCE", help="change nothing, but list the tests that enter this source")
     parser.add_argument("--folder", type=Path, default=SOURCE / "build-mutation", help="for the copy and its build")
     options = parser.parse_args()
-    for path in [*options.paths, *filter(None, [options.tests_of])]:
+    options.paths = [options.tests_of] if options.tests_of else options.paths or KERNEL_AND_FEATURES
+    for path in options.paths:
         if not path.startswith("src/") or not (SOURCE / path).exists():
             parser.error(f"{path} is no source or folder below src/")
+    return options
 
-    workshop = Workshop(options.folder.resolve(), set(options.suite))
-    workshop.count_lines()
-    if options.tests_of:
-        for test, lines in workshop.tests_of(options.tests_of):
-            print(f"{test.name:40} {len(lines):5} lines {workshop.seconds(test):7.1f} s")
+
+def main() -> None:
+    options = parse_options()
+    workshop = Workshop(options.folder.resolve())
+    tests = workshop.tests(set(options.suite), set(options.test), set(options.no_suite))
+    if not tests or set(options.test) - {test.name for test in tests}:
+        sys.exit(f"mutation: there is no such test or suite; meson test -C {workshop.build} --list names them")
+    drawn = draw(options.paths, options.seed)
+    print(f"--seed {options.seed} draws from {len(drawn)} possible changes.", flush=True)
+    bugs = {number: bug for number, bug in plant_first(workshop, drawn, options.count).items()
+            if not options.only or number in options.only}
+    if not bugs:
+        sys.exit("mutation: there is nothing to change")
+    unchanged = run_unchanged(workshop, tests)
+    tests = sorted((test for test in tests if test.name in unchanged and unchanged[test.name].met & bugs.keys()),
+                   key=lambda test: unchanged[test.name].seconds)
+    if not options.tests_of:
+        measure(bugs, tests, unchanged)
         return
-
-    changes = draw(options.paths or KERNEL_AND_FEATURES, options.seed)
-    print(f"Seed {options.seed} draws from {len(changes)} possible changes.", flush=True)
-    results: list[bool] = []
-    for number, (source, change) in enumerate(changes, 1):
-        if len(results) == options.count or (options.only and number not in options.only):
-            continue
-        try:
-            is_found, outcome = judge(workshop, source, change)
-            results.append(is_found)
-        except SyntaxError:
-            outcome = "does not build, and does not count"
-        print(f"{number:4} {source}:{change.line((SOURCE / source).read_text())}: {outcome}", flush=True)
-    if not results:
-        sys.exit("mutation: there was nothing to change")
-    print(f"The tests found {sum(results)} of {len(results)} changes ({100 * sum(results) // len(results)} %).",
-          f"--seed {options.seed} --only N repeats one, while the sources stay the same.")
+    for test in tests:
+        print(f"{test.name:40} {len(unchanged[test.name].met):4} of {len(bugs)} places {unchanged[test.name].seconds:7.1f} s")
 
 
 if __name__ == "__main__":
