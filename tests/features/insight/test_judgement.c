@@ -103,10 +103,12 @@ static void judge(uint32_t answering)
  * The cores first elect a leader, and only then are the links cut and the members stopped. */
 static bool decides_without(uint32_t stopped)
 {
+    /* The default tables have megabytes, and this test opens thousands of cores for one command. */
+    const struct decree_config limits = {.proposals_max = 64, .log_slots_max = 64, .reads_max = 16};
     static struct cores cores;
     bool decides;
 
-    cores_init(&cores, world.count, &(struct decree_config){0});
+    cores_init(&cores, world.count, &limits);
     for (uint32_t i = 0; i < world.count; i++)
         assert_int_equal(cores_start(&cores, i + 1), 0);
     assert_int_not_equal(cores_elect(&cores, 5000 * CORES_MS), 0);
