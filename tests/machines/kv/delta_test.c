@@ -11,6 +11,7 @@
 #include "checksum.h"
 #include "delta.h"
 #include "kv_digest.h"
+#include "kv_usage.h"
 #include "prng.h"
 
 #define KEYS 40u
@@ -113,6 +114,13 @@ static bool see_change(void *context, const struct kv_change *change)
     return true;
 }
 
+static bool see_usage(void *context, struct kv_bytes key, const struct kv_usage *usage)
+{
+    see_bytes(context, key);
+    see_bytes(context, (struct kv_bytes){(const uint8_t *)usage, sizeof(*usage)});
+    return true;
+}
+
 static uint64_t seen(struct kv *kv)
 {
     const struct kv_bytes zero = {(const uint8_t *)"", 1};
@@ -123,6 +131,7 @@ static uint64_t seen(struct kv *kv)
                                       .number = kv_revision(kv) + 1};
     struct kv_range_request request = {.key = zero, .range_end = zero};
     uint64_t sum = hash_of(kv) + (uint64_t)kv_revision(kv) + 1000 * kv_auth_revision(kv);
+    struct kv_usage_reader usage = {.range_end = zero};
     struct kv_range_result range;
     struct kv_lease lease;
 
@@ -132,6 +141,8 @@ static uint64_t seen(struct kv *kv)
     assert_int_equal(kv_range(kv, &request, see_pair, &sum, &range), KV_OK);
     sum += range.count;
     kv_changes(kv, kv_compacted(kv), INT64_MAX, see_change, &sum);
+    while (kv_usage_step(&usage, kv, see_usage, &sum)) {}
+    byte_buffer_release(&usage.key);
     for (int64_t id = 1; id <= LEASES; id++) {
         sum += kv_lease(kv, id, &lease) ? lease.stamp : 0;
         kv_lease_keys(kv, id, see_bytes, &sum);

@@ -7,18 +7,31 @@
 /* A step reads few records, because each may need a page from the disk. */
 #define RECORDS_PER_STEP 64u
 
+/* Returns the number of the key's revisions. While the store switches to a peer's state, the index
+ * also has later ones, which do not count. */
+static uint32_t usage_revisions(const struct kv *kv, struct key_index key_index)
+{
+    uint64_t last;
+    bool is_tombstone;
+
+    if (!kv->shown.is_switching)
+        return key_index_size(key_index);
+    return key_index_count(key_index, &kv->store, &(struct horizon){.end = kv->shown.end}, &last,
+                           &is_tombstone);
+}
+
 /* Adds the key's next revisions to the reader's sums. Returns true after the last one. */
 static bool usage_count(struct kv_usage_reader *reader, const struct kv *kv,
                         struct key_index key_index, uint32_t *records_left)
 {
-    uint32_t count = key_index_size(key_index);
+    uint32_t count = usage_revisions(kv, key_index);
     uint32_t obsolete = kv_obsolete_count(kv, key_index, kv->compacted);
 
     for (; *records_left != 0 && obsolete + reader->counted < count; (*records_left)--) {
         uint32_t at = obsolete + reader->counted++;
-        bool is_live = at + 1 == count && key_index_alive(key_index);
+        uint64_t position, bytes;
+        bool is_live = at + 1 == count && kv_present_put(kv, key_index, &position);
         struct record record;
-        uint64_t bytes;
 
         store_read_head(&kv->store, key_index_at(key_index, at), &record);
         bytes = record.key.size + record.value.size;
