@@ -356,6 +356,31 @@ static void test_the_file_before_shrinks_in_steps_unless_it_is_read(void **state
     }
 }
 
+/* Returns true if a checkpoint of the first `size` bytes is written as a local one. */
+static bool is_local(const char *contents, size_t size)
+{
+    struct bed bed;
+
+    bed_init(&bed);
+    assert_int_equal(checkpoint_writer_open(&bed.writer, &bed.place, &bed.error), 0);
+    assert_int_equal(
+        checkpoint_writer_add(&bed.writer, (const uint8_t *)contents, size, &bed.error), 0);
+    assert_int_equal(checkpoint_writer_finish(&bed.writer, 7, &bed.header, &bed.error), 0);
+    bed_release(&bed);
+    return bed.header.is_local;
+}
+
+static void test_the_local_mark_counts_at_the_start_or_after_the_sum(void **state)
+{
+    (void)state;
+    assert_true(is_local("DLOC", 4));
+    assert_false(is_local("DLOC", 3));
+    assert_true(is_local("DSUM....................DLOC", 28));
+    assert_false(is_local("DSUM....................DLOC", 27));
+    assert_false(is_local("DSUM....................DVER", 28));
+    assert_false(is_local("........................DLOC", 28));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -369,6 +394,7 @@ int main(void)
         cmocka_unit_test(test_a_cancelled_checkpoint_leaves_nothing_or_a_whole_file),
         cmocka_unit_test(test_the_file_before_shrinks_in_steps_unless_it_is_read),
         cmocka_unit_test(test_a_file_that_cannot_be_read_back_gets_no_name),
+        cmocka_unit_test(test_the_local_mark_counts_at_the_start_or_after_the_sum),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

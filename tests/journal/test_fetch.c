@@ -10,8 +10,10 @@
 
 #include <cmocka.h>
 
+#include "disk_journal_inside.h"
 #include "format.h"
 #include "journal_fixture.h"
+#include "record.h"
 
 #define SEGMENT_1 FIXTURE_DIRECTORY "/0000000001.journal"
 #define SLOTS_MAX 400u
@@ -171,12 +173,40 @@ static void test_a_record_that_rotted_since_is_not_given_out(void **state)
     fixture_release(&fixture);
 }
 
+static void test_a_damaged_size_costs_no_memory_and_marks_the_segment(void **state)
+{
+    static const uint8_t header[] = {
+        DECREE_RECORD_ACCEPT, RECORD_FIELD_VALUE, 0xff, 0xff, 0xff, 0xff, 0x07};
+    struct decree_pvalue pvalue;
+    struct fixture fixture;
+    decree_slot slot = 1;
+    uint64_t position;
+    uint32_t count;
+
+    (void)state;
+    fixture_init(&fixture, 2, VALUE_MAX);
+    assert_int_equal(fixture_open(&fixture), 0);
+    assert_int_equal(fixture_append(&fixture, 20), 0);
+    while ((position = slot_index_get(&fixture.journal->index, slot)) == 0)
+        slot++;
+    memcpy(fake_disk_file(fixture.disk, SEGMENT_1)->seen + position_offset(position), header,
+           sizeof(header));
+    assert_int_equal(
+        disk_journal_fetch(fixture.journal, slot, slot, &pvalue, 1, &count, &fixture.error),
+        DECREE_CORRUPT);
+    assert_non_null(strstr(fixture.error.text, SEGMENT_1));
+    assert_int_equal(disk_journal_damaged_segment(fixture.journal), 1);
+    assert_true(fixture.journal->window.capacity < 1 << 20);
+    fixture_release(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_last_accept_of_a_slot_wins_before_and_after_recovery),
         cmocka_unit_test(test_an_answer_is_bounded),
         cmocka_unit_test(test_a_record_that_rotted_since_is_not_given_out),
+        cmocka_unit_test(test_a_damaged_size_costs_no_memory_and_marks_the_segment),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

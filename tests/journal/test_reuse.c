@@ -2,6 +2,7 @@
 /* test_reuse.c -- tests segments whose files are reused. Such a file need not be filled with
  * zeros first. A torn write at its end must still be told apart from damage, and its old records
  * must never come back. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -188,6 +189,51 @@ static void test_salvage_finds_the_new_records_and_no_old_one(void **state)
     }
 }
 
+static int refuse_unlink(struct fs *fs, const char *path)
+{
+    (void)fs;
+    (void)path;
+    return -EIO;
+}
+
+static void test_a_file_that_cannot_be_renamed_is_deleted_or_stays_in_the_journal(void **state)
+{
+    (void)state;
+    for (unsigned deletes = 0; deletes < 2; deletes++) {
+        struct segment_order order;
+        struct fixture fixture;
+        const struct fs_ops *sound;
+        struct fs_ops failing;
+        uint64_t first;
+
+        begin(&fixture, 1, false);
+        while (!disk_journal_order_segment(fixture.journal, &order))
+            assert_int_equal(fixture_append(&fixture, 5), 0);
+        assert_int_equal(fixture_checkpoint(&fixture, 100, 0), 0);
+        first = fixture.journal->segments.first;
+        sound = fixture.disk->fs.ops;
+        failing = *sound;
+        failing.unlink = deletes ? sound->unlink : refuse_unlink;
+        fixture.disk->fs.ops = &failing;
+        fixture_fail_from(&fixture, 1);
+        fixture.disk->fail_op = FAKE_RENAME;
+        disk_journal_reuse_segment(fixture.journal, 0, &order);
+        assert_false(order.reuses);
+        assert_int_equal(segment_file(&fixture, first) == NULL, deletes);
+        assert_int_equal(fixture.journal->segments.first, first + deletes);
+
+        fixture.disk->fs.ops = sound;
+        fake_disk_heal(fixture.disk);
+        disk_journal_order_done(fixture.journal, false);
+        assert_true(live(&fixture, 36, false));
+        assert_null(segment_file(&fixture, first));
+        assert_null(segment_file(&fixture, first + 1));
+        fixture_close(&fixture);
+        assert_int_equal(fixture_open(&fixture), 0);
+        fixture_release(&fixture);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -195,6 +241,7 @@ int main(void)
         cmocka_unit_test(test_a_power_cut_at_any_operation_is_no_damage),
         cmocka_unit_test(test_rot_in_the_last_frame_is_found_without_a_mark),
         cmocka_unit_test(test_salvage_finds_the_new_records_and_no_old_one),
+        cmocka_unit_test(test_a_file_that_cannot_be_renamed_is_deleted_or_stays_in_the_journal),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

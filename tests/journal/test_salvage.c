@@ -320,6 +320,43 @@ static void test_setting_aside_survives_a_crash_anywhere(void **state)
         operation++;
 }
 
+/* The header of a frame with a damaged record cannot be rebuilt, so its stored checksum must
+ * serve. That also works if the header of the frame before is damaged too. */
+static void test_damaged_headers_and_a_damaged_record_cost_only_that_record(void **state)
+{
+    const decree_slot last = UINT64_C(3) * BATCH;
+    struct bed bed;
+    struct fake_file *file = bed_init_aside(&bed, 4);
+
+    (void)state;
+    file->seen[position_offset(bed.end[last]) - 9] ^= 1;
+    for (unsigned frame = 3; frame-- > 0;) {
+        file->seen[position_offset(bed.start[frame * BATCH + 1]) - FRAME_HEADER_BYTES] ^= 1;
+        expect_all_but(&bed, bed.start[last], bed.end[last]);
+        assert_false(bed.found[last]);
+    }
+    fixture_release(&bed.fixture);
+}
+
+static void test_without_the_end_mark_only_a_seal_reveals_a_lost_frame(void **state)
+{
+    (void)state;
+    for (int seals = 0; seals < 2; seals++) {
+        struct bed bed;
+        uint64_t at;
+
+        bed_init(&bed, 2);
+        if (seals)
+            disk_journal_seal(bed.fixture.journal);
+        fixture_kill(&bed.fixture);
+        assert_int_equal(bed.fixture.disk->fs.ops->unlink(&bed.fixture.disk->fs, END_MARK), 0);
+        at = position_offset(bed.end[BATCH]);
+        memset(bed_file(&bed, SEGMENT_1)->seen + at, 0, FIXTURE_SEGMENT_BYTES - at);
+        assert_int_equal(reopen(&bed.fixture), seals ? DECREE_CORRUPT : 0);
+        fixture_release(&bed.fixture);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -333,6 +370,8 @@ int main(void)
         cmocka_unit_test(test_a_damaged_or_missing_end_mark_is_harmless),
         cmocka_unit_test(test_later_damage_adds_to_the_files_set_aside),
         cmocka_unit_test(test_setting_aside_survives_a_crash_anywhere),
+        cmocka_unit_test(test_damaged_headers_and_a_damaged_record_cost_only_that_record),
+        cmocka_unit_test(test_without_the_end_mark_only_a_seal_reveals_a_lost_frame),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

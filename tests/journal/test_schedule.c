@@ -385,6 +385,40 @@ static void test_a_segment_that_a_start_finds_missing_gets_no_zeros(void **state
     assert_false(next_segment_hurries());
 }
 
+/* One cut deletes only a few segments, so that writes need not wait for long. */
+static void test_cuts_go_on_with_pauses_until_one_frees_nothing(void **state)
+{
+    (void)state;
+    now_ns += IDLE_NS;
+    succeed(JOB_SEAL);
+    name_checkpoint()->outcome.is_complete = true;
+    done(WORKER_CHECKPOINTS);
+    (void)reported();
+    for (int i = 0; i < 3; i++) {
+        take(WORKER_WRITER, JOB_CUT)->outcome.bytes = 100;
+        done(WORKER_WRITER);
+        assert_in_range(sleeps(WORKER_WRITER), now_ns + 1, now_ns + 1000 * MS);
+        now_ns = sleeps(WORKER_WRITER);
+    }
+    succeed(JOB_CUT);
+    assert_int_equal(sleeps(WORKER_WRITER), SCHEDULE_NEVER);
+}
+
+static void test_a_tail_that_a_peer_needs_no_more_is_cut_at_once(void **state)
+{
+    (void)state;
+    schedule_keep_tail(&schedule, UINT64_C(3) * TAIL_BYTES);
+    for (uint64_t tails = 2; tails > 0; tails--) {
+        (void)sleeps(WORKER_WRITER);
+        schedule_keep_tail(&schedule, tails * TAIL_BYTES);
+        assert_int_equal(schedule.wakes, 1u << WORKER_WRITER);
+        assert_int_equal(take(WORKER_WRITER, JOB_CUT)->u.cut.tail_bytes, tails * TAIL_BYTES);
+        done(WORKER_WRITER);
+    }
+    schedule_keep_tail(&schedule, 0); /* The journal keeps TAIL_BYTES anyway. */
+    (void)sleeps(WORKER_WRITER);
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -403,6 +437,8 @@ int main(void)
         STORY(test_an_early_write_releases_values_and_reports_nothing),
         STORY(test_segments_get_no_zeros_while_records_come_quickly),
         STORY(test_a_segment_that_a_start_finds_missing_gets_no_zeros),
+        STORY(test_cuts_go_on_with_pauses_until_one_frees_nothing),
+        STORY(test_a_tail_that_a_peer_needs_no_more_is_cut_at_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -62,6 +62,11 @@ static void read_checkpoint(struct journal *journal, decree_node_id to, uint64_t
     ((struct node *)journal)->pieces_read++;
 }
 
+static void keep_members(struct journal *journal, const struct journal_members *members)
+{
+    (void)journal, (void)members;
+}
+
 static void keep_tail(struct journal *journal, uint64_t bytes)
 {
     ((struct node *)journal)->tail_bytes = bytes;
@@ -95,6 +100,7 @@ static const struct journal_ops journal_ops = {.append = append,
                                                .write_checkpoint = write_checkpoint,
                                                .finish_checkpoint = finish_checkpoint,
                                                .read_checkpoint = read_checkpoint,
+                                               .keep_members = keep_members,
                                                .keep_tail = keep_tail};
 static const struct transport_ops transport_ops = {.send = send_message, .flush = flush};
 static struct transport transport = {&transport_ops};

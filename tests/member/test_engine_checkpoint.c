@@ -16,6 +16,7 @@
 
 #define SECOND UINT64_C(1000000000)
 #define LOADED_SLOT 5u
+#define FILE_BYTES 4711u
 /* The offset of the slot in the core's saved state; see src/paxos/save.h. */
 #define SLOT_AT 8u
 
@@ -30,6 +31,8 @@ struct bed {
     uint64_t state_bytes; /* the state's size, as the engine has reported it to the journal */
     decree_node_id asked; /* the peer that was last asked for a piece */
     unsigned saves, loads, pieces, finishes;
+    unsigned announced;
+    uint64_t duration_ns; /* of the checkpoint that was announced last */
 };
 
 static const decree_node_id members[] = {1, 2, 3};
@@ -164,12 +167,23 @@ static int load_end(void *context, void *load, bool accept)
 
 /* ---- the bed ---- */
 
+static void on_checkpoint(void *context, decree_slot slot, uint64_t bytes, uint64_t duration_ns)
+{
+    struct bed *bed = context;
+
+    assert_true(slot <= engine_applied(bed->engine));
+    assert_int_equal(bytes, FILE_BYTES);
+    bed->announced++;
+    bed->duration_ns = duration_ns;
+}
+
 static struct bed *open_bed(void)
 {
     struct bed *bed = calloc(1, sizeof(*bed));
     struct decree_registers_config registers = {.self = 1, .members = members, .member_count = 3};
     struct engine_config config = {.core = core,
                                    .registers = &registers,
+                                   .hooks = {.context = bed, .on_checkpoint = on_checkpoint},
                                    .machine = {.context = bed,
                                                .apply = apply,
                                                .save_begin = save_begin,
@@ -209,7 +223,7 @@ static void report(struct bed *bed, int error)
 {
     const struct journal_sink *sink = engine_journal_sink(bed->engine);
 
-    sink->checkpointed(sink->context, 0, error, "the disk is full");
+    sink->checkpointed(sink->context, FILE_BYTES, error, "the disk is full");
     run(bed, SECOND / 100);
 }
 
@@ -380,6 +394,27 @@ static void test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender(void *
     close_bed(bed);
 }
 
+static void test_the_owner_hears_only_of_a_durable_checkpoint(void **state)
+{
+    (void)state;
+    for (unsigned succeeds = 0; succeeds < 2; succeeds++) {
+        struct bed *bed = open_bed();
+
+        run(bed, 10 * SECOND);
+        bed->wants_checkpoint = true;
+        run(bed, 2 * SECOND);
+        report(bed, 0);
+        run(bed, 3 * SECOND);
+        assert_int_equal(bed->finishes, 1);
+        assert_int_equal(bed->announced, 0);
+        report(bed, succeeds ? 0 : DECREE_IO);
+        assert_int_equal(bed->announced, succeeds);
+        if (succeeds)
+            assert_in_range(bed->duration_ns, 3 * SECOND, 6 * SECOND);
+        close_bed(bed);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -388,6 +423,7 @@ int main(void)
         cmocka_unit_test(test_the_rest_after_a_checkpoint_ends_with_the_load),
         cmocka_unit_test(test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender),
         cmocka_unit_test(test_a_machine_that_is_ahead_of_the_core_is_not_saved),
+        cmocka_unit_test(test_the_owner_hears_only_of_a_durable_checkpoint),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

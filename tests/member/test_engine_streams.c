@@ -2,6 +2,7 @@
 /* test_engine_streams.c -- engines whose machines have local checkpoints pass their states, and parts of them, as streams. */
 #include "stream_bed.h"
 
+#include "engine_rest.h"
 #include "engine_room.h"
 
 static void the_core_follows_only_after_a_local_checkpoint(void **state)
@@ -10,12 +11,14 @@ static void the_core_follows_only_after_a_local_checkpoint(void **state)
 
     (void)state;
     assert_int_equal(sender->tail_bytes, STREAM_BYTES);
+    assert_false(engine_is_idle(sender->engine) || engine_is_idle(n5->engine));
     RUN_UNTIL(n5->commands == 40);
     RUN_UNTIL(engine_applied(n5->engine) >= 40);
     assert_true(n5->has_local);
     assert_int_equal(n5->checkpoints, 1);
     propose(1);
     RUN_UNTIL(has_caught_up(n5) && sender->tail_bytes == 0);
+    RUN_UNTIL(engine_is_idle(sender->engine) && engine_is_idle(n5->engine));
 }
 
 static void a_stream_continues_after_a_break_or_a_wait(void **state)

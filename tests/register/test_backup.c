@@ -5,10 +5,13 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #include "byte_buffer.h"
+#include "bytes.h"
+#include "checksum.h"
 #include "register_backup.h"
 #include "register_bed.h"
 #include "registers_core.h"
@@ -121,6 +124,54 @@ static void test_a_compaction_may_overtake_the_copy(void **state)
     byte_buffer_release(&bytes);
 }
 
+/* Returns true if a backup with these entries and a right sum is accepted. Each entry is a letter
+ * for its kind (key, value, named, deletion, loss), a digit for the version, and one for the size. */
+static bool is_accepted(const char *entries)
+{
+    static const char tags[] = ".kvndl?";
+    uint8_t bytes[128] = "DREG\1\1";
+    uint64_t sum = checksum(bytes, 6, 0);
+    struct register_seeding *seeding = register_seeding_new(NULL);
+    struct register_totals totals;
+    struct writer writer;
+    bool is_whole;
+
+    writer_init(&writer, bytes + 6, sizeof(bytes) - 6);
+    for (size_t at = 0; at < strlen(entries); at += 4) {
+        const char *entry = entries + at;
+        const uint8_t head[] = {(uint8_t)(strchr(tags, entry[0]) - tags), (uint8_t)(entry[1] - '0'),
+                                (uint8_t)(entry[2] - '0')};
+
+        write_bytes(&writer, head, sizeof(head));
+        write_bytes(&writer, entry, head[2]);
+        sum = checksum(head, sizeof(head), sum);
+        sum = head[2] > 0 ? checksum(entry, head[2], sum) : sum;
+    }
+    write_u8(&writer, 0);
+    write_u64(&writer, checksum("", 1, sum));
+    (void)register_seeding_add(seeding, bytes, (size_t)(writer.at - bytes));
+    is_whole = register_seeding_end(seeding, &totals);
+    register_seeding_free(seeding);
+    return is_whole;
+}
+
+static void test_a_right_sum_excuses_no_wrong_entry(void **state)
+{
+    (void)state;
+    assert_true(is_accepted("k21 v21 v30 n51 d60 l70 k12 v11"));
+    assert_false(is_accepted("k11 v21 v21")); /* Versions must rise. */
+    assert_false(is_accepted("k11 v21 v11"));
+    assert_false(is_accepted("k21 v11"));
+    assert_false(is_accepted("k01 v11"));
+    assert_false(is_accepted("v11")); /* A version needs a key, and a key needs a version. */
+    assert_false(is_accepted("k10 v11"));
+    assert_false(is_accepted("k11"));
+    assert_false(is_accepted("k11 k12 v11"));
+    assert_false(is_accepted("k11 d11")); /* A deletion and a loss have no value. */
+    assert_false(is_accepted("k11 l11"));
+    assert_false(is_accepted("k11 ?10"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -128,6 +179,7 @@ int main(void)
                                         close_bed),
         cmocka_unit_test_setup_teardown(test_a_compaction_may_overtake_the_copy, open_bed,
                                         close_bed),
+        cmocka_unit_test(test_a_right_sum_excuses_no_wrong_entry),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -185,6 +185,27 @@ static void test_garbage_makes_a_node_learn_nothing(void **state)
     assert_int_equal(registers_kept_bytes(bed->nodes[1].registers), 0);
 }
 
+static void test_a_new_question_goes_at_once_and_a_lost_one_after_a_pause(void **state)
+{
+    struct bed *bed = *state;
+    struct decree_registers *first = bed->nodes[1].registers;
+    uint64_t question;
+
+    for (unsigned i = 0; i < 2; i++) {
+        question = catch_up_ask(first);
+        (void)carry_notes(bed);
+        assert_true(catch_up_is_confirmed(first, question));
+    }
+    question = catch_up_ask(first);
+    for (decree_node_id to = 2; to <= 3; to++)
+        decree_value_unref(catch_up_next_note(first, to, RUN));
+    assert_int_equal(carry_notes(bed), 0);
+    bed_run(bed, first->retry_after_ns);
+    (void)carry_notes(bed);
+    assert_true(catch_up_is_confirmed(first, question));
+    assert_int_equal(run_ticks(bed), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -197,6 +218,8 @@ int main(void)
                                         close_bed),
         cmocka_unit_test_setup_teardown(test_garbage_makes_a_node_learn_nothing, open_bed,
                                         close_bed),
+        cmocka_unit_test_setup_teardown(
+            test_a_new_question_goes_at_once_and_a_lost_one_after_a_pause, open_bed, close_bed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

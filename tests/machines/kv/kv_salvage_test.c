@@ -246,6 +246,62 @@ static void a_damaged_snapshot_loses_only_what_is_reported(void **state)
     end(member);
 }
 
+static void a_damaged_record_is_reported_between_its_neighbours(void **state)
+{
+    struct member *member = member_new(1, LIMITS);
+    struct report report;
+    uint8_t *table;
+
+    (void)state;
+    for (unsigned i = 0; i < KEYS; i++)
+        put_number(member, i, 5, 0);
+    checkpoint(member);
+    cut_power(member);
+    member->kv = NULL;
+    table = only_file(member)->cache + SLAB_FILE_HEADER_BYTES;
+    for (size_t i = 0; i + 1 < KEYS; i++) {
+        uint8_t *item = table + image_get_u32(table + i * SLAB_ENTRY_BYTES + 4);
+        int64_t revision = (int64_t)i + 2;
+
+        *item ^= 1;
+        assert_int_equal(salvage(member, (struct kv_bytes){NULL, 0}, false, &report), 1);
+        assert_int_equal(report.first_lost, revision - 1);
+        assert_int_equal(report.last_lost, revision + 1);
+        *item ^= 1;
+    }
+    end(member);
+}
+
+/* A client stores another store's slab file as a value. More slabs follow in the same file. */
+static void a_table_inside_a_value_gives_no_records(void **state)
+{
+    struct member *other = member_new(2, LIMITS), *member;
+    struct slab_limits limits = LIMITS;
+    struct kv_bytes value;
+    struct report report;
+
+    (void)state;
+    limits.file = 1 << 20;
+    member = member_new(1, limits);
+    put_number(other, 1, 5, 0);
+    checkpoint(other);
+    value = (struct kv_bytes){only_file(other)->cache, (size_t)only_file(other)->size};
+    assert_true(value.size <= SLAB_NEAR_VALUE_BYTES_MAX);
+    apply_both(member,
+               &(struct command){.op = COMMAND_PUT, .u.put = {.key = key_of(0), .value = value}});
+    member_free(other);
+    for (unsigned i = 2; i < 2 * KEYS; i++)
+        put_number(member, i, 4000, 0);
+    checkpoint(member);
+    cut_power(member);
+    member->kv = NULL;
+    assert_true(image_get_u32(only_file(member)->cache + SLAB_FILE_HEADER_BYTES + 4) <
+                (2 * KEYS - 1) * SLAB_ENTRY_BYTES);
+    assert_int_equal(salvage(member, (struct kv_bytes){NULL, 0}, false, &report), 0);
+    assert_int_equal(report.last_lost, 0);
+    end(member);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -253,6 +309,8 @@ int main(void)
         cmocka_unit_test(a_damaged_file_without_its_list_loses_only_what_is_reported),
         cmocka_unit_test(a_damaged_image_loses_only_what_is_reported),
         cmocka_unit_test(a_damaged_snapshot_loses_only_what_is_reported),
+        cmocka_unit_test(a_damaged_record_is_reported_between_its_neighbours),
+        cmocka_unit_test(a_table_inside_a_value_gives_no_records),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -221,6 +221,27 @@ static void a_tight_disk_frees_small_values_with_the_room_that_it_has(void **sta
     member_free(member);
 }
 
+static void a_list_is_wanted_until_one_that_began_later_is_durable(void **state)
+{
+    struct member *member = member_with_a_file();
+    struct slab_folder *folder = &member->bed.folder;
+
+    (void)state;
+    assert_false(slab_folder_wants_list(folder));
+    folder->wants_list = true;
+    for (int attempt = 0; attempt < 2; attempt++) {
+        for (member->is_saved = false; !member->is_saved; rest(member))
+            save_some(member);
+        assert_true(slab_folder_wants_list(folder));
+    }
+    folder->wants_list = true; /* This reason comes too late for the list that is written. */
+    checkpoint(member);
+    assert_true(slab_folder_wants_list(folder));
+    checkpoint(member);
+    assert_false(slab_folder_wants_list(folder));
+    member_free(member);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -230,6 +251,7 @@ int main(void)
         cmocka_unit_test(a_rewrite_checks_what_it_copies),
         cmocka_unit_test(an_image_fails_if_a_page_has_turned_into_zeros_meanwhile),
         cmocka_unit_test(a_tight_disk_frees_small_values_with_the_room_that_it_has),
+        cmocka_unit_test(a_list_is_wanted_until_one_that_began_later_is_durable),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
