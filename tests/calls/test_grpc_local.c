@@ -18,7 +18,7 @@ static struct world {
     struct tasks tasks;
     struct grpc_server *server;
     struct grpc_call *call;
-    bool is_deaf, is_gone, has_ended;
+    bool holds_back, is_full, is_deaf, is_gone, has_ended;
     enum grpc_status status;
     char heard[8];
 } world;
@@ -36,13 +36,15 @@ static uint64_t read_ns(void *context)
 static bool admit(struct grpc_call *call)
 {
     world.call = call;
-    return true;
+    return !world.holds_back;
 }
 
 static int hold(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     (void)message;
     (void)size;
+    if (world.is_full)
+        return DECREE_FULL;
     grpc_keep(call);
     return 0;
 }
@@ -164,6 +166,42 @@ static void test_the_earlier_deadline_ends_a_call(void **state)
     assert_ends_after(3000, GRPC_DEADLINE_EXCEEDED);
 }
 
+static void test_the_time_in_a_moving_queue_does_not_count(void **state)
+{
+    static struct fair_queue queue;
+    struct fair_ticket *ticket;
+
+    (void)state;
+    fair_queue_init(&queue, 1);
+    world.holds_back = true;
+    (void)begin_put(0);
+    ticket = &world.call->turn.ticket;
+    fair_ticket_open(ticket, fair_queue_add(&queue, 1, 1, world.now_ms), 1);
+    fair_ticket_wait(ticket, &queue);
+    for (int i = 0; i < 5; i++) {
+        queue.moved_ms = world.now_ms;
+        pass(500);
+    }
+    assert_false(world.has_ended);
+    world.holds_back = false;
+    assert_int_equal(grpc_handle_again(world.call), 0);
+    fair_ticket_close(ticket, &queue, world.now_ms);
+    assert_ends_after(999, GRPC_UNAVAILABLE);
+    fair_queue_release(&queue);
+}
+
+static void test_a_call_that_never_gets_room_times_out(void **state)
+{
+    (void)state;
+    world.is_full = true;
+    (void)begin_put(0);
+    pass(999);
+    assert_false(world.has_ended);
+    pass(100);
+    assert_true(world.has_ended);
+    assert_int_equal(world.status, GRPC_UNAVAILABLE);
+}
+
 static void test_a_cancelled_call_lives_while_it_is_kept(void **state)
 {
     (void)state;
@@ -222,6 +260,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_the_earlier_deadline_ends_a_call),
+        TEST(test_the_time_in_a_moving_queue_does_not_count),
+        TEST(test_a_call_that_never_gets_room_times_out),
         TEST(test_a_cancelled_call_lives_while_it_is_kept),
         TEST(test_a_stream_that_is_held_back_loses_nothing),
         TEST(test_a_stop_ends_a_stream_that_nobody_reads),

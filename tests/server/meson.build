@@ -42,6 +42,8 @@ foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_fi
     args: ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cacheprovider',
       files('test_' + name + '.py')])
 endforeach
+test('server-watch_history', executable('test_watch_history', 'test_watch_history.c', 'memory_backend.c',
+  dependencies: [server_dep, kv_help_dep, cmocka_dep]), suite: 'server', timeout: 60)
 test('log_backend', executable('test_log_backend', 'test_log_backend.c', dependencies: [server_dep, kv_help_dep, cmocka_dep]),
   suite: 'server', timeout: 60)
 foreach name : ['json_pieces', 'memory_budget']

@@ -3,9 +3,11 @@
 import pytest
 
 import rpc
+from callers import OK, SECONDS, Caller
 from concurrency import failure
 from rpc import messages
 from test_gateway import Web
+from wait import wait_until
 
 URL, OTHER_URL = "http://127.0.0.1:1", "http://[::1]:2"
 NOT_STARTED = ("UNKNOWN", "etcdserver: re-configuration failed due to not enough started members")
@@ -54,6 +56,24 @@ def test_urls_are_checked(ask):
                 "INVALID_ARGUMENT", "etcdserver: given member URLs are invalid")
         for url in "unixs://socket:1", "unix://socket:1":
             assert "do not use unix sockets" in failure(lambda: ask(verb, peerURLs=[url], **fields))[1]
+
+
+def test_an_observer_sends_one_request(server):
+    reports = Caller(f"127.0.0.1:{server.port}").stream("Members/Observe", [{}, {}])
+    assert failure(lambda: list(reports)) == ("INTERNAL", "grpc: more than one message for a method that takes one")
+
+
+def test_observers_are_limited_and_see_a_change(server, ask):
+    caller = Caller(f"127.0.0.1:{server.port}")
+    observers = [caller.send("Members/Observe") for _ in range(64)]
+    assert {len(next(reports).members) for reports in observers} == {3}
+    assert caller.attempt("Members/Observe") == ("RESOURCE_EXHAUSTED", "too many clients observe the members")
+    observers.pop(0).cancel()
+    wait_until(lambda: caller.attempt("Members/Observe") == OK, SECONDS, "the place is free again")
+    ask("Add", peerURLs=[URL], isLearner=True)
+    for reports in observers:
+        assert any(len(report.members) == 4 for report in reports)
+        reports.cancel()
 
 
 def test_the_gateway_changes_members(server):

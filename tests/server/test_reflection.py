@@ -11,7 +11,7 @@ import grpc
 import pytest
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
-from h2 import Connection, DATA, END_HEADERS, HEADERS, frame, message, request, request_fields
+from h2 import Connection, DATA, END_HEADERS, END_STREAM, HEADERS, WINDOW_UPDATE, frame, message, request, request_fields
 
 PROTO = os.path.join(os.environ["DECREE_SOURCE"], "src", "proto")
 VERSIONS = ["v1", "v1alpha"]
@@ -221,6 +221,20 @@ def test_a_client_that_does_not_read(server):
         with grpc.insecure_channel(f"127.0.0.1:{server.port}") as channel:
             assert files_of(Dialogue(channel, "v1").ask({"file_by_filename": "rpc.proto"})[0])
     assert server.resident_bytes() < 200 << 20
+
+
+def test_a_client_that_asks_faster_than_it_reads_gets_all_answers(server):
+    """The questions come in one frame, and their answers are more than the MiB that a stream may queue."""
+    path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"
+    question = message(reflection.ServerReflectionRequest(host="asker", file_by_filename="rpc.proto").SerializeToString())
+    with Connection(server.port) as connection:
+        connection.send(request(1, path=path, body=question * 200))
+        for stream in 0, 1:
+            connection.send(frame(WINDOW_UPDATE, 0, stream, (1 << 30).to_bytes(4, "big")))
+        frames = connection.wait_for(lambda kind, flags, *_: kind == HEADERS and flags & END_STREAM)
+    answers = b"".join(payload for kind, _, _, payload in frames if kind == DATA)
+    assert frames[-1][3]["grpc-status"] == "0"
+    assert len(answers) > 2 << 20 and answers.count(question[5:]) == 200
 
 
 @pytest.mark.parametrize("body", [b"\xff", b"\x1a\x05ab", b"\x2a\x02\x08", b"\x00", b"\x1a\x02\xff\xfe"])

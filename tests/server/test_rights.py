@@ -234,6 +234,10 @@ def test_a_lease_is_guarded_by_its_keys_and_still_expires(root):
     stream = alice.stream("Lease/LeaseKeepAlive", iter(renewals.get, None))
     renewals.put(dict(ID=7))
     assert next(stream).TTL == 600
+    root.call("KV/Put", key=b"other", lease=root.call("Lease/LeaseGrant", ID=8, TTL=600).ID)
+    both = alice.stream("Lease/LeaseKeepAlive", [dict(ID=7), dict(ID=8)])
+    assert [outcome(both), outcome(both)] == [OK, DENIED]
+    root.call("Lease/LeaseRevoke", ID=8)
     assert [lease.ID for lease in alice.call("Lease/LeaseLeases").leases] == [7]
     assert alice.call("Lease/LeaseTimeToLive", ID=7, keys=True).keys == [b"a"]
     root.call("KV/Put", key=b"k", lease=7)
@@ -338,6 +342,16 @@ def wait_for_keys(root, count):
     wait_until(lambda: len(root.keys(b"l/", b"l0")) == count, SECONDS, f"the lock has {count} keys")
 
 
+def test_a_waiter_that_may_only_read_or_has_a_foreign_lease_raises_no_alarm(start):
+    root = Caller(f"127.0.0.1:{start('quota=10000').port}").enable()
+    alice = root.user("alice", (READ, b"r/", b"r0"), (BOTH, b"l/", b"l0"))
+    root.call("Lease/LeaseGrant", ID=7, TTL=600)
+    root.call("KV/Put", key=b"k", lease=7)
+    for name, lease in (b"r", 0), (b"l", 7):
+        assert alice.attempt("Election/Campaign", name=name, lease=lease, value=b"x" * 20000) == bare(DENIED)
+    assert not root.call("Maintenance/Alarm").alarms
+
+
 def test_a_waiter_that_has_lost_its_right_takes_only_its_own_key_along(root):
     alice, held = root.user("alice", (BOTH, b"l/", b"l0")), root.call("Lock/Lock", name=b"l").key
     waiter = alice.send("Lock/Lock", name=b"l")
@@ -386,9 +400,11 @@ def test_an_expired_token_ends_no_wait_and_no_lease_but_begins_no_watch(start):
     assert outcome(waiter) == OK and next(events).events
 
 
-def test_a_waiter_without_a_user_loses_when_authentication_is_on(nobody):
+@pytest.mark.parametrize("lease", [0, 7])
+def test_a_waiter_without_a_user_loses_when_authentication_is_on(nobody, lease):
+    nobody.call("Lease/LeaseGrant", ID=7, TTL=600)
     held = nobody.call("Lock/Lock", name=b"l").key
-    waiter = nobody.send("Lock/Lock", name=b"l")
+    waiter = nobody.send("Lock/Lock", name=b"l", lease=lease)
     wait_for_keys(nobody, 2)
     root = nobody.enable()
     root.call("Lock/Unlock", key=held)

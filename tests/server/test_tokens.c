@@ -101,6 +101,57 @@ static void test_a_user_cannot_evict_the_tokens_of_others(void **state)
     token_table_release(&table);
 }
 
+static bool accepts_adopted(struct token_table *table, const char *text, uint64_t now_ms)
+{
+    return simple_token_use_adopted(table, &system_crypto, text_of(text), now_ms, LIFE_MS) != NULL;
+}
+
+static void adopt(struct token_table *table, const char *text)
+{
+    uint64_t wall_ms = WALL_MS;
+    const struct etcd_ports ports = {
+        .context = &wall_ms, .wall_ms = read_wall_ms, .crypto = &system_crypto};
+    struct simple_token token;
+    struct command login = login_of(&token, WALL_MS);
+
+    assert_true(simple_token_adopt(&ports, text_of(text), token.record));
+    simple_token_note(table, &login, WALL_MS, 0, LIFE_MS);
+}
+
+static void test_a_full_table_keeps_the_tokens_that_are_in_use(void **state)
+{
+    struct simple_token own;
+    struct command login = login_of(&own, WALL_MS);
+    struct token_table table;
+
+    (void)state;
+    assert_int_equal(token_table_init(&table, 3, 1), 0);
+    simple_token_note(&table, &login, WALL_MS, 0, LIFE_MS);
+    adopt(&table, "busy.1");
+    adopt(&table, "idle.2");
+    assert_true(accepts_adopted(&table, "busy.1", 0));
+    assert_non_null(simple_token_use(&table, &system_crypto, text_of(own.text), 0, LIFE_MS));
+    adopt(&table, "new.3");
+    assert_false(accepts_adopted(&table, "idle.2", 0));
+    assert_true(accepts_adopted(&table, "busy.1", 0));
+    assert_non_null(simple_token_use(&table, &system_crypto, text_of(own.text), 0, LIFE_MS));
+    token_table_release(&table);
+}
+
+static void test_an_adopted_token_lives_while_it_is_used(void **state)
+{
+    struct token_table table;
+
+    (void)state;
+    assert_int_equal(token_table_init(&table, 8, 1), 0);
+    adopt(&table, "foreign.1");
+    assert_false(accepts_adopted(&table, "foreign.2", 0));
+    assert_true(accepts_adopted(&table, "foreign.1", 999));
+    assert_true(accepts_adopted(&table, "foreign.1", 1998));
+    assert_false(accepts_adopted(&table, "foreign.1", 2998));
+    token_table_release(&table);
+}
+
 /* ---- a member ---- */
 
 static struct {
@@ -275,6 +326,8 @@ int main(void)
         cmocka_unit_test(test_a_token_lives_while_it_is_used),
         cmocka_unit_test(test_old_logins_revive_no_token),
         cmocka_unit_test(test_a_user_cannot_evict_the_tokens_of_others),
+        cmocka_unit_test(test_a_full_table_keeps_the_tokens_that_are_in_use),
+        cmocka_unit_test(test_an_adopted_token_lives_while_it_is_used),
         cmocka_unit_test(test_a_call_waits_for_its_login_and_a_checkpoint_ends_the_token),
         cmocka_unit_test(test_a_common_name_counts_only_without_token_and_gateway),
     };

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: MIT */
+/* test_watch_history.c -- a watch that begins in the past costs only the history that it asks for. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "kv_help.h"
+#include "memory_backend.h"
+#include "watch_hub.h"
+
+#define REVISIONS 20000 /* The hub needs several batches for these. */
+
+static uv_loop_t loop;
+static struct memory_backend backend;
+static struct tasks tasks;
+static struct watch_hub *hub;
+static uint64_t now_ns;
+
+static uint64_t read_ms(void *context)
+{
+    (void)context;
+    return 1;
+}
+
+/* This clock is so fast that a turn has time for only one step. */
+static uint64_t read_ns(void *context)
+{
+    (void)context;
+    return now_ns += 1000000000;
+}
+
+static int take_response(struct watch_stream *stream, const uint8_t *response, size_t size)
+{
+    (void)stream, (void)response, (void)size;
+    return 0;
+}
+
+static unsigned turns_to_catch_up(int64_t first)
+{
+    static const struct watch_sink SINK = {.send = take_response};
+    const struct watch_request request = {
+        .kind = WATCH_CREATE, .key = text("k"), .start_revision = first};
+    struct watch_stats before, stats;
+    struct watch_stream stream;
+    unsigned turns = 0;
+
+    watch_stream_open(&stream, hub, &SINK);
+    assert_int_equal(watch_stream_request(&stream, &request), 0);
+    watch_hub_stats(hub, &before);
+    for (stats = before; stats.behind > 0; turns++) {
+        tasks_turn(&tasks);
+        watch_hub_stats(hub, &stats);
+    }
+    assert_int_equal(stats.events - before.events, REVISIONS - first + 1);
+    watch_stream_close(&stream);
+    return turns;
+}
+
+static void test_a_watch_of_recent_changes_does_not_wait_for_old_ones(void **state)
+{
+    (void)state;
+    while (kv_revision(backend.kv) < REVISIONS)
+        assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
+    assert_int_equal(turns_to_catch_up(REVISIONS - 10), 1);
+    assert_true(turns_to_catch_up(2) > 1);
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    memory_backend_init(&backend, &loop, NULL);
+    tasks_init(&tasks, &(struct task_clock){NULL, read_ms, read_ns, NULL}, 0);
+    hub = watch_hub_new(&backend.base, &tasks, 1, 1000);
+    return hub == NULL;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    tasks_stop(&tasks);
+    watch_hub_free(hub);
+    memory_backend_close(&backend);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    memory_backend_release(&backend);
+    return uv_loop_close(&loop);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_a_watch_of_recent_changes_does_not_wait_for_old_ones),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
