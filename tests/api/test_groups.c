@@ -232,6 +232,86 @@ static void test_a_group_that_is_made_again_is_empty(void **state)
     assert_int_equal(read_count(&as[2]), 1);
 }
 
+/* Returns the path of a file in the first process's folder "groups", in a static buffer. */
+static const char *path_of(const char *file)
+{
+    static char path[128];
+
+    (void)snprintf(path, sizeof(path), "%s/n1/groups/%s", root, file);
+    return path;
+}
+
+static void open_alone_and_close(void)
+{
+    assert_int_equal(try_open(0, &as[0], "a", "n1", false), 0);
+    decree_node_close(as[0].node);
+}
+
+static void make_second_life(void)
+{
+    open_alone_and_close();
+    assert_int_equal(decree_group_remove(processes[0], "a", NULL), 0);
+    open_alone_and_close();
+}
+
+/* A removal must record which life has ended. Otherwise an empty member could vote in it again. */
+static void test_a_group_of_unknown_life_is_not_removed(void **state)
+{
+    static const char *const files[] = {"a.group/life", "a.removed"};
+
+    (void)state;
+    make_second_life();
+    for (size_t i = 0; i < 2; i++) {
+        struct stat whole;
+        char *why = NULL;
+
+        assert_int_equal(stat(path_of(files[i]), &whole), 0);
+        assert_int_equal(truncate(path_of(files[i]), whole.st_size + 1), 0);
+        assert_int_equal(decree_group_remove(processes[0], "a", &why), DECREE_CORRUPT);
+        assert_non_null(strstr(why, files[i]));
+        free(why);
+        close_process(0);
+        open_process(0);
+        expect_names(0, "a ");
+        assert_int_equal(truncate(path_of(files[i]), whole.st_size), 0);
+    }
+    assert_int_equal(decree_group_remove(processes[0], "a", NULL), 0);
+}
+
+static void test_damage_in_a_half_removed_group_stops_no_start(void **state)
+{
+    FILE *mark;
+
+    (void)state;
+    make_second_life();
+    close_process(0);
+    mark = fopen(path_of("a.group/removing"), "w");
+    assert_non_null(mark);
+    assert_int_equal(fclose(mark), 0);
+    assert_int_equal(truncate(path_of("a.group/life"), 1), 0);
+    open_process(0);
+    assert_int_equal(access(path_of("a.group"), F_OK), -1);
+}
+
+/* The peers have never seen n3 run, so only n3 knows that it may have voted. */
+static void test_a_founder_cannot_join_the_group_that_it_has_removed(void **state)
+{
+    (void)state;
+    assert_int_equal(try_open(2, &as[2], "a", NULL, false), 0);
+    decree_node_close(as[2].node);
+    assert_int_equal(decree_group_remove(processes[2], "a", NULL), 0);
+    /* The restart drops the messages that are still on their way. */
+    for (int i = 0; i < PROCESSES; i++)
+        close_process(i);
+    for (int i = 0; i < PROCESSES; i++)
+        open_process(i);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(try_open(i, &as[i], "a", NULL, false), 0);
+    propose(&as[0]);
+    assert_int_equal(try_open(2, &as[2], "a", NULL, true), DECREE_IDENTITY);
+    expect_names(2, "");
+}
+
 static void make_again(int at, const char *token)
 {
     decree_node_close(as[at].node);
@@ -497,6 +577,13 @@ static void test_a_group_has_its_own_members(void **state)
     decree_node_close(as[0].node);
     as[0].token = "of a later group";
     assert_int_equal(try_open(0, &as[0], "a", NULL, false), DECREE_IDENTITY);
+    /* The changed members are kept for peers that ask late, until the name's next removal. */
+    assert_int_equal(decree_group_remove(processes[0], "a", NULL), 0);
+    assert_int_equal(access(path_of("a.members-0"), F_OK), 0);
+    open_alone_and_close();
+    assert_int_equal(decree_group_remove(processes[0], "a", NULL), 0);
+    assert_int_equal(access(path_of("a.members-0"), F_OK), -1);
+    assert_int_equal(access(path_of("a.members-1"), F_OK), -1);
 }
 
 /* The test closes a group to cause a sync, because ordinary writes may be direct ones, which
@@ -597,6 +684,9 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         TEST(test_groups_are_apart_and_survive_a_restart),
         TEST(test_a_group_that_is_made_again_is_empty),
+        TEST(test_a_group_of_unknown_life_is_not_removed),
+        TEST(test_damage_in_a_half_removed_group_stops_no_start),
+        TEST(test_a_founder_cannot_join_the_group_that_it_has_removed),
         TEST(test_a_token_tells_groups_of_one_name_apart),
         TEST(test_a_crash_in_the_first_open_leaves_no_group),
         TEST(test_machines_on_disk_share_threads_and_sleep),

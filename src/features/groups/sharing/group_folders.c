@@ -300,6 +300,17 @@ static int folder_look(const struct directory *folder, bool *ret_exists, bool *r
     return result;
 }
 
+/* A removal must record which generation has ended, or an empty member could vote in it again. So
+ * no removal begins while a file with a generation is unreadable. */
+static int folder_check_lives(const struct group_folders *folders, const struct directory *folder,
+                              const char *name)
+{
+    uint64_t life;
+    int result = folder_read_life(folder, &life);
+
+    return result != 0 ? result : folders_next_life(folders, name, &life, folder->error);
+}
+
 int group_folder_remove(const struct group_folders *folders, const char *name,
                         struct store_error *ret_error)
 {
@@ -314,6 +325,8 @@ int group_folder_remove(const struct group_folders *folders, const char *name,
     if (!is_removed && folders->fs->ops->list(folders->fs, path, note_other_file, other) != 1)
         return store_error_set(ret_error, DECREE_NOT_FOUND, 0, "there is no group '%s' in %s", name,
                                folders->data_dir);
+    if (!is_removed && (result = folder_check_lives(folders, &folder, name)) != 0)
+        return result;
     if ((result = directory_replace(&folder, REMOVING_NAME, NULL, 0)) != 0)
         return result;
     return folder_finish_removal(folders, &folder, name);
