@@ -39,7 +39,7 @@ struct effects {
 
 struct search {
     struct arena *arena;
-    struct kv_bytes *keys; /* all keys that are put, sorted and without duplicates */
+    struct kv_bytes *keys; /* all keys that are put, sorted; the first of equal keys counts */
     size_t key_count;
     struct key_set *free_sets;
     bool found;
@@ -80,17 +80,6 @@ static void gather_keys(struct search *search, const struct command *ops, size_t
 static int compare_keys(const void *a, const void *b)
 {
     return key_compare(*(const struct kv_bytes *)a, *(const struct kv_bytes *)b);
-}
-
-static void sort_keys(struct search *search)
-{
-    size_t kept = 0;
-
-    qsort(search->keys, search->key_count, sizeof(search->keys[0]), compare_keys);
-    for (size_t i = 0; i < search->key_count; i++)
-        if (kept == 0 || key_compare(search->keys[kept - 1], search->keys[i]) != 0)
-            search->keys[kept++] = search->keys[i];
-    search->key_count = kept;
 }
 
 /* Returns the index in search->keys of the first key that does not sort before `key`. */
@@ -268,7 +257,7 @@ bool txn_has_duplicates(struct arena *arena, const struct command_txn *txn)
     gather_keys(&search, txn->success, txn->success_count);
     gather_keys(&search, txn->failure, txn->failure_count);
     assert(search.key_count == puts);
-    sort_keys(&search);
+    qsort(search.keys, search.key_count, sizeof(search.keys[0]), compare_keys);
     search_branch(&search, txn->success, txn->success_count);
     if (!search.found)
         search_branch(&search, txn->failure, txn->failure_count);
