@@ -17,7 +17,7 @@ test('node_failures', executable('test_node_failures', 'test_failures.c', depend
 test('node_tls', executable('test_node_tls', 'test_node_tls.c', 'member_bed.c', include_directories: '..',
   dependencies: [node_dep, tls_fixture_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180)
 test('node_settings', executable('test_node_settings', 'test_node_settings.c', include_directories: '..',
-  dependencies: [node_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 360)
+  dependencies: [node_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 360, priority: 1)
 test('storage', executable('test_storage', 'test_storage.c', dependencies: [node_dep, cmocka_dep]), suite: 'api', timeout: 60)
 test('driven_member', executable('test_member', 'test_member.c', '../io/loop/fake_resolver.c', include_directories: ['..', '../io/loop'],
   dependencies: [node_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180)
