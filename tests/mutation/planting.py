@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Writes changes into a C source so that each has a switch; see switches.h."""
 import re
+from functools import cache
 from pathlib import Path
 from typing import Iterable
 
@@ -28,8 +29,10 @@ def operand_end(tokens: Iterable[re.Match[str]], ends: set[str], opening: str, c
     raise ValueError("an operand has no end")
 
 
-def edits_of(code: str, change: Change, number: int) -> list[Change]:
+@cache
+def edits_of(source: str, change: Change, number: int) -> list[Change]:
     """Returns the edits that put the change behind a switch. The first and the last enclose all that it affects."""
+    code = COMMENT_OR_TEXT.sub(blank, source)
     start, end, before, switch = change.start, change.end, code[change.start:change.end], f"mutation_meet({number})"
     if before in ENDS:
         first = operand_end(reversed(list(TOKEN.finditer(code, 0, start))), ENDS[before], ")]}", "([{").end()
@@ -45,10 +48,9 @@ def edits_of(code: str, change: Change, number: int) -> list[Change]:
 
 def plant(source: str, changes: dict[int, Change]) -> str:
     """Returns the source with these changes, whose keys are the numbers of their switches. All lines keep their numbers."""
-    code = COMMENT_OR_TEXT.sub(blank, source)
     edits = []
     for number, change in changes.items():
-        first, *middle, last = edits_of(code, change, number)
+        first, *middle, last = edits_of(source, change, number)
         width = last.end - first.start
         # At one offset, a change closes before an operator is replaced, and an outer change opens before an inner one.
         edits += [((0, width), last), *(((1, 0), edit) for edit in middle), ((2, -width), first)]
@@ -59,7 +61,6 @@ def plant(source: str, changes: dict[int, Change]) -> str:
 
 def clashes(source: str, one: Change, other: Change) -> bool:
     """Returns true if the changes cannot be planted together, because both are in one chain of && or of ||."""
-    code = COMMENT_OR_TEXT.sub(blank, source)
     (begin, end), (other_begin, other_end) = sorted((edits[0].start, edits[-1].end)
-                                                    for edits in (edits_of(code, one, 0), edits_of(code, other, 0)))
+                                                    for edits in (edits_of(source, one, 0), edits_of(source, other, 0)))
     return (begin, end) == (other_begin, other_end) or begin < other_begin < end < other_end

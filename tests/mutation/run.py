@@ -61,10 +61,9 @@ def plant_first(workshop: Workshop, drawn: list[Bug], count: int) -> dict[int, B
     return bugs
 
 
-def for_each(tests: list[Test], work: Callable[[Test], Result]) -> list[Result]:
-    """Works on more tests at a time than there are processors, because most tests wait more than they work."""
+def for_each(tests: list[Test], jobs: int, work: Callable[[Test], Result]) -> list[Result]:
     results = []
-    with ThreadPoolExecutor((os.cpu_count() or 1) + 3) as pool:
+    with ThreadPoolExecutor(jobs) as pool:
         for result in pool.map(work, tests):
             results.append(result)
             if len(results) % 25 == 0:
@@ -72,17 +71,17 @@ def for_each(tests: list[Test], work: Callable[[Test], Result]) -> list[Result]:
     return results
 
 
-def run_unchanged(workshop: Workshop, tests: list[Test]) -> dict[str, Outcome]:
+def run_unchanged(workshop: Workshop, tests: list[Test], jobs: int) -> dict[str, Outcome]:
     """Returns the outcomes of the tests that pass with all switches off."""
     print(f"Building and running {len(tests)} tests, to learn which changes each one meets.", flush=True)
     workshop.make(sorted({target for test in tests for target in test.targets}))
-    outcomes = for_each(tests, lambda test: run_test(test, test.seconds_max, set()))
+    outcomes = for_each(tests, jobs, lambda test: run_test(test, test.seconds_max, set()))
     if left_out := [test.name for test, outcome in zip(tests, outcomes) if not outcome.has_passed]:
         print(f"Left out, because they fail or are skipped without a change: {' '.join(left_out)}", flush=True)
     return {test.name: outcome for test, outcome in zip(tests, outcomes) if outcome.has_passed}
 
 
-def measure(bugs: dict[int, Bug], tests: list[Test], unchanged: dict[str, Outcome]) -> None:
+def measure(bugs: dict[int, Bug], tests: list[Test], unchanged: dict[str, Outcome], jobs: int) -> None:
     search = Search(lambda number, name: print(f"{number:4} {bugs[number].place()}: found by {name}", flush=True))
 
     def examine(test: Test) -> None:
@@ -90,7 +89,7 @@ def measure(bugs: dict[int, Bug], tests: list[Test], unchanged: dict[str, Outcom
         run = partial(run_test, test, 10 + 4 * unchanged[test.name].seconds)
         search.examine(test.name, run, unchanged[test.name].met & bugs.keys())
 
-    for_each(tests, examine)
+    for_each(tests, jobs, examine)
     for number, bug in bugs.items():
         if number not in search.found:
             names = [test.name for test in tests if number in unchanged[test.name].met]
@@ -110,9 +109,13 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--test", action="append", default=[], help="use this test")
     parser.add_argument("--no-suite", action="append", default=[], metavar="SUITE", help="leave out the tests of this suite")
     parser.add_argument("--tests-of", metavar="SOURCE", help="change nothing, but list the tests that enter this source")
+    parser.add_argument("--jobs", type=int, default=(os.cpu_count() or 1) + 6,
+                        help="tests at a time (default: six more than processors, because most of them wait)")
     parser.add_argument("--folder", type=Path, default=SOURCE / "build-mutation", help="for the copy and its build")
     options = parser.parse_args()
     options.paths = [options.tests_of] if options.tests_of else options.paths or KERNEL_AND_FEATURES
+    if options.jobs < 1 or options.count < 1:
+        parser.error("--jobs and --count must be at least 1")
     for path in options.paths:
         if not path.startswith("src/") or not (SOURCE / path).exists():
             parser.error(f"{path} is no source or folder below src/")
@@ -131,11 +134,11 @@ def main() -> None:
             if not options.only or number in options.only}
     if not bugs:
         sys.exit("mutation: there is nothing to change")
-    unchanged = run_unchanged(workshop, tests)
+    unchanged = run_unchanged(workshop, tests, options.jobs)
     tests = sorted((test for test in tests if test.name in unchanged and unchanged[test.name].met & bugs.keys()),
                    key=lambda test: unchanged[test.name].seconds)
     if not options.tests_of:
-        measure(bugs, tests, unchanged)
+        measure(bugs, tests, unchanged, options.jobs)
         return
     for test in tests:
         print(f"{test.name:40} {len(unchanged[test.name].met):4} of {len(bugs)} places {unchanged[test.name].seconds:7.1f} s")
