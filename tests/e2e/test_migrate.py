@@ -267,11 +267,13 @@ def test_the_way_back_after_restarts_compactions_and_large_revisions(sides):
     assert sides.etcd_client.range(b"city").header.revision == revision + 1
 
 
-def test_the_way_back_takes_a_put_near_the_limit(sides):
+def test_the_way_back_takes_a_put_and_a_txn_near_the_limit(sides):
     sides.start().start_etcd()
     sides.migrate("--from", sides.url, "--cut-over")
     for key in (b"a" * 2000, b"b" * 2000):
         sides.client.put(key, b"x" * (1572864 - 2100))
+    halves = [{"request_put": {"key": key, "value": b"x" * (1572864 // 2 - 2100)}} for key in (b"c" * 2000, b"d" * 2000)]
+    call(sides.client, "KV", "Txn", success=halves)
     sides.migrate("--back")
     sides.assert_equal()
 

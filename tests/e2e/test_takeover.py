@@ -290,6 +290,21 @@ def test_files_from_the_middle_of_a_compaction(member, tmp_path):
             pairs(each.client, last - 2)
 
 
+def test_before_3_6_a_stale_member_in_the_database_does_not_count(member):
+    one = member().as_etcd("--snapshot-count", "1").serves()
+    for _ in range(2):
+        one.client.put(b"a", b"1")
+    status = one.says("saved snapshot").client.status()
+    one.stop()
+    listed = {status.header.member_id: {"peerURLs": [one.url], "name": "one"}, 7: {"name": "stale"}}
+    (one.data / "member/snap/db").write_bytes(database(
+        key=[put(2, b"a", b"1", 2, 1), put(3, b"a", b"1", 2, 2)],
+        members=[(b"%x" % number, json.dumps({"id": number, **rest}).encode()) for number, rest in listed.items()],
+        meta=[(b"consistent_index", struct.pack(">Q", status.raftIndex))]))
+    assert "no other member" in one.refusal("--lost-members", "stale", status=64)
+    assert members_of(one.as_decree().serves()) == {("one", one.url, False)}
+
+
 def test_since_3_6_the_database_has_the_members(member):
     one = member().as_etcd().serves()
     status = one.client.status()

@@ -130,6 +130,11 @@ def test_quiet_is_quiet(master):
     assert (done.returncode, done.stdout, done.stderr) == (0, "hello\n", "")
 
 
+def is_asleep(pid):
+    with open(f"/proc/{pid}/stat", encoding="utf-8") as file:
+        return file.read().rsplit(")", 1)[1].split()[0] == "S"
+
+
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_the_processes_end_with_their_master(environment, tmp_path, number):
     with subprocess.Popen([*WITH_PARENT, DECREE, "master", "--dir", "run"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -138,6 +143,7 @@ def test_the_processes_end_with_their_master(environment, tmp_path, number):
         player.stdin.flush()
         assert player.stdout.readline() == "hello\n"
         pids = [int((tmp_path / "run" / str(i) / "pid").read_text().split()[0]) for i in range(3)]
+        wait_until(lambda: is_asleep(player.pid), 60, "the master waits for the next line")
         player.send_signal(number)
         assert player.wait(60) == (-9 if number == signal.SIGKILL else 130)
     for pid in pids:
