@@ -233,3 +233,18 @@ def test_a_snapshot_of_a_fork_never_counts(make_cluster, follower, ahead, is_cut
         follower.reach(last)
     assert follower.hash("latest") == own.client.hash_kv(last).hash
     assert is_cut or "another history" in follower.log.read_text()
+
+
+def test_a_chain_that_ends_keeps_the_changes_after_its_last_snapshot(make_cluster, follower):  # noqa: F811
+    """After the first snapshot, new connections lead to another cluster. So the second file of changes gets no snapshot."""
+    own, other = (make_cluster(1, ["--initial-cluster-token", token]).started().nodes[0] for token in ("own", "other"))
+    with balancer(lambda index: own if index < 2 else other) as (address, connections):
+        follower.start(address, "--full-every", "1s", "--command-timeout=60s", "--dial-timeout=60s")
+        follower.says("the server belongs to another cluster")
+        last = put(own, b"own")
+        follower.reach(last)
+        connections[0].shutdown(socket.SHUT_RDWR)
+        wait_until(lambda: follower.log.read_text().count("saved a full snapshot") > 1, SECONDS, "a new chain begins")
+        follower.kill()
+    assert follower.hash(last) == own.client.hash_kv(last).hash
+    assert histories(follower) == 2 and not (follower.folder / "00000002.snapshot").exists()

@@ -1,21 +1,25 @@
 # SPDX-License-Identifier: MIT
 """test_insight.py -- diagnose, top, du and events must name hidden troubles. It also tests who may see what, and what is
 left after a kill."""
+import concurrent.futures
 import json
 import os
 import re
 import signal
 import subprocess
+import types
 import urllib.request
 
+import grpc
 import pytest
 
 import rpc
 from callers import OK, PASSWORD, Caller
 from certificates import Authority
-from client_commands import SECONDS, Commands, Running, environment
+from client_commands import SECONDS, TIMEOUTS, Commands, Running, environment
 from nodes import DECREE
 from ports import free_ports
+from registers import load_messages
 from slow_lines import Lines
 from wait import holds_for, wait_until
 
@@ -25,6 +29,7 @@ CALM = ["--heartbeat-ms", "500", "--election-ms", "4000"]
 ODD = b"\x1b[2J\"\n\xff"
 ODD_SHOWN = r"\x1b[2J\x22\x0a\xff"
 SECRET = b"secret value "
+insights, = load_messages("insight")
 
 
 def post(caller, path, **body):
@@ -309,3 +314,85 @@ def test_who_sees_what_with_and_without_a_quorum(make_cluster):
             post(alone, "kv/put", key="aw==")[0]] == [401] * 3
     root.call("Auth/UserChangePassword", name="root", password="another one")
     assert post(alone, "insight/load")[0] == 401
+
+
+class FixedMember(grpc.GenericRpcHandler):
+    """A fake member. It notes each call, and lacks the methods for which it has no answer."""
+
+    def __init__(self):
+        self.answers, self.calls = {}, []
+        self.server = grpc.server(concurrent.futures.ThreadPoolExecutor(1), [self], options=[("grpc.so_reuseport", 0)])
+        self.endpoint = "127.0.0.1:%d" % self.server.add_insecure_port("127.0.0.1:0")
+        self.server.start()
+
+    def service(self, handler_call_details):
+        name = handler_call_details.method.rpartition("/")[2]
+
+        def answer(request, context):
+            self.calls.append((name, request))
+            if name not in self.answers:
+                context.abort(grpc.StatusCode.UNIMPLEMENTED, "unknown method")
+            return self.answers[name].SerializeToString()
+        return grpc.unary_unary_rpc_method_handler(answer)
+
+
+@pytest.fixture
+def fixed():
+    """Yields the fake members n1, which leads, and n2. Neither of them hears n3."""
+    members = [FixedMember(), FixedMember()]
+    views = [dict(id=i, name=f"n{i}", client_urls=["http://" + member.endpoint], is_voter=True, is_heard=True, is_counted=True)
+             for i, member in enumerate(members, 1)] + [dict(id=3, name="n3", is_voter=True)]
+    for i, member in enumerate(members, 1):
+        member.answers["Diagnose"] = insights.Diagnosis(
+            member_id=i, leader_id=1, audience="root", version="0.3.0", started_at_ms=1000, now_at_ms=31000, members=views,
+            quorum=dict(voters=3, running=2, needed=2), syncs=i - 1, sync_us=20000, store_bytes=2048)
+    yield members
+    for member in members:
+        member.server.stop(None)
+
+
+def rows_below(head, lines):
+    """Returns the rows of the table whose first heading is `head`, with a bar between two cells."""
+    rows = [re.sub("  +", "|", line.strip()) for line in lines]
+    return rows[[row.partition("|")[0] for row in rows].index(head) + 1:]
+
+
+def test_fixed_members_of_0_3_0_are_probed_by_revoking_no_lease(fixed):
+    decree = Commands("--endpoints", fixed[0].endpoint)
+    assert rows_below("MEMBER", decree("diagnose", "--no-probe").splitlines()) == [
+        "n1|leader|0.3.0|30 s|-|-|2.0 KiB", "n2|voter|0.3.0|30 s|20 ms|-|2.0 KiB", "n3|down|-|-|-|-|-"]
+    decree("diagnose")
+    for member in fixed:
+        assert member.calls == [(name, b"") for name in ("Diagnose", "Diagnose", "Probe", "LeaseRevoke", "Diagnose")]
+
+
+def test_status_has_a_row_for_each_fixed_member(fixed):
+    n1, n2 = fixed
+    n1.answers["Status"] = rpc.messages.StatusResponse(header=dict(member_id=1, revision=7), leader=1, raftIndex=9,
+                                                       dbSizeInUse=2048, errors=["a trouble"])
+    lines = on_terminal(types.SimpleNamespace(endpoint=f"{n1.endpoint},{n2.endpoint}"), "status", *TIMEOUTS)
+    assert rows_below("NAME", lines)[:4] == [f"n1|leader|0.3.0|2.0 KiB|9|7|{n1.endpoint}", f"n2|no answer|-|-|-|-|{n2.endpoint}",
+                                             "n3|down|-|-|-|-|-", "n1: a trouble"]
+
+
+def test_top_merges_and_sorts_the_reports_of_fixed_members(fixed):
+    puts = dict(client="a:1", user="ann", method="KV/Put", prefix="jobs/", calls=100, received_bytes=10240, ms=100)
+    reads = dict(client="b:2", method="KV/Range", calls=10, sent_bytes=10 << 20, ms=500)
+    fixed[0].answers["Load"] = insights.LoadReport(
+        covered_ms=10000, flows=[puts, reads], users=[dict(user="ann", calls=10, ms=500)],
+        watchers=[dict(client="a:1", user="ann", key="a", range_end="b", revisions_behind=7)])
+    fixed[1].answers["Load"] = insights.LoadReport(
+        covered_ms=5000, flows=[puts],
+        watchers=[dict(client="b:2", key=r"\x00", range_end=r"\x00", revisions_behind=900, is_blocked=True)],
+        slowest=[dict(client="b:2", method="KV/Put", key="k", received_bytes=1024, sent_bytes=2048, ms=250, ended_at_ms=61000,
+                      status="Canceled")])
+
+    def top(head, *words):
+        return rows_below(head, Commands("--endpoints", fixed[0].endpoint)("top", "--by", *words, TZ="UTC").splitlines())
+    flows = ["1.0|0 B|1.0 MiB|50 ms|b:2|-|KV/Range|-|n1", "30|3.0 KiB|0 B|30 ms|a:1|ann|KV/Put|jobs/|n1,n2"]
+    assert top("CALLS/S", "flow") == flows
+    assert top("CALLS/S", "flow", "--sort", "calls", "--limit", "1") == flows[1:]
+    assert top("CALLS/S", "user") == ["1.0|0 B|0 B|50 ms|50 ms|ann"]
+    assert top("REVISIONS BEHIND", "watcher") == ["900|b:2|-|does not read|n2|(all keys)",
+                                                  "7|a:1|ann|reads the history|n1|a .. b"]
+    assert top("SLOWEST", "slowest") == ["250 ms|1.0 KiB|2.0 KiB|00:01:01|b:2|-|KV/Put: Canceled|n2|k"]

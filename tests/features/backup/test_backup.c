@@ -570,6 +570,55 @@ static void test_a_torn_mark_counts_as_none(void **state)
     }
 }
 
+static void test_two_changes_in_one_millisecond_are_no_jump_of_the_clock(void **state)
+{
+    struct bed bed;
+
+    (void)state;
+    bed_begin(&bed);
+    put_until(&bed, 2);
+    bed.step = 0;
+    put_until(&bed, 4);
+    assert_int_equal(at_time(&bed, STEP_MS).moment.revision, 3);
+    assert_int_equal(at_time(&bed, STEP_MS).rival_revision, 0);
+    bed_end(&bed);
+}
+
+static bool is_there_unless_first(void *context, uint64_t file, const struct backup_full *full)
+{
+    return is_there(context, file, full) && full->revision > 1;
+}
+
+static void assert_without_first_snapshot(const struct bed *bed, int64_t revision, bool is_found,
+                                          uint64_t lost_base)
+{
+    struct backup_moments moments = {.wish = {WISH_REVISION, .revision = revision},
+                                     .has_snapshot = is_there_unless_first};
+    struct source source = {bed->file.data, bed->file.size};
+    struct backup_reader reader = {.context = &source, .read = read_source};
+    struct backup_moment moment;
+
+    assert_int_equal(backup_moments_add(&moments, &reader, 1), BACKUP_END);
+    assert_int_equal(backup_moments_find(&moments, 0, &moment), is_found);
+    assert_int_equal(moments.lost_base, lost_base);
+    backup_moments_release(&moments);
+    byte_buffer_release(&reader.buffer);
+}
+
+static void test_a_lost_snapshot_is_missed_until_it_is_replaced(void **state)
+{
+    struct bed bed;
+
+    (void)state;
+    bed_begin(&bed);
+    put_until(&bed, 3);
+    assert_without_first_snapshot(&bed, 3, false, 1);
+    take_snapshot(&bed);
+    assert_without_first_snapshot(&bed, 3, true, 0);
+    assert_without_first_snapshot(&bed, 2, false, 0);
+    bed_end(&bed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -585,6 +634,8 @@ int main(void)
         cmocka_unit_test(test_a_wrong_clock_makes_nothing_older),
         cmocka_unit_test(test_a_time_that_comes_twice_is_noticed),
         cmocka_unit_test(test_a_torn_mark_counts_as_none),
+        cmocka_unit_test(test_two_changes_in_one_millisecond_are_no_jump_of_the_clock),
+        cmocka_unit_test(test_a_lost_snapshot_is_missed_until_it_is_replaced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

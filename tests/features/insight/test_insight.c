@@ -641,6 +641,62 @@ static void a_trouble_that_returns_is_dated_from_its_return(void **state)
     assert_int_equal(insight.findings.list[0].since_ms, 0);
 }
 
+static void only_the_same_finding_inherits_an_age(void **state)
+{
+    static struct insight insight;
+    static const struct finding HEADS[] = {{"link_flaps", .subject = 1, .other = 2},
+                                           {"link_flaps", .subject = 1, .other = 3},
+                                           {"link_flaps", .subject = 3, .other = 2},
+                                           {"peer_lost", .subject = 1, .other = 2}};
+
+    (void)state;
+    insight.findings.insight = &insight;
+    insight.known[5] = (struct known_finding){"link_flaps", 1, 2, .since_ms = 500};
+    findings_end_episodes(&insight);
+    for (size_t i = 0; i < sizeof(HEADS) / sizeof(HEADS[0]); i++) {
+        findings_add(&insight.findings, &HEADS[i], "A link fails.");
+        assert_int_equal(insight.findings.list[i].since_ms, i == 0 ? 500 : 0);
+    }
+}
+
+static void a_full_list_drops_its_mildest_finding(void **state)
+{
+    static struct insight insight;
+    struct findings *findings = &insight.findings;
+
+    (void)state;
+    findings->insight = &insight;
+    for (unsigned i = 0; i <= FINDINGS_MAX; i++)
+        findings_add(findings, &(struct finding){"mild", "", SEVERITY_NOTICE, .subject = i},
+                     "mild");
+    findings_add(findings, &(struct finding){"grave", .severity = SEVERITY_WARNING}, "grave");
+    assert_int_equal(findings->count, FINDINGS_MAX);
+    assert_string_equal(findings->list[0].text, "grave");
+    for (unsigned i = 1; i < FINDINGS_MAX; i++)
+        assert_int_equal(findings->list[i].subject, i - 1);
+}
+
+static void the_search_for_a_key_ends_after_four_levels_of_txns(void **state)
+{
+    /* The innermost txn reads the range from a to b. Each txn around it compares the key c, and has
+     * the next one in either of its branches. */
+    uint8_t txn[64] = "\x12\x08\x0a\x06\x0a\001a\x12\001b";
+    size_t size = 10;
+
+    (void)state;
+    for (unsigned levels = 1; levels <= 5; levels++) {
+        struct request_keys keys = request_keys_find(METHOD_HAS_TXN, (struct kv_bytes){txn, size});
+        const uint8_t branch = levels % 2 == 0 ? 0x12 : 0x1a, inner = (uint8_t)size;
+        const uint8_t head[] = {0x0a, 3, 0x1a, 1, 'c', branch, (uint8_t)(inner + 2), 0x22, inner};
+
+        assert_true(is_text(keys.key, levels <= 4 ? "a" : "c"));
+        assert_true(is_text(keys.range_end, levels <= 4 ? "b" : ""));
+        memmove(txn + sizeof(head), txn, size);
+        memcpy(txn, head, sizeof(head));
+        size += sizeof(head);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -664,6 +720,9 @@ int main(void)
         cmocka_unit_test(failures_are_grave_until_calls_are_served_again),
         cmocka_unit_test(numbers_read_well),
         cmocka_unit_test(a_trouble_that_returns_is_dated_from_its_return),
+        cmocka_unit_test(only_the_same_finding_inherits_an_age),
+        cmocka_unit_test(a_full_list_drops_its_mildest_finding),
+        cmocka_unit_test(the_search_for_a_key_ends_after_four_levels_of_txns),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
