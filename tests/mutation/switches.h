@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* switches.h -- switches the changes of `make mutation` on and off, so that one build has them all.
  *
- * The variable DECREE_MUTATION_BOARD names a file with one byte for each change. All processes of a
- * test map that file, so it also shows which changes a killed process has met.
+ * The variable MUTATION_BOARD names a file with one byte for each change. All processes of a
+ * test map that file, so it also shows which changes a killed process has met. The name lacks
+ * the usual prefix, because tests hide all variables DECREE_* from the commands that they run.
  */
 #ifndef DECREE_TESTS_SWITCHES_H
 #define DECREE_TESTS_SWITCHES_H
@@ -19,7 +20,7 @@ __attribute__((weak)) volatile unsigned char *mutation_board;
 
 __attribute__((constructor)) static void mutation_map_board(void)
 {
-    const char *path = mutation_board == NULL ? getenv("DECREE_MUTATION_BOARD") : NULL;
+    const char *path = mutation_board == NULL ? getenv("MUTATION_BOARD") : NULL;
     FILE *file = path != NULL ? fopen(path, "r+") : NULL;
     void *board;
 

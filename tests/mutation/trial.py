@@ -34,7 +34,7 @@ def end_processes(group: int, board: Path) -> None:
         os.killpg(group, signal.SIGKILL)
     for name in filter(str.isdigit, os.listdir("/proc")):
         with contextlib.suppress(OSError):
-            if b"DECREE_MUTATION_BOARD=" + bytes(board) in Path("/proc", name, "environ").read_bytes().split(b"\0"):
+            if b"MUTATION_BOARD=" + bytes(board) in Path("/proc", name, "environ").read_bytes().split(b"\0"):
                 os.kill(int(name), signal.SIGKILL)
 
 
@@ -46,7 +46,7 @@ def run_test(test: Test, seconds_max: float, numbers: set[int]) -> Outcome:
         board.chmod(0o666)
         board.parent.chmod(0o1777)
         variables = {**os.environ, "TMPDIR": folder, "MALLOC_PERTURB_": "165", **test.variables,
-                     "DECREE_MUTATION_BOARD": str(board), "CMOCKA_TEST_ABORT": "1", "PYTEST_ADDOPTS": "-x"}
+                     "MUTATION_BOARD": str(board), "CMOCKA_TEST_ABORT": "1", "PYTEST_ADDOPTS": "-x"}
         begun = time.monotonic()
         with subprocess.Popen([*LIMITS, *test.command], cwd=test.folder, env=variables, start_new_session=True,
                               stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
