@@ -43,7 +43,8 @@ struct follower {
     int64_t first_revision;
     struct sim_backup *folder; /* NULL until follower_act() first runs */
     bool is_deaf;
-    bool is_foreign; /* The request has a wrong digest, as if the backup had another history. */
+    bool has_caught_up; /* The backup has reached the store's revision in the run's last phase. */
+    bool is_foreign;    /* The request has a wrong digest, as if the backup had another history. */
     uint64_t due_ns;
 };
 
@@ -302,6 +303,20 @@ static void follower_make_folder(struct follower *follower)
     follower->folder = sim_backup_new(&owner);
 }
 
+/* In the run's last phase the backup must reach the store's revision. Without this demand, a member
+ * that sends nothing would pass all checks. */
+static bool follower_must_catch_up(const struct etcd_client *client)
+{
+    const struct follower *follower = (const struct follower *)client;
+
+    return client->clients->phase == ETCD_PHASE_PROGRESS && !follower->has_caught_up;
+}
+
+static bool follower_waits(const struct etcd_client *client)
+{
+    return follower_must_catch_up(client) || operator_waits(client);
+}
+
 static uint64_t follower_act(struct etcd_client *client)
 {
     struct follower *follower = (struct follower *)client;
@@ -310,7 +325,10 @@ static uint64_t follower_act(struct etcd_client *client)
     if (follower->folder == NULL)
         follower_make_folder(follower);
     sim_backup_scan(follower->folder);
-    if (!operator_works(client))
+    if (follower_must_catch_up(client) && follower->last_whole != NULL)
+        follower->has_caught_up = follower->position.revision ==
+                                  model_now(client_model(client))->revision;
+    if (!follower_must_catch_up(client) && !operator_works(client))
         return options->election;
     if (client_now(client) >= follower->due_ns) {
         follower->due_ns = client_now(client) + random_between(&client->prng, 0, options->snapshot);
@@ -403,4 +421,4 @@ const struct etcd_role etcd_follower = {.size = sizeof(struct follower),
                                         .receive = follower_receive,
                                         .ended = follower_ended,
                                         .release = follower_release,
-                                        .waits = operator_waits};
+                                        .waits = follower_waits};
