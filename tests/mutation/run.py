@@ -84,10 +84,12 @@ def run_unchanged(workshop: Workshop, tests: list[Test], jobs: int) -> dict[str,
 def measure(bugs: dict[int, Bug], tests: list[Test], unchanged: dict[str, Outcome], jobs: int) -> None:
     search = Search(lambda number, name: print(f"{number:4} {bugs[number].place()}: found by {name}", flush=True))
 
+    def run(test: Test, numbers: set[int]) -> Outcome:
+        """A change can make a test hang. A run with one change decides about it, so its limit has room for a busy machine."""
+        return run_test(test, (10 if len(numbers) == 1 else 1) + 4 * unchanged[test.name].seconds, numbers)
+
     def examine(test: Test) -> None:
-        # A change can make a test hang. The limit leaves room for a busy machine.
-        run = partial(run_test, test, 10 + 4 * unchanged[test.name].seconds)
-        search.examine(test.name, run, unchanged[test.name].met & bugs.keys())
+        search.examine(test.name, partial(run, test), unchanged[test.name].met & bugs.keys())
 
     for_each(tests, jobs, examine)
     for number, bug in bugs.items():
