@@ -5,6 +5,7 @@ import itertools
 import grpc
 import pytest
 
+import h2
 from callers import DENIED, READ, Caller, outcome
 from rpc import messages
 
@@ -69,6 +70,14 @@ def test_refusals(caller):
             ({}, "INVALID_ARGUMENT", "etcdserver: key is not provided"), (dict(ALL, revision=2), *COMPACTED),
             (dict(ALL, revision=9), "OUT_OF_RANGE", "etcdserver: mvcc: required revision is a future revision")]:
         assert caller.attempt("KV/RangeStream", **request) == (code, text)
+
+
+def test_a_future_revision_is_refused_even_if_the_store_reaches_it_before_the_first_chunk(server):
+    """The put comes in the same packet, so it is applied in the same turn."""
+    body = h2.message(messages.RangeRequest(**ALL, revision=2, serializable=True).SerializeToString())
+    with h2.Connection(server.port) as connection:
+        connection.send(h2.request(1, "/etcdserverpb.KV/RangeStream", body) + h2.request(3))
+        assert connection.wait_for_end(1).get("grpc-message") == "etcdserver: mvcc: required revision is a future revision"
 
 
 def test_a_slow_client_sees_one_revision_and_delays_no_compaction(caller):
