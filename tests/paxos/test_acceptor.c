@@ -11,6 +11,7 @@
 
 #include "alone.h"
 #include "ballot.h"
+#include "receive.h"
 
 static void p1a(struct decree_paxos *paxos, struct decree_ballot ballot, decree_slot slot)
 {
@@ -297,6 +298,135 @@ static void test_a_journal_that_was_not_asked_is_not_stalled(void **state)
     decree_paxos_close(paxos);
 }
 
+static void learn(struct decree_paxos *paxos, struct decree_pvalue pvalue)
+{
+    receive_message(
+        paxos,
+        &(struct decree_message){
+            .type = DECREE_DECISION, .from = 2, .to = 1, .pvalues = &pvalue, .pvalue_count = 1});
+}
+
+static void learn_configuration(struct decree_paxos *paxos, decree_slot slot, uint64_t epoch)
+{
+    struct decree_members members = {.epoch = epoch, .count = 2, .ids = {1, 2}};
+    struct decree_pvalue pvalue = alone_pvalue(alone_ballot(1, 2), slot, 0);
+
+    pvalue.command.incarnation |= DECREE_CONFIGURES;
+    pvalue.command.value = decree_members_encode(&members);
+    learn(paxos, pvalue);
+    decree_value_unref(pvalue.command.value);
+}
+
+static void test_a_decided_slot_gets_a_vote_but_does_not_change(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+
+    (void)state;
+    learn(paxos, alone_pvalue(alone_ballot(1, 2), 1, 1));
+    p2a(paxos, alone_ballot(2, 3), 1, 2);
+    learn(paxos, alone_pvalue(alone_ballot(2, 3), 1, 1));
+    assert_int_equal(paxos->log.decided, 1);
+    assert_int_equal(log_at(&paxos->log, 1)->ballot.round, 1);
+    assert_int_equal(log_at(&paxos->log, 2)->ballot.round, 2);
+    outbox_persisted(&paxos->outbox, paxos->outbox.appended);
+    assert_int_equal(leaving(paxos).count, 2);
+    decree_paxos_close(paxos);
+}
+
+static void test_learning_stops_at_a_gap_and_at_the_end_of_the_window(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+
+    (void)state;
+    learn(paxos, alone_pvalue(alone_ballot(1, 2), 2, 2));
+    assert_int_equal(paxos->log.last, 0);
+    for (uint32_t slot = 1; slot <= 9; slot++)
+        learn(paxos, alone_pvalue(alone_ballot(1, 2), slot, slot));
+    assert_int_equal(paxos->log.decided, 8);
+    assert_int_equal(paxos->log.last, 8);
+    decree_paxos_close(paxos);
+}
+
+static void test_learning_stops_only_at_a_configuration_that_takes_effect(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+
+    (void)state;
+    learn_configuration(paxos, 1, 0);
+    learn_configuration(paxos, 2, 2);
+    assert_int_equal(paxos->log.end, 0);
+    learn_configuration(paxos, 3, 1);
+    learn(paxos, alone_pvalue(alone_ballot(1, 2), 4, 4));
+    assert_int_equal(paxos->log.end, 3);
+    assert_int_equal(paxos->log.decided, 3);
+    decree_paxos_close(paxos);
+}
+
+/* Otherwise the scout would skip the decided slot, and go on with a quorum of the old members. */
+static void test_a_promise_names_a_configuration_that_was_decided_while_it_waited(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+    struct decree_message message;
+
+    (void)state;
+    p1a(paxos, alone_ballot(2, 3), 1);
+    learn_configuration(paxos, 1, 1);
+    outbox_persisted(&paxos->outbox, paxos->outbox.appended);
+    message = leaving(paxos);
+    assert_int_equal(message.type, DECREE_P1B);
+    assert_int_equal(message.decided, 1);
+    assert_int_equal(message.round, 1);
+    decree_paxos_close(paxos);
+}
+
+static void test_a_scout_of_an_old_configuration_is_told_to_catch_up(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+    const struct decree_message *refusal;
+
+    (void)state;
+    learn_configuration(paxos, 1, 1);
+    p1a(paxos, alone_ballot(2, 3), 1);
+    refusal = alone_sent(paxos, 3, DECREE_P1B);
+    assert_non_null(refusal);
+    assert_int_equal(refusal->slot, 0);
+    assert_int_equal(refusal->round, 1);
+    assert_int_equal(refusal->decided, 1);
+    assert_true(ballot_equal(paxos->acceptor.promised, alone_ballot(1, 2)));
+    decree_paxos_close(paxos);
+}
+
+/* Copies a peer's vote as a repair does, and returns the number of new journal records. */
+static uint64_t adopt(struct decree_paxos *paxos, uint64_t round, decree_slot slot)
+{
+    struct decree_pvalue pvalue = alone_pvalue(alone_ballot(round, 2), slot, 1);
+    decree_lsn before = paxos->outbox.appended;
+
+    acceptor_adopt(&paxos->acceptor, &pvalue, &paxos->outbox);
+    return paxos->outbox.appended - before;
+}
+
+static void test_a_repair_raises_promises_and_votes_and_never_lowers_them(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+
+    (void)state;
+    assert_int_equal(adopt(paxos, 5, 0), 1); /* Slot 0 stands for a promise without a vote. */
+    p2a(paxos, alone_ballot(4, 3), 1, 1);
+    assert_false(log_has(&paxos->log, 1));
+    assert_int_equal(adopt(paxos, 3, 1), 1);
+    assert_int_equal(adopt(paxos, 3, 1), 0);
+    assert_int_equal(adopt(paxos, 2, 1), 0);
+    assert_int_equal(log_at(&paxos->log, 1)->ballot.round, 3);
+    assert_int_equal(paxos->acceptor.promised.round, 5);
+    assert_int_equal(adopt(paxos, 6, 1), 2);
+    log_decide(&paxos->log, 0);
+    assert_int_equal(adopt(paxos, 7, 1), 1);
+    assert_int_equal(log_at(&paxos->log, 1)->ballot.round, 6);
+    assert_int_equal(paxos->acceptor.promised.round, 7);
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -312,6 +442,12 @@ int main(void)
         cmocka_unit_test(test_a_page_asked_for_again_is_given_again),
         cmocka_unit_test(test_a_journal_that_stands_still_is_noticed),
         cmocka_unit_test(test_a_journal_that_was_not_asked_is_not_stalled),
+        cmocka_unit_test(test_a_decided_slot_gets_a_vote_but_does_not_change),
+        cmocka_unit_test(test_learning_stops_at_a_gap_and_at_the_end_of_the_window),
+        cmocka_unit_test(test_learning_stops_only_at_a_configuration_that_takes_effect),
+        cmocka_unit_test(test_a_promise_names_a_configuration_that_was_decided_while_it_waited),
+        cmocka_unit_test(test_a_scout_of_an_old_configuration_is_told_to_catch_up),
+        cmocka_unit_test(test_a_repair_raises_promises_and_votes_and_never_lowers_them),
     };
 
     return cmocka_run_group_tests_name("acceptor", tests, NULL, NULL);

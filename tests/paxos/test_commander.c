@@ -203,6 +203,7 @@ static void test_a_retry_waits_longer_each_time_until_something_is_decided(void 
     (void)vote(paxos, 2, alone_ballot(5, 1), 1, 1);
     assert_int_equal(retry(paxos), 1);
     assert_int_equal(alone_sent(paxos, 2, DECREE_P2A)->slot, 2);
+    assert_int_equal(retry(paxos), 2);
     decree_paxos_close(paxos);
 }
 
@@ -265,6 +266,86 @@ static void test_a_prompt_leader_tells_all_at_once_unless_proposals_come_fast(vo
     decree_paxos_close(paxos);
 }
 
+static void test_p2a_begins_after_the_slots_that_have_left_the_log(void **state)
+{
+    struct decree_paxos *paxos = proposing(3, 3, NULL);
+    const struct decree_message *p2a;
+
+    (void)state;
+    paxos->outbox.epoch = 4;
+    log_decide(&paxos->log, 4);
+    (void)log_deliver(&paxos->log);
+    paxos->log.recorded = paxos->log.settled = 1;
+    log_trim(&paxos->log, 0);
+    assert_true(commander_flush(&paxos->leader.commander, &paxos->outbox));
+    p2a = alone_sent(paxos, 2, DECREE_P2A);
+    assert_int_equal(p2a->slot, 2);
+    assert_int_equal(p2a->pvalue_count, 2);
+    assert_int_equal(p2a->round, 4);
+    decree_paxos_close(paxos);
+}
+
+static void test_new_proposals_do_not_put_off_a_retry(void **state)
+{
+    struct decree_paxos *paxos = proposing(3, 1, NULL);
+    struct commander *commander = &paxos->leader.commander;
+    struct decree_pvalue second = alone_pvalue(alone_ballot(5, 1), 2, 2);
+
+    (void)state;
+    (void)commander_flush(commander, &paxos->outbox);
+    paxos->outbox.now_ns += paxos->config.heartbeat_every_ns;
+    commander_proposed(commander);
+    log_accept(&paxos->log, &second);
+    (void)commander_flush(commander, &paxos->outbox);
+    assert_true(outbox_is_due(&paxos->outbox, TIMER_VOTE));
+    (void)vote(paxos, 2, alone_ballot(5, 1), 2, 1);
+    (void)retry(paxos);
+    (void)retry(paxos);
+    assert_int_equal(alone_sent(paxos, 2, DECREE_P2A)->pvalue_count, 1);
+    assert_int_equal(alone_sent(paxos, 3, DECREE_P2A)->pvalue_count, 2);
+    decree_paxos_close(paxos);
+}
+
+/* Returns a leader that has just decided its only slot. Both timers of its commander are set. */
+static struct decree_paxos *having_decided(void)
+{
+    struct decree_paxos *paxos = proposing(3, 1, NULL);
+
+    (void)commander_flush(&paxos->leader.commander, &paxos->outbox);
+    (void)vote(paxos, 1, alone_ballot(5, 1), 1, 1);
+    assert_true(vote(paxos, 2, alone_ballot(5, 1), 1, 1));
+    (void)commander_flush(&paxos->leader.commander, &paxos->outbox);
+    assert_int_not_equal(paxos->outbox.timers_ns[TIMER_VOTE], UINT64_MAX);
+    assert_int_not_equal(paxos->outbox.timers_ns[TIMER_ANNOUNCE], UINT64_MAX);
+    return paxos;
+}
+
+static void close_without_timers(struct decree_paxos *paxos)
+{
+    assert_int_equal(paxos->outbox.timers_ns[TIMER_VOTE], UINT64_MAX);
+    assert_int_equal(paxos->outbox.timers_ns[TIMER_ANNOUNCE], UINT64_MAX);
+    decree_paxos_close(paxos);
+}
+
+static void test_an_idle_or_deposed_commander_is_not_woken(void **state)
+{
+    struct decree_paxos *paxos = having_decided();
+
+    (void)state;
+    (void)retry(paxos);
+    commander_announce_all(&paxos->leader.commander, &paxos->outbox);
+    close_without_timers(paxos);
+
+    paxos = having_decided();
+    (void)retry(paxos);
+    commander_on_announce_timer(&paxos->leader.commander, &paxos->outbox);
+    close_without_timers(paxos);
+
+    paxos = having_decided();
+    leader_deactivate(&paxos->leader, &paxos->outbox);
+    close_without_timers(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +360,9 @@ int main(void)
         cmocka_unit_test(test_a_retry_waits_longer_each_time_until_something_is_decided),
         cmocka_unit_test(test_the_origin_is_told_at_once_and_the_others_soon),
         cmocka_unit_test(test_a_prompt_leader_tells_all_at_once_unless_proposals_come_fast),
+        cmocka_unit_test(test_p2a_begins_after_the_slots_that_have_left_the_log),
+        cmocka_unit_test(test_new_proposals_do_not_put_off_a_retry),
+        cmocka_unit_test(test_an_idle_or_deposed_commander_is_not_woken),
     };
 
     return cmocka_run_group_tests_name("commander", tests, NULL, NULL);

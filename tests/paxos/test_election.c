@@ -410,6 +410,41 @@ static void test_a_returning_node_waits_once_for_a_heartbeat(void **state)
     decree_paxos_close(paxos);
 }
 
+/* Gives the node a peer's command and a peer's read. Returns how many of the two it passes on. */
+static uint64_t relayed(struct decree_paxos *paxos, decree_node_id from)
+{
+    struct decree_pvalue pvalue = alone_pvalue(alone_ballot(0, 0), 0, 1);
+    uint64_t before = paxos->reads.end;
+
+    alone_clear(paxos);
+    pvalue.command.origin = from;
+    receive_message(
+        paxos,
+        &(struct decree_message){
+            .type = DECREE_PROPOSE, .from = from, .to = 1, .pvalues = &pvalue, .pvalue_count = 1});
+    receive_message(
+        paxos, &(struct decree_message){.type = DECREE_READ, .from = from, .to = 1, .round = 1});
+    return alone_count(paxos, DECREE_PROPOSE) + paxos->reads.end - before;
+}
+
+/* This rule keeps requests from going round in a circle. */
+static void test_requests_are_relayed_only_straight_to_the_leader_and_never_back(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 5, NULL);
+
+    (void)state;
+    log_load(&paxos->log, 7);
+    assert_int_equal(relayed(paxos, 4), 0);
+    beat(paxos, 3, alone_ballot(4, 2), ALONE_MS);
+    assert_int_equal(election_route(&paxos->election, &paxos->outbox), 3);
+    assert_int_equal(relayed(paxos, 4), 0);
+    beat(paxos, 2, alone_ballot(4, 2), 0);
+    assert_int_equal(relayed(paxos, 2), 0);
+    assert_int_equal(relayed(paxos, 4), 2);
+    assert_int_equal(alone_sent(paxos, 2, DECREE_PROPOSE)->decided, 7);
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -430,6 +465,7 @@ int main(void)
         cmocka_unit_test(test_a_scout_gets_more_time_until_a_leader_lasts),
         cmocka_unit_test(test_no_two_seeds_wait_alike),
         cmocka_unit_test(test_only_a_node_with_a_quorum_and_without_a_leader_scouts),
+        cmocka_unit_test(test_requests_are_relayed_only_straight_to_the_leader_and_never_back),
     };
 
     return cmocka_run_group_tests_name("election", tests, NULL, NULL);

@@ -10,6 +10,8 @@
 
 #include "alone.h"
 #include "ballot.h"
+#include "leadership.h"
+#include "receive.h"
 
 /* A scout of node 1 in ballot 5.1 whose own, empty promise is there. */
 static struct decree_paxos *scouting(uint32_t count, const struct decree_config *limits)
@@ -180,6 +182,144 @@ static void test_an_acceptors_pages_fit_the_scouts_questions(void **state)
     decree_paxos_close(peer);
 }
 
+/* The window has 8 slots, so slots 1 and 9 share a place in the scout's ring. */
+static void test_a_vote_for_a_decided_slot_does_not_replace_one_a_window_later(void **state)
+{
+    struct decree_paxos *paxos = scouting(5, NULL);
+    struct decree_pvalue early = alone_pvalue(alone_ballot(1, 2), 1, 1);
+    struct decree_pvalue late = alone_pvalue(alone_ballot(1, 2), 9, 9);
+    struct decree_message ahead = page(2, 1, 9, &late, 1);
+
+    (void)state;
+    ahead.decided = 1;
+    assert_false(give(paxos, ahead));
+    assert_true(give(paxos, page(3, 1, 1, &early, 1)));
+    assert_non_null(scout_pvalue(&paxos->scout, 9));
+    decree_paxos_close(paxos);
+}
+
+/* A node that crashes before its own promise is durable may use the same ballot again. */
+static void test_each_new_ballot_waits_for_the_own_promise(void **state)
+{
+    struct decree_paxos *paxos = scouting(3, NULL);
+    struct decree_message own = page(1, 1, 0, NULL, 0);
+    struct outbox *outbox = &paxos->outbox;
+
+    (void)state;
+    alone_clear(paxos);
+    scout_stop(&paxos->scout, outbox);
+    scout_on_timer(&paxos->scout, outbox);
+    outbox->now_ns += 5000 * ALONE_MS;
+    own.ballot = alone_ballot(6, 1);
+    scout_start(&paxos->scout, own.ballot, 0, outbox);
+    assert_int_equal(paxos->scout.moved_ns, outbox->now_ns); /* The timeout starts anew. */
+    scout_on_timer(&paxos->scout, outbox);
+    assert_int_equal(alone_count(paxos, DECREE_P1A), 0);
+    assert_false(give(paxos, own));
+    assert_int_equal(alone_count(paxos, DECREE_P1A), 2);
+    assert_int_equal(outbox->timers_ns[TIMER_PREPARE],
+                     outbox->now_ns + paxos->config.heartbeat_every_ns);
+    decree_paxos_close(paxos);
+}
+
+static void test_a_later_configuration_ends_phase_1(void **state)
+{
+    (void)state;
+    for (int is_own_news = 0; is_own_news < 2; is_own_news++) {
+        struct decree_paxos *paxos = scouting(3, NULL);
+        struct decree_message promise = page(2, 1, 0, NULL, 0);
+
+        if (is_own_news)
+            paxos->log.end = 1;
+        else
+            promise.round = 1;
+        receive_message(paxos, &promise);
+        assert_false(paxos->leader.active);
+        assert_false(paxos->scout.running);
+        decree_paxos_close(paxos);
+    }
+}
+
+static void test_the_largest_cluster_needs_a_whole_quorum(void **state)
+{
+    decree_node_id ids[DECREE_MEMBERS_MAX];
+    struct decree_config config = {.self = 1,
+                                   .members = ids,
+                                   .member_count = DECREE_MEMBERS_MAX,
+                                   .log_slots_max = 16,
+                                   .proposals_max = 64};
+    struct decree_paxos *paxos;
+    const uint32_t quorum = DECREE_MEMBERS_MAX / 2 + 1;
+
+    (void)state;
+    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)
+        ids[i] = i + 1;
+    assert_int_equal(decree_paxos_open(&paxos, &config), 0);
+    scout_start(&paxos->scout, alone_ballot(5, 1), 1000, &paxos->outbox);
+    assert_int_equal(paxos->scout.promised, 0);
+    for (decree_node_id id = 1; id <= quorum; id++)
+        assert_int_equal(give(paxos, page(id, 1001, 0, NULL, 0)), id == quorum);
+    decree_paxos_close(paxos);
+}
+
+static void stop_after_votes(const decree_slot slots[4])
+{
+    struct decree_paxos *paxos = scouting(5, NULL);
+    struct decree_pvalue vote = alone_pvalue(alone_ballot(1, 2), 1, 1);
+    uint64_t refs = vote.command.value->refs;
+
+    for (uint32_t i = 0; i < 4; i++) {
+        vote.slot = slots[i];
+        assert_false(give(paxos, page(2 + i, 1, 8, &vote, 1)));
+    }
+    assert_int_equal(vote.command.value->refs, refs + 4);
+    assert_int_equal(paxos->scout.lowest, 2);
+    assert_int_equal(paxos->scout.highest, 7);
+    scout_stop(&paxos->scout, &paxos->outbox);
+    assert_int_equal(vote.command.value->refs, refs);
+    for (decree_slot slot = 1; slot <= 8; slot++)
+        assert_null(scout_pvalue(&paxos->scout, slot));
+    decree_paxos_close(paxos);
+}
+
+static void test_a_stopped_scout_drops_all_votes_in_whatever_order_they_came(void **state)
+{
+    (void)state;
+    stop_after_votes((const decree_slot[]){4, 2, 7, 5});
+    stop_after_votes((const decree_slot[]){7, 5, 4, 2});
+}
+
+static void test_all_own_votes_are_proposed_again_before_new_commands(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+    struct decree_pvalue fresh[] = {alone_pvalue(alone_ballot(0, 0), 0, 6),
+                                    alone_pvalue(alone_ballot(0, 0), 0, 7)};
+    struct decree_message promise = page(2, 1, 0, NULL, 0);
+
+    (void)state;
+    for (uint32_t slot = 1; slot <= 5; slot += 2) { /* Each gap begins a new page. */
+        struct decree_pvalue vote = alone_pvalue(alone_ballot(4, 2), slot, slot);
+
+        acceptor_adopt(&paxos->acceptor, &vote, &paxos->outbox);
+    }
+    leadership_scout(paxos);
+    outbox_persisted(&paxos->outbox, paxos->outbox.appended);
+    core_settle(paxos);
+    receive_message(paxos, &promise);
+    receive_message(
+        paxos,
+        &(struct decree_message){
+            .type = DECREE_PROPOSE, .from = 2, .to = 1, .pvalues = fresh, .pvalue_count = 2});
+    for (decree_slot slot = 1; slot <= 7; slot++) {
+        const struct decree_pvalue *proposed = log_at(&paxos->log, slot);
+
+        assert_true(ballot_equal(proposed->ballot, promise.ballot));
+        assert_int_equal(proposed->command.sequence, slot == 2 || slot == 4 ? 0 : slot + 1);
+        assert_null(scout_pvalue(&paxos->scout, slot));
+    }
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -191,6 +331,12 @@ int main(void)
         cmocka_unit_test(test_what_cannot_be_kept_is_not_taken),
         cmocka_unit_test(test_the_timer_asks_all),
         cmocka_unit_test(test_an_acceptors_pages_fit_the_scouts_questions),
+        cmocka_unit_test(test_a_vote_for_a_decided_slot_does_not_replace_one_a_window_later),
+        cmocka_unit_test(test_each_new_ballot_waits_for_the_own_promise),
+        cmocka_unit_test(test_a_later_configuration_ends_phase_1),
+        cmocka_unit_test(test_the_largest_cluster_needs_a_whole_quorum),
+        cmocka_unit_test(test_a_stopped_scout_drops_all_votes_in_whatever_order_they_came),
+        cmocka_unit_test(test_all_own_votes_are_proposed_again_before_new_commands),
     };
 
     return cmocka_run_group_tests_name("scout", tests, NULL, NULL);
