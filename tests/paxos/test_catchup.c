@@ -237,6 +237,50 @@ static void test_what_is_asked_for_again_is_given_again(void **state)
     decree_paxos_close(giver);
 }
 
+/* For a slot of a loaded snapshot, the journal may have a vote for a command that has lost. */
+static void test_the_last_slot_of_a_snapshot_is_not_read_from_the_journal(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+    struct decree_message again = {.from = 2, .slot = 5, .last = 5, .count = 1};
+
+    (void)state;
+    log_load(&paxos->log, 5);
+    want(paxos, 2, 5, 5);
+    assert_int_equal(paxos->outbox.message_count + paxos->outbox.fetch_count, 0);
+    catchup_on_catch_up(&paxos->catchup, &again, &paxos->outbox);
+    catchup_flush(&paxos->catchup, &paxos->outbox);
+    assert_int_equal(paxos->outbox.fetch_count, 1);
+    assert_int_equal(paxos->outbox.fetches[0].first, 5);
+    assert_int_equal(paxos->outbox.fetches[0].last, 4); /* An empty range asks for the snapshot. */
+    decree_paxos_close(paxos);
+}
+
+static void test_a_fetch_ends_after_a_window_or_before_the_slots_in_memory(void **state)
+{
+    struct decree_paxos *paxos = knowing(40, 40, NULL); /* Slots 25 to 40 are in memory. */
+
+    (void)state;
+    for (decree_slot first = 1; first <= 24; first++) {
+        want(paxos, 2, first, first + 8);
+        assert_int_equal(paxos->outbox.fetch_count, 1);
+        assert_int_equal(paxos->outbox.fetches[0].last, first + 7 < 24 ? first + 7 : 24);
+    }
+    decree_paxos_close(paxos);
+}
+
+static void test_further_heartbeats_do_not_delay_the_question(void **state)
+{
+    struct decree_paxos *paxos = knowing(6, 6, NULL);
+    uint64_t due_ns = paxos->outbox.now_ns + paxos->config.heartbeat_every_ns / 4;
+
+    (void)state;
+    note(paxos, 2, 8);
+    paxos->outbox.now_ns += ALONE_MS;
+    note(paxos, 2, 9);
+    assert_int_equal(paxos->outbox.timers_ns[TIMER_CATCH_UP], due_ns);
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -249,6 +293,9 @@ int main(void)
         cmocka_unit_test(test_the_last_decide_record_counts_without_a_further_one),
         cmocka_unit_test(test_who_gets_on_waits_twice_as_long_as_that_takes),
         cmocka_unit_test(test_what_is_asked_for_again_is_given_again),
+        cmocka_unit_test(test_the_last_slot_of_a_snapshot_is_not_read_from_the_journal),
+        cmocka_unit_test(test_a_fetch_ends_after_a_window_or_before_the_slots_in_memory),
+        cmocka_unit_test(test_further_heartbeats_do_not_delay_the_question),
     };
 
     return cmocka_run_group_tests_name("catchup", tests, NULL, NULL);

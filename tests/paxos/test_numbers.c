@@ -190,6 +190,37 @@ static void only_the_first_scout_leaps(void **state)
     decree_paxos_close(paxos);
 }
 
+static void a_start_takes_an_incarnation_above_its_own_decided_commands(void **state)
+{
+    struct decree_paxos *paxos = start(0, 0);
+
+    (void)state;
+    assert_int_equal(numbers_next_incarnation(paxos), 2);
+    learn(paxos, 7, 1);
+    assert_int_equal(numbers_next_incarnation(paxos), 8);
+    decree_paxos_close(paxos);
+}
+
+static void batches_of_reads_begin_in_the_range_of_the_incarnation(void **state)
+{
+    struct decree_paxos *paxos = start(0, SKIPPED);
+
+    (void)state;
+    step(paxos, (struct decree_event){.type = DECREE_EVENT_READ, .u.read = 7});
+    assert_int_equal(reads_close_batch(&paxos->reads), RANGE + SKIPPED + 1);
+    decree_paxos_close(paxos);
+}
+
+static void a_start_that_has_proposed_nothing_owns_no_command(void **state)
+{
+    struct decree_paxos *paxos = start(SKIPPED, 0);
+
+    (void)state;
+    replica_look_for_twin(&paxos->replica, 1, SKIPPED - 1, SKIPPED + 63);
+    assert_int_equal(paxos_twin(paxos), 1);
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -199,6 +230,9 @@ int main(void)
         cmocka_unit_test(a_saved_state_shows_a_twin_but_not_the_start_itself),
         cmocka_unit_test(an_answer_to_a_read_of_a_twin_confirms_nothing),
         cmocka_unit_test(only_the_first_scout_leaps),
+        cmocka_unit_test(a_start_takes_an_incarnation_above_its_own_decided_commands),
+        cmocka_unit_test(batches_of_reads_begin_in_the_range_of_the_incarnation),
+        cmocka_unit_test(a_start_that_has_proposed_nothing_owns_no_command),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

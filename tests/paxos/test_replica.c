@@ -170,6 +170,80 @@ static void test_a_hint_decides_what_was_accepted_in_its_ballot_only(void **stat
     decree_paxos_close(paxos);
 }
 
+static void test_a_snapshot_closes_only_the_proposals_that_it_contains(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL), *peer = alone_open(2, 3, NULL);
+    size_t size = decree_paxos_save_size(peer);
+    uint8_t *saved = malloc(size);
+    struct decree_event load = {.type = DECREE_EVENT_LOAD,
+                                .now_ns = paxos->outbox.now_ns,
+                                .u.load = {.data = saved, .size = size}};
+
+    (void)state;
+    for (uint32_t i = 1; i <= 4; i++)
+        assert_int_equal(propose(paxos, i), 0);
+    (void)perform(peer, 1, 1);
+    (void)perform(peer, 1, 3);
+    decree_paxos_save(peer, saved);
+    assert_int_equal(decree_paxos_step(paxos, &load), 0);
+    for (uint64_t sequence = 0; sequence <= 70; sequence++)
+        assert_int_equal(decree_paxos_is_open(paxos, sequence), sequence == 2 || sequence == 4);
+    free(saved);
+    decree_paxos_close(paxos);
+    decree_paxos_close(peer);
+}
+
+static void test_a_full_ring_of_proposals_is_forwarded_once_and_in_order(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+    const struct decree_message *sent = paxos->outbox.messages;
+
+    (void)state;
+    assert_int_equal(propose(paxos, 1), 0);
+    (void)perform(paxos, 1, 1);
+    for (int i = 0; i < 64; i++)
+        assert_int_equal(propose(paxos, 1), 0);
+    assert_false(decree_paxos_is_open(paxos, 1));
+    assert_false(decree_paxos_is_open(paxos, 66));
+    assert_true(replica_forward(&paxos->replica, 2, &paxos->outbox));
+    assert_int_equal(paxos->outbox.message_count, 2);
+    assert_int_equal(sent[0].pvalues[0].command.sequence, 2);
+    assert_int_equal(sent[0].pvalue_count, 62);
+    assert_int_equal(sent[1].pvalues[0].command.sequence, 64);
+    assert_int_equal(sent[1].pvalue_count, 2);
+    decree_paxos_close(paxos);
+}
+
+static void test_a_value_above_the_limits_for_batches_travels_alone(void **state)
+{
+    struct decree_config limits = {.proposal_bytes_max = 2, .message_bytes_max = 2};
+    struct decree_paxos *paxos = alone_open(1, 3, &limits);
+    struct decree_value *value = decree_value_copy("large", 5);
+
+    (void)state;
+    assert_int_equal(replica_propose(&paxos->replica, value, 0, &paxos->outbox), 0);
+    assert_int_equal(propose(paxos, 1), DECREE_FULL);
+    assert_true(replica_forward(&paxos->replica, 2, &paxos->outbox));
+    assert_int_equal(alone_sent(paxos, 2, DECREE_PROPOSE)->pvalue_count, 1);
+    decree_value_unref(value);
+    decree_paxos_close(paxos);
+}
+
+static void test_the_wait_for_a_retry_has_two_bounds(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+
+    (void)state;
+    assert_int_equal(propose(paxos, 1), 0);
+    assert_int_equal(propose(paxos, 2), 0);
+    (void)perform(paxos, 1, 1);
+    assert_int_equal(patience(paxos), 3);
+    for (int i = 0; i < 10; i++)
+        replica_again(&paxos->replica, &paxos->outbox);
+    assert_int_equal(patience(paxos), 48);
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +253,10 @@ int main(void)
         cmocka_unit_test(test_forwards_runs_and_again_what_is_open),
         cmocka_unit_test(test_what_is_given_again_waits_longer_until_something_is_performed),
         cmocka_unit_test(test_a_hint_decides_what_was_accepted_in_its_ballot_only),
+        cmocka_unit_test(test_a_snapshot_closes_only_the_proposals_that_it_contains),
+        cmocka_unit_test(test_a_full_ring_of_proposals_is_forwarded_once_and_in_order),
+        cmocka_unit_test(test_a_value_above_the_limits_for_batches_travels_alone),
+        cmocka_unit_test(test_the_wait_for_a_retry_has_two_bounds),
     };
 
     return cmocka_run_group_tests_name("replica", tests, NULL, NULL);
