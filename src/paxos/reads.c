@@ -54,8 +54,7 @@ void reads_on_round(struct reads *reads, uint64_t round)
 
 void reads_confirm(struct reads *reads, uint64_t batch, decree_slot slot)
 {
-    if (reads->confirmed < reads->first)
-        reads->confirmed = reads->first;
+    assert(reads->first <= reads->confirmed);
     for (; reads->confirmed < reads->open; reads->confirmed++) {
         struct read *read = reads_at(reads, reads->confirmed);
 
@@ -74,13 +73,12 @@ void reads_watch(struct reads *reads)
 
 bool reads_have_moved(const struct reads *reads)
 {
-    return reads->confirmed >= reads->watched || reads->first >= reads->watched;
+    return reads->confirmed >= reads->watched;
 }
 
 void reads_again(struct reads *reads)
 {
-    if (reads->confirmed < reads->first)
-        reads->confirmed = reads->first;
+    assert(reads->first <= reads->confirmed);
     for (uint64_t position = reads->confirmed; position < reads->end; position++) {
         struct read *read = reads_at(reads, position);
 

@@ -220,6 +220,64 @@ static void test_a_log_of_recent_slots_keeps_many_for_each_under_way(void **stat
     log_release(&log);
 }
 
+static void test_a_snapshot_drops_its_slots_and_keeps_later_votes(void **state)
+{
+    struct ring ring;
+    struct log *log = &ring.log;
+
+    (void)state;
+    begin(&ring);
+    for (decree_slot slot = 1; slot <= 6; slot++)
+        accept(log, slot, 1);
+    accept(log, 6, 2);
+    assert_int_equal(log->ahead_bytes, 6);
+    decide_and_deliver(log, 2);
+    assert_int_equal(log->ahead_bytes, 4);
+    log_load(log, 4);
+    assert_int_equal(log->loaded, 4);
+    assert_int_equal(log->decided, 4);
+    assert_int_equal(log->kept_bytes, 0);
+    assert_int_equal(log->ahead_bytes, 2);
+    for (decree_slot slot = 1; slot <= 6; slot++)
+        assert_int_equal(log_has(log, slot), slot > 4);
+    log_release(log);
+}
+
+static void test_a_vote_before_a_snapshot_does_not_return_in_a_later_slot(void **state)
+{
+    struct ring ring;
+    struct log *log = &ring.log;
+
+    (void)state;
+    begin(&ring);
+    for (decree_slot slot = 1; slot <= 6; slot++)
+        accept(log, slot, 1);
+    log_load(log, 4);
+    log_load(log, CAPACITY);
+    assert_int_equal(log->ahead_bytes, 0);
+    accept(log, CAPACITY + 8, 2);
+    for (decree_slot slot = CAPACITY + 1; slot < CAPACITY + 8; slot++)
+        assert_false(log_has(log, slot));
+    log_release(log);
+}
+
+static void test_a_change_of_members_blocks_the_log_unless_the_snapshot_has_it(void **state)
+{
+    (void)state;
+    for (decree_slot snapshot = 1; snapshot <= 3; snapshot++) {
+        struct ring ring;
+        struct log *log = &ring.log;
+
+        begin(&ring);
+        for (decree_slot slot = 1; slot <= 4; slot++)
+            accept(log, slot, 1);
+        log->decided = log->end = 2;
+        log_load(log, snapshot);
+        assert_int_equal(log_may_decide(log), snapshot >= 2);
+        log_release(log);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -231,6 +289,9 @@ int main(void)
         cmocka_unit_test(test_a_run_ends_at_a_gap_at_the_wrap_and_at_the_bytes),
         cmocka_unit_test(test_a_small_ring_grows_only_for_slots_under_way),
         cmocka_unit_test(test_a_log_of_recent_slots_keeps_many_for_each_under_way),
+        cmocka_unit_test(test_a_snapshot_drops_its_slots_and_keeps_later_votes),
+        cmocka_unit_test(test_a_vote_before_a_snapshot_does_not_return_in_a_later_slot),
+        cmocka_unit_test(test_a_change_of_members_blocks_the_log_unless_the_snapshot_has_it),
     };
 
     return cmocka_run_group_tests_name("log", tests, NULL, NULL);

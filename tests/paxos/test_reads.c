@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "alone.h"
+#include "receive.h"
 
 static struct decree_paxos *open_small(void)
 {
@@ -156,6 +157,107 @@ static void test_full_and_free_again(void **state)
     decree_paxos_close(paxos);
 }
 
+/* An earlier slot would make the read stale. Ever later slots could make it wait for ever. */
+static void test_a_confirmed_read_keeps_its_slot(void **state)
+{
+    struct decree_paxos *paxos = open_small();
+    struct reads *reads = &paxos->reads;
+    uint64_t first;
+
+    (void)state;
+    (void)reads_add(reads, 1, 0);
+    first = reads_close_batch(reads);
+    (void)reads_add(reads, 2, 0);
+    reads_confirm(reads, reads_close_batch(reads), 5);
+    reads_confirm(reads, first, 3); /* This answer was overtaken. */
+    (void)release(paxos, 4);
+    assert_int_equal(paxos->outbox.read_count, 0);
+    (void)reads_add(reads, 3, 0);
+    reads_confirm(reads, reads_close_batch(reads), 9);
+    (void)release(paxos, 5);
+    assert_int_equal(paxos->outbox.read_count, 2);
+    decree_paxos_close(paxos);
+}
+
+static void test_a_confirmed_read_is_not_given_up_even_in_a_full_queue(void **state)
+{
+    struct decree_paxos *paxos = open_small();
+    struct reads *reads = &paxos->reads;
+
+    (void)state;
+    (void)reads_add(reads, 44, 2);
+    reads_confirm(reads, reads_close_batch(reads), 5);
+    for (uint64_t name = 1; name <= 3; name++)
+        assert_int_equal(reads_add(reads, name, 0), 0);
+    reads_again(reads);
+    assert_true(release(paxos, 5));
+    assert_non_null(alone_sent(paxos, 2, DECREE_READ_OK));
+    assert_int_equal(paxos->outbox.read_count, 0);
+    decree_paxos_close(paxos);
+}
+
+static void test_the_timer_watches_the_sent_reads_until_they_are_confirmed(void **state)
+{
+    struct decree_paxos *paxos = open_small();
+    struct reads *reads = &paxos->reads;
+    uint64_t watched;
+
+    (void)state;
+    (void)reads_add(reads, 1, 0);
+    watched = reads_close_batch(reads);
+    reads->doublings = 3;
+    reads_watch(reads);
+    (void)reads_add(reads, 2, 0);
+    (void)reads_close_batch(reads);
+    assert_false(reads_have_moved(reads));
+    reads_confirm(reads, watched, 5);
+    assert_true(reads_have_moved(reads));
+    assert_int_equal(reads->doublings, 0);
+    decree_paxos_close(paxos);
+}
+
+static void test_an_answer_waits_for_room_in_the_outbox(void **state)
+{
+    struct decree_paxos *paxos = open_small();
+    struct reads *reads = &paxos->reads;
+
+    (void)state;
+    for (uint64_t name = 1; name <= 5; name++) {
+        (void)reads_add(reads, name, 0);
+        reads_confirm(reads, reads_close_batch(reads), 0);
+        assert_int_equal(release(paxos, 0), name <= 4);
+    }
+    alone_clear(paxos);
+    assert_true(release(paxos, 0));
+    assert_int_equal(paxos->outbox.reads[0], 5);
+    (void)reads_add(reads, 44, 2);
+    reads_confirm(reads, reads_close_batch(reads), 0);
+    while (outbox_has_messages(&paxos->outbox, 1))
+        (void)outbox_message(&paxos->outbox, DECREE_HEARTBEAT, 3);
+    assert_false(release(paxos, 0));
+    alone_clear(paxos);
+    assert_true(release(paxos, 0));
+    assert_non_null(alone_sent(paxos, 2, DECREE_READ_OK));
+    decree_paxos_close(paxos);
+}
+
+static void test_the_leaders_answer_also_decides_the_slot_of_the_read(void **state)
+{
+    struct decree_paxos *paxos = open_small();
+    struct decree_pvalue vote = alone_pvalue(alone_ballot(1, 2), 1, 1);
+    struct decree_message answer = {
+        .type = DECREE_READ_OK, .from = 2, .to = 1, .ballot = vote.ballot, .slot = 1, .decided = 1};
+
+    (void)state;
+    log_accept(&paxos->log, &vote);
+    (void)reads_add(&paxos->reads, 1, 0);
+    answer.round = reads_close_batch(&paxos->reads);
+    receive_message(paxos, &answer);
+    assert_true(release(paxos, paxos->log.decided));
+    assert_int_equal(paxos->outbox.read_count, 1);
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +267,11 @@ int main(void)
         cmocka_unit_test(test_rounds_confirm_in_order_and_are_void_after_a_change),
         cmocka_unit_test(test_a_peers_read_is_answered_by_message_and_dropped_when_given_up),
         cmocka_unit_test(test_full_and_free_again),
+        cmocka_unit_test(test_a_confirmed_read_keeps_its_slot),
+        cmocka_unit_test(test_a_confirmed_read_is_not_given_up_even_in_a_full_queue),
+        cmocka_unit_test(test_the_timer_watches_the_sent_reads_until_they_are_confirmed),
+        cmocka_unit_test(test_an_answer_waits_for_room_in_the_outbox),
+        cmocka_unit_test(test_the_leaders_answer_also_decides_the_slot_of_the_read),
     };
 
     return cmocka_run_group_tests_name("reads", tests, NULL, NULL);
