@@ -2,12 +2,11 @@
 """Writes changes into a C source so that each has a switch; see switches.h."""
 import re
 from functools import cache
-from pathlib import Path
 from typing import Iterable
 
 from changes import COMMENT_OR_TEXT, Change, blank
 
-HEAD = f'#include "{Path(__file__).resolve().with_name("switches.h")}"\n#line 1\n'
+HEAD = '#include "switches.h"\n#line 1\n'
 
 # A binary operator has white space around it, so the & of an address is no token here.
 TOKEN = re.compile(r"[][(){},;]|\breturn\b|(?<=\s)[-+*/%&|^<>=!?:]+(?=\s)")

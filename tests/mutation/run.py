@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Measures the tests with bugs that nobody chose: it makes random small changes, and runs the tests that meet them.
 
-One build has all changes, each behind a switch. Each test first runs with all switches off, which shows the changes that it meets.
+One build has all changes, each behind a switch. Each test first runs with all switches off, to show which changes it meets.
 Read each survivor: it needs a test or a checker, shows dead code, or changes no behaviour.
 
 A broken program can delete the wrong files, so run this as a user who has nothing to lose.
@@ -108,7 +108,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--count", type=int, default=300, help="the number of changes (default: 300)")
     parser.add_argument("--only", type=int, nargs="+", metavar="N", help="repeat these changes of the seed")
     parser.add_argument("--suite", action="append", default=[], help="use the tests of this suite (default: all)")
-    parser.add_argument("--test", action="append", default=[], help="use this test")
+    parser.add_argument("--test", action="append", default=[], help="use this test; SUITE/TEST if two have the name")
     parser.add_argument("--no-suite", action="append", default=[], metavar="SUITE", help="leave out the tests of this suite")
     parser.add_argument("--tests-of", metavar="SOURCE", help="change nothing, but list the tests that enter this source")
     parser.add_argument("--jobs", type=int, default=(os.cpu_count() or 1) + 6,

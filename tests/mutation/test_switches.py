@@ -31,7 +31,8 @@ class Switches(unittest.TestCase):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def build(self, name, function):
-        subprocess.run(["cc", "-w", "-xc", "-", "-o", self.folder / name], input=(function + MAIN).encode(), check=True)
+        subprocess.run(["cc", "-w", "-I", Path(__file__).parent, "-xc", "-", "-o", self.folder / name],
+                       input=(function + MAIN).encode(), check=True)
 
     def shell(self, command, numbers):
         return run_test(Test("shell", ["sh", "-c", command], self.folder, {}, [], 0), 60, numbers)

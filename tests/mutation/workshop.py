@@ -6,6 +6,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+from collections import Counter
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +25,7 @@ class Workshop:
     def __init__(self, folder: Path) -> None:
         self.tree, self.build = folder / "tree", folder / "build"
         self.copy_sources(None)
+        shutil.copy2(self.tree / "tests/mutation/switches.h", self.tree / "include")  # every layer searches that folder
         if not (self.build / "build.ninja").exists():
             subprocess.run(["meson", "setup", self.build, self.tree, *OPTIONS], check=True, stdout=subprocess.DEVNULL)
         self.make(["build.ninja"])
@@ -65,12 +67,15 @@ class Workshop:
 
     def tests(self, suites: set[str], names: set[str], left_out: set[str]) -> list[Test]:
         """Returns the tests that have one of the suites or names, or all if both are empty."""
-        tests = []
-        for entry in self.read("meson-info/intro-tests.json"):
+        tests, entries = [], self.read("meson-info/intro-tests.json")
+        uses = Counter(entry["name"] for entry in entries)
+        for entry in entries:
+            # Two suites may each have a test of this name.
+            name = entry["name"] if uses[entry["name"]] == 1 else f"{entry['suite'][0].partition(':')[2]}/{entry['name']}"
             its_suites = {suite.partition(":")[2] for suite in entry["suite"]}
             is_chosen = its_suites & suites or not (suites or names)
-            if entry["name"] in names or (is_chosen and not its_suites & (OTHER_SUITES | left_out)):
-                needs = [name for target in entry["depends"] for name in self.files[target]]
-                tests.append(Test(entry["name"], entry["cmd"], Path(entry["workdir"] or self.build), entry["env"], needs,
+            if name in names or (is_chosen and not its_suites & (OTHER_SUITES | left_out)):
+                needs = [file for target in entry["depends"] for file in self.files[target]]
+                tests.append(Test(name, entry["cmd"], Path(entry["workdir"] or self.build), entry["env"], needs,
                                   4 * entry["timeout"]))
         return tests

@@ -414,7 +414,7 @@ def check_leftovers(root):
 def check_dead(root):
     """A source that no build file names, a header that nobody includes, an .md that no other names."""
     builds = "\n".join(read(root, path) for path in sources(root, "meson.build"))
-    code = "\n".join(read(root, path) for path in sources(root, ".c", ".h", ".proto"))
+    code = "\n".join(read(root, path) for path in sources(root, ".c", ".h", ".proto", "mutation/planting.py"))  # it writes C
     for path in sources(root, ".c", ".proto"):
         name = os.path.basename(path)
         stem = re.sub(r"^test_|_test$", "", os.path.splitext(name)[0])  # tests are often listed by their topic
