@@ -42,7 +42,6 @@ address_sanitizer() {
 }
 
 prepare_thread_sanitizer() {
-    after_step debian_12
     CC="$QUOTED gcc" setup $BUILD-tsan -Db_sanitize=thread -Db_lundef=false -Doptimization=1
     quietly make BUILD=$BUILD tsan RUN_TESTS="$ONLY_BUILD"
 }

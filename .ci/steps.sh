@@ -48,14 +48,6 @@ prepared() {
     return "$(cat "$scratch/$1.status" || echo 1)"
 }
 
-# after_step NAME -- waits until this step has ended, if it comes first in the run. A preparation that calls this is kept for the
-# time in which the next step waits.
-after_step() {
-    while [ "${steps[0]}" = "$1" ] && ! grep -qs "^== $1 took " "$scratch/times"; do
-        sleep 1
-    done
-}
-
 # counted COMMAND... -- runs a command that ends with the report of scripts/test-results, and keeps that report for the end.
 counted() {
     local status=0
