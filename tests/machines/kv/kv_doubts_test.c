@@ -333,11 +333,68 @@ static void a_put_that_lacks_its_lease_after_a_gap_is_named(void **state)
     kv_free(kv);
 }
 
+/* The gap had a renewal that made the expiry void. Without it, the expiry deletes the key. */
+static void the_keys_of_a_lease_that_expires_after_a_gap_are_named(void **state)
+{
+    static struct story story;
+    struct kv_doubts doubts = {.name = note_doubt, .context = &story};
+    struct kv *kv = kv_new(NULL);
+
+    (void)state;
+    for (unsigned key = 0; key < 2; key++) {
+        struct command expiry = {.op = COMMAND_LEASE_EXPIRE, .u.lease_expire = {1, key + 1}};
+        struct kv_result result;
+        uint8_t data[64];
+
+        (void)apply(kv, &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {1, 60}});
+        (void)apply(
+            kv, &(struct command){.op = COMMAND_PUT, .u.put = {.key = key_at(key), .lease = 1}});
+        if (key == 1)
+            kv_doubts_note_loss(&doubts, kv);
+        command_encode(&expiry, data, command_size(&expiry));
+        kv_doubts_apply(&doubts, kv, data, command_size(&expiry), &result);
+        assert_int_equal(pair_of(kv, key_at(key)).version, 0);
+        assert_int_equal(story.is_named[key], key == 1);
+    }
+    kv_doubts_release(&doubts);
+    kv_free(kv);
+}
+
+/* The entry of the second key points to the third key's record, which reads well. */
+static void a_damaged_offset_does_not_pass_one_key_off_as_another(void **state)
+{
+    static struct story story;
+    const struct disk_names *names;
+    uint8_t *entry;
+
+    (void)state;
+    story.whole = kv_new(NULL);
+    story.kv = kv_new(&(struct kv_options){.folder = slab_bed_start(&story.bed, LIMITS)});
+    for (unsigned key = 0; key < KEYS; key++) {
+        story.key_of[key + 2] = key;
+        apply_both(&story, &(struct command){.op = COMMAND_PUT,
+                                             .u.put = {.key = key_at(key), .value = text("v")}});
+    }
+    save_and_stop(&story);
+    names = disk_flush(story.bed.disk);
+    entry = names->names[names->names[0].file->is_directory].file->cache + SLAB_FILE_HEADER_BYTES +
+            SLAB_ENTRY_BYTES;
+    memcpy(entry + 4, entry + SLAB_ENTRY_BYTES + 4, 4);
+    start(&story);
+    assert_int_equal(give_up_and_replay(&story), 2);
+    assert_true(assert_same_or_named(&story) <= 3);
+    kv_free(story.kv);
+    kv_free(story.whole);
+    slab_bed_release(&story.bed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_key_is_as_before_or_named),
         cmocka_unit_test(a_put_that_lacks_its_lease_after_a_gap_is_named),
+        cmocka_unit_test(the_keys_of_a_lease_that_expires_after_a_gap_are_named),
+        cmocka_unit_test(a_damaged_offset_does_not_pass_one_key_off_as_another),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

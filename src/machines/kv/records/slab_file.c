@@ -177,15 +177,34 @@ bool slab_item_find_value(const struct slab_item *item, uint8_t *ret_value)
     return false;
 }
 
+static uint32_t item_offset(const struct slab_table *table, uint32_t at)
+{
+    return image_get_u32(table->bytes + (size_t)at * SLAB_ENTRY_BYTES + 4);
+}
+
 bool slab_table_peek(const struct slab_table *table, uint32_t at, struct record *ret_record)
 {
-    uint64_t begin = image_get_u32(table->bytes + (size_t)at * SLAB_ENTRY_BYTES + 4);
+    uint64_t begin = item_offset(table, at);
 
     assert(at < table->count);
     return begin >= (uint64_t)table->count * SLAB_ENTRY_BYTES &&
            begin + CHECK_BYTES < table->size &&
            kv_record_check_head(table->bytes + begin + CHECK_BYTES, table->bytes + table->size,
                                 ret_record) != NULL;
+}
+
+bool slab_table_shares_item(const struct slab_table *table, uint32_t at)
+{
+    uint32_t begin = item_offset(table, at);
+
+    /* Offsets rise, so one that lies between its neighbours needs no search. */
+    if ((at == 0 || item_offset(table, at - 1) < begin) &&
+        (at + 1 == table->count || begin < item_offset(table, at + 1)))
+        return false;
+    for (uint32_t other = 0; other < table->count; other++)
+        if (other != at && item_offset(table, other) == begin)
+            return true;
+    return false;
 }
 
 /* ---- writing ---- */

@@ -57,6 +57,8 @@ static bool op_is_doubtful(const struct kv_doubts *doubts, const struct kv *kv,
         return doubts_have_lease(doubts, kv, op->u.put.lease) ||
                ((op->u.put.ignore_value || op->u.put.ignore_lease) &&
                 doubts_have_key(doubts, op->u.put.key, (struct kv_bytes){NULL, 0}));
+    if (op->op == COMMAND_LEASE_EXPIRE)
+        return doubts->has_unknown_keys;
     if (op->op == COMMAND_RANGE)
         return op->u.range.revision != 0 && doubts->sure_revision != 0;
     if (op->op != COMMAND_TXN)
@@ -90,6 +92,11 @@ static void doubts_add_key(struct kv_doubts *doubts, struct kv_bytes key, struct
         name_table_add(&doubts->keys, &doubts->allocator, (struct kv_bytes){copy, key.size}, copy);
     }
     doubts->name(doubts->context, key, range_end);
+}
+
+static void doubts_add_leased_key(void *doubts, struct kv_bytes key)
+{
+    doubts_add_key(doubts, key, (struct kv_bytes){NULL, 0});
 }
 
 /* Marks all keys that the op can write as possibly wrong. Returns true if there are any. */
@@ -130,6 +137,10 @@ static void doubts_add_command(struct kv_doubts *doubts, const struct kv *kv,
         doubts->allocator = kv->allocator;
         doubts->allocator.bytes = 0;
     }
+    if (command->op == COMMAND_LEASE_EXPIRE)
+        kv_lease_keys(kv, command->u.lease_expire.id, doubts_add_leased_key, doubts);
+    if (command->op == COMMAND_LEASE_REVOKE)
+        kv_lease_keys(kv, command->u.lease_revoke, doubts_add_leased_key, doubts);
     if (doubts_add_writes(doubts, command) && command->op == COMMAND_TXN)
         doubts_note_shift(doubts, kv);
 }

@@ -8,7 +8,8 @@
  *   - the keys and revisions that it compares;
  *   - the revision at which it reads;
  *   - a key whose value or lease it keeps;
- *   - a lease that it names, and that the loss may have brought back.
+ *   - a lease that it names, and that the loss may have brought back;
+ *   - the number of earlier grants and renewals, if it lets a lease expire (kv_lease.c).
  *
  * After a loss, a command that fails is doubtful too, because a lost lease or right may be the cause.
  * The doubt spreads to later commands in two ways:

@@ -446,7 +446,8 @@ static void sift_record(struct sifting *sifting, uint32_t at)
         sifting->kept_sum += item.sum;
         sifting->last = item.record.revision;
         sifting->run.first = sifting->last.main;
-    } else if (slab_table_peek(table, at, &item.record) && sifting_expects(sifting, &item.record)) {
+    } else if (slab_table_peek(table, at, &item.record) && sifting_expects(sifting, &item.record) &&
+               !slab_table_shares_item(table, at)) {
         sifting->report(sifting->context,
                         &(struct kv_loss){sifting->run.file, 1, item.record.revision.main,
                                           item.record.revision.main, item.record.key});
