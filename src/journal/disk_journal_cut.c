@@ -15,6 +15,7 @@
  */
 #include <assert.h>
 
+#include "arithmetic.h"
 #include "checkpoint.h"
 #include "checkpoint_policy.h"
 #include "disk_journal_inside.h"
@@ -148,6 +149,17 @@ void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_byte
     forget_dropped(journal);
 }
 
+/* Returns how many bytes of replaced records the first needed segment can hold at most. An earlier
+ * start may have made that segment larger than new ones are. */
+static uint64_t first_needed_bytes(const struct disk_journal *journal)
+{
+    const struct segment_table *segments = &journal->segments;
+    uint32_t first = segment_table_before(segments, journal->needed_lsn);
+
+    return max_u64(journal->segment_bytes,
+                   first + 1 < segments->count ? segments->entries[first].bytes : journal->offset);
+}
+
 uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, uint64_t tail_bytes)
 {
     struct segment_table *segments = &journal->segments;
@@ -176,7 +188,7 @@ uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, u
     }
     forget_dropped(journal);
     if (anew)
-        journal->outlived_bytes = journal->again_bytes + journal->segment_bytes;
+        journal->outlived_bytes = journal->again_bytes + first_needed_bytes(journal);
     return before - segment_table_bytes(segments, segments->count);
 }
 

@@ -107,7 +107,8 @@ int fixture_lock(struct fixture *fixture)
                                            .directory = FIXTURE_DIRECTORY,
                                            .member_name = "n1",
                                            .member_id = 1,
-                                           .segment_bytes = FIXTURE_SEGMENT_BYTES,
+                                           .segment_bytes = FIXTURE_SEGMENT_BYTES +
+                                                            fixture->extra_bytes,
                                            .value_bytes_max = FIXTURE_VALUE_MAX};
 
     assert(fixture->journal == NULL);

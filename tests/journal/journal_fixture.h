@@ -25,8 +25,9 @@ struct fixture {
     struct fake_disk *disk;
     struct disk_journal *journal;
     uint32_t value_max;
-    decree_lsn restored; /* highest lsn given back by the last open, each asserted to be right */
-    decree_lsn refuse;   /* the restore of this lsn answers CORRUPT */
+    uint64_t extra_bytes; /* After the next open, new segments are larger by this much. */
+    decree_lsn restored;  /* highest lsn given back by the last open, each asserted to be right */
+    decree_lsn refuse;    /* the restore of this lsn answers CORRUPT */
     struct store_error error;
 
     /* Checkpoints; see fixture_checkpoint(). */

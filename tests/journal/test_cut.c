@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "checkpoint.h"
+#include "checkpoint_policy.h"
 #include "fs_util.h"
 #include "journal_fixture.h"
 #include "segment.h"
@@ -414,6 +415,31 @@ static void test_random_lives(void **state)
     }
 }
 
+/* No checkpoint can free a part of a segment. If that part counted as growth, an idle member would
+ * write one checkpoint after the other. */
+static void test_a_larger_segment_of_an_earlier_start_is_no_growth(void **state)
+{
+    struct journal_sizes sizes = {0};
+    struct fixture fixture;
+
+    (void)state;
+    fixture_init(&fixture, 1, FIXTURE_VALUE_MAX);
+    fixture.extra_bytes = UINT64_C(7) * FIXTURE_SEGMENT_BYTES;
+    assert_int_equal(fixture_open(&fixture), 0);
+    while (sizes.replay_bytes < UINT64_C(4) * FIXTURE_SEGMENT_BYTES) {
+        assert_int_equal(fixture_append(&fixture, 5), 0);
+        disk_journal_measure(fixture.journal, &sizes);
+    }
+    fixture_close(&fixture);
+    fixture.extra_bytes = 0;
+    assert_int_equal(fixture_open(&fixture), 0);
+    assert_int_equal(fixture_checkpoint(&fixture, 100, 0), 0);
+    disk_journal_measure(fixture.journal, &sizes);
+    assert_true(sizes.replay_bytes > FIXTURE_SEGMENT_BYTES);
+    assert_int_equal(sizes.grown_bytes, 0);
+    fixture_release(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -427,6 +453,7 @@ int main(void)
         cmocka_unit_test(test_a_program_without_checkpoints_refuses_the_directory),
         cmocka_unit_test(test_the_tail_is_there_for_members_that_are_behind),
         cmocka_unit_test(test_random_lives),
+        cmocka_unit_test(test_a_larger_segment_of_an_earlier_start_is_no_growth),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
