@@ -119,7 +119,7 @@ foreach seed : [
 ]
   test('sim-etcd-seed-' + seed, simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seed', seed])
 endforeach
-# In this run, a member takes a state with a damaged value while the whole member is cut off.
+# In this run, slab files rot at most starts, during long partitions.
 test('sim-etcd-damaged-state-seed-287', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '287', '--keys', '10', '--nodes', '3',
   '--slab-rot', '90%', '--spare-bytes', '0', '--checkpoint-bytes', '1k', '--crash', '1500ms', '--partition', '3s', '--partition-time', '6s',
   '--election', '100ms', '--seconds', '20s'])
