@@ -39,7 +39,8 @@ struct effects {
 
 struct search {
     struct arena *arena;
-    struct kv_bytes *keys; /* all keys that are put, sorted; the first of equal keys counts */
+    /* The keys of all puts, sorted. If a key occurs twice, key_number() finds its first place. */
+    struct kv_bytes *keys;
     size_t key_count;
     struct key_set *free_sets;
     bool found;

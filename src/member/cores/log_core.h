@@ -86,7 +86,8 @@ void log_core_step_surely(struct log_core *log, struct decree_event *event);
 bool log_core_take_over(struct log_core *log, enum decree_event_type type,
                         const struct decree_pvalue *pvalues, uint32_t count);
 
-/* Returns true if the votes for slots that are not applied yet have used up their memory. */
+/* Returns true if the commands that this member has voted for, but not yet applied, take more than
+ * vote_bytes_max. */
 bool log_core_is_full(const struct log_core *log);
 
 /* Returns false if the message must be dropped, to limit the memory of the votes for slots that

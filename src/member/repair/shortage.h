@@ -12,7 +12,8 @@
  *     and starts the member again. The member then lacks its state as after damage, and takes a peer's.
  *
  * An acceptor votes only within its window of slots. So a member that has paused for more slots than that cannot vote until it has
- * caught up, even if it is needed. It tells its peers so, and counts as a failed member.
+ * caught up, even if it is needed. Nor can a lagging member whose votes have filled their memory (log_core_has_room()). Such a
+ * member tells its peers so, and counts as failed.
  *
  * SAFETY. To drop a message is always safe. Step 3 leaves journal and checkpoint alone, so the member keeps all its promises
  * and votes. But its state may include decided slots that no journal has any more. So step 3 needs a quorum of other voters.

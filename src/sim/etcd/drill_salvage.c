@@ -156,7 +156,8 @@ static void salvage_on_loss(void *context, const struct kv_loss *loss)
     sim_trace_put(salvage->drill->cluster->trace, drill_now(salvage->drill), 0,
                   "LOST %" PRId64 "..%" PRId64, loss->first, loss->last);
     salvage->garbled += loss_is_garbled(model, loss);
-    /* A garbled revision can be that of an earlier write of the same key. */
+    /* Damage can turn a record's revision into that of an earlier write of its key. The report then
+     * seems to be about that write, but it still names the right key. */
     if (loss->key.size > 0)
         salvage_on_doubt(salvage, loss->key);
     for (size_t key = 0; key < model->key_count; key++) {

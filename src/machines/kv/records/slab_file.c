@@ -197,7 +197,8 @@ bool slab_table_shares_item(const struct slab_table *table, uint32_t at)
 {
     uint32_t begin = item_offset(table, at);
 
-    /* Offsets rise, so one that lies between its neighbours needs no search. */
+    /* In an intact table, each entry has a higher offset than the one before. So an offset between
+     * those of its two neighbours cannot belong to another record. */
     if ((at == 0 || item_offset(table, at - 1) < begin) &&
         (at + 1 == table->count || begin < item_offset(table, at + 1)))
         return false;
