@@ -115,6 +115,16 @@ static uint32_t core_records_of(const struct decree_message *message)
                                                                            : 0;
 }
 
+/* Returns true if a p2a goes beyond the window only because the latest decisions were not taken
+ * yet. If the acceptor dropped it, the leader would have to repeat it after a timeout. */
+static bool core_needs_take_for(const struct log *log, const struct decree_message *message)
+{
+    decree_slot last = message->slot + message->pvalue_count - 1;
+
+    return message->type == DECREE_P2A && !log_fits(log, last) &&
+           last <= log->decided + log->window;
+}
+
 static int core_step_message(struct decree_paxos *paxos, const struct decree_message *message)
 {
     struct outbox *outbox = &paxos->outbox;
@@ -126,7 +136,8 @@ static int core_step_message(struct decree_paxos *paxos, const struct decree_mes
                      0);
         return 0;
     }
-    if (!outbox_has_room(outbox, core_records_of(message)))
+    if (!outbox_has_room(outbox, core_records_of(message)) ||
+        core_needs_take_for(&paxos->log, message))
         return DECREE_FULL;
     catchup_note(&paxos->catchup, message, outbox);
     receive_message(paxos, message);

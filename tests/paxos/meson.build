@@ -4,7 +4,7 @@ cores_dep = declare_dependency(link_with: cores_lib, include_directories: includ
   dependencies: paxos_dep)
 
 foreach name : ['acceptor', 'catchup', 'commander', 'election', 'log', 'message', 'numbers', 'open', 'outbox', 'peer_settings',
-  'reads', 'reconfigure', 'replica', 'requests', 'scout', 'stuck_leader']
+  'reads', 'reconfigure', 'replica', 'requests', 'scout', 'stuck_leader', 'window']
   test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [cores_dep, cmocka_dep]),
     suite: 'paxos', timeout: 60)
 endforeach
