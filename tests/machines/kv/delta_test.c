@@ -10,6 +10,7 @@
 #include "byte_buffer.h"
 #include "checksum.h"
 #include "delta.h"
+#include "kv_build.h"
 #include "kv_digest.h"
 #include "kv_usage.h"
 #include "prng.h"
@@ -292,6 +293,30 @@ static void a_store_with_another_past_refuses_a_delta(void **state)
     }
 }
 
+/* A key was created at the revisions 2 and 4, and the tombstone between them is lost. Only the
+ * sender still has the first put. */
+static void a_compacted_put_without_its_tombstone_does_not_count(void **state)
+{
+    struct kv *sender = store_new(0), *receiver = store_new(0);
+    const struct kv_change first = {.pair = {text("a"), text("one"), 2, 2, 1, 0}};
+    const struct kv_change second = {.pair = {text("a"), text("two"), 4, 4, 1, 0}};
+    struct byte_buffer delta = {0};
+
+    (void)state;
+    kv_build_begin(sender, 4, 4);
+    kv_build_begin(receiver, 4, 4);
+    assert_null(kv_build_loose_change(sender, &first));
+    assert_null(kv_build_loose_change(sender, &second));
+    assert_null(kv_build_loose_change(receiver, &second));
+    put(sender, "b", "1");
+    write_delta(sender, receiver, false, &delta);
+    assert_null(take_delta(receiver, delta.data, delta.size, true));
+    assert_int_equal(settled_digest(receiver), settled_digest(sender));
+    byte_buffer_release(&delta);
+    kv_free(sender);
+    kv_free(receiver);
+}
+
 /* The reader's first slice runs after the delta's records were added, but before they become
  * visible. */
 static void a_reader_in_slices_keeps_its_moment(void **state)
@@ -331,6 +356,7 @@ int main(void)
         cmocka_unit_test(a_store_catches_up_again_and_again),
         cmocka_unit_test(a_delta_has_about_what_was_missed_despite_a_deletion_and_a_compaction),
         cmocka_unit_test(a_store_with_another_past_refuses_a_delta),
+        cmocka_unit_test(a_compacted_put_without_its_tombstone_does_not_count),
         cmocka_unit_test(a_reader_in_slices_keeps_its_moment),
     };
 

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "auth_help.h"
 #include "disk_file.h"
 #include "disk_names.h"
 #include "image.h"
@@ -302,6 +303,10 @@ static void each_key_is_as_before_or_named(void **state)
         assert_true(!is_one_byte || lost > 0 || has_copy || named == 0);
         if (lost > 0) {
             assert_copies_load(&story);
+            while (kv_tidy(story.kv) || sim_slabs_run(&story.bed.slabs, true) ||
+                   sim_slabs_run(&story.bed.slabs, false)) {}
+            assert_true(kv_is_tidy(story.kv));
+            assert_copies_load(&story);
             save_and_stop(&story);
             start(&story);
             assert_true(kv_is_complete(story.kv));
@@ -360,6 +365,34 @@ static void the_keys_of_a_lease_that_expires_after_a_gap_are_named(void **state)
     kv_free(kv);
 }
 
+/* The gap gave alice the right to revoke the lease. Without that right, its two keys survive. */
+static void the_keys_of_a_lease_whose_revocation_fails_after_a_gap_are_named(void **state)
+{
+    static struct story story;
+    struct kv_doubts doubts = {.name = note_doubt, .context = &story};
+    struct kv *kv = locked_store();
+    struct command revocation = {
+        .op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 1, .caller = caller_of(kv, "alice")};
+    struct kv_result result;
+    uint8_t data[64];
+
+    (void)state;
+    for (unsigned key = 0; key < 3; key++)
+        OK(as_server(kv, (struct command){.op = COMMAND_PUT,
+                                          .u.put = {.key = key_at(key), .lease = key < 2}}));
+    command_encode(&revocation, data, command_size(&revocation));
+    kv_doubts_apply(&doubts, kv, data, command_size(&revocation), &result);
+    DENIED(result.error);
+    assert_false(story.is_named[0] || story.is_named[1]);
+    kv_doubts_note_loss(&doubts, kv);
+    kv_doubts_apply(&doubts, kv, data, command_size(&revocation), &result);
+    DENIED(result.error);
+    assert_true(story.is_named[0] && story.is_named[1]);
+    assert_false(story.is_named[2]);
+    kv_doubts_release(&doubts);
+    kv_free(kv);
+}
+
 /* The entry of the second key points to the third key's record, which reads well. */
 static void a_damaged_offset_does_not_pass_one_key_off_as_another(void **state)
 {
@@ -394,6 +427,7 @@ int main(void)
         cmocka_unit_test(each_key_is_as_before_or_named),
         cmocka_unit_test(a_put_that_lacks_its_lease_after_a_gap_is_named),
         cmocka_unit_test(the_keys_of_a_lease_that_expires_after_a_gap_are_named),
+        cmocka_unit_test(the_keys_of_a_lease_whose_revocation_fails_after_a_gap_are_named),
         cmocka_unit_test(a_damaged_offset_does_not_pass_one_key_off_as_another),
     };
 

@@ -224,10 +224,9 @@ static void trim_some(struct kv *kv)
             return;
         }
         kv->trimmed = record.revision.main;
-        /* Skip a put that creates its key, because it makes no record obsolete. If a tombstone
-         * precedes the put, the walk has trimmed the key at that tombstone. */
-        if (record.tombstone || record.version > 1)
-            wastes_left -= trim_key(kv, record.key, wastes_left);
+        /* Even a put that creates its key can make records obsolete, because the tombstone before
+         * it may be lost (kv_give_up_damage()). */
+        wastes_left -= trim_key(kv, record.key, wastes_left);
     }
     /* If the budget is used up, the last key may have more obsolete records, so the next call
      * repeats this slice. */
