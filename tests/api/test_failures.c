@@ -25,6 +25,7 @@
 #include <decree/log.h>
 
 #include "envelope.h"
+#include "holdback_state.h"
 
 #define FUSE_MAGIC 0x65735546
 #define LARGE_BYTES 500000u
@@ -341,6 +342,32 @@ static void test_a_broadcast_without_memory_ends(void **state)
     assert_int_equal(program.applied, 0);
 }
 
+/* A member that lacked the early message would never deliver it, nor any later one of its origin. */
+static void test_a_broadcast_without_memory_loads_no_partial_state(void **state)
+{
+    struct envelope early = {.origin = 2, .incarnation = 1, .sequence = 2};
+    struct holdback_load *load = holdback_load_new();
+    struct holdback_save *save;
+    struct holdback holdback;
+    uint8_t data[128];
+    size_t size;
+    int error;
+
+    (void)state;
+    holdback_init(&holdback);
+    assert_true(holdback_take_in(&holdback, data, envelope_write(&early, data)));
+    save = holdback_save_new(&holdback);
+    assert_int_equal(holdback_save_next(save, data, sizeof(data), &size), 0);
+    holdback_save_free(save);
+    failing_bytes = HOLDBACK_WINDOW * sizeof(struct early_message *);
+    error = holdback_load_next(load, data, size);
+    failing_bytes = 0;
+    assert_int_equal(error, DECREE_NOMEM);
+    assert_int_not_equal(holdback_load_apply(load, &holdback), 0);
+    holdback_load_free(load);
+    holdback_release(&holdback);
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -352,6 +379,7 @@ int main(void)
         STORY(test_a_journal_without_memory_ends_the_node),
         STORY(test_a_log_without_memory_ends_and_skips_no_item),
         STORY(test_a_broadcast_without_memory_ends),
+        cmocka_unit_test(test_a_broadcast_without_memory_loads_no_partial_state),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -159,11 +159,11 @@ void holdback_restore(struct holdback *holdback, decree_node_id origin, uint64_t
     holdback->origins[origin].next = next;
 }
 
-void holdback_restore_held(struct holdback *holdback, const struct envelope *message)
+bool holdback_restore_held(struct holdback *holdback, const struct envelope *message)
 {
     struct holdback_origin *origin = &holdback->origins[message->origin];
 
     assert(message->sequence > origin->next);
     assert(message->sequence - origin->next < HOLDBACK_WINDOW);
-    hold(holdback, origin, message);
+    return hold(holdback, origin, message);
 }

@@ -86,9 +86,9 @@ void early_message_unref(struct early_message *held);
 
 /* These restore a loaded state. The first sets the sequence number that an origin's next delivered
  * message must have. The second holds a copy of a later message, whose sequence must be in the
- * window after `next`. */
+ * window after `next`. It returns false without memory. */
 void holdback_restore(struct holdback *holdback, decree_node_id origin, uint64_t incarnation,
                       uint64_t next);
-void holdback_restore_held(struct holdback *holdback, const struct envelope *message);
+bool holdback_restore_held(struct holdback *holdback, const struct envelope *message);
 
 #endif

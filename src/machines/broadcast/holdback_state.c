@@ -224,8 +224,8 @@ static int load_held(struct holdback_load *load, struct reader *input)
     load->distance = distance;
     if (distance == 0)
         load->phase = LOAD_ORIGIN;
-    else
-        holdback_restore_held(&load->holdback, &message);
+    else if (!holdback_restore_held(&load->holdback, &message))
+        return DECREE_NOMEM;
     return 0;
 }
 
