@@ -107,3 +107,14 @@ def test_a_watch_that_is_cancelled_meanwhile(client, new_stream):
         found[response.watch_id] += map(plain, response.events)
     assert found[1] == deletions(revision)
     assert found[0] in ([], deletions(revision))
+
+
+def test_a_key_that_is_put_and_deleted_in_one_revision(client, new_stream):
+    """As in etcd, a nested txn may delete a key that an earlier nested txn has put."""
+    live = new_stream(key=b"k050")
+    ops = [dict(request_put=dict(key=b"k050", value=b"brief")), dict(request_delete_range=dict(key=b"k", range_end=b"l"))]
+    request = messages.TxnRequest(success=[dict(request_txn=dict(success=[op])) for op in ops])
+    revision = client.call("/etcdserverpb.KV/Txn", request, messages.TxnResponse, 30).header.revision
+    expected = [("put", b"k050", b"brief", revision)] + deletions(revision, [b"k050"])
+    for stream in (live, new_stream(key=b"k050", start_revision=revision)):
+        assert [plain(event) for event in stream.next().events] == expected

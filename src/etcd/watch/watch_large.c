@@ -185,8 +185,9 @@ static bool add_event(void *context, const struct kv_change *change)
     watch_event_write_whole(&hub->large.out, hub->large.kv, change, watcher->prev_kv);
     if (hub->large.out.size >= SPOOL_WORTH_BYTES)
         hub_spool_response(watcher->stream, &hub->large.out, GRPC_ROOM_BYTES, &hub->large.spool);
-    /* A watcher of a single key is done now, because a revision changes each key only once. */
-    hub->large.served_all = watcher->range_end_size == 0;
+    /* A watcher of a single key is done once its key is deleted, because a txn cannot put the key
+     * again. After a put, a later nested txn may still delete it (txn_duplicates.c). */
+    hub->large.served_all = watcher->range_end_size == 0 && change->deleted;
     return !hub->large.served_all;
 }
 
