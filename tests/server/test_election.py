@@ -9,7 +9,7 @@ import grpc
 import pytest
 
 from concurrency import Concurrency, failure
-from rpc import elections
+from rpc import elections, messages
 from wait import holds_for, wait_until
 
 SECONDS = 60
@@ -64,6 +64,16 @@ def test_campaign_proclaim_leader_resign(side):
     assert side.resign(key).header.revision == 5, "who has resigned may say so again"
     assert failure(lambda: side.proclaim(key, b"v4")) == ("UNKNOWN", "election: not leader")
     assert failure(lambda: side.leader(b"e")) == ("UNKNOWN", "election: no leader")
+
+
+def test_the_first_of_equally_old_keys_leads(side):
+    """Clients that find the leader with a sorted range must agree with those that ask the service."""
+    puts = [dict(request_put=dict(key=key)) for key in (b"e/b", b"e/a", b"e/c")]
+    side.client.call("/etcdserverpb.KV/Txn", messages.TxnRequest(success=puts), messages.TxnResponse, SECONDS)
+    oldest = messages.RangeRequest(key=b"e/", range_end=b"e0", sort_target="CREATE", sort_order="ASCEND", limit=1)
+    assert side.client.call("/etcdserverpb.KV/Range", oldest, messages.RangeResponse, SECONDS).kvs[0].key == b"e/a"
+    assert side.leader(b"e").kv.key == b"e/a"
+    assert next(side.observe(b"e")).kv.key == b"e/a"
 
 
 def test_candidates_lead_in_turn(side):

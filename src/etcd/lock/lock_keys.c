@@ -52,7 +52,8 @@ struct search {
 static void look_at(void *context, const struct kv_pair *pair)
 {
     struct search *search = context;
-    bool later = pair->create_revision > search->best.create_revision;
+    /* Keys come in ascending order, so of two equally old keys, the higher one counts as later. */
+    bool later = pair->create_revision >= search->best.create_revision;
 
     if (search->before != 0 && pair->create_revision >= search->before)
         return;
