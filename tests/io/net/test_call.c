@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#include <nghttp2/nghttp2.h>
 
 #include "grpc_transport.h"
 #include "http_transport.h"
@@ -258,6 +259,67 @@ static void http_and_grpc_understand_each_other(void **state)
     close_both(&loop, &a, &b);
 }
 
+/* ---- the end of a connection that has worked ---- */
+
+static void open_acquainted(uv_loop_t *loop, peer_links_open *open, struct loop_node *a,
+                            struct loop_node *b)
+{
+    assert_int_equal(uv_loop_init(loop), 0);
+    open_patient(a, open, loop, 1);
+    open_patient(b, open, loop, 2);
+    loop_node_connect(a, 2, "127.0.0.1", b->port);
+    loop_node_connect(b, 1, "127.0.0.1", a->port);
+    loop_node_beat(a, 2);
+    while (loop_node_counters(a).messages_sent == 0)
+        (void)uv_run(loop, UV_RUN_ONCE);
+}
+
+/* The queue is so long that a nested call for each message would overflow the stack. */
+static void a_peer_goes_while_many_messages_wait(void **state)
+{
+    struct loop_node a, b;
+    uv_loop_t loop;
+
+    open_acquainted(&loop, open_of(state), &a, &b);
+    for (unsigned i = 0; i < 20000; i++)
+        loop_node_beat(&a, 2);
+    loop_node_close(&b);
+    while (a.unreachable == 0)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    close_both(&loop, &a, &b);
+}
+
+static int32_t first_stream_id = 1;
+
+/* This replaces the function of nghttp2, so that a test need not make a billion calls. */
+int nghttp2_session_client_new(nghttp2_session **ret_session,
+                               const nghttp2_session_callbacks *callbacks, void *user)
+{
+    int error = nghttp2_session_client_new2(ret_session, callbacks, user, NULL);
+
+    return error != 0 ? error : nghttp2_session_set_next_stream_id(*ret_session, first_stream_id);
+}
+
+static void a_connection_without_stream_ids_is_replaced(void **state)
+{
+    struct loop_node a, b;
+    uv_loop_t loop;
+
+    first_stream_id = INT32_MAX - 10;
+    open_acquainted(&loop, open_of(state), &a, &b);
+    first_stream_id = 1;
+    for (unsigned count = 2; count <= 50; count++) {
+        loop_node_beat(&a, 2);
+        while (loop_node_counters(&a).messages_sent + loop_node_counters(&a).messages_dropped <
+               count)
+            (void)uv_run(&loop, UV_RUN_ONCE);
+    }
+    assert_in_range(loop_node_counters(&a).messages_dropped, 0, 2); /* one for each link */
+    close_both(&loop, &a, &b);
+}
+
+/* ---- names ---- */
+
 static void networks_have_names(void **state)
 {
     (void)state;
@@ -285,6 +347,8 @@ int main(void)
         OF_KIND("http", 0, a_peer_that_ends_idle_connections_is_no_stranger),
         OF_BOTH(a_peer_that_talks_over_tcp_is_logged_once),
         cmocka_unit_test(http_and_grpc_understand_each_other),
+        OF_KIND("grpc", 1, a_connection_without_stream_ids_is_replaced),
+        OF_BOTH(a_peer_goes_while_many_messages_wait),
         cmocka_unit_test(networks_have_names),
     };
 

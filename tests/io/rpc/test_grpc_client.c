@@ -37,9 +37,11 @@ struct one { /* a call and what became of it */
     unsigned left;
 };
 
+static uint64_t admitted_timeout_ms;
+
 static bool admit(struct grpc_call *call)
 {
-    (void)call;
+    admitted_timeout_ms = call->timeout_ms;
     return true;
 }
 
@@ -213,6 +215,32 @@ static void many_calls_on_one_connection(void **state)
     assert_int_equal(counters.accepted, 1);
 }
 
+/* The header grpc-timeout has room for eight digits. */
+static void a_long_timeout_stays_long(void **state)
+{
+    static const struct {
+        uint64_t asked_ms, seen_ms;
+    } cases[] = {{99999999, 99999999},
+                 {100000000, 100000000},
+                 {100000001, 100001000},
+                 {UINT64_MAX, 99999999000}};
+    struct bed *bed = *state;
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct one one = {.bed = bed};
+
+        one.call = (struct grpc_client_call){.path = "/test.Test/Say",
+                                             .body = one.body,
+                                             .body_size = GRPC_PREFIX_BYTES,
+                                             .timeout_ms = cases[i].asked_ms,
+                                             .done = on_done,
+                                             .context = &one};
+        grpc_client_start(bed->client, &one.call);
+        finish(bed, &one, GRPC_OK);
+        assert_int_equal(admitted_timeout_ms, cases[i].seen_ms);
+    }
+}
+
 /* ---- streams ---- */
 
 static void messages_come_back(void **state)
@@ -338,6 +366,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(many_calls_on_one_connection, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_long_timeout_stays_long, set_up, tear_down),
         cmocka_unit_test_setup_teardown(messages_come_back, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_first_message_may_be_given_at_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_is_unsent_is_bounded, set_up, tear_down),

@@ -147,11 +147,14 @@ static bool grpc_post_oldest(struct call_link *link)
     return true;
 }
 
+/* While the connection ends, messages stay in the queue. A call would fail at once and begin the
+ * next one from its callback, so a long queue would overflow the stack. */
 static void grpc_wire_send(struct peer_link *base)
 {
     struct call_link *link = call_link_of(base);
 
-    while (call_may_begin(link) && grpc_post_oldest(link))
+    while (call_may_begin(link) && !grpc_client_is_going_away(link->connection) &&
+           grpc_post_oldest(link))
         ;
 }
 

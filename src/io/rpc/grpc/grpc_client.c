@@ -12,10 +12,12 @@
 
 #include <decree/error.h>
 
+#include "arithmetic.h"
 #include "client_socket.h"
 #include "grpc_parse.h"
 
 #define GRPC_CLIENT_WINDOW_BYTES (16 * 1024 * 1024)
+#define TIMEOUT_NUMBER_MAX 99999999u
 
 struct grpc_client {
     /* socket.part, the socket's handle on the event loop, keeps the loop from sleeping while
@@ -256,6 +258,15 @@ static nghttp2_nv secret_field(const char *name, const char *value)
     return field;
 }
 
+/* The header grpc-timeout has at most eight digits, so a long timeout is rounded up to seconds. */
+static void write_timeout(char *text, size_t size, uint64_t ms)
+{
+    if (ms <= TIMEOUT_NUMBER_MAX)
+        snprintf(text, size, "%um", (unsigned)ms);
+    else
+        snprintf(text, size, "%uS", (unsigned)min_u64((ms - 1) / 1000 + 1, TIMEOUT_NUMBER_MAX));
+}
+
 static void grpc_client_note_unsent(struct grpc_client *client);
 
 void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call)
@@ -277,8 +288,7 @@ void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call
     list_append(&client->calls, &call->link);
     if (call->message != NULL)
         byte_buffer_append(&call->out, call->body, call->body_size);
-    snprintf(timeout, sizeof(timeout), "%llum",
-             (unsigned long long)(call->timeout_ms % 100000000u));
+    write_timeout(timeout, sizeof(timeout), call->timeout_ms);
     fields[count++] = header_field(":method", "POST");
     fields[count++] = header_field(":scheme",
                                    client->socket.endpoint.tls != NULL ? "https" : "http");
@@ -300,7 +310,10 @@ void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call
     if (call->token != NULL && call->token[0] != '\0')
         fields[count++] = secret_field("token", call->token);
     call->stream_id = nghttp2_submit_request(client->session, NULL, fields, count, &body, call);
-    if (client->socket.has_ended || call->stream_id < 0 || call->out.failed) {
+    /* A connection has stream ids for 2^30 calls. It ends then, so that its owner opens another. */
+    if (call->stream_id < 0)
+        client_socket_end(&client->socket, nghttp2_strerror(call->stream_id));
+    if (client->socket.has_ended || call->out.failed) {
         reply_fail(&call->reply, GRPC_UNAVAILABLE, "the connection accepts no more calls");
         call->surely_not_done = true;
         client_call_finish(client, call);
