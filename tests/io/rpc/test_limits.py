@@ -220,3 +220,12 @@ def test_pings_that_come_too_often(start, options):
             assert reason_of_end(connection) == "too_many_pings"
         else:
             say(connection, 7)
+
+
+def test_an_error_allows_a_ping_like_any_answer(start):
+    """An error has no DATA frame."""
+    with Connection(start("gap=3600000").port) as connection:
+        for stream in range(1, 13, 2):
+            connection.send(h2.request(stream, "/test.Test/Nothing"))
+            assert connection.wait_for_end(stream)["grpc-status"] == "12"
+            ping(connection)

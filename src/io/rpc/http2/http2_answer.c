@@ -18,6 +18,7 @@
 static void write_headers(struct http2_stream *stream, const struct http2_field *headers,
                           size_t count)
 {
+    stream->connection->pings.has_sent_answer = true;
     if (!stream->is_reset)
         http2_write_fields(&stream->connection->writer, stream->id, headers, count,
                            stream->has_no_body);
