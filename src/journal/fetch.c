@@ -124,6 +124,26 @@ static struct reader window_reader(const struct fetch_window *window, uint64_t o
     return reader;
 }
 
+/* Checks that a large value fits into the rest of its file. No checksum has confirmed the size yet,
+ * and a damaged one must not cost more memory than the file has bytes. */
+static int fetch_check_size(struct disk_journal *journal, uint64_t position, uint64_t value_size,
+                            struct store_error *error)
+{
+    char path[FS_PATH_MAX];
+    uint64_t bytes;
+    int result;
+
+    if (value_size <= journal->window.capacity)
+        return 0;
+    if ((result = journal->fs->ops->size(journal->fs, journal->window.file, &bytes)) != 0) {
+        disk_journal_path(journal, position_segment(position), path);
+        return fs_fail(error, result, "stat", path);
+    }
+    return position_offset(position) + value_size <= bytes
+               ? 0
+               : fetch_corrupt(journal, position, error);
+}
+
 /* Reads and checks the record at this position. The bytes of its value stay in the window. */
 static int fetch_record(struct disk_journal *journal, uint64_t position,
                         struct record_image *ret_image, struct store_error *error)
@@ -140,8 +160,10 @@ static int fetch_record(struct disk_journal *journal, uint64_t position,
         return result;
     reader = window_reader(&journal->window, start);
     read_u64(&reader);
-    if (!record_read_header(&reader, &image) || image.value_size > SEGMENT_BYTES_MAX)
+    if (!record_read_header(&reader, &image))
         return fetch_corrupt(journal, position, error);
+    if ((result = fetch_check_size(journal, position, image.value_size, error)) != 0)
+        return result;
     size = CHAIN_BYTES + RECORD_BYTES_MAX + image.value_size;
     if ((result = window_ensure(journal, start, size, error)) != 0)
         return result;

@@ -173,17 +173,17 @@ static void test_a_record_that_rotted_since_is_not_given_out(void **state)
     fixture_release(&fixture);
 }
 
-static void test_a_damaged_size_costs_no_memory_and_marks_the_segment(void **state)
+/* The record claims a value of (top_byte + 1) * 256 MiB. */
+static void check_damaged_size(uint8_t top_byte)
 {
-    static const uint8_t header[] = {
-        DECREE_RECORD_ACCEPT, RECORD_FIELD_VALUE, 0xff, 0xff, 0xff, 0xff, 0x07};
+    const uint8_t header[] = {
+        DECREE_RECORD_ACCEPT, RECORD_FIELD_VALUE, 0xff, 0xff, 0xff, 0xff, top_byte};
     struct decree_pvalue pvalue;
     struct fixture fixture;
     decree_slot slot = 1;
     uint64_t position;
     uint32_t count;
 
-    (void)state;
     fixture_init(&fixture, 2, VALUE_MAX);
     assert_int_equal(fixture_open(&fixture), 0);
     assert_int_equal(fixture_append(&fixture, 20), 0);
@@ -198,6 +198,13 @@ static void test_a_damaged_size_costs_no_memory_and_marks_the_segment(void **sta
     assert_int_equal(disk_journal_damaged_segment(fixture.journal), 1);
     assert_true(fixture.journal->window.capacity < 1 << 20);
     fixture_release(&fixture);
+}
+
+static void test_a_damaged_size_costs_no_memory_and_marks_the_segment(void **state)
+{
+    (void)state;
+    check_damaged_size(7); /* No segment is that large. */
+    check_damaged_size(1); /* A segment may be that large, but this one is not. */
 }
 
 int main(void)
