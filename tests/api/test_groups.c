@@ -21,6 +21,7 @@
 #include <decree/machine.h>
 
 #include "free_port.h"
+#include "group_folders.h"
 
 #define PROCESSES 3
 #define PATIENCE_MS 60000u
@@ -278,19 +279,82 @@ static void test_a_group_of_unknown_life_is_not_removed(void **state)
     assert_int_equal(decree_group_remove(processes[0], "a", NULL), 0);
 }
 
-static void test_damage_in_a_half_removed_group_stops_no_start(void **state)
+/* Interrupts the removal of the second life, and damages a file. The process must start, and the
+ * name must stay unusable until the file is whole. */
+static void check_half_removed(const char *file)
 {
+    struct stat whole, removed;
     FILE *mark;
 
-    (void)state;
     make_second_life();
     close_process(0);
     mark = fopen(path_of("a.group/removing"), "w");
     assert_non_null(mark);
     assert_int_equal(fclose(mark), 0);
-    assert_int_equal(truncate(path_of("a.group/life"), 1), 0);
+    assert_int_equal(stat(path_of(file), &whole), 0);
+    assert_int_equal(truncate(path_of(file), whole.st_size + 1), 0);
     open_process(0);
-    assert_int_equal(access(path_of("a.group"), F_OK), -1);
+    expect_names(0, "");
+    assert_int_equal(try_open(0, &as[0], "a", "n1", false), DECREE_CORRUPT);
+    assert_int_equal(try_open(0, &as[0], "a", "n1", false), DECREE_CORRUPT);
+    assert_int_equal(decree_group_remove(processes[0], "a", NULL), DECREE_CORRUPT);
+    assert_int_equal(truncate(path_of(file), whole.st_size), 0);
+    open_alone_and_close();
+    assert_int_equal(stat(path_of("a.removed"), &removed), 0);
+    assert_true(removed.st_size > 0); /* An empty file stands for the first life. */
+}
+
+static void test_a_half_removed_group_waits_for_its_life(void **state)
+{
+    (void)state;
+    check_half_removed("a.group/life");
+}
+
+static void test_a_half_removed_group_waits_for_its_former_life(void **state)
+{
+    (void)state;
+    check_half_removed("a.removed");
+}
+
+/* An open completes a removal that has failed. The new group takes nothing from the old one. */
+static void test_a_half_removed_group_leaves_no_settings(void **state)
+{
+    struct decree_member_list list;
+    FILE *mark;
+
+    (void)state;
+    as[0].token = "old";
+    open_alone_and_close();
+    mark = fopen(path_of("a.group/removing"), "w");
+    assert_non_null(mark);
+    assert_int_equal(fclose(mark), 0);
+    expect_names(0, "");
+    as[0].token = "new";
+    assert_int_equal(try_open(0, &as[0], "a", NULL, false), 0);
+    decree_node_members(as[0].node, &list);
+    assert_int_equal(list.count, PROCESSES);
+}
+
+static int fail_to_list(struct fs *fs, const char *path,
+                        int (*entry)(void *context, const char *name), void *context)
+{
+    (void)fs, (void)path, (void)entry, (void)context;
+    return -EIO;
+}
+
+static void test_an_unreadable_group_does_not_count_as_removed(void **state)
+{
+    struct fs_ops ops = *fs_system()->ops;
+    struct fs fs = {&ops};
+    struct store_error error;
+
+    (void)state;
+    open_alone_and_close();
+    ops.list = fail_to_list;
+    assert_int_equal(
+        group_folder_remove(&(struct group_folders){&fs, path_of(".."), NULL}, "a", &error),
+        DECREE_IO);
+    expect_names(0, "a ");
 }
 
 /* The peers have never seen n3 run, so only n3 knows that it may have voted. */
@@ -685,7 +749,10 @@ int main(int argc, char **argv)
         TEST(test_groups_are_apart_and_survive_a_restart),
         TEST(test_a_group_that_is_made_again_is_empty),
         TEST(test_a_group_of_unknown_life_is_not_removed),
-        TEST(test_damage_in_a_half_removed_group_stops_no_start),
+        TEST(test_a_half_removed_group_waits_for_its_life),
+        TEST(test_a_half_removed_group_waits_for_its_former_life),
+        TEST(test_a_half_removed_group_leaves_no_settings),
+        TEST(test_an_unreadable_group_does_not_count_as_removed),
         TEST(test_a_founder_cannot_join_the_group_that_it_has_removed),
         TEST(test_a_token_tells_groups_of_one_name_apart),
         TEST(test_a_crash_in_the_first_open_leaves_no_group),

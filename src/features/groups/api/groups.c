@@ -394,6 +394,27 @@ static const struct node_carrier CARRIER = {carrier_open, carrier_run, carrier_c
 
 /* ---- a group ---- */
 
+/* Reserves the name, and completes an interrupted removal, so that the caller reads no file of a
+ * removed group. */
+static int groups_claim(struct decree_groups *groups, const char *name, char *sentence,
+                        struct hosted_group **ret_group)
+{
+    struct store_error failure;
+    struct hosted_group *group;
+    int error = hosted_group_claim(&group, &groups->host, name, false, sentence);
+
+    if (error != 0)
+        return error;
+    error = group_folder_tidy(&groups->host.folders, name, &failure);
+    if (error == 0) {
+        *ret_group = group;
+    } else {
+        (void)sentence_fail(sentence, error, "%s", failure.text);
+        hosted_group_close(group);
+    }
+    return error;
+}
+
 int decree_group_open(struct decree_node **ret_node, struct decree_groups *groups, const char *name,
                       const struct decree_node_options *options,
                       const struct decree_node_extras *extras, char **ret_error_text)
@@ -401,7 +422,7 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
     char sentence[SENTENCE_BYTES] = "";
     struct hosted_group *group;
     struct group_plan *plan;
-    int error = hosted_group_claim(&group, &groups->host, name, false, sentence);
+    int error = groups_claim(groups, name, sentence, &group);
 
     assert(options != NULL);
     if (error != 0)
@@ -441,7 +462,7 @@ int decree_group_recover(struct decree_groups *groups, const char *name,
 {
     char sentence[SENTENCE_BYTES] = "";
     struct hosted_group *group;
-    int error = hosted_group_claim(&group, &groups->host, name, false, sentence);
+    int error = groups_claim(groups, name, sentence, &group);
 
     if (error != 0)
         return report(error, sentence, ret_error_text);

@@ -252,7 +252,7 @@ static int folder_leave_trace(const struct group_folders *folders, const struct 
     uint64_t life = 0, next = 0;
     int result = folder_read_life(folder, &life);
 
-    if (result == 0 || result == DECREE_CORRUPT)
+    if (result == 0)
         result = folders_next_life(folders, name, &next, folder->error);
     if (result == 0 && life >= next)
         result = folder_leave_members(folders, folder, name, life, next);
@@ -322,7 +322,10 @@ int group_folder_remove(const struct group_folders *folders, const char *name,
     group_folder_path(folders, name, path);
     if ((result = folder_look(&folder, &exists, &is_removed)) != 0)
         return result;
-    if (!is_removed && folders->fs->ops->list(folders->fs, path, note_other_file, other) != 1)
+    result = is_removed ? 1 : folders->fs->ops->list(folders->fs, path, note_other_file, other);
+    if (result < 0 && result != -ENOENT)
+        return fs_fail(ret_error, result, "list", path);
+    if (result != 1)
         return store_error_set(ret_error, DECREE_NOT_FOUND, 0, "there is no group '%s' in %s", name,
                                folders->data_dir);
     if (!is_removed && (result = folder_check_lives(folders, &folder, name)) != 0)
@@ -330,6 +333,19 @@ int group_folder_remove(const struct group_folders *folders, const char *name,
     if ((result = directory_replace(&folder, REMOVING_NAME, NULL, 0)) != 0)
         return result;
     return folder_finish_removal(folders, &folder, name);
+}
+
+int group_folder_tidy(const struct group_folders *folders, const char *name,
+                      struct store_error *ret_error)
+{
+    char path[FS_PATH_MAX];
+    struct directory folder = {folders->fs, path, ret_error};
+    bool is_removed = false;
+    int result;
+
+    group_folder_path(folders, name, path);
+    result = directory_has(&folder, REMOVING_NAME, &is_removed);
+    return is_removed ? group_folder_remove(folders, name, ret_error) : result;
 }
 
 void group_folder_drop_unused(const struct group_folders *folders, const char *name)
@@ -340,7 +356,7 @@ void group_folder_drop_unused(const struct group_folders *folders, const char *n
     bool exists, is_removed;
 
     group_folder_path(folders, name, path);
-    if (folder_look(&folder, &exists, &is_removed) == 0 && !exists &&
+    if (folder_look(&folder, &exists, &is_removed) == 0 && !exists && !is_removed &&
         directory_remove(&folder, LIFE_NAME) == 0 && folders->remove_directory != NULL)
         (void)folders->remove_directory(path);
 }
@@ -486,8 +502,12 @@ int group_folders_tidy(const struct group_folders *folders, struct store_error *
     if ((result = fs_make_directories(folders->fs, path)) != 0)
         return fs_fail(ret_error, result, "make directory", path);
     result = folders_list(folders, true, &names, ret_error);
-    for (size_t i = 0; result == 0 && i < names.count; i++)
+    for (size_t i = 0; result == 0 && i < names.count; i++) {
         result = group_folder_remove(folders, names.names[i], ret_error);
+        /* The damage concerns only this name, and its next use reports it. */
+        if (result == DECREE_CORRUPT)
+            result = 0;
+    }
     free(names.names);
     return result;
 }

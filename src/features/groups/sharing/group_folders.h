@@ -65,7 +65,12 @@ void group_folder_path(const struct group_folders *folders, const char *name, ch
 /* The following functions return an error with a text: IO, NOMEM, or CORRUPT if the file "life" is
  * damaged. */
 
-/* Completes interrupted removals. Call it at the start, when the data directory is locked. */
+/* Completes the group's removal, if one was interrupted. */
+int group_folder_tidy(const struct group_folders *folders, const char *name,
+                      struct store_error *ret_error);
+
+/* Completes all interrupted removals, except those that wait for a damaged file. Call it at the
+ * start, when the data directory is locked. */
 int group_folders_tidy(const struct group_folders *folders, struct store_error *ret_error);
 
 /* Lists the groups that exist, in the order of strcmp(). */
