@@ -24,6 +24,7 @@
 #include "holdback_state.h"
 #include "machines.h"
 #include "node_failure.h"
+#include "node_inside.h"
 #include "sender.h"
 
 /* This byte identifies the program's state machine in a checkpoint (machines.h). No command begins
@@ -112,8 +113,9 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
 
 /* Completes all undelivered messages of this member with an error. The node already refuses new
  * messages. */
-static void lose_waiting(struct decree_broadcast *broadcast)
+static void lose_waiting(void *context)
 {
+    struct decree_broadcast *broadcast = context;
     struct waiting *waiting;
 
     uv_mutex_lock(&broadcast->lock);
@@ -429,7 +431,6 @@ void decree_broadcast_close(struct decree_broadcast *broadcast)
 {
     if (broadcast == NULL)
         return;
-    decree_node_close(broadcast->node);
-    lose_waiting(broadcast);
+    node_close_with(broadcast->node, lose_waiting, broadcast);
     release(broadcast);
 }

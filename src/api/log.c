@@ -475,7 +475,7 @@ void decree_log_close(struct decree_log *log)
 {
     if (log == NULL)
         return;
-    log_subscriptions_close(&log->subscriptions);
+    log_subscriptions_close(&log->subscriptions, &log->board);
     decree_node_close(log->node);
     release(log);
 }

@@ -33,26 +33,39 @@ struct decree_log_subscription {
 
 /* ---- the thread of a subscription ---- */
 
-/* Waits for new items, stores them in `commands`, and returns their number. Returns 0 when the
- * subscription ends. */
-static uint32_t next_run(struct decree_log_subscription *subscription, struct log_command *commands)
+/* Waits for the next item, and leaves the subscription's reader at a log that has it. The caller
+ * holds the board's lock. */
+static void await_item(struct decree_log_subscription *subscription)
 {
     struct log_board *board = subscription->board;
-    uint32_t count = 0;
 
-    uv_mutex_lock(&board->lock);
     while (!subscription->ending && ordered_log_last(board->items) < subscription->index) {
         log_board_read(board, &subscription->reader,
                        subscription->index); /* A load may have replaced board->items. */
         log_board_sleep(board);
     }
-    if (subscription->index <
-        ordered_log_readable(board->items)) /* a loaded state lacks the next item */
+    if (subscription->index < ordered_log_readable(board->items)) {
+        /* A loaded state lacks the next item. The log that it has replaced may still have it. */
+        if (subscription->index <= ordered_log_last(subscription->reader.items))
+            return;
         subscription->index = ordered_log_readable(board->items);
+    }
     log_board_read(board, &subscription->reader, subscription->index);
+}
+
+/* Waits for new items, stores them in `commands`, and returns their number. Returns 0 when the
+ * subscription ends. */
+static uint32_t next_run(struct decree_log_subscription *subscription, struct log_command *commands)
+{
+    struct log_board *board = subscription->board;
+    const struct log_reader *reader = &subscription->reader;
+    uint32_t count = 0;
+
+    uv_mutex_lock(&board->lock);
+    await_item(subscription);
     while (!subscription->ending && count < RUN_ITEMS &&
-           subscription->index + count <= ordered_log_last(board->items)) {
-        commands[count] = ordered_log_item(board->items, subscription->index + count, NULL);
+           subscription->index + count <= ordered_log_last(reader->items)) {
+        commands[count] = ordered_log_item(reader->items, subscription->index + count, NULL);
         count++;
     }
     uv_mutex_unlock(&board->lock);
@@ -116,22 +129,23 @@ static void run(void *argument)
 
 /* ---- open and close ---- */
 
-/* Adds the subscription to the log's list, and registers it as a reader. That keeps the items from
- * its index on in memory. Errors: COMPACTED. */
+/* Starts the subscription's thread, adds it to the log's list, and registers it as a reader. That
+ * keeps the items from its index on in memory. The caller holds the board's lock, for which the new
+ * thread waits. Errors: CLOSED, COMPACTED, IO. */
 static int enlist(struct decree_log_subscription *subscription)
 {
     struct log_board *board = subscription->board;
-    bool exists;
 
-    uv_mutex_lock(&board->lock);
-    exists = subscription->index >= ordered_log_first(board->items);
-    if (exists) {
-        log_board_read(board, &subscription->reader, subscription->index);
-        subscription->next = subscription->siblings->first;
-        subscription->siblings->first = subscription;
-    }
-    uv_mutex_unlock(&board->lock);
-    return exists ? 0 : DECREE_COMPACTED;
+    if (subscription->siblings->is_closed)
+        return DECREE_CLOSED;
+    if (subscription->index < ordered_log_first(board->items))
+        return DECREE_COMPACTED;
+    if (uv_thread_create(&subscription->thread, run, subscription) != 0)
+        return DECREE_IO;
+    log_board_read(board, &subscription->reader, subscription->index);
+    subscription->next = subscription->siblings->first;
+    subscription->siblings->first = subscription;
+    return 0;
 }
 
 static void delist(struct decree_log_subscription *subscription)
@@ -158,14 +172,9 @@ int log_subscription_open(struct log_subscriptions *subscriptions, struct log_bo
     subscription->deliver = deliver_item;
     subscription->argument = argument;
     subscription->index = from;
+    uv_mutex_lock(&board->lock);
     error = enlist(subscription);
-    if (error == 0 && uv_thread_create(&subscription->thread, run, subscription) != 0) {
-        uv_mutex_lock(&board->lock);
-        delist(subscription);
-        log_board_end_read(board, &subscription->reader);
-        uv_mutex_unlock(&board->lock);
-        error = DECREE_IO;
-    }
+    uv_mutex_unlock(&board->lock);
     if (error != 0) {
         free(subscription);
         return error;
@@ -188,8 +197,11 @@ void log_subscription_close(struct decree_log_subscription *subscription)
     free(subscription);
 }
 
-void log_subscriptions_close(struct log_subscriptions *subscriptions)
+void log_subscriptions_close(struct log_subscriptions *subscriptions, struct log_board *board)
 {
+    uv_mutex_lock(&board->lock);
+    subscriptions->is_closed = true;
+    uv_mutex_unlock(&board->lock);
     while (subscriptions->first != NULL)
         log_subscription_close(subscriptions->first);
 }

@@ -6,9 +6,10 @@
 
 #include "log_board.h"
 
-/* This lists all subscriptions of a log. Initialise it with zeros. */
+/* This lists all subscriptions of a log. Initialise it with zeros. The board's lock guards it. */
 struct log_subscriptions {
-    struct decree_log_subscription *first; /* guarded by the board's lock */
+    struct decree_log_subscription *first;
+    bool is_closed;
 };
 
 /* These implement decree_log_subscribe() and decree_log_unsubscribe(). */
@@ -17,7 +18,8 @@ int log_subscription_open(struct log_subscriptions *subscriptions, struct log_bo
                           struct decree_log_subscription **ret_subscription);
 void log_subscription_close(struct decree_log_subscription *subscription);
 
-/* Ends and frees all subscriptions. */
-void log_subscriptions_close(struct log_subscriptions *subscriptions);
+/* Ends and frees all subscriptions, and refuses new ones. Completions still run afterwards, and may
+ * ask for one. */
+void log_subscriptions_close(struct log_subscriptions *subscriptions, struct log_board *board);
 
 #endif

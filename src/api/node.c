@@ -82,6 +82,8 @@ struct decree_node {
     struct logger user_logger;
     void (*log)(void *context, enum decree_log_level level, const char *line);
     void *log_context;
+    void (*on_closing)(void *context); /* may be NULL; see node_close_with() */
+    void *closing_context;
 };
 
 /* ---- the log ---- */
@@ -143,6 +145,8 @@ static void on_stop(uv_async_t *stop)
     node_watch_stop(&node->watch);
     node_members_stop(&node->members);
     host_close(node->host, host_closed, node);
+    if (node->on_closing != NULL)
+        node->on_closing(node->closing_context);
 }
 
 static void block_signals(void)
@@ -600,6 +604,17 @@ void decree_node_close(struct decree_node *node)
     assert(error == 0);
     (void)error;
     node_free(node);
+}
+
+void node_close_with(struct decree_node *node, void (*on_closing)(void *context), void *context)
+{
+    assert(node->group == NULL);
+    /* The lock passes these fields to the loop thread, which takes it in node_watch_stop(). */
+    uv_mutex_lock(&node->watch.lock);
+    node->on_closing = on_closing;
+    node->closing_context = context;
+    uv_mutex_unlock(&node->watch.lock);
+    decree_node_close(node);
 }
 
 /* ---- a group ---- */

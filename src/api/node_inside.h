@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* node_inside.h -- the internal functions of node.c that node_wait.c and groups.c use. */
+/* node_inside.h -- the internal functions of node.c that node_wait.c, broadcast.c and groups.c
+ * use. */
 #ifndef DECREE_NODE_NODE_INSIDE_H
 #define DECREE_NODE_NODE_INSIDE_H
 
@@ -12,6 +13,10 @@ bool node_is_loop_thread(const struct decree_node *node);
 void *node_machine_context(const struct decree_node *node);
 
 struct node_members *node_members_of(struct decree_node *node);
+
+/* Works like decree_node_close(), but not for a group. It calls on_closing on the loop thread, when
+ * the node refuses new requests but still exists. */
+void node_close_with(struct decree_node *node, void (*on_closing)(void *context), void *context);
 
 struct cluster_spec;
 struct host;

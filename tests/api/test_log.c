@@ -333,6 +333,29 @@ static void test_what_is_open_at_the_close_is_lost(void **state)
     assert_int_equal(outcome.error, DECREE_LOST);
 }
 
+static void subscribe_after_read(void *argument, int error, uint64_t index)
+{
+    struct decree_log_subscription *subscription;
+
+    (void)error;
+    *(int *)argument = decree_log_subscribe(logs[2], index + 1, follow, NULL, &subscription);
+}
+
+static void test_no_subscription_begins_during_the_close(void **state)
+{
+    int error = 0;
+
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        decree_log_close(logs[i]);
+        logs[i] = NULL;
+    }
+    assert_int_equal(decree_log_read(logs[2], subscribe_after_read, &error), 0);
+    decree_log_close(logs[2]);
+    logs[2] = NULL;
+    assert_int_equal(error, DECREE_CLOSED);
+}
+
 /* ---- a disk ---- */
 
 static char directory[] = "/tmp/decree-test-log-XXXXXX";
@@ -448,6 +471,7 @@ int main(void)
         WITH_THREE(test_unsubscribe_while_it_sleeps_and_close_with_subscriptions),
         WITH_THREE(test_read_sees_what_others_have),
         WITH_THREE(test_what_is_open_at_the_close_is_lost),
+        WITH_THREE(test_no_subscription_begins_during_the_close),
         cmocka_unit_test(test_the_log_is_there_after_a_restart),
         cmocka_unit_test(test_old_items_are_dropped),
         cmocka_unit_test(test_what_is_wrong_is_said),

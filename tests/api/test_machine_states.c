@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "node_failure.h"
+#include "node_inside.h"
 
 #define COMMANDS_MAX 1000u
 #define STATE_BYTES_MAX 100000u
@@ -92,6 +93,12 @@ void decree_node_close(struct decree_node *node)
         command->done(command->argument, DECREE_LOST, 0, NULL);
     }
     free(node);
+}
+
+void node_close_with(struct decree_node *node, void (*on_closing)(void *context), void *context)
+{
+    on_closing(context);
+    decree_node_close(node);
 }
 
 /* Applies up to count commands. */
@@ -357,12 +364,63 @@ static void test_the_log_goes_on_from_a_state(void **state)
     sem_destroy(&follower.reached);
 }
 
+struct slow_follower {
+    bool has_item[401];
+    sem_t gate, reached;
+};
+
+static int follow_slowly(void *argument, const struct decree_log_item *item)
+{
+    struct slow_follower *follower = argument;
+
+    if (item->index == 1)
+        sem_wait(&follower->gate);
+    follower->has_item[item->index] = item->request_id == item->index;
+    if (item->index == 400)
+        sem_post(&follower->reached);
+    return 0;
+}
+
+/* The member has the items up to 200, and loads a state with those from 301 to 400. */
+static void test_a_loaded_state_takes_no_item_from_a_subscription(void **state)
+{
+    static uint8_t data[STATE_BYTES_MAX];
+    struct decree_log_options options = {.keep_items = 100};
+    struct slow_follower follower = {.has_item = {false}};
+    struct decree_log_subscription *subscription;
+    struct decree_log *log;
+    size_t size;
+
+    (void)state;
+    assert_int_equal(sem_init(&follower.gate, 0, 0), 0);
+    assert_int_equal(sem_init(&follower.reached, 0, 0), 0);
+    assert_int_equal(decree_log_open(&log, &options, NULL), 0);
+    enter(log, 1, 400);
+    turn(newest, COMMANDS_MAX);
+    size = save(newest, data);
+    decree_log_close(log);
+
+    assert_int_equal(decree_log_open(&log, &options, NULL), 0);
+    assert_int_equal(decree_log_subscribe(log, 1, follow_slowly, &follower, &subscription), 0);
+    enter(log, 1, 200);
+    turn(newest, COMMANDS_MAX);
+    assert_int_equal(load(newest, data, size), 0);
+    sem_post(&follower.gate);
+    sem_wait(&follower.reached);
+    decree_log_close(log);
+    for (size_t index = 1; index <= 400; index++)
+        assert_int_equal(follower.has_item[index], index <= 200 || index > 300);
+    sem_destroy(&follower.gate);
+    sem_destroy(&follower.reached);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_broadcast_goes_on_from_a_state),
         cmocka_unit_test(test_without_the_programs_state_nothing_is_saved),
         cmocka_unit_test(test_the_log_goes_on_from_a_state),
+        cmocka_unit_test(test_a_loaded_state_takes_no_item_from_a_subscription),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

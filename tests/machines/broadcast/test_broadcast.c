@@ -2,6 +2,7 @@
 /* test_broadcast.c -- the public face: three members in one process, with threads, restarts and
  * misuse. */
 #include <dirent.h>
+#include <pthread.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -338,6 +339,39 @@ static void what_is_under_way_at_a_close_is_lost(void **state)
     tear_down(&cluster);
 }
 
+struct retry {
+    struct decree_broadcast *broadcast;
+    pthread_t thread;
+    int error;
+};
+
+static void send_again(void *argument, int error)
+{
+    struct retry *retry = argument;
+    struct decree_status status;
+
+    assert_int_equal(error, DECREE_LOST);
+    retry->thread = pthread_self();
+    retry->error = decree_broadcast_send(retry->broadcast, "again", 5, NULL, NULL);
+    decree_broadcast_status(retry->broadcast, &status);
+}
+
+static void a_completion_may_use_the_broadcast_during_the_close(void **state)
+{
+    struct retry retry = {.error = 0};
+    struct cluster cluster;
+
+    (void)state;
+    set_up(&cluster, false);
+    stop(&cluster, 1);
+    stop(&cluster, 2);
+    retry.broadcast = cluster.members[0].broadcast;
+    assert_int_equal(decree_broadcast_send(retry.broadcast, "one", 3, send_again, &retry), 0);
+    tear_down(&cluster);
+    assert_int_equal(retry.error, DECREE_CLOSED);
+    assert_false(pthread_equal(retry.thread, pthread_self()));
+}
+
 static void too_many_under_way_are_refused(void **state)
 {
     struct cluster cluster;
@@ -389,6 +423,7 @@ int main(void)
         cmocka_unit_test(deliver_may_broadcast),
         cmocka_unit_test(a_member_that_starts_again_delivers_everything_again),
         cmocka_unit_test(what_is_under_way_at_a_close_is_lost),
+        cmocka_unit_test(a_completion_may_use_the_broadcast_during_the_close),
         cmocka_unit_test(too_many_under_way_are_refused),
         cmocka_unit_test(what_cannot_be_is_refused),
     };
