@@ -36,7 +36,7 @@ static void fetch(struct journal *journal, const struct decree_fetch *fetch)
     log_warn(self->logger, "peer_too_far_behind",
              "peer=%" PRIu32 " slot=%" PRIu64
              " reason=\"this node has no data directory, and has dropped the slot from "
-             "memory",
+             "memory\"",
              fetch->to, fetch->first);
 }
 

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -54,10 +55,41 @@ static void a_timer_that_fires_early_is_set_again(void **state)
     decree_hub_free(options.hub);
 }
 
+static void keep_details(void *context, enum decree_log_level level, const char *event,
+                         const char *details)
+{
+    (void)level;
+    if (strcmp(event, "peer_too_far_behind") == 0)
+        (void)snprintf(context, SENTENCE_BYTES, "%s", details);
+}
+
+static void a_node_without_a_disk_logs_a_whole_reason(void **state)
+{
+    char sentence[SENTENCE_BYTES] = "", details[SENTENCE_BYTES] = "";
+    struct logger logger = {.context = details, .level = DECREE_LOG_WARN, .write = keep_details};
+    struct host_options options = {
+        .machine = {.apply = apply_nothing}, .self = 1, .logger = &logger};
+    struct host *host;
+    bool closed = false;
+    uv_loop_t loop;
+
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(cluster_spec_parse(&options.cluster, "n1", true, sentence), 0);
+    assert_int_equal(host_open(&host, &loop, &options, sentence), 0);
+    host->common.journal->ops->fetch(host->common.journal,
+                                     &(struct decree_fetch){.to = 2, .first = 1});
+    host_close(host, note_closed, &closed);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    assert_non_null(strstr(details, "from memory\""));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_timer_that_fires_early_is_set_again),
+        cmocka_unit_test(a_node_without_a_disk_logs_a_whole_reason),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
