@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_backup_doubts.py -- where a backup cannot prove something, its commands say so, and do not guess."""
 import contextlib
+import fcntl
 import os
 import re
 import shutil
@@ -150,6 +151,28 @@ def test_verify_checks_every_file(two_snapshots, follower):  # noqa: F811
     oldest = follower.folder / "00000001.snapshot"
     oldest.write_bytes(oldest.read_bytes().replace(b"needle", b"noodle"))
     assert "00000001.snapshot' is damaged" in decree("backup", "verify", follower.folder, status=78)
+
+
+def test_a_replaced_snapshot_hides_no_earlier_loss(two_snapshots, follower):  # noqa: F811
+    *_, earlier, newest = sorted(follower.folder.glob("*.snapshot"))
+    earlier.unlink()
+    newest.unlink()
+    last = put(two_snapshots, b"a")
+    follower.start(two_snapshots.endpoint)
+    follower.says(f"saved a full snapshot of revision {last} ")
+    assert f"{earlier.name}' is missing" in decree("backup", "verify", follower.folder, status=78)
+
+
+def test_files_that_expire_during_verify_are_no_damage(two_snapshots, follower):  # noqa: F811
+    # A Linux file lease holds the command when it opens the newest file. The holder gets SIGURG, which is ignored by default.
+    with open(max(follower.folder.glob("*.changes")), "rb") as newest:
+        fcntl.fcntl(newest, fcntl.F_SETSIG, signal.SIGURG)
+        fcntl.fcntl(newest, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        verify = subprocess.Popen([DECREE, "backup", "verify", follower.folder], stderr=subprocess.PIPE, text=True)
+        wait_until(lambda: fcntl.fcntl(newest, fcntl.F_GETLEASE) != fcntl.F_WRLCK, SECONDS, "verify has read the older files")
+        for name in "00000001.snapshot", "00000001.changes":
+            (follower.folder / name).unlink()
+    assert (verify.communicate(timeout=SECONDS)[1], verify.returncode) == ("", 0)
 
 
 def test_a_backup_of_0_3_0_has_no_proven_end(tmp_path):

@@ -81,6 +81,11 @@ static bool verify_aim_at_next(const struct backup_moments *moments, size_t inde
     return true;
 }
 
+static bool verify_is_gone(const char *path)
+{
+    return access(path, F_OK) != 0 && errno == ENOENT;
+}
+
 static void verify_base(struct verifier *verifier, size_t index)
 {
     struct backup_folder *folder = &verifier->folder;
@@ -101,6 +106,9 @@ static void verify_base(struct verifier *verifier, size_t index)
     if (verifier->expects_sum)
         verifier->sum = verify_sum_pairs(&store);
     backup_store_close(&store);
+    /* The follower may have deleted old files (--keep) since the folder was read. */
+    if (index + 1 < folder->moments.base_count && verify_is_gone(path.text))
+        return;
     verify_judge(verifier, error);
     if (error == 0 && !verifier->is_quiet)
         printf("%s and its changes restore revision %" PRId64 "\n", path.text, moment.revision);
@@ -128,7 +136,7 @@ static void verify_unnamed(struct verifier *verifier, uint64_t number)
         if (folder->moments.bases[i].file == number)
             return;
     error = etcd_snapshot_read(&snapshot, NULL, folder->sentence);
-    if (access(path.text, F_OK) != 0 && errno == ENOENT)
+    if (verify_is_gone(path.text))
         return;
     verify_judge(verifier, error == DECREE_INVALID ? DECREE_CORRUPT : error);
     if (folder->count == 0 || number < folder->numbers[0])

@@ -43,8 +43,8 @@ static bool moments_add_base(struct backup_moments *moments, const struct backup
         moments->lost_base = file;
         return true;
     }
-    if (moments->lost_base == file)
-        moments->lost_base = 0; /* The follower has replaced the lost snapshot. */
+    /* If this file's snapshot was lost, the follower has replaced it. Earlier losses remain. */
+    moments->lost_base = moments->lost_before_file;
     if (!ARRAY_RESERVE(moments->bases, moments->base_room, moments->base_count + 1, 8))
         return false;
     moments->bases[moments->base_count++] = base;
@@ -172,6 +172,7 @@ enum backup_read backup_moments_add(struct backup_moments *moments, struct backu
     if (!moments_add_header(moments, &header))
         return BACKUP_NO_MEMORY;
     moments->before_file = moments->chains[moments->chain_count - 1].last;
+    moments->lost_before_file = moments->lost_base;
     while ((result = backup_read_frame(reader, &frame)) == BACKUP_READ) {
         struct backup_place place = {.file = number,
                                      .end = reader->end,

@@ -109,6 +109,7 @@ struct backup_moments { /* The owner sets the first three fields, and zeroes the
      * change as it happened. */
     struct backup_place before_wish, at_wish;
     struct backup_place before_file;
+    uint64_t lost_before_file; /* This is lost_base as it was before the present file. */
     /* The time in the last frame at which a quorum has confirmed that the backup is up to date
      * (BACKUP_CHECKED). */
     int64_t checked_ms;
