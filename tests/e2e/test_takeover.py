@@ -460,6 +460,15 @@ def test_a_fetch_continues_after_a_break_and_tells_systemd(cluster, monkeypatch,
         assert pairs(a.serves().client) == wanted
 
 
+def test_the_source_listens_on_all_its_peer_urls(cluster):
+    (a, b, c, _), wanted = cluster
+    unknown = f"http://127.0.0.1:{free_ports(1)[0]}"
+    c.as_decree("--listen-peer-urls", f"{unknown},{c.url}", "--initial-advertise-peer-urls", unknown)
+    for each in a, b:
+        each.as_decree()
+    assert pairs(a.serves().client) == wanted
+
+
 def test_a_lost_folder_is_given_up_by_a_flag(cluster):
     (a, b, c, _), wanted = cluster
     assert "no other member" in a.refusal("--lost-members", "d", status=64)

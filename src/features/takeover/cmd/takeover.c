@@ -282,6 +282,7 @@ static int open_peers(struct takeover *takeover)
                                           .memory_limit = &options->memory_limit,
                                           .host = options->cluster.members[0].host,
                                           .port = options->cluster.members[0].port,
+                                          .more = &options->more_peers,
                                           .tls = takeover->tls.peers,
                                           .logger = options->logger};
     int error;

@@ -435,6 +435,38 @@ int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_cla
 
 /* ---- the owner ---- */
 
+/* Returns 0 or libuv's error. */
+static int listen_at(struct takeover_peers *peers, const char *host, uint16_t port,
+                     struct tls_policy tls)
+{
+    struct sockaddr_storage address;
+    char numeric[INET6_ADDRSTRLEN];
+    int error = listen_address_find(&peers->loop, host, port, &address);
+
+    if (error == 0)
+        error = uv_ip_name((const struct sockaddr *)&address, numeric, sizeof(numeric));
+    return error != 0 ? error : http1_listen(peers->server, numeric, port, &tls, &port);
+}
+
+/* The others call the addresses that etcd's folder has, which may lead to any listening address.
+ * As in a running member, a further address that cannot be used only causes a warning. */
+static void listen_at_more(struct takeover_peers *peers)
+{
+    const struct takeover_peers_options *options = &peers->options;
+
+    for (size_t i = 0; i < options->more->count; i++) {
+        const struct serve_address *more = &options->more->list[i];
+        const struct tls_policy tls = {options->tls.context,
+                                       options->tls.allows_plain && more->has_plain};
+        int error = listen_at(peers, more->host, more->port, tls);
+
+        if (error != 0)
+            log_warn(options->logger, "peer_url_unused",
+                     "host=%s port=%u reason=\"cannot listen there: %s\"", more->host,
+                     (unsigned)more->port, uv_strerror(error));
+    }
+}
+
 static int listen_for_peers(struct takeover_peers *peers, char *sentence)
 {
     static const struct http_route routes[] = {{"GET", "/roster", answer_roster},
@@ -447,18 +479,13 @@ static int listen_for_peers(struct takeover_peers *peers, char *sentence)
     const struct takeover_peers_options *options = &peers->options;
     const struct http1_options site = {
         .context = peers, .routes = routes, .limits = &limits, .logger = options->logger};
-    struct sockaddr_storage address;
-    char host[INET6_ADDRSTRLEN];
-    uint16_t port;
     int error = http1_open(&peers->server, &peers->loop, &site);
 
     if (error != 0)
         return sentence_explain(sentence, error);
-    error = listen_address_find(&peers->loop, options->host, options->port, &address);
+    error = listen_at(peers, options->host, options->port, options->tls);
     if (error == 0)
-        error = uv_ip_name((const struct sockaddr *)&address, host, sizeof(host));
-    if (error == 0)
-        error = http1_listen(peers->server, host, options->port, &options->tls, &port);
+        listen_at_more(peers);
     return error == 0 ? 0
                       : sentence_fail(sentence, DECREE_IO, "cannot listen on %s, port %u: %s",
                                       options->host, (unsigned)options->port, uv_strerror(error));

@@ -14,6 +14,7 @@
 #define DECREE_CMD_TAKEOVER_PEERS_H
 
 #include "base_file.h"
+#include "serve_options.h"
 #include "takeover_plan.h"
 #include "tls_context.h"
 
@@ -30,6 +31,7 @@ struct takeover_peers_options {
     const struct memory_limit *memory_limit;
     const char *host; /* the address to listen on */
     uint16_t port;
+    const struct serve_addresses *more; /* further addresses to listen on, if that is possible */
     struct tls_policy tls;
     const struct logger *logger;
 };
