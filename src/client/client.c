@@ -20,8 +20,8 @@
 #define TIMEOUT_MS_MAX 86400000u
 /* Until its first connection, the client pauses this long after each round through all servers. */
 #define AWAIT_PAUSE_MS 100u
-#define NO_LEADER "etcdserver: no leader"
 #define LEARNER "etcdserver: rpc not supported for learner"
+#define FULL_DISK_HINT "The disk of this member is nearly full"
 
 /* ---- lifetime ---- */
 
@@ -186,6 +186,8 @@ static void on_time(uv_timer_t *timer)
     struct client *client = timer->data;
 
     client->time_is_up = true;
+    /* libuv before 1.45 also runs timers before it polls, and would then block without a limit. */
+    uv_stop(timer->loop);
 }
 
 /* Pings the server while a call waits, so that the client notices a frozen or unreachable one. */
@@ -426,16 +428,35 @@ static void attempt(struct client *client, struct grpc_client_call *call, uint64
     }
 }
 
+/* Returns true if a server sends this text of UNAVAILABLE only for a call that has had no effect. */
+static bool is_refusal(const char *text)
+{
+    static const char *const parts[] = {LEARNER,
+                                        "etcdserver: no leader",
+                                        "there is no connection available",
+                                        "and cannot serve now",
+                                        "decree: cannot ask etcd for the rights",
+                                        "decree: this member has not caught up",
+                                        "decree: this member hears no quorum"};
+
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+        if (strstr(text, parts[i]) != NULL)
+            return true;
+    return false;
+}
+
 static bool may_try_next(const struct client_method *method, const struct grpc_client_call *call)
 {
     switch (call->reply.code) {
     case GRPC_UNAVAILABLE:
-        return method->repeatable || call->surely_not_done ||
-               strcmp(call->reply.text, NO_LEADER) == 0;
+        return method->repeatable || call->surely_not_done || is_refusal(call->reply.text);
     case GRPC_DEADLINE_EXCEEDED:
         return method->repeatable || call->surely_not_done;
     case GRPC_FAILED_PRECONDITION:
         return strcmp(call->reply.text, LEARNER) == 0;
+    case GRPC_RESOURCE_EXHAUSTED:
+        /* The error's text does not tell one member's disk from the quota of the cluster. */
+        return strstr(call->reply.hint, FULL_DISK_HINT) != NULL;
     case GRPC_OK:
     case GRPC_CANCELLED:
     case GRPC_UNKNOWN:
@@ -443,7 +464,6 @@ static bool may_try_next(const struct client_method *method, const struct grpc_c
     case GRPC_NOT_FOUND:
     case GRPC_ALREADY_EXISTS:
     case GRPC_PERMISSION_DENIED:
-    case GRPC_RESOURCE_EXHAUSTED:
     case GRPC_ABORTED:
     case GRPC_OUT_OF_RANGE:
     case GRPC_UNIMPLEMENTED:
@@ -459,7 +479,7 @@ static bool may_try_next(const struct client_method *method, const struct grpc_c
  * kept: an answer from a server beats a failed TLS handshake, which beats a failure to connect. */
 struct failure {
     enum grpc_status code; /* GRPC_OK: no server has failed yet */
-    char text[REPLY_TEXT_BYTES];
+    char text[REPLY_TEXT_BYTES], hint[REPLY_TEXT_BYTES];
     size_t about;
     const char *path;
 };
@@ -473,6 +493,7 @@ static void note_failure(const struct client *client, const struct grpc_client_c
     failure->path = client->path;
     failure->about = client->at;
     snprintf(failure->text, sizeof(failure->text), "%s", call->reply.text);
+    snprintf(failure->hint, sizeof(failure->hint), "%s", call->reply.hint);
 }
 
 static void tell_failure(struct client *client, struct grpc_client_call *call,
@@ -482,6 +503,7 @@ static void tell_failure(struct client *client, struct grpc_client_call *call,
     if (client->reached || failure->code == GRPC_OK || client_is_shut_out(client))
         return;
     reply_fail(&call->reply, failure->code, failure->text);
+    snprintf(call->reply.hint, sizeof(call->reply.hint), "%s", failure->hint);
     client->about = failure->about;
     client->path = failure->path;
 }

@@ -98,10 +98,15 @@ static void answer_call(struct peer *peer, int32_t stream_id)
     nghttp2_nv heads[] = {field(":status", answer->behaviour == FAKE_PLAIN_HTTP ? "503" : "200"),
                           field("content-type", "application/grpc"),
                           field("grpc-status", answer->status),
-                          field("grpc-message", answer->text)};
+                          field("grpc-message", answer->text),
+                          {0}};
 
     peer->server->calls++;
     switch (answer->behaviour) {
+    case FAKE_HINT:
+        heads[4] = field("decree-hint", (const char *)answer->body);
+        nghttp2_submit_response(peer->session, stream_id, heads, 5, NULL);
+        break;
     case FAKE_ANSWER:
         if (answer->body != NULL)
             nghttp2_submit_response(peer->session, stream_id, heads, 2, &body);

@@ -9,6 +9,7 @@
 
 enum fake_behaviour {
     FAKE_ANSWER = 1, /* with status, text and message */
+    FAKE_HINT,       /* fails with status and text; body is a string with a hint */
     FAKE_NO_HTTP2,   /* accepts, and says nothing, as a stopped process does */
     FAKE_GARBAGE,    /* accepts, and says what is no HTTP/2 */
     FAKE_NO_ANSWER,  /* takes the call, and never answers */

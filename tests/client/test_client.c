@@ -13,7 +13,7 @@
 
 #include <decree/error.h>
 
-#include "client.h"
+#include "client_inside.h"
 #include "fake_resolver.h"
 #include "fake_server.h"
 #include "silent_address.h"
@@ -246,6 +246,69 @@ static void test_what_is_sent_to_the_next_server(void **state)
     }
 }
 
+static void check_refusal(const struct fake_answer *answer, bool goes_on)
+{
+    struct fake_server *server = fake_server_start(answer);
+    struct client *client = open_client(fake_server_endpoint(server));
+    unsigned first_calls, second_calls;
+    int64_t revision;
+    char text[256];
+
+    assert_int_not_equal(put(client, &revision), GRPC_OK);
+    assert_false(client_may_have_written(client));
+    client_free(client);
+    fake_server_stop(server);
+    ask_two(answer, false, &first_calls, &second_calls, text, sizeof(text));
+    assert_int_equal(second_calls, goes_on);
+}
+
+static void test_a_refused_write_goes_to_the_next_server(void **state)
+{
+    static const char *const texts[] = {
+        "etcdserver: rpc not supported for learner",
+        "there is no connection available",
+        "decree: this cluster migrates, and cannot serve now; see `decree migrate --status`",
+        "decree: cannot ask etcd for the rights of this certificate; try again",
+        "decree: this member has not caught up with the cluster; ask another member",
+        "decree: this member hears no quorum, and a change needs one"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+        check_refusal(&(struct fake_answer){FAKE_ANSWER, "14", texts[i], NULL, 0}, true);
+}
+
+static void test_a_write_passes_a_full_disk_but_no_full_quota(void **state)
+{
+    static const char text[] = "etcdserver: mvcc: database space exceeded";
+    static const uint8_t hint[] = "The disk of this member is nearly full. Its store holds 1 MB.";
+
+    (void)state;
+    check_refusal(&(struct fake_answer){FAKE_ANSWER, "8", text, NULL, 0}, false);
+    check_refusal(&(struct fake_answer){FAKE_HINT, "8", text, hint, 0}, true);
+}
+
+/* The timer is due before the loop polls. Only a ping would wake a loop that blocks then. */
+static void test_a_wait_ends_if_its_time_is_up_between_two_polls(void **state)
+{
+    struct fake_server *server = fake_server_start(&good);
+    struct client *client = open_client(fake_server_endpoint(server));
+    const bool never = false;
+    uint64_t start_ns;
+    int64_t revision;
+
+    (void)state;
+    assert_int_equal(put(client, &revision), GRPC_OK);
+    client->keepalive_ms = client->keepalive_timeout_ms = TIMEOUT_MS;
+    start_ns = uv_hrtime();
+    for (int i = 0; i < 5; i++) {
+        client_wait_for(client, &never, 0);
+        assert_true(client_left_ms(start_ns, TIMEOUT_MS) > TIMEOUT_MS / 2);
+    }
+    assert_int_equal(put(client, &revision), GRPC_OK);
+    client_free(client);
+    fake_server_stop(server);
+}
+
 static void test_bad_messages_are_an_error(void **state)
 {
     static const uint8_t short_body[] = {0, 0, 0, 0, 9, 0x0a};
@@ -329,6 +392,9 @@ int main(void)
         cmocka_unit_test(test_next_address_is_tried_when_one_is_silent),
         cmocka_unit_test(test_what_a_server_said_is_told),
         cmocka_unit_test(test_what_is_sent_to_the_next_server),
+        cmocka_unit_test(test_a_refused_write_goes_to_the_next_server),
+        cmocka_unit_test(test_a_write_passes_a_full_disk_but_no_full_quota),
+        cmocka_unit_test(test_a_wait_ends_if_its_time_is_up_between_two_polls),
         cmocka_unit_test(test_bad_messages_are_an_error),
         cmocka_unit_test(test_endpoints_are_checked),
     };
