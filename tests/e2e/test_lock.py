@@ -7,6 +7,7 @@ import select
 import signal
 import socket
 import subprocess
+import sys
 import threading
 
 import grpc
@@ -217,6 +218,48 @@ def test_a_waiter_wins_only_with_the_oldest_key(single):
     end(held, signal.SIGTERM, 0)
     output, errors = last.communicate(timeout=SECONDS)
     assert (last.returncode, output) == (1, "") and "session is expired" in errors
+
+
+def test_a_lost_lock_is_no_success(single):
+    held = decree(single, "lock", "--ttl=6", "l", sys.executable, "-c", """if True:
+        import os, signal
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+        print(os.environ["ETCD_LOCK_KEY"], flush=True)
+        signal.sigtimedwait([signal.SIGTERM], 60)""")
+    decree(single, "lease", "revoke", held.stdout.readline().strip()[2:]).communicate(timeout=SECONDS)
+    assert "the lease has ended" in held.communicate(timeout=SECONDS)[1] and held.returncode == 1
+
+
+def run_ignoring(number, cluster, verb, *words):
+    return subprocess.run([*WITH_PARENT, DECREE, verb, "--endpoints", cluster.endpoints, *words], capture_output=True, text=True,
+                          preexec_fn=lambda: signal.signal(number, signal.SIG_IGN), timeout=SECONDS, check=False)
+
+
+def test_a_command_under_nohup_survives_a_hangup(single):
+    result = run_ignoring(signal.SIGHUP, single, "lock", "l", "sh", "-c", "kill -HUP $$ $PPID; echo alive")
+    assert (result.returncode, result.stdout) == (0, "alive\n")
+
+
+def test_a_status_arrives_if_the_parent_ignores_its_children(single):
+    assert run_ignoring(signal.SIGCHLD, single, "lock", "l", "sh", "-c", "exit 7").returncode == 7
+    assert "status 7" in run_ignoring(signal.SIGCHLD, single, "watch", "l/", "-p", "--rev=1", "--", "sh", "-c", "exit 7").stderr
+
+
+def test_a_signal_reaches_a_command_that_has_just_started(single):
+    for _ in range(50):
+        held = decree(single, "lock", "l", "sh", "-c", "kill $PPID; exec sleep 20 >&- 2>&-")
+        assert (held.communicate(timeout=SECONDS)[1], held.returncode) == ("", 128 + signal.SIGTERM)
+
+
+def test_a_short_lease_outlives_a_silent_server(single):
+    with contextlib.closing(LateProxy(single.nodes[0].client_port)) as proxy:
+        lease = decree(single, "lease", "grant", "6").communicate(timeout=SECONDS)[0].split()[1]
+        keeper = subprocess.Popen([*WITH_PARENT, DECREE, "lease", "keep-alive", lease, "--endpoints",
+                                   f"{proxy.endpoint},{single.endpoints}"], stdout=subprocess.PIPE, text=True)
+        assert "keepalived" in keeper.stdout.readline()
+        proxy.is_cut = True  # The relay ends, and the connections stay open.
+        assert "keepalived" in keeper.stdout.readline()
+        end(keeper, signal.SIGINT, 0)
 
 
 def test_a_lease_is_renewed_behind_the_proxy_of_etcd(single):

@@ -264,6 +264,14 @@ static int on_renewal(const struct lease_arguments *arguments,
     return *ret_ms == 0 ? tell_gone(arguments) : status;
 }
 
+/* A silent server must leave time to ask another one. ttl_ms is 0 until the first renewal. */
+static uint64_t renewal_timeout_ms(const struct client *client, uint64_t ttl_ms)
+{
+    bool is_short = ttl_ms > 0 && ttl_ms / 3 < RENEWAL_MS_MAX;
+
+    return is_short && client_endpoint_count(client) > 1 ? ttl_ms / 3 : RENEWAL_MS_MAX;
+}
+
 /* Renews the lease again and again. If a server does not answer, it keeps trying the other
  * servers for as long as the lease may still exist. But until the first renewal has succeeded,
  * it tries each server only once. */
@@ -278,7 +286,8 @@ static int keep_alive(const struct lease_arguments *arguments, struct client *cl
         command_end_on_signal();
     for (;;) {
         begun_ms = uv_hrtime() / 1000000u;
-        code = client_renew(client, arguments->lease, RENEWAL_MS_MAX, &response);
+        code = client_renew(client, arguments->lease, renewal_timeout_ms(client, good_ms),
+                            &response);
         if (code == GRPC_OK) {
             int status = on_renewal(arguments, response, &good_ms);
 

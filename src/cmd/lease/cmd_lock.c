@@ -103,18 +103,24 @@ static int lock_run(const struct lock_arguments *arguments, struct lock_session 
 {
     int error = set_environment(&session->claim) ? 0 : ENOMEM;
     int outcome;
-    pid_t pid;
+    pid_t pid = 0;
 
+    pthread_mutex_lock(&session->mutex);
     if (error == 0)
         error = user_program_start(arguments->program, environ, &session->old_signals, &pid);
+    if (error == 0)
+        session->program = pid;
+    pthread_mutex_unlock(&session->mutex);
     if (error != 0)
         return command_fail(etcdctl_status(NOT_STARTED, EXIT_FAILED),
                             "decree lock: cannot run '%s': %s\n", arguments->program[0],
                             strerror(error));
-    atomic_store(&session->program, pid);
     while (waitpid(pid, &outcome, 0) < 0)
         if (errno != EINTR)
             return EXIT_FAILED;
+    /* A program may end with 0 after the SIGTERM, although its work is not done. */
+    if (outcome == 0 && atomic_load(&session->is_lost))
+        return EXIT_FAILED;
     return WIFEXITED(outcome) ? WEXITSTATUS(outcome)
                               : etcdctl_status(SIGNALLED + WTERMSIG(outcome), UINT8_MAX);
 }

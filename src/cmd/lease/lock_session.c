@@ -31,16 +31,16 @@ static _Noreturn void revoke_and_exit(struct client *client, int64_t lease, int 
 
 static void lock_session_on_signal(struct lock_session *session, int number)
 {
-    int program = atomic_load(&session->program);
-
-    if (program > 0) {
-        (void)kill(program, number);
+    pthread_mutex_lock(&session->mutex);
+    if (session->program > 0) {
+        (void)kill(session->program, number);
     } else if (atomic_load(&session->held)) {
         revoke_and_exit(session->client, session->lease, EXIT_OK);
     } else {
         command_error("%s: a signal has ended the wait\n", session->command);
         revoke_and_exit(session->client, session->lease, EXIT_FAILED);
     }
+    pthread_mutex_unlock(&session->mutex);
 }
 
 /* Returns true if the server has refused the user. INVALID_ARGUMENT counts too, because a login
@@ -55,19 +55,20 @@ static bool lock_session_is_denied(enum grpc_status code)
  * without its lock. */
 static void on_lost(struct lock_session *session, enum grpc_status code)
 {
-    int program = atomic_load(&session->program);
-
+    pthread_mutex_lock(&session->mutex);
+    atomic_store(&session->is_lost, true);
     command_error("%s: %s\n", session->command,
                   lock_session_is_denied(code)
                       ? "the lease's renewal was refused"
                       : "the lease has ended: no server renewed it in time");
     if (code != GRPC_OK)
         (void)client_print_error(session->client, code);
-    if (program > 0)
-        (void)kill(program, SIGTERM);
-    fflush(stdout);
-    if (program <= 0)
+    if (session->program == 0) {
+        fflush(stdout);
         _Exit(EXIT_FAILED);
+    }
+    (void)kill(session->program, SIGTERM);
+    pthread_mutex_unlock(&session->mutex);
 }
 
 /* Handles signals until the given time. */
@@ -119,13 +120,17 @@ static void lock_session_keep(void *argument)
 
 /* Blocks the signals that lock_session_pause() waits for. Call it before libuv starts any
  * threads, so that they inherit the mask. It also resets signals that the process has inherited
- * as ignored, as a background job of a script does. */
+ * as ignored, as a background job of a script does. But SIGHUP stays ignored, for nohup. */
 static void take_signals(struct lock_session *session)
 {
     static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
+    struct sigaction hangup;
 
+    sigaction(SIGHUP, NULL, &hangup);
     sigemptyset(&session->signals);
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+        if (numbers[i] == SIGHUP && hangup.sa_handler == SIG_IGN)
+            continue;
         sigaddset(&session->signals, numbers[i]);
         signal(numbers[i], SIG_DFL);
     }
@@ -140,6 +145,7 @@ int lock_session_begin(struct lock_session *session, const struct client_setting
 
     assert(seconds > 0);
     *session = (struct lock_session){.settings = settings, .command = command, .seconds = seconds};
+    pthread_mutex_init(&session->mutex, NULL);
     take_signals(session);
     status = client_connect(settings, &session->client);
     if (status != EXIT_OK)

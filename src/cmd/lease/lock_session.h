@@ -12,6 +12,7 @@
 #ifndef DECREE_CMD_LOCK_SESSION_H
 #define DECREE_CMD_LOCK_SESSION_H
 
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdint.h>
@@ -28,8 +29,12 @@ struct lock_session {
     int64_t lease, seconds;
     struct client_claim claim; /* valid once the session has won the lock or the election */
     uv_thread_t thread;
-    _Atomic int program; /* the pid of the user's program; 0 if none runs */
-    atomic_bool held;    /* The session has won, so an end by a signal counts as success. */
+    /* This guards `program`, and is held while the program starts. The renewing thread holds it
+     * while it ends the process, so no program is left running without the lock. */
+    pthread_mutex_t mutex;
+    pid_t program;    /* the pid of the user's program; 0 if none runs */
+    atomic_bool held; /* The session has won, so an end by a signal counts as success. */
+    atomic_bool is_lost;
     sigset_t signals;
     sigset_t old_signals;
 };

@@ -36,6 +36,7 @@ int user_program_start(char **program, char **environment, const sigset_t *mask,
 
     if (error != 0)
         return error;
+    signal(SIGCHLD, SIG_DFL); /* If SIGCHLD were ignored, the exit status would be lost. */
     sigemptyset(&defaults);
     if (output_keeps_sigpipe()) {
         sigaddset(&defaults, SIGPIPE);
