@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_watch_history.c -- a watch that begins in the past costs only the history that it asks for. */
+/* test_watch_history.c -- a watch that begins in the past gets the history that it asks for, and
+ * costs no more than that. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "kv_build.h"
 #include "kv_help.h"
 #include "memory_backend.h"
 #include "watch_hub.h"
@@ -38,7 +40,7 @@ static int take_response(struct watch_stream *stream, const uint8_t *response, s
     return 0;
 }
 
-static unsigned turns_to_catch_up(int64_t first)
+static unsigned turns_to_catch_up(int64_t first, uint64_t events)
 {
     static const struct watch_sink SINK = {.send = take_response};
     const struct watch_request request = {
@@ -54,7 +56,7 @@ static unsigned turns_to_catch_up(int64_t first)
         tasks_turn(&tasks);
         watch_hub_stats(hub, &stats);
     }
-    assert_int_equal(stats.events - before.events, REVISIONS - first + 1);
+    assert_int_equal(stats.events - before.events, events);
     watch_stream_close(&stream);
     return turns;
 }
@@ -64,8 +66,33 @@ static void test_a_watch_of_recent_changes_does_not_wait_for_old_ones(void **sta
     (void)state;
     while (kv_revision(backend.kv) < REVISIONS)
         assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
-    assert_int_equal(turns_to_catch_up(REVISIONS - 10), 1);
-    assert_true(turns_to_catch_up(2) > 1);
+    assert_int_equal(turns_to_catch_up(REVISIONS - 10, 11), 1);
+    assert_true(turns_to_catch_up(2, REVISIONS - 1) > 1);
+}
+
+static void import(struct kv_bytes key, int64_t revision, int64_t sub, bool deleted)
+{
+    static const uint8_t value[100];
+    struct kv_change change = {{.key = key, .mod_revision = revision}, sub, deleted};
+
+    if (!deleted)
+        change.pair = (struct kv_pair){key, {value, sizeof(value)}, revision, revision, 1, 0};
+    assert_null(kv_build_change(backend.kv, &change));
+}
+
+/* In etcd, a txn may put a key between two deletions of all keys from some key on. The watch gets
+ * all three changes, and does not wait for the rest of the large revision. */
+static void test_an_imported_revision_may_change_a_key_after_its_deletion(void **state)
+{
+    (void)state;
+    kv_build_begin(backend.kv, 3, -1);
+    import(text("k"), 2, 0, false);
+    for (int64_t sub = 0; sub < 3; sub++)
+        import(text("k"), 3, sub, sub != 1);
+    for (int64_t sub = 3; sub < 30000; sub++)
+        import((struct kv_bytes){(const uint8_t *)&sub, sizeof(sub)}, 3, sub, false);
+    assert_int_equal(kv_next_large(backend.kv, 3, 3), 3);
+    assert_true(turns_to_catch_up(3, 3) < 10);
 }
 
 static int setup(void **state)
@@ -95,6 +122,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_watch_of_recent_changes_does_not_wait_for_old_ones),
+        TEST(test_an_imported_revision_may_change_a_key_after_its_deletion),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -87,6 +87,22 @@ bool kv_walk_is_current(const struct kv_walk *walk, struct kv_bytes key)
            place == walk->place;
 }
 
+bool kv_change_is_final(const struct kv *kv, const struct kv_change *change)
+{
+    struct horizon horizon = store_horizon(&kv->store, change->pair.mod_revision);
+    struct index_cursor cursor;
+    struct record last;
+    uint64_t place;
+    bool deleted;
+
+    if (!index_seek(&kv->index, change->pair.key, &cursor) ||
+        key_index_count(*index_at(&kv->index, &cursor), &kv->store, &horizon, &place, &deleted) ==
+            0)
+        return false;
+    store_read_head(&kv->store, place, &last);
+    return last.revision.sub == change->sub;
+}
+
 int64_t kv_keyless(const struct kv *kv)
 {
     return kv->keyless;

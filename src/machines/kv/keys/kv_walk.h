@@ -48,6 +48,10 @@ void kv_walk_add_value(const struct kv_walk *walk, struct kv_change *change);
 bool kv_walk_is_kept(const struct kv_walk *walk, struct kv_bytes key);
 bool kv_walk_is_current(const struct kv_walk *walk, struct kv_bytes key);
 
+/* Returns true if this change is the last one of its key within its revision, which must not be
+ * above kv_settled(). It searches the index. */
+bool kv_change_is_final(const struct kv *kv, const struct kv_change *change);
+
 /* Returns the revision of the store's change without a key, or 0 if it has none. `etcdutl snapshot
  * restore --bump-revision` leaves such a change in etcd's history. It is compacted, so no client
  * can read it, but etcd's hashes cover it for ever. */
