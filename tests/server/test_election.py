@@ -4,6 +4,7 @@ import http.client
 import json
 import random
 import threading
+import urllib.request
 
 import grpc
 import pytest
@@ -178,6 +179,23 @@ def test_observe(side):
     late.wait_for((b"e/abc", b"again"))
     for one in (observed, late):
         one.close()
+
+
+@pytest.mark.parametrize("puts, leader", [([b"e/a"], b"e/z"), ([b"e/a", b"e/b"], b"e/b"), ([b"e/c", b"e/b"], b"e/b")])
+def test_a_waiting_observer_gets_the_key_that_leads_after_a_txn(server, side, puts, leader):
+    """The first key that a txn puts does not lead if the txn deletes it again, or also puts a lower one."""
+    def is_watching():
+        with urllib.request.urlopen(f"http://127.0.0.1:{server.port}/metrics", timeout=SECONDS) as metrics:
+            return b"\netcd_debugging_mvcc_watcher_total 1\n" in metrics.read()
+
+    call = side.observe(b"e")
+    wait_until(is_watching, SECONDS, "the observer waits for a leader")
+    ops = [dict(request_put=dict(key=key)) for key in puts] + [dict(request_delete_range=dict(key=b"e/a"))]
+    request = messages.TxnRequest(success=[dict(request_txn=dict(success=[op])) for op in ops])
+    side.client.call("/etcdserverpb.KV/Txn", request, messages.TxnResponse, SECONDS)
+    side.client.put(b"e/z", b"")
+    assert next(call).kv.key == side.leader(b"e").kv.key == leader
+    call.cancel()
 
 
 def test_an_observer_who_does_not_read(side):

@@ -5,7 +5,7 @@
  *     READING    a linearizable read is under way ------------------------> SEARCHING
  *     SEARCHING  a leader has a key -> sends it --------------------------> FOLLOWING
  *                no key exists -------------------------------------------> AWAITING
- *     AWAITING   watches for a key under the prefix -> sends the first ---> FOLLOWING
+ *     AWAITING   watches for a key under the prefix -> sends the leader --> FOLLOWING
  *     FOLLOWING  watches the leader's key -> sends each value; deleted ---> READING
  *
  * The client gets all values of a leader, in order. As in etcd, it misses leaders that came and went
@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "index_leaf.h"
 #include "kept_call.h"
 #include "kv_propose.h"
 #include "lock_keys.h"
@@ -172,16 +173,41 @@ static void observer_follow(struct observer *observer, struct kv_bytes key, int6
     observer_schedule(observer, FOLLOWING);
 }
 
-static int observer_on_event(struct observer *observer, const struct event *event, int64_t revision)
+static void note_lowest_key(void *context, const struct kv_pair *pair)
 {
+    *(struct kv_bytes *)context = pair->key;
+}
+
+/* Handles a put while the election has no leader. A txn may put several keys, and delete some of
+ * them again. The keys that it leaves are equally old, so the lowest one leads. If the revision is
+ * compacted, the observer starts over with a read. */
+static int observer_on_candidate(struct observer *observer, const struct event *event)
+{
+    const struct kv_range_request request = {
+        .key = {observer->prefix.begin, observer->prefix.size},
+        .range_end = {observer->prefix.end, observer->prefix.size},
+        .limit = 1,
+        .revision = event->modified,
+        .keys_only = true,
+    };
+    struct kv_bytes leader = {NULL, 0};
+    struct kv_range_result result;
     int error;
 
-    if (observer->state == AWAITING) {
-        error = observer_send(observer, event->modified, event->kv, event->modified);
-        if (error == 0)
-            observer_follow(observer, event->key, event->modified + 1);
-        return error;
-    }
+    if (kv_range(observer_kv(observer), &request, note_lowest_key, &leader, &result) != KV_OK)
+        observer_schedule(observer, READING);
+    if (leader.size == 0 || key_compare(leader, event->key) != 0)
+        return 0;
+    error = observer_send(observer, event->modified, event->kv, event->modified);
+    if (error == 0)
+        observer_follow(observer, event->key, event->modified + 1);
+    return error;
+}
+
+static int observer_on_event(struct observer *observer, const struct event *event, int64_t revision)
+{
+    if (observer->state == AWAITING)
+        return observer_on_candidate(observer, event);
     if (event->deleted) {
         observer_schedule(observer, READING);
         return 0;
