@@ -72,7 +72,7 @@ bool kv_losses_begin(struct kv_losses *losses, struct kv_stores *stores, decree_
 void kv_losses_begin_at_gap(struct kv_losses *losses, struct kv_stores *stores)
 {
     losses_init(losses, stores, UINT64_MAX);
-    kv_doubts_note_loss(&losses->doubts, stores->kv);
+    kv_doubts_note_gap(&losses->doubts, stores->kv);
 }
 
 void kv_losses_apply(struct kv_losses *losses, const uint8_t *data, uint32_t size,

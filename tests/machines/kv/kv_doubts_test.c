@@ -338,6 +338,30 @@ static void a_put_that_lacks_its_lease_after_a_gap_is_named(void **state)
     kv_free(kv);
 }
 
+/* The gap had the revocation of the lease, so the put has failed originally. A loss of records
+ * hides no revocation. */
+static void a_put_that_finds_its_lease_after_a_gap_is_named(void **state)
+{
+    static struct story story;
+    struct kv_doubts doubts = {.name = note_doubt, .context = &story};
+    struct command put = {.op = COMMAND_PUT, .u.put = {.key = key_at(0), .lease = 1}};
+    struct kv *kv = kv_new(NULL);
+    struct kv_result result;
+    uint8_t data[64];
+
+    (void)state;
+    (void)apply(kv, &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {1, 60}});
+    command_encode(&put, data, command_size(&put));
+    kv_doubts_note_loss(&doubts, kv);
+    kv_doubts_apply(&doubts, kv, data, command_size(&put), &result);
+    assert_false(story.is_named[0]);
+    kv_doubts_note_gap(&doubts, kv);
+    kv_doubts_apply(&doubts, kv, data, command_size(&put), &result);
+    assert_true(story.is_named[0] && result.error == KV_OK);
+    kv_doubts_release(&doubts);
+    kv_free(kv);
+}
+
 /* The gap had a renewal that made the expiry void. Without it, the expiry deletes the key. */
 static void the_keys_of_a_lease_that_expires_after_a_gap_are_named(void **state)
 {
@@ -426,6 +450,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_key_is_as_before_or_named),
         cmocka_unit_test(a_put_that_lacks_its_lease_after_a_gap_is_named),
+        cmocka_unit_test(a_put_that_finds_its_lease_after_a_gap_is_named),
         cmocka_unit_test(the_keys_of_a_lease_that_expires_after_a_gap_are_named),
         cmocka_unit_test(the_keys_of_a_lease_whose_revocation_fails_after_a_gap_are_named),
         cmocka_unit_test(a_damaged_offset_does_not_pass_one_key_off_as_another),

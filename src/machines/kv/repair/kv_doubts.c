@@ -22,14 +22,15 @@ static bool doubts_have_revision(const struct kv_doubts *doubts, int64_t revisio
     return doubts->sure_revision != 0 && revision > doubts->sure_revision;
 }
 
-/* Returns true if the lease may exist only because the loss of a record has revived it. A put with
- * that lease may then succeed in the replay, although it failed originally. */
+/* Returns true if the lease may exist only because the loss of a record has revived it, or because
+ * a gap hides its end. A put with that lease may then succeed in the replay, although it failed
+ * originally. */
 static bool doubts_have_lease(const struct kv_doubts *doubts, const struct kv *kv, int64_t id)
 {
     struct kv_lease lease;
 
     return doubts->has_unknown_keys && id != 0 && kv_lease(kv, id, &lease) &&
-           lease.granted == KV_REVIVED_LEASE_SECONDS;
+           (doubts->has_gap || lease.granted == KV_REVIVED_LEASE_SECONDS);
 }
 
 static bool compare_is_doubtful(const struct kv_doubts *doubts,
@@ -151,6 +152,12 @@ void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv)
 {
     doubts->has_unknown_keys = true;
     doubts_note_shift(doubts, kv);
+}
+
+void kv_doubts_note_gap(struct kv_doubts *doubts, const struct kv *kv)
+{
+    doubts->has_gap = true;
+    kv_doubts_note_loss(doubts, kv);
 }
 
 void kv_doubts_apply(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data, size_t size,

@@ -8,7 +8,7 @@
  *   - the keys and revisions that it compares;
  *   - the revision at which it reads;
  *   - a key whose value or lease it keeps;
- *   - a lease that it names, and that the loss may have brought back;
+ *   - a lease that it names, and that the loss may have brought back, as a gap may do to any lease;
  *   - the number of earlier grants and renewals, if it lets a lease expire (kv_lease.c).
  *
  * After a loss, a command that fails is doubtful too, because a lost lease or right may be the cause.
@@ -19,7 +19,9 @@
  *                    other revisions than clients have seen.
  *
  * All keys that a doubtful command can write, in any branch, are reported. Every other key gets the same
- * values as originally, unless a lost write has changed it.
+ * values as originally, with two exceptions. A lost write may have changed it. Or the loss hides an alarm
+ * or a change of rights that has refused a write, so that this write succeeds now. That can be true of any
+ * write after a gap, so a report of them all would hide the keys that matter.
  */
 #ifndef DECREE_KV_KV_DOUBTS_H
 #define DECREE_KV_KV_DOUBTS_H
@@ -37,14 +39,16 @@ struct kv_doubts {
     struct allocator allocator;
     struct name_table keys; /* the keys that were reported; it owns their bytes */
     bool has_unknown_keys;  /* Keys that are not in `keys` may be wrong too. */
+    bool has_gap;           /* Commands may be lost, and not only records. */
     /* Revisions after this one may differ from those that clients have seen. It is 0 while all
      * revisions are certain. */
     int64_t sure_revision;
 };
 
-/* Notes a loss that may affect any key: either records whose keys are unknown, or the next commands
- * of the journal. */
+/* These note a loss that may affect any key: that of records whose keys are unknown, and that of
+ * the next commands of the journal. */
 void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv);
+void kv_doubts_note_gap(struct kv_doubts *doubts, const struct kv *kv);
 
 /* Works like kv_apply() on a complete store, and also reports the keys that the command may make
  * wrong. A command that needs a damaged value returns KV_DAMAGED. */
