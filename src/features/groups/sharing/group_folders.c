@@ -492,6 +492,25 @@ int group_folders_list(const struct group_folders *folders, struct group_names *
     return folders_list(folders, false, ret_names, ret_error);
 }
 
+/* Continues an interrupted removal at the start. The file "removing" must become durable, because
+ * the start drops the group's records from the shared journal. A damaged file, or an entry that
+ * unlink() refuses, such as a directory, concerns only this name, and its next use reports it. */
+static int folders_resume_removal(const struct group_folders *folders, const char *name,
+                                  struct store_error *error)
+{
+    char path[FS_PATH_MAX];
+    struct directory folder = {folders->fs, path, error};
+    int result;
+
+    group_folder_path(folders, name, path);
+    if ((result = directory_replace(&folder, REMOVING_NAME, NULL, 0)) != 0)
+        return result;
+    result = folder_finish_removal(folders, &folder, name);
+    if (result == DECREE_IO && (error->system_errno == EISDIR || error->system_errno == EPERM))
+        return 0;
+    return result == DECREE_CORRUPT ? 0 : result;
+}
+
 int group_folders_tidy(const struct group_folders *folders, struct store_error *ret_error)
 {
     struct group_names names = {.count = 0};
@@ -502,12 +521,8 @@ int group_folders_tidy(const struct group_folders *folders, struct store_error *
     if ((result = fs_make_directories(folders->fs, path)) != 0)
         return fs_fail(ret_error, result, "make directory", path);
     result = folders_list(folders, true, &names, ret_error);
-    for (size_t i = 0; result == 0 && i < names.count; i++) {
-        result = group_folder_remove(folders, names.names[i], ret_error);
-        /* The damage concerns only this name, and its next use reports it. */
-        if (result == DECREE_CORRUPT)
-            result = 0;
-    }
+    for (size_t i = 0; result == 0 && i < names.count; i++)
+        result = folders_resume_removal(folders, names.names[i], ret_error);
     free(names.names);
     return result;
 }

@@ -69,8 +69,8 @@ void group_folder_path(const struct group_folders *folders, const char *name, ch
 int group_folder_tidy(const struct group_folders *folders, const char *name,
                       struct store_error *ret_error);
 
-/* Completes all interrupted removals, except those that wait for a damaged file. Call it at the
- * start, when the data directory is locked. */
+/* Completes all interrupted removals, except those that meet a damaged file or an entry that cannot
+ * be deleted. Call it at the start, when the data directory is locked. */
 int group_folders_tidy(const struct group_folders *folders, struct store_error *ret_error);
 
 /* Lists the groups that exist, in the order of strcmp(). */
