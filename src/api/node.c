@@ -798,8 +798,15 @@ int decree_node_spin(struct decree_node *node, uint32_t spin_us)
 
 /* ---- the machine ---- */
 
+void node_publish_version(struct decree_node *node)
+{
+    if (node_of_thread == node && node->watch.host != NULL)
+        node->watch.version = host_machine_version(node->watch.host);
+}
+
 uint32_t decree_node_machine_version(struct decree_node *node)
 {
+    node_publish_version(node);
     return node->watch.version;
 }
 

@@ -12,6 +12,10 @@ bool node_is_loop_thread(const struct decree_node *node);
 
 void *node_machine_context(const struct decree_node *node);
 
+/* In a callback of the node, this updates the result of decree_node_machine_version(), which
+ * otherwise changes at the end of a turn. Elsewhere it does nothing. */
+void node_publish_version(struct decree_node *node);
+
 struct node_members *node_members_of(struct decree_node *node);
 
 /* Works like decree_node_close(), but not for a group. It calls on_closing on the loop thread, when

@@ -24,9 +24,13 @@
 /* A single uv_cond_timedwait() lasts at most this long. libuv adds the present time to the
  * timeout, and the sum must not overflow. */
 #define WAIT_NS_MAX (3600000 * MS_NS)
+/* The loop ends a hand-over in its first turn after the timeout, and refuses another one until
+ * then. So the caller waits for that turn, but at most this long, because the loop may be held up. */
+#define HAND_OVER_GRACE_MS 1000u
 
 struct waiter {
     uv_mutex_t lock;
+    struct decree_node *node;
     struct node_members *members;
     struct node_sleeper sleeper;
     uint64_t ends_ns;
@@ -58,6 +62,7 @@ static int waiter_new(struct waiter **ret_waiter, struct decree_node *node, uint
         free(waiter);
         return DECREE_NOMEM;
     }
+    waiter->node = node;
     waiter->members = node_members_of(node);
     list_init(&waiter->sleeper.link);
     waiter->ends_ns = timeout_ms < (UINT64_MAX - now_ns) / MS_NS ? now_ns + timeout_ms * MS_NS
@@ -80,6 +85,7 @@ static void waiter_finish(struct waiter *waiter, int error, bool takes, void *re
     struct node_waits *waits = &waiter->members->waits;
     bool is_abandoned;
 
+    node_publish_version(waiter->node);
     uv_mutex_lock(&waiter->lock);
     is_abandoned = waiter->is_abandoned;
     if (!is_abandoned && takes && waiter->take != NULL)
@@ -199,8 +205,11 @@ static void waiter_on_handed_over(void *argument, int error, decree_node_id lead
 
 int decree_node_hand_over_wait(struct decree_node *node, decree_node_id to, uint64_t timeout_ms)
 {
+    uint64_t wait_ms = timeout_ms < DECREE_FOREVER - HAND_OVER_GRACE_MS
+                           ? timeout_ms + HAND_OVER_GRACE_MS
+                           : DECREE_FOREVER;
     struct waiter *waiter;
-    int error = waiter_new(&waiter, node, timeout_ms);
+    int error = waiter_new(&waiter, node, wait_ms);
 
     if (error != 0)
         return error;

@@ -37,7 +37,7 @@ struct node_watch {
     struct hand_over hand_over;
     atomic_bool has_hand_over;
     struct node_orders orders;
-    _Atomic uint32_t version; /* the machine's version after the last turn */
+    _Atomic uint32_t version; /* the machine's version, for other threads */
     uv_mutex_t lock;
     uv_cond_t measured;
     /* The lock guards the following fields. */

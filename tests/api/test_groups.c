@@ -335,6 +335,22 @@ static void test_a_half_removed_group_leaves_no_settings(void **state)
     assert_int_equal(list.count, PROCESSES);
 }
 
+static void test_a_failed_removal_holds_up_no_other_group(void **state)
+{
+    (void)state;
+    open_alone_and_close();
+    assert_int_equal(mkdir(path_of("a.group/copy"), 0700), 0);
+    assert_int_equal(decree_group_remove(processes[0], "a", NULL), DECREE_IO);
+    close_process(0);
+    open_process(0);
+    expect_names(0, "");
+    assert_int_equal(try_open(0, &bs[0], "b", "n1", false), 0);
+    propose(&bs[0]);
+    assert_int_equal(try_open(0, &as[0], "a", "n1", false), DECREE_IO);
+    assert_int_equal(rmdir(path_of("a.group/copy")), 0);
+    open_alone_and_close();
+}
+
 static int fail_to_list(struct fs *fs, const char *path,
                         int (*entry)(void *context, const char *name), void *context)
 {
@@ -570,6 +586,16 @@ static void test_a_sleeping_group_replaces_its_leader(void **state)
     WAIT_UNTIL(leads(&as[(leader + 1) % PROCESSES]) || leads(&as[(leader + 2) % PROCESSES]));
 }
 
+/* The member reaches nobody, so it cannot lead. The first timeout is long enough for an idle group
+ * to fall asleep. */
+static void test_a_hand_over_can_be_repeated_after_its_timeout(void **state)
+{
+    (void)state;
+    assert_int_equal(try_open(0, &as[0], "a", NULL, false), 0);
+    for (int i = 0; i < 5; i++)
+        assert_int_equal(decree_node_hand_over_wait(as[0].node, 1, i == 0 ? 1000 : 5), DECREE_LOST);
+}
+
 static void ignore_outcome(void *argument, int error, decree_slot slot, void *result)
 {
     (void)argument, (void)error, (void)slot, (void)result;
@@ -752,12 +778,14 @@ int main(int argc, char **argv)
         TEST(test_a_half_removed_group_waits_for_its_life),
         TEST(test_a_half_removed_group_waits_for_its_former_life),
         TEST(test_a_half_removed_group_leaves_no_settings),
+        TEST(test_a_failed_removal_holds_up_no_other_group),
         TEST(test_an_unreadable_group_does_not_count_as_removed),
         TEST(test_a_founder_cannot_join_the_group_that_it_has_removed),
         TEST(test_a_token_tells_groups_of_one_name_apart),
         TEST(test_a_crash_in_the_first_open_leaves_no_group),
         TEST(test_machines_on_disk_share_threads_and_sleep),
         TEST(test_a_sleeping_group_replaces_its_leader),
+        TEST(test_a_hand_over_can_be_repeated_after_its_timeout),
         TEST(test_a_blocked_machine_holds_up_no_other_group),
         TEST(test_a_group_has_its_own_members),
         TEST(test_a_failed_sync_ends_all_groups),

@@ -158,7 +158,7 @@ static void expect_state(int at)
 {
     assert_int_equal(decree_node_read_wait(places[at].node, TIMEOUT_MS, NULL, NULL), 0);
     assert_int_equal(places[at].purse.sum, bed.sum);
-    WAIT_UNTIL(decree_node_machine_version(places[at].node) == bed.version);
+    assert_int_equal(decree_node_machine_version(places[at].node), bed.version);
 }
 
 static void expect_all(void)
@@ -300,6 +300,30 @@ static void a_cluster_switches_by_itself_when_the_last_member_can(void **state)
     note_switch(3);
     pay(2);
     expect_all();
+}
+
+/* Proposes again, until the machine has switched. Then it notes the version that the node reports. */
+static void propose_until_switched(void *argument, int error, decree_slot slot, void *result)
+{
+    (void)slot, (void)result;
+    if (error == 0 && places[0].purse.version == 2)
+        *(_Atomic uint32_t *)argument = decree_node_machine_version(places[0].node);
+    else if (error == 0)
+        (void)decree_node_propose(places[0].node, "x", 1, propose_until_switched, argument);
+}
+
+static void a_completion_sees_the_version_of_its_command(void **state)
+{
+    static _Atomic uint32_t reported;
+
+    (void)state;
+    bed.cluster = "n1";
+    start(0, 1, 2);
+    assert_int_equal(decree_node_propose(places[0].node, "x", 1, propose_until_switched, &reported),
+                     0);
+    switch_to(0, 2);
+    WAIT_UNTIL(reported != 0);
+    assert_int_equal(reported, 2);
 }
 
 static void a_version_is_dropped_after_a_switch_and_a_save(void **state)
@@ -564,6 +588,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         ALL(a_cluster_is_upgraded_rolled_back_and_switched),
         ALL(a_cluster_switches_by_itself_when_the_last_member_can),
+        WITH(a_completion_sees_the_version_of_its_command, no_folder),
         ALL(a_version_is_dropped_after_a_switch_and_a_save),
         NODES(a_member_that_joins_needs_only_the_version_in_force),
         NODES(a_member_that_has_dropped_the_version_in_force_cannot_join),
