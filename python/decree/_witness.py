@@ -18,6 +18,8 @@ import time
 import zlib
 from collections.abc import Callable
 
+from ._convert import to_path
+
 FILE_NAME = "python.witness"
 # The version of this package's digest. Only digests of equal versions are compared, and a program's own digest has another
 # version.
@@ -40,7 +42,7 @@ class Witness:
     def __init__(self, data_dir: object = None) -> None:
         self.path = ""
         if isinstance(data_dir, (str, bytes, os.PathLike)):
-            self.path = os.path.abspath(os.path.join(os.fsdecode(data_dir), FILE_NAME))
+            self.path = os.path.join(os.fsdecode(to_path("data_dir", data_dir)), FILE_NAME)
         self.awaited: tuple[int, int, bytes] | None = None  # the last run's note (slot, CRC, digest), until the replay reaches it
         self.is_behind = False  # True if the file does not have the latest state, because a note was skipped.
         self._last = 0, 0  # the slot and the CRC of the last command

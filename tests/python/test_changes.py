@@ -123,6 +123,21 @@ def test_a_replay_that_cannot_be_checked_says_so(tmp_path, monkeypatch, caplog, 
     assert re.findall(r"run (\d+) old call.* could not check", caplog.text) == count
 
 
+@pytest.mark.parametrize("data_dir", ["~/deep/a", "link/../a"])
+def test_the_note_is_in_the_folder_of_the_node(tmp_path, monkeypatch, data_dir):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "deep/er").mkdir(parents=True)
+    (tmp_path / "link").symlink_to("deep/er")
+    monkeypatch.setenv("BANK_FEE", "1")
+    with decree.Replicated(Bank(), data_dir=data_dir) as bank:
+        bank.node._session.before_close = lambda: None
+        bank.book()
+    monkeypatch.setenv("BANK_FEE", "7")
+    with pytest.raises(decree.VersionError, match="another state"):
+        decree.Replicated(Bank(), data_dir=data_dir).close()
+
+
 def test_the_note_catches_up_after_a_load(tmp_path, monkeypatch):
     monkeypatch.setenv("BANK_FEE", "1")
     monkeypatch.setattr(_witness, "CREDIT_SECONDS", -math.inf)
