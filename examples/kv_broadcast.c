@@ -72,8 +72,13 @@ struct request { /* of the main thread, which waits */
 static void put_delivered(void *argument, int error)
 {
     struct request *request = argument;
+    char key[LINE_MAX_BYTES];
 
-    printf("%s\n", error == 0 ? "stored" : decree_error_text(error));
+    snprintf(key, sizeof(key), "%.*s", (int)strcspn(request->key, " "), request->key);
+    if (error == 0 && find(request->store, key) == NULL)
+        printf("the key is too long, or the store is full\n");
+    else
+        printf("%s\n", error == 0 ? "stored" : decree_error_text(error));
     sem_post(&request->done);
 }
 
@@ -97,7 +102,9 @@ static void serve_line(struct store *store, char *line)
 
     line[strcspn(line, "\n")] = '\0';
     sem_init(&request.done, 0, 0);
-    if (strncmp(line, "put ", 4) == 0 && strchr(line + 4, ' ') != NULL) {
+    if (strlen(line) >= LINE_MAX_BYTES) {
+        error = DECREE_TOO_LARGE;
+    } else if (strncmp(line, "put ", 4) == 0 && strchr(line + 4, ' ') != NULL) {
         error = decree_broadcast_send(store->broadcast, line + 4, strlen(line + 4), put_delivered,
                                       &request);
     } else if (strncmp(line, "get ", 4) == 0) {
@@ -133,7 +140,8 @@ int main(int argc, char **argv)
     static struct store stores[MEMBERS_MAX];
     int members = argc == 3 ? 1 : MEMBERS_MAX, next = 0;
     struct decree_hub *hub = NULL;
-    char line[LINE_MAX_BYTES], data_dir[128];
+    char *line = NULL, data_dir[128];
+    size_t room = 0;
 
     if (argc == 3) {
         snprintf(data_dir, sizeof(data_dir), "kv-%s", argv[1]);
@@ -146,8 +154,9 @@ int main(int argc, char **argv)
     } else {
         return 1;
     }
-    while (fgets(line, sizeof(line), stdin) != NULL)
+    while (getline(&line, &room, stdin) >= 0)
         serve_line(&stores[next++ % members], line);
+    free(line);
     for (int i = 0; i < members; i++)
         decree_broadcast_close(stores[i].broadcast);
     decree_hub_free(hub);

@@ -47,6 +47,11 @@ class BroadcastExamplesTest(unittest.TestCase):
         self.assertEqual(self.run_one([KV], given).splitlines(),
                          ["stored", "1", "stored", "two words", "no such key", "write: put KEY VALUE, or get KEY"])
 
+    def test_kv_confirms_only_what_it_has_stored(self):
+        given = f"put {'k' * 64} 1\nput a {'v' * 300}\n" + "".join(f"put {i} 1\n" for i in range(1001)) + "put 0 2\n"
+        stored = [line == "stored" for line in self.run_one([KV], given).splitlines()]
+        self.assertEqual([i for i, is_stored in enumerate(stored) if not is_stored], [0, 1, 1002])
+
     def test_kv_over_tcp(self):
         cluster = ",".join(f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(free_ports(3)))
         commands = [[KV, f"n{i}", cluster] for i in (1, 2, 3)]
