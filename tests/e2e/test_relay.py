@@ -9,7 +9,9 @@ import pytest
 
 import rpc
 from rpc import messages
+from test_checkpoint import value_of
 from test_migrate import Sides, call, run
+from test_slab_files import SMALL_JOURNAL, fill, flip
 from wait import wait_until
 
 
@@ -180,3 +182,29 @@ def test_large_answers_take_little_memory(guarded):
         resource.prlimit(pid, resource.RLIMIT_DATA, (used + (32 << 20),) * 2)
     answer = call(guarded.client, "KV", "Txn", success=[{"request_range": {"key": b"large/", "range_end": b"large/9"}}] * 12)
     assert [[pair.value for pair in part.response_range.kvs] for part in answer.responses] == [values] * 12
+
+
+def test_damage_does_not_deny_a_write_that_etcd_has_made(tmp_path):
+    sides = Sides(tmp_path).start(*SMALL_JOURNAL)
+    try:
+        sides.start_etcd()
+        sides.migrate("--from", sides.url)
+        node = fill(sides.cluster)
+        sides.migrate("--cancel")
+        node.kill()
+        flip(node.data, value_of(7))
+        sides.cluster.started()
+        for lease in (1, 2):
+            call(sides.client, "Lease", "LeaseGrant", ID=lease, TTL=600)
+        channel = sides.client.connect()
+        campaign = channel.unary_unary("/v3electionpb.Election/Campaign")
+        campaign(field(1, b"chief") + bytes([2 << 3, 1]), 60)
+        second = campaign.future(field(1, b"chief") + bytes([2 << 3, 2]), 60)
+        wait_until(lambda: sides.etcd_client.range(b"chief/2").count == 1, 60, "the second candidate waits in etcd")
+        with pytest.raises(rpc.Failure, match="is damaged"):
+            sides.client.hash_kv(0)
+        sides.etcd_client.delete(b"chief/1")
+        assert second.code() == grpc.StatusCode.UNKNOWN and "is damaged" in second.details(), second.details()
+    finally:
+        sides.stop_etcd()
+        sides.cluster.close()

@@ -131,6 +131,7 @@ void passage_send(struct passage *passage)
         return;
     }
     passage->is_sent = true;
+    call->has_proposed = !passage->is_stream && !call_method(call)->is_repeatable;
     passage->attempt = relay_migration(passage->relay)->attempt;
     passage->has_end = false;
     grpc_lift_own_deadline(call);
