@@ -199,6 +199,8 @@ def test_clients_of_etcd_prevent_the_cut_over(sides):
                           stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as command:
         wait_until(lambda: sides.etcd_client.put(b"city", b"Oslo") and command.poll() is not None, 60, "the command ends")
         assert command.returncode == 1 and "still calls" in command.stderr.read()
+    refusal = sides.decree("migrate", "--finish", status=1)
+    assert "can be finished" in refusal.stderr and "still calls" in refusal.stdout
     sides.migrate("--cancel")
     sides.client.put(b"city", b"Lima")
     assert sides.etcd_client.range(b"city").kvs[0].value == b"Lima"

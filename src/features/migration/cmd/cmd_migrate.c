@@ -48,6 +48,7 @@ struct run {
     struct migrate_arguments arguments;
     struct client *client;
     Decree__V1__MigrationReport *report; /* the latest report of the cluster */
+    uint64_t failed_order; /* the order that had failed before this command began; 0: none */
     /* This is the client of etcd. It owns the source, which has etcd's addresses and credentials. */
     struct remote remote;
     char line[MIGRATE_LINE_BYTES]; /* the last line of progress that was printed */
@@ -329,7 +330,9 @@ static int conclude(struct run *run, const char *goals, const char *otherwise)
     await_count_of_pause(run);
     if (is_in(run, goals))
         return show(run);
-    return refuse(run, run->report->failure[0] != '\0' ? run->report->failure : otherwise);
+    if (run->report->failure[0] == '\0' || run->report->order == run->failed_order)
+        return refuse(run, otherwise);
+    return refuse(run, run->report->failure);
 }
 
 static bool lacks_proof(const struct run *run)
@@ -684,6 +687,7 @@ static int carry_out(struct run *run)
         code = GRPC_UNIMPLEMENTED;
     if (code != GRPC_OK)
         return fail_call(run, code);
+    run->failed_order = run->report->failure[0] != '\0' ? run->report->order : 0;
     /* Check that all addresses belong to one etcd. A new migration skips this, because check_etcd()
      * does it. */
     if (run->remote.url_count > 1 && (arguments->to != NULL || !is_in(run, "none passing")) &&
