@@ -265,6 +265,13 @@ void grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text
     grpc_stream_end(call, status, text);
 }
 
+void grpc_refuse(struct grpc_call *call, enum grpc_status status, const char *text)
+{
+    if (call->counted)
+        call->server->counters.methods[call->method_index].refused[status]++;
+    grpc_fail(call, status, text);
+}
+
 void grpc_fail_unknown(struct grpc_call *call, const char *reason)
 {
     char text[GRPC_ERROR_TEXT_BYTES_MAX];
@@ -275,7 +282,7 @@ void grpc_fail_unknown(struct grpc_call *call, const char *reason)
 
 void grpc_fail_malformed(struct grpc_call *call)
 {
-    grpc_fail(call, GRPC_INTERNAL, "grpc: error unmarshalling request: malformed message");
+    grpc_refuse(call, GRPC_INTERNAL, "grpc: error unmarshalling request: malformed message");
 }
 
 void grpc_fail_not_implemented(struct grpc_call *call)
@@ -292,7 +299,7 @@ void grpc_fail_too_large(struct grpc_call *call, size_t size)
 
     (void)snprintf(text, sizeof(text), "grpc: received message larger than max (%zu vs. %u)", size,
                    call->server->options.message_bytes_max);
-    grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, text);
+    grpc_refuse(call, GRPC_RESOURCE_EXHAUSTED, text);
 }
 
 void grpc_log_refused(const struct grpc_call *call, const char *reason)
@@ -458,7 +465,7 @@ void grpc_stream_half_close(struct grpc_call *call)
     if (call->method->stream->half_close != NULL)
         call->method->stream->half_close(call);
     else if (!call->has_message)
-        grpc_fail(call, GRPC_INTERNAL, "unexpected EOF");
+        grpc_refuse(call, GRPC_INTERNAL, "unexpected EOF");
 }
 
 void grpc_stream_resume(struct grpc_call *call)

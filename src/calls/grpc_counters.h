@@ -19,6 +19,7 @@
 #define GRPC_VERSIONS_MAX 16u
 #define GRPC_VERSION_BYTES 24u
 
+struct grpc_call;
 struct grpc_server;
 
 struct grpc_method_counters {
@@ -26,6 +27,7 @@ struct grpc_method_counters {
     bool is_stream;
     uint64_t started, received, sent; /* started calls, received messages, and sent messages */
     uint64_t handled[GRPC_STATUSES];  /* the finished calls, by status */
+    uint64_t refused[GRPC_STATUSES];  /* the part of `handled` that grpc_refuse() has ended */
     struct histogram handling_ms;
     struct histogram failed_ms; /* the durations of the calls whose status is not OK */
 };
@@ -37,6 +39,10 @@ struct grpc_version_counters {
     char version[GRPC_VERSION_BYTES];
     uint64_t unary, stream; /* the numbers of unary calls and of streams */
 };
+
+/* Works like grpc_fail(), and also counts the call as refused. Use it if the request is wrong or
+ * lacks a right, but clients expect a status that otherwise means a failure of the server. */
+void grpc_refuse(struct grpc_call *call, enum grpc_status status, const char *text);
 
 /* Returns the counters of the method with this index, from 0, or NULL past the last one. They are
  * borrowed until grpc_server_free(). */

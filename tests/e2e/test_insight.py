@@ -14,7 +14,7 @@ import grpc
 import pytest
 
 import rpc
-from callers import OK, PASSWORD, Caller
+from callers import ENDED, OK, PASSWORD, READ, Caller, outcome
 from certificates import Authority
 from client_commands import SECONDS, TIMEOUTS, Commands, Running, environment
 from nodes import DECREE
@@ -228,6 +228,58 @@ def test_streams_that_fail_are_named(make_cluster):
     assert "calls of Lock/Lock" in wait_until(found, 60, "the method is named")
 
 
+def findings_of_calls(caller):
+    """Returns the severity and the text of each finding about calls that have failed or were refused."""
+    found = post(caller, "insight/diagnose")[1].get("findings", [])
+    return [(each["severity"], each["text"]) for each in found if each["kind"] == "calls_fail"]
+
+
+def test_streams_that_lose_a_right_count_as_refused(make_cluster):
+    root = Caller(make_cluster(1, ["--bcrypt-cost", "4"]).started().nodes[0].endpoint).enable()
+    ann = root.user("ann", (READ, b"a", b"b"))
+    watches = [ann.send("Watch/Watch", create_request=dict(key=b"a")) for _ in range(10)]
+    assert all(next(each).created for each in watches)
+    root.revoke("ann")
+    assert [outcome(each) for each in watches] == [ENDED] * 10
+    assert findings_of_calls(root) == [
+        ("notice", "n1 refused 10 of 10 calls of Watch/Watch within a minute, last with Unavailable.")]
+    assert re.search(r'^grpc_server_handled_total.*"Unavailable".* 10$', root.http("/metrics").read().decode(), re.M)
+
+
+@pytest.mark.parametrize("size, status", [(1, "Internal"), (3 << 20, "ResourceExhausted")])
+def test_malformed_and_oversized_requests_count_as_refused(make_cluster, size, status):
+    caller = Caller(make_cluster(1).started().nodes[0].endpoint)
+    for _ in range(10):
+        with pytest.raises(grpc.RpcError):
+            caller.channel.unary_unary("/etcdserverpb.KV/Put")(b"\xff" * size, timeout=SECONDS)
+    assert findings_of_calls(caller) == [("notice", f"n1 refused 10 of 10 calls of KV/Put within a minute, last with {status}.")]
+
+
+@pytest.mark.parametrize("method", ["Lock/Lock", "Election/Campaign"])
+def test_a_wait_that_its_client_gives_up_is_no_failure(make_cluster, method):
+    caller = Caller(make_cluster(1).started().nodes[0].endpoint)
+    holder, *waiters = [caller.call("Lease/LeaseGrant", TTL=600).ID for _ in range(4)]
+    caller.call(method, name=b"name", lease=holder)
+    for lease in waiters:
+        caller.deliver(method, name=b"name", lease=lease).cancel()
+    wait_until(lambda: caller.count("handled", method) == 4, 60, "the waits have ended")
+    assert findings_of_calls(caller) == []
+
+
+def test_a_large_deletion_names_no_key_of_another_operation(make_cluster):
+    caller = Caller(make_cluster(1).started().nodes[0].endpoint)
+    put, small = dict(request_put=dict(key=b"other")), dict(request_delete_range=dict(key=b"other"))
+    large = dict(request_delete_range=dict(key=b"a/", range_end=b"a0"))
+    untrue = [dict(key=b"absent", version=1)]
+    for txn in (dict(success=[put, large]),
+                dict(compare=untrue, success=[put], failure=[dict(request_txn=dict(success=[large]))]),
+                dict(compare=untrue, success=[small], failure=[large])):
+        caller.call("KV/Txn", success=[dict(request_put=dict(key=b"a/%d" % i)) for i in range(100)])
+        caller.call("KV/Txn", **txn)
+    texts = [each["text"] for each in post(caller, "insight/events")[1]["events"] if each["kind"] == "large_deletion"]
+    assert [each.partition(" with ")[2] for each in texts] == ['Txn from "a/".', 'Txn from "a/".', "Txn."]
+
+
 def test_one_stall_is_one_event_at_any_level_of_the_log(make_cluster):
     cluster = make_cluster(3, ["--log-level", "error", "--election-ms", "2500"])
     cluster.start()
@@ -364,6 +416,13 @@ def test_fixed_members_of_0_3_0_are_probed_by_revoking_no_lease(fixed):
     decree("diagnose")
     for member in fixed:
         assert member.calls == [(name, b"") for name in ("Diagnose", "Diagnose", "Probe", "LeaseRevoke", "Diagnose")]
+
+
+def test_events_blames_no_follower_for_the_clock_of_a_fixed_leader(fixed):
+    fixed[0].answers["Diagnose"].now_at_ms += 3_600_000
+    for member in fixed:
+        member.answers["Events"] = insights.EventsReport()
+    assert "The clocks of n2 and n1 differ by about 60 min" in Commands("--endpoints", fixed[0].endpoint)("events")
 
 
 def test_status_has_a_row_for_each_fixed_member(fixed):

@@ -2,6 +2,7 @@
 /* rights.c -- checks that a call's user has the rights that the call needs; see rights.h. */
 #include "rights.h"
 
+#include "grpc_counters.h"
 #include "kept_call.h"
 #include "services.h"
 
@@ -184,8 +185,8 @@ bool rights_remain(struct grpc_call *call)
 
 void rights_end_stream(struct grpc_call *call)
 {
-    grpc_stream_end(call, GRPC_UNAVAILABLE,
-                    "decree: the rights of this stream have changed; open it again");
+    grpc_refuse(call, GRPC_UNAVAILABLE,
+                "decree: the rights of this stream have changed; open it again");
 }
 
 /* ---- work without a call ---- */

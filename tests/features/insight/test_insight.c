@@ -569,11 +569,11 @@ static void a_replaced_connection_counts_only_while_heartbeats_pass(void **state
 
 static bool all_calls_are_grave(const char *path, uint32_t status)
 {
-    uint64_t handled[GRPC_STATUSES] = {0};
+    struct grpc_method_counters method = {.path = path};
     struct call_failures failures = {.period = 0};
 
-    handled[status] = 200;
-    call_failures_take(&failures, path, strstr(path, "Watch") != NULL, handled, 1000);
+    method.handled[status] = 200;
+    call_failures_take(&failures, &method, strstr(path, "Watch") != NULL, 1000);
     return call_failures_are_grave(&failures, CALL_FAILED, 5000) ||
            call_failures_are_grave(&failures, CALL_REFUSED, 5000);
 }
@@ -593,21 +593,23 @@ static void no_status_hides_that_all_puts_fail(void **state)
 
 static void failures_are_grave_until_calls_are_served_again(void **state)
 {
-    uint64_t handled[GRPC_STATUSES] = {[GRPC_OK] = 100000, [GRPC_PERMISSION_DENIED] = 50};
+    struct grpc_method_counters method = {
+        .path = "/etcdserverpb.KV/Put",
+        .handled = {[GRPC_OK] = 100000, [GRPC_PERMISSION_DENIED] = 50}};
     struct call_failures failures = {.period = 0};
 
     (void)state;
-    call_failures_take(&failures, "/etcdserverpb.KV/Put", false, handled, 1000);
+    call_failures_take(&failures, &method, false, 1000);
     assert_false(call_failures_are_grave(&failures, CALL_FAILED, 1000));
-    handled[GRPC_CANCELLED] = 3;
-    call_failures_take(&failures, "/etcdserverpb.KV/Put", false, handled, 9000);
+    method.handled[GRPC_CANCELLED] = 3;
+    call_failures_take(&failures, &method, false, 9000);
     assert_true(call_failures_are_grave(&failures, CALL_FAILED, 30000));
-    handled[GRPC_OK]++;
-    call_failures_take(&failures, "/etcdserverpb.KV/Put", false, handled, 30000);
+    method.handled[GRPC_OK]++;
+    call_failures_take(&failures, &method, false, 30000);
     assert_false(call_failures_are_grave(&failures, CALL_FAILED, 30000));
     assert_int_equal(call_failures_count(&failures, CALL_FAILED), 3);
     assert_int_equal(call_failures_count(&failures, CALL_REFUSED), 50);
-    call_failures_take(&failures, "/etcdserverpb.KV/Put", false, handled, 70000);
+    call_failures_take(&failures, &method, false, 70000);
     assert_int_equal(call_failures_count(&failures, CALL_FAILED), 0);
 }
 

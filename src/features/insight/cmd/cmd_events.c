@@ -15,7 +15,7 @@
 #define LIMIT_DEFAULT 50u
 /* Equal events of two members within this time are shown as one. */
 #define SAME_EVENT_MS 2000u
-/* The command warns of a member's clock that is off by more than this. */
+/* The command warns of members' clocks that differ by more than this. */
 #define SKEW_MS 10000u
 #define MINUTE_MS 60000u
 
@@ -303,14 +303,19 @@ static int figures_print(const struct survey_member *member)
 
 static void warn_of_clocks(const struct survey *survey, const Decree__V1__Diagnosis *best)
 {
+    const char *best_name = "";
+
+    for (size_t i = 0; i < survey->count; i++)
+        if (survey->members[i].diagnosis == best)
+            best_name = survey->members[i].name.text;
     for (size_t i = 0; i < survey->count; i++) {
         const Decree__V1__Diagnosis *diagnosis = survey->members[i].diagnosis;
         uint64_t now_ms = diagnosis != NULL ? diagnosis->now_at_ms : best->now_at_ms;
         uint64_t skew_ms = 2 * larger(now_ms, best->now_at_ms) - now_ms - best->now_at_ms;
 
         if (skew_ms > SKEW_MS + 2 * survey->settings.client.timeout_ms)
-            printf("The clock of %s is about %s off, so its events are out of order.\n",
-                   survey->members[i].name.text, shown_time(skew_ms * 1000).text);
+            printf("The clocks of %s and %s differ by about %s, so events are out of order.\n",
+                   survey->members[i].name.text, best_name, shown_time(skew_ms * 1000).text);
     }
 }
 

@@ -21,12 +21,12 @@ static bool is_ordinary_answer(const char *path, enum grpc_status status)
 }
 
 /* Classifies a call as served, failed or refused. A cancelled call counts as failed, because
- * clients cancel when they time out. If is_stream is set, it counts as served, because
+ * clients cancel when they time out. If may_wait is set, it counts as served, because
  * cancelling is the usual end of a stream, and of the wait for a lock. */
-static enum call_end call_end_of(const char *path, bool is_stream, enum grpc_status status)
+static enum call_end call_end_of(const char *path, bool may_wait, enum grpc_status status)
 {
     if (is_ordinary_answer(path, status) ||
-        (is_stream && (status == GRPC_CANCELLED || status == GRPC_DEADLINE_EXCEEDED)))
+        (may_wait && (status == GRPC_CANCELLED || status == GRPC_DEADLINE_EXCEEDED)))
         return CALL_SERVED;
     if (status == GRPC_CANCELLED || status == GRPC_DEADLINE_EXCEEDED ||
         status == GRPC_UNAVAILABLE || status == GRPC_RESOURCE_EXHAUSTED ||
@@ -35,29 +35,39 @@ static enum call_end call_end_of(const char *path, bool is_stream, enum grpc_sta
     return CALL_REFUSED;
 }
 
-void call_failures_take(struct call_failures *failures, const char *path, bool is_stream,
-                        const uint64_t handled[GRPC_STATUSES], uint64_t now_ms)
+static void call_failures_add(struct call_failures *failures, enum call_end end,
+                              enum grpc_status status, uint64_t count, uint64_t now_ms)
+{
+    if (count == 0)
+        return;
+    failures->ends[failures->period % PERIODS][end] += (uint32_t)count;
+    failures->latest[end] = status;
+    failures->last_ms[end] = now_ms;
+    failures->in_row[end] += count;
+    if (end == CALL_SERVED)
+        failures->in_row[CALL_FAILED] = failures->in_row[CALL_REFUSED] = 0;
+}
+
+void call_failures_take(struct call_failures *failures, const struct grpc_method_counters *method,
+                        bool may_wait, uint64_t now_ms)
 {
     uint64_t period = now_ms / PERIOD_MS;
 
     for (uint64_t age = 0; age < period - failures->period && age < PERIODS; age++)
         memset(failures->ends[(period - age) % PERIODS], 0, sizeof(failures->ends[0]));
     failures->period = period;
-    if (memcmp(handled, failures->handled, sizeof(failures->handled)) == 0)
+    if (memcmp(method->handled, failures->handled, sizeof(failures->handled)) == 0)
         return;
-    for (uint32_t status = 0; status < GRPC_STATUSES; status++) {
-        uint64_t count = handled[status] - failures->handled[status];
-        enum call_end end = call_end_of(path, is_stream, (enum grpc_status)status);
+    for (uint32_t i = 0; i < GRPC_STATUSES; i++) {
+        enum grpc_status status = (enum grpc_status)i;
+        uint64_t count = method->handled[i] - failures->handled[i];
+        uint64_t refused = method->refused[i] - failures->refused[i];
 
-        if (count == 0)
-            continue;
-        failures->handled[status] = handled[status];
-        failures->ends[period % PERIODS][end] += (uint32_t)count;
-        failures->latest[end] = (enum grpc_status)status;
-        failures->last_ms[end] = now_ms;
-        failures->in_row[end] += count;
-        if (end == CALL_SERVED)
-            failures->in_row[CALL_FAILED] = failures->in_row[CALL_REFUSED] = 0;
+        failures->handled[i] = method->handled[i];
+        failures->refused[i] = method->refused[i];
+        call_failures_add(failures, call_end_of(method->path, may_wait, status), status,
+                          count - refused, now_ms);
+        call_failures_add(failures, CALL_REFUSED, status, refused, now_ms);
     }
 }
 

@@ -19,7 +19,7 @@ enum call_end {
 /* Counts the outcomes of one method's calls. It is all zero at first. */
 struct call_failures {
     /* These are the server's counters, as call_failures_take() has last seen them. */
-    uint64_t handled[GRPC_STATUSES];
+    uint64_t handled[GRPC_STATUSES], refused[GRPC_STATUSES];
     /* How many calls have ended in each way, for each period of the last minute. */
     uint32_t ends[PERIODS][CALL_REFUSED + 1];
     /* For each enum call_end, this is the status of the latest call that has ended so. */
@@ -31,11 +31,11 @@ struct call_failures {
 };
 
 /*
- * Adds the calls that have ended since the last call of this function. `path` names the method, as in
- * "/etcdserverpb.KV/Put".
+ * Adds the calls that have ended since the last call of this function. may_wait says that the method's
+ * calls may last as long as their clients like, as streams and the waits for locks do.
  */
-void call_failures_take(struct call_failures *failures, const char *path, bool is_stream,
-                        const uint64_t handled[GRPC_STATUSES], uint64_t now_ms);
+void call_failures_take(struct call_failures *failures, const struct grpc_method_counters *method,
+                        bool may_wait, uint64_t now_ms);
 
 uint64_t call_failures_count(const struct call_failures *failures, enum call_end end);
 

@@ -55,7 +55,7 @@ static void insight_note_deletion(const struct grpc_call *call, int64_t revision
     if (client[0] != '\0')
         request.size = grpc_request_head(call, &request.data);
     if (request.size > 0)
-        request = request_keys_find(call_method(call)->keys, request).key;
+        request = request_keys_deleted(call_method(call)->keys, request);
     if (request.size > 0)
         key = shown_bytes(request.data, request.size);
     (void)snprintf(subject, sizeof(subject), "%" PRId64, revision);
@@ -235,8 +235,8 @@ static void follow_calls(struct insight *insight, uint64_t now_ms)
 
     for (size_t i = 0; (method = grpc_method_counters(insight->calls, i)) != NULL; i++)
         if (!method_table[i].observes && method->started > 0)
-            call_failures_take(&insight->failures[i], method_table[i].path, method->is_stream,
-                               method->handled, now_ms);
+            call_failures_take(&insight->failures[i], method, method_table[i].stream != NULL,
+                               now_ms);
 }
 
 /* ---- findings that begin ---- */

@@ -72,6 +72,44 @@ struct request_keys request_keys_find(enum method_keys place, struct kv_bytes me
     return (struct request_keys){{NULL, 0}, {NULL, 0}};
 }
 
+/* Counts the deletions in both branches of a txn, and sets *key to the key of the last one. A txn
+ * that is cut off or nested too deeply counts as several. */
+static size_t count_deletions(struct kv_bytes txn, unsigned depth, struct kv_bytes *key)
+{
+    struct reader reader;
+    size_t count = 0;
+
+    if (txn.size == 0)
+        return 0;
+    reader_init(&reader, txn.data, txn.size);
+    while (count < 2 && reader_left(&reader) > 0) {
+        uint64_t tag = read_varint(&reader), size = read_varint(&reader);
+        struct kv_bytes op = {reader.at, (size_t)size};
+
+        if (reader.failed || (tag & 7) != 2 || size > reader_left(&reader) ||
+            depth == TXN_DEPTH_MAX)
+            return 2;
+        reader.at += size;
+        if (tag >> 3 != TXN_SUCCESS && tag >> 3 != TXN_FAILURE)
+            continue;
+        if (field_of(op, OP_DELETE_RANGE).size > 0) {
+            *key = keys_of(field_of(op, OP_DELETE_RANGE), true).key;
+            count++;
+        }
+        count += count_deletions(field_of(op, OP_TXN), depth + 1, key);
+    }
+    return count;
+}
+
+struct kv_bytes request_keys_deleted(enum method_keys place, struct kv_bytes message)
+{
+    struct kv_bytes key = {NULL, 0};
+
+    if (place != METHOD_HAS_TXN)
+        return request_keys_find(place, message).key;
+    return count_deletions(message, 0, &key) == 1 ? key : (struct kv_bytes){NULL, 0};
+}
+
 static bool is_digit(uint8_t byte)
 {
     return byte >= '0' && byte <= '9';

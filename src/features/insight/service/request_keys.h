@@ -18,6 +18,10 @@ struct request_keys {
  * request has no keys. */
 struct request_keys request_keys_find(enum method_keys place, struct kv_bytes message);
 
+/* Returns the key at which a request's deletion begins. It is empty for a txn with several
+ * deletions, because the request does not show which of them have deleted anything. */
+struct kv_bytes request_keys_deleted(enum method_keys place, struct kv_bytes message);
+
 /*
  * Returns the beginning that similar keys share: "/registry/pods/", "jobs/" for jobs/17/state,
  * "session:" for session:ab, "key" for key17. It is empty only for an empty key.
