@@ -43,6 +43,18 @@ def test_demo_shows_that_nothing_is_lost(tmp_path):
     assert processes_with(str(tmp_path)) == []
 
 
+def test_demo_ignores_the_settings_of_a_real_member(tmp_path):
+    environment = dict(demo_environment(tmp_path), ETCD_LISTEN_METRICS_URLS="http://127.0.0.1:2381")
+    result = subprocess.run([DECREE, "demo"], env=environment, capture_output=True, text=True, timeout=60)
+    assert (result.returncode, os.listdir(tmp_path)) == (0, []), result.stdout + result.stderr
+
+
+def test_demo_works_under_a_parent_that_ignores_sigchld(tmp_path):
+    result = subprocess.run([DECREE, "demo"], env=demo_environment(tmp_path), capture_output=True, text=True, timeout=60,
+                            preexec_fn=lambda: signal.signal(signal.SIGCHLD, signal.SIG_IGN))
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
 def test_demo_says_why_it_can_not_run(tmp_path):
     result = subprocess.run([DECREE, "demo"], env=demo_environment(tmp_path / "nowhere"), capture_output=True, text=True,
                             timeout=60)

@@ -700,6 +700,7 @@ static void watch_signals(void)
     sigaction(SIGHUP, &action, NULL);
     action.sa_handler = SIG_IGN;
     sigaction(SIGPIPE, &action, NULL);
+    signal(SIGCHLD, SIG_DFL); /* If SIGCHLD were ignored, the nodes' exit statuses would be lost. */
 }
 
 static const char doc[] =

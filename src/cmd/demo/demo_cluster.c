@@ -18,6 +18,7 @@
 
 #include <uv.h>
 
+#include "environment.h"
 #include "pid_file.h"
 #include "run_folder.h"
 
@@ -121,6 +122,23 @@ static bool write_pid_file(const char *path)
            fcntl(file.descriptor, F_SETFD, 0) == 0;
 }
 
+/* Removes the variables of `decree serve` from a child's environment. They describe the user's own
+ * member, whose ports and certificates a node of the demo must not use. */
+static void forget_settings(void)
+{
+    char **kept = environ;
+
+    for (char **entry = environ; *entry != NULL; entry++) {
+        size_t size;
+        const char *name = environment_entry_name(*entry, &size);
+
+        if (strncmp(name, "ETCD_", strlen("ETCD_")) != 0 &&
+            strncmp(name, "DECREE_", strlen("DECREE_")) != 0)
+            *kept++ = *entry;
+    }
+    *kept = NULL;
+}
+
 /* Runs in the child between fork() and exec(), so it may make only calls that are safe there.
  * pid_path is NULL unless the node is to outlive its parent. */
 static void become_node(int log, const char *pid_path, pid_t parent, char **arguments)
@@ -139,6 +157,7 @@ static void become_node(int log, const char *pid_path, pid_t parent, char **argu
     }
     if (dup2(log, STDOUT_FILENO) < 0 || dup2(log, STDERR_FILENO) < 0)
         _exit(127);
+    forget_settings();
     execv("/proc/self/exe", arguments);
     _exit(127);
 }
