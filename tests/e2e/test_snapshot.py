@@ -302,6 +302,18 @@ def test_the_fallback_with_the_highest_revision_is_saved(make_cluster, tmp_path)
     assert b"needle" not in (tmp_path / "file").read_bytes()
 
 
+def test_a_named_pipe_stays_open_for_the_fallback(single, tmp_path):
+    pipe, silent = tmp_path / "pipe", f"127.0.0.1:{free_ports(1)[0]}"
+    os.mkfifo(pipe)
+    with subprocess.Popen([DECREE, "snapshot", "save", pipe, "--endpoints", silent, "--fallback", single.endpoints]) as process:
+        try:
+            data = pipe.read_bytes()
+            assert data[-32:] == hashlib.sha256(data[:-32]).digest()
+            assert process.wait(60) == 0
+        finally:
+            process.kill()
+
+
 def test_rotation_warns_of_a_file_outside_its_pattern(make_cluster, tmp_path):
     node = make_cluster(1).started().nodes[0]
     for name in ("backup", "db-1"):

@@ -71,6 +71,9 @@ struct saving {
     uint8_t sum[SHA256_BYTES];
     bool all_came, sum_came, sum_is_right;
     int write_status;
+    /* A failed attempt has left its pipe open for the fallback, because the reader of a named pipe
+     * takes a close for the end of the data. */
+    bool holds_pipe;
 };
 
 static error_t snapshot_save_parse_option(int key, char *argument, struct argp_state *state)
@@ -185,17 +188,21 @@ static void print_saved(const struct saving *saving, const struct save_arguments
 
 static int save_once(struct saving *saving, const struct save_arguments *arguments)
 {
+    bool is_open = saving->holds_pipe;
     int status;
 
-    *saving = (struct saving){.sha256 = sha256_new()};
+    *saving = (struct saving){.target = is_open ? saving->target : (struct snapshot_target){0},
+                              .sha256 = sha256_new()};
     if (saving->sha256 == NULL)
         return command_fail(EXIT_FAILED, "decree snapshot save: out of memory\n");
-    status = snapshot_target_open(&saving->target, arguments->file);
+    status = is_open ? EXIT_OK : snapshot_target_open(&saving->target, arguments->file);
     if (status == EXIT_OK) {
         status = receive(saving, arguments);
         if (status == EXIT_OK && arguments->pattern != NULL && saving->target.part[0] != '\0')
             status = snapshot_series_check_name(saving->target.path, saving->target.part);
-        status = snapshot_target_close(&saving->target, status);
+        saving->holds_pipe = status == EXIT_UNAVAILABLE && saving->target.part[0] == '\0';
+        if (!saving->holds_pipe)
+            status = snapshot_target_close(&saving->target, status);
     }
     sha256_free(saving->sha256);
     return status;
