@@ -5,6 +5,7 @@ import base64
 import hashlib
 import http.client
 import json
+import signal
 
 import pytest
 
@@ -16,9 +17,9 @@ from wait import wait_until
 class Stream:
     """A POST whose answer is read line by line."""
 
-    def __init__(self, server, path, body):
+    def __init__(self, server, path, body, headers=None):
         self.connection = http.client.HTTPConnection("127.0.0.1", server.port, timeout=30)
-        self.connection.request("POST", path, json.dumps(body))
+        self.connection.request("POST", path, json.dumps(body), headers or {})
         self.response = self.connection.getresponse()
         assert self.response.headers["Transfer-Encoding"] == "chunked"
         assert self.response.headers["Content-Type"] == "application/json"
@@ -87,6 +88,25 @@ def test_an_error_is_a_line(start):
     assert answer["error"]["http_code"] == 503
     assert answer["error"]["message"] == "etcdserver: request timed out"
     assert answer["error"]["http_status"] == "Service Unavailable"
+
+
+@pytest.mark.parametrize("reads", [True, False])
+def test_the_error_waits_for_a_client_that_is_behind(start, reads):
+    server = start("election=50")
+    web = Web(server)
+    for number in range(8):
+        web.good("/v3/kv/put", {"key": text(b"k%d" % number), "value": text(bytes(1_000_000))})
+    keys = {"key": text(b"k"), "range_end": text(b"l")}
+    stream = Stream(server, "/v3/watch", {"create_request": {**keys, "prev_kv": True}}, {"Grpc-Metadata-Hasleader": "true"})
+    assert stream.next()["result"]["created"]
+    web.good("/v3/kv/deleterange", keys)
+    assert stream.response.peek(1)
+    server.process.send_signal(signal.SIGUSR1)
+    wait_until(lambda: read(server)["grpc_server_handled_total"].value(grpc_method="Watch") == 1, 20, "the watch fails")
+    if reads:
+        assert len(stream.next()["result"]["events"]) == 8
+        assert [line["error"]["message"] for line in iter(stream.next, None)] == ["etcdserver: no leader"]
+    stream.close()
 
 
 @pytest.mark.parametrize("path, body, service", [

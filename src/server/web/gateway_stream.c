@@ -28,10 +28,11 @@
 struct gateway_stream {
     struct gateway *gateway;
     struct http_call *call;
-    struct grpc_local *local;
+    struct grpc_local *local; /* NULL once the method has ended */
     const ProtobufCMessageDescriptor *output;
     bool has_head;
     struct gateway_pieces pieces;
+    struct byte_buffer error_line; /* the last line, while it waits for the client to read */
 };
 
 static void on_writable(struct http_call *call, void *context);
@@ -54,19 +55,14 @@ static void put_text(struct byte_buffer *out, const char *text)
     byte_buffer_append(out, text, strlen(text));
 }
 
-/* Sends a line, and frees it. Returns FULL if the client has not read the earlier ones. If memory
- * has run out, it breaks the connection, because a missing line would be worse. */
-static int send_line(struct gateway_stream *stream, struct byte_buffer *line)
+/* Sends a line. Returns false if the client has not read the earlier ones. If memory has run out,
+ * it breaks the connection, because a missing line would be worse. */
+static bool send_line(struct gateway_stream *stream, const struct byte_buffer *line)
 {
-    int error = 0;
-
-    byte_buffer_append(line, "\n", 1);
-    if (line->failed)
-        http_stream_break(stream->call);
-    else
-        error = http_stream_write(stream->call, line->data, line->size);
-    byte_buffer_release(line);
-    return error;
+    if (!line->failed)
+        return http_stream_write(stream->call, line->data, line->size) != DECREE_FULL;
+    http_stream_break(stream->call);
+    return true;
 }
 
 static int on_message(void *context, const uint8_t *message, size_t size)
@@ -76,6 +72,7 @@ static int on_message(void *context, const uint8_t *message, size_t size)
     struct byte_buffer line = {0};
     const ProtobufCMessage *decoded = protobuf_c_message_unpack(
         stream->output, &gateway->arena.allocator, size, message);
+    bool is_taken;
 
     send_head_once(stream, GRPC_OK);
     put_text(&line, "{\"result\":");
@@ -83,9 +80,11 @@ static int on_message(void *context, const uint8_t *message, size_t size)
         protobuf_json_write(&line, decoded);
     else
         line.failed = true;
-    put_text(&line, "}");
+    put_text(&line, "}\n");
     arena_reset(&gateway->arena);
-    return send_line(stream, &line) == DECREE_FULL ? DECREE_FULL : 0;
+    is_taken = send_line(stream, &line);
+    byte_buffer_release(&line);
+    return is_taken ? 0 : DECREE_FULL;
 }
 
 static int on_line_piece(void *context, struct grpc_call *sender, const struct grpc_piece *piece)
@@ -109,34 +108,48 @@ static void put_error(struct byte_buffer *line, enum grpc_status status, const c
     protobuf_json_write_string(line, text);
     put_text(line, ",\"http_status\":");
     protobuf_json_write_string(line, http_reason(http_status));
-    snprintf(numbers, sizeof(numbers), ",\"code\":%d,\"details\":[]}}", (int)status);
+    snprintf(numbers, sizeof(numbers), ",\"code\":%d,\"details\":[]}}\n", (int)status);
     put_text(line, numbers);
+}
+
+static void gateway_stream_free(struct gateway_stream *stream)
+{
+    gateway_pieces_release(&stream->pieces);
+    byte_buffer_release(&stream->error_line);
+    free(stream);
+}
+
+static void gateway_stream_end(struct gateway_stream *stream)
+{
+    http_stream_end(stream->call);
+    gateway_stream_free(stream);
 }
 
 static void on_ended(void *context, enum grpc_status status, const char *text)
 {
     struct gateway_stream *stream = context;
-    struct byte_buffer line = {0};
 
+    stream->local = NULL;
     send_head_once(stream, status);
     if (stream->pieces.is_unfinished) {
         http_stream_break(stream->call);
     } else if (status != GRPC_OK) {
-        put_error(&line, status, text);
-        /* If the client is not reading, this last line with the error is lost. */
-        (void)send_line(stream, &line);
+        put_error(&stream->error_line, status, text);
+        if (!send_line(stream, &stream->error_line))
+            return; /* on_writable() tries again */
     }
-    http_stream_end(stream->call);
-    gateway_pieces_release(&stream->pieces);
-    free(stream);
+    gateway_stream_end(stream);
 }
 
 static void on_writable(struct http_call *call, void *context)
 {
-    const struct gateway_stream *stream = context;
+    struct gateway_stream *stream = context;
 
     assert(stream->call == call);
-    grpc_local_writable(stream->local);
+    if (stream->local != NULL)
+        grpc_local_writable(stream->local);
+    else if (send_line(stream, &stream->error_line))
+        gateway_stream_end(stream);
 }
 
 static void on_gone(struct http_call *call, void *context)
@@ -144,9 +157,9 @@ static void on_gone(struct http_call *call, void *context)
     struct gateway_stream *stream = context;
 
     assert(stream->call == call);
-    grpc_local_cancel(stream->local);
-    gateway_pieces_release(&stream->pieces);
-    free(stream);
+    if (stream->local != NULL)
+        grpc_local_cancel(stream->local);
+    gateway_stream_free(stream);
 }
 
 static const struct grpc_local_events LOCAL_EVENTS = {on_message, on_ended};
