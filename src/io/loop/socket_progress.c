@@ -21,6 +21,15 @@ uint64_t socket_waiting(const uv_tcp_t *socket)
     return os_tcp_waiting(socket_of(socket));
 }
 
+/* libuv's queue counts too, because unix sockets and some systems report no acknowledgements. */
+bool socket_has_moved(const uv_tcp_t *socket, uint64_t *mark)
+{
+    uint64_t before = *mark;
+
+    *mark = socket_acked(socket) - uv_stream_get_write_queue_size((const uv_stream_t *)socket);
+    return *mark != before;
+}
+
 void socket_keep_alive(uv_tcp_t *socket, unsigned interval_s)
 {
     if (uv_tcp_keepalive(socket, 1, interval_s) == 0)

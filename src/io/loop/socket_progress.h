@@ -8,6 +8,7 @@
 #ifndef DECREE_LOOP_SOCKET_PROGRESS_H
 #define DECREE_LOOP_SOCKET_PROGRESS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include <uv.h>
@@ -18,6 +19,9 @@ uint64_t socket_acked(const uv_tcp_t *socket);
 
 /* Returns the bytes that the kernel has taken and the other machine has not acknowledged. */
 uint64_t socket_waiting(const uv_tcp_t *socket);
+
+/* Returns true if the output has moved since the last call with this `mark`, which begins as 0. */
+bool socket_has_moved(const uv_tcp_t *socket, uint64_t *mark);
 
 /* Turns TCP keepalive on, as etcd does. An idle connection is probed at this interval, and ends
  * after nine probes without an answer. With libuv's own setting, unanswered probes are repeated

@@ -341,6 +341,24 @@ def test_an_idle_connection_is_closed(start):
         assert connection.is_closed()
 
 
+def test_an_empty_line_begins_no_request(start):
+    server = start("request=500", "idle=1500")
+    with Connection(server.port) as connection:
+        assert connection.ask(post("/echo", b"abc") + b"\r\n") == (200, b"abc")
+        assert connection.file.read() == b""
+
+
+def test_a_slow_reader_is_kept(start):
+    server = start("unread=1500")
+    with Connection(server.port, receive_bytes=8192) as connection, Connection(server.port) as pacer:
+        connection.send(request("/flood?100000"))
+        connection.head()
+        for _ in range(35):
+            assert connection.chunk()
+            pacer.ask(request("/later?100"))
+        assert pacer.ask(request("/counters"))[1].split()[0] == b"0"
+
+
 def test_who_does_not_read_is_left(start):
     server = start("unread=1000")
     with Connection(server.port, receive_bytes=8192) as connection, Connection(server.port) as watcher:

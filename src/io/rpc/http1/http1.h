@@ -47,7 +47,7 @@ struct http1_limits {
     /* The limit for the unsent bytes of a stream, or of pipelined answers. The default is 1 MiB. */
     size_t unsent_bytes_max;
     uint32_t request_ms; /* the time for a request to arrive; default 30,000 */
-    uint32_t unread_ms;  /* the time for the client to read an answer; default 30,000 */
+    uint32_t unread_ms;  /* how long the client may read nothing; default 30,000 */
     uint32_t idle_ms;    /* the time between two requests; default 120,000 */
 };
 

@@ -169,11 +169,8 @@ void http1_connection_flush(struct http1_connection *connection)
  * used. */
 static size_t step(struct http1_connection *connection, const uint8_t *bytes, size_t size)
 {
-    size_t taken;
+    size_t taken = http1_parse(connection, bytes, size);
 
-    if (!connection->begun)
-        connection->since_ms = uv_now(connection->server->loop);
-    taken = http1_parse(connection, bytes, size);
     if (connection->wrong_status != 0 && connection->reader.outcome != HTTP1_READ_MORE)
         http1_answer_wrong(connection);
     else if (connection->whole)

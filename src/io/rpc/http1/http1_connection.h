@@ -82,7 +82,8 @@ struct http1_connection {
     unsigned wrong_status; /* the HTTP status for a faulty request, or 0 */
     char wrong[HTTP_REFUSAL_BYTES];
     uint64_t since_ms;    /* when the request began, or the last one ended */
-    uint64_t progress_ms; /* when the socket last accepted output */
+    uint64_t progress_ms; /* when the output last moved */
+    uint64_t mark;        /* for socket_has_moved() */
     bool begun, whole;    /* `begun`: the request has begun to arrive; `whole`: it is complete */
     bool keep_alive;      /* the connection stays open after this answer */
     /* The client speaks HTTP/1.0, which has no chunked encoding. */

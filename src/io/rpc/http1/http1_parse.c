@@ -54,10 +54,13 @@ static int add_text(struct http1_connection *connection, const char *bytes, size
     return add_to_head(connection, bytes, size);
 }
 
+/* Begins a request. The parser skips empty lines before it, so they leave a connection idle. */
 static int on_begin(void *context)
 {
     struct http1_connection *connection = context;
 
+    connection->begun = true;
+    connection->since_ms = uv_now(connection->server->loop);
     byte_buffer_reset(&connection->head, KEPT_BYTES_MAX);
     assert(connection->body.size == 0);
     connection->call.request = (struct http_request){0};
@@ -198,7 +201,6 @@ size_t http1_parse(struct http1_connection *connection, const uint8_t *bytes, si
     struct http1_reader *reader = &connection->reader;
     size_t taken = http1_reader_feed(reader, bytes, size);
 
-    connection->begun = true;
     if (reader->outcome == HTTP1_READ_WHOLE) {
         connection->whole = true;
         connection->keep_alive = reader->head.major == 1 && reader->keeps_alive;

@@ -9,6 +9,8 @@
 
 #include <decree/error.h>
 
+#include "socket_progress.h"
+
 /* Time limits are checked at this interval, and more often while the server closes. */
 #define TIMER_MS 1000u
 #define CLOSING_TIMER_MS 50u
@@ -53,6 +55,8 @@ static void check_time_limits(struct http1_connection *connection, uint64_t now_
 
     if (connection->closing)
         return;
+    if (unread && socket_has_moved(&connection->channel->tcp, &connection->mark))
+        connection->progress_ms = now_ms;
     if (unread && now_ms - connection->progress_ms >= limits->unread_ms) {
         http_port_log_dropped(&connection->server->port, &connection->peer,
                               "the client does not read its answer");
