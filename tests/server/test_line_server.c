@@ -432,6 +432,32 @@ static void test_finish_does_not_wait_for_ever(void **state)
     close(client);
 }
 
+/* The client reads slowly while the time limit ends two other connections, one after the other. */
+static void test_finish_waits_for_a_slow_reader(void **state)
+{
+    struct bed *bed = *state;
+    int client = dial(bed);
+    char bytes[65536];
+    ssize_t got = 1, size;
+
+    assert_int_equal(setsockopt(client, SOL_SOCKET, SO_RCVBUF, &(int){65536}, sizeof(int)), 0);
+    say(client, "last 20000000\n");
+    expect(client, "x");
+    for (int i = 0; i < 2; i++) {
+        int idle = dial(bed);
+
+        say(idle, "finish\n");
+        while (uv_sem_trywait(&bed->one_closed) != 0)
+            got += recv(client, bytes, 8, 0);
+        expect(idle, "bye\n");
+        close(idle);
+    }
+    while ((size = recv(client, bytes, sizeof(bytes), 0)) > 0)
+        got += size;
+    assert_int_equal(got, 20000000);
+    close(client);
+}
+
 /* He sends no more, waits for an answer that does not come, and then is gone without a word. */
 static void test_who_is_gone_while_he_waits_is_noticed(void **state)
 {
@@ -499,6 +525,7 @@ int main(void)
         TEST(test_the_end_of_the_clients_side_comes_after_his_lines),
         TEST(test_finish_and_drop),
         TEST(test_finish_does_not_wait_for_ever),
+        TEST(test_finish_waits_for_a_slow_reader),
         TEST(test_who_is_gone_while_he_waits_is_noticed),
         TEST(test_more_connections_than_allowed_are_turned_away),
         TEST(test_close_with_connections_of_all_kinds),

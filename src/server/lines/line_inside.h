@@ -76,6 +76,7 @@ struct line_connection {
     bool shut; /* all output and the end of file are written */
     bool closing;
     uint64_t finish_at_ms;
+    uint64_t mark; /* for socket_has_moved() */
 };
 
 #endif

@@ -636,6 +636,17 @@ void line_server_flush(struct line_server *server)
     }
 }
 
+/* Returns true if a finishing connection is out of time. The time restarts while its client reads. */
+static bool finish_is_late(struct line_connection *connection)
+{
+    uint64_t now_ms = uv_now(connection->server->loop);
+
+    if (line_unread(connection) > 0 &&
+        socket_has_moved(&connection->channel.tcp, &connection->mark))
+        connection->finish_at_ms = now_ms + connection->server->limits.finish_ms;
+    return now_ms >= connection->finish_at_ms;
+}
+
 /* Closes two kinds of connections: finishing ones whose client does not read its last answers,
  * and those whose client has gone while it was waiting for an answer. */
 static void check_waiting(void *context)
@@ -646,7 +657,7 @@ static void check_waiting(void *context)
     for (struct list_link *link = server->connections.next; link != &server->connections;
          link = link->next) {
         struct line_connection *connection = list_owner(link, struct line_connection, link);
-        bool late = connection->finishing && uv_now(server->loop) >= connection->finish_at_ms;
+        bool late = connection->finishing && finish_is_late(connection);
 
         waiting = waiting || connection->finishing || connection->ended;
         if (late || (connection->ended && line_connection_is_gone(connection)))

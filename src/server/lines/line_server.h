@@ -60,7 +60,7 @@ struct line_limits { /* 0 takes the default */
     uint32_t line_bytes_max; /* without the newline; default 64 KiB */
     /* While more output than this is unread, no input is read. The default is 1 MiB. */
     uint32_t unread_bytes_max;
-    uint32_t finish_ms; /* how long the client may take to read the last output; default 10 s */
+    uint32_t finish_ms; /* how long the client may read nothing of the last output; default 10 s */
 };
 
 uint32_t line_server_connections_default(void);
