@@ -189,6 +189,14 @@ def test_without_the_option_there_is_no_port(cluster):
     assert "failpoints" not in cluster.nodes[0].text_of_log()
 
 
+def test_crash_logs_its_reason(make_cluster):
+    node = make_cluster(1, ["--failpoints", "127.0.0.1:0"]).started().nodes[0]
+    with pytest.raises(ConnectionError):
+        control(node, "crash")
+    assert node.wait() == -signal.SIGKILL
+    assert ' reason="the command crash"\n' in node.text_of_log()
+
+
 def test_a_web_page_cannot_send_commands(make_cluster):
     node = make_cluster(1, ["--failpoints", "127.0.0.1:0"]).started().nodes[0]
     port = int(re.search(r"failpoints=127\.0\.0\.1:(\d+)", node.text_of_log())[1])

@@ -124,7 +124,7 @@ enum failpoint_harm failpoints_take_harm(struct failpoints *failpoints)
 
 void failpoints_crash(struct failpoints *failpoints)
 {
-    log_warn(failpoints->options.logger, "crash", "node=%s reason=\"the command crash",
+    log_warn(failpoints->options.logger, "crash", "node=%s reason=\"the command crash\"",
              failpoints->options.name);
     kill_self();
 }
