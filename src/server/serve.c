@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "auth_state.h"
 #include "base_annex.h"
 #include "base_image.h"
 #include "console.h"
@@ -613,8 +614,17 @@ static const char *restart_reason(const struct member *member, int error)
     return NULL;
 }
 
-/* Runs the member once, and sets *reason if it must start again. The function may set
- * options->has_tried_votes. */
+/* Drops --reset-root-password once the password has been proposed. At a restart within this process,
+ * the file may be gone, or root may have a newer password. */
+static void forget_used_password(const struct member *member, struct settings *settings)
+{
+    if (member->front != NULL &&
+        etcd_services(etcd_front_services(member->front))->auth->root_hash == NULL)
+        settings->root_password_file = NULL;
+}
+
+/* Runs the member once, and sets *reason if it must start again. The function updates `options` for
+ * that start. */
 static int serve_once(struct serve_options *options, struct process_features *features,
                       const char **reason, char *error_text)
 {
@@ -640,6 +650,7 @@ static int serve_once(struct serve_options *options, struct process_features *fe
         error = member_run(member, error_text);
         *reason = restart_reason(member, error);
         options->has_tried_votes = member->store.is_used_up;
+        forget_used_password(member, &options->settings);
     } else {
         (void)start_report_end(&member->start_report);
         serve_stop(member);

@@ -169,6 +169,28 @@ def test_rot_in_memory_is_mended_from_the_folder_until_it_is_too_frequent(make_c
     assert "test the memory" in node.text_of_log()
 
 
+@pytest.mark.parametrize("keeps_file", [False, True])
+def test_a_repair_does_not_reset_the_password_again(make_cluster, tmp_path, keeps_file):
+    options, file = [*OPTIONS, "--corrupt-check-time", "100ms", "--bcrypt-cost", "4"], tmp_path / "password"
+    single = make_cluster(1, options).started()
+    node, = single.nodes
+    etcdctl(node.endpoint, "user", "add", "root:lost")
+    node.terminate()
+    file.write_text("temporary\n")
+    node.start(single.spec, [*options, "--reset-root-password", str(file)])
+    wait_for_line(node, "warn root_password_reset")
+    if not keeps_file:
+        file.unlink()
+    single.wait_for_leader()
+    wait_for_agreement(node)
+    harm(node, "flip", node)
+    wait_until(lambda: node.text_of_log().count("ready name=") == 3 or not node.is_running(), 60, "the repair ends")
+    assert node.is_running(), node.text_of_log()
+    single.wait_for_leader()
+    wait_for_agreement(node)
+    assert node.text_of_log().count("warn root_password_reset") == 1
+
+
 def test_a_repair_does_not_force_a_new_cluster_again(make_cluster):
     options = [*OPTIONS, "--corrupt-check-time", "100ms"]
     single = make_cluster(1, options).started()
