@@ -113,6 +113,20 @@ def test_an_empty_cluster_begins_only_on_request(replicas):
     replicas.stay_empty(0, 1)
 
 
+def test_a_waiting_replica_listens_on_all_its_peer_urls(replicas):
+    second, replicas.count = replicas.nodes[1], 2
+    replicas.arguments.append(f"--listen-peer-urls=http://{second.peer},http://127.0.0.12:{replicas.port}")
+    replicas.run(1)
+    replicas.logs(1, "replica_waits")
+    for address in second.peer, f"127.0.0.12:{replicas.port}":
+        with urllib.request.urlopen(f"http://{address}/roster", timeout=SECONDS) as answer:
+            assert answer.read().startswith(b"no data: db-1=")
+    replicas.arguments.pop()
+    replicas.run(0)
+    replicas.voters(0, 1)
+    assert "peer_url_unused" not in second.text_of_log()
+
+
 def request(replicas, *flags):
     return subprocess.run([DECREE, "serve", "--request-founding", f"--auto-join=db-{{n}}=127.0.0.1{{n}}:{replicas.port}",
                            "--replicas=1", *flags], cwd=replicas.folder, capture_output=True, text=True, timeout=SECONDS)

@@ -10,6 +10,7 @@
 #include "replica_marks.h"
 #include "replica_wait.h"
 #include "serve.h"
+#include "serve_listen.h"
 #include "start.h"
 #include "system_ports.h"
 
@@ -147,10 +148,13 @@ static int replica_await(const struct serve_options *options, struct replica_rou
 {
     const struct cluster_member *self = &options->cluster.members[options->self - 1];
     const struct serve_address *given = options->peers.count > 0 ? &options->peers.list[0] : NULL;
+    struct peer_address more[SERVE_ADDRESSES_MAX];
     struct replica_wait_options wait = {.round = round,
                                         .network = peer_network_find(options->settings.transport),
                                         .listen_host = given != NULL ? given->host : self->host,
                                         .listen_port = given != NULL ? given->port : self->port,
+                                        .more_listen = more,
+                                        .more_listen_count = serve_more_peers(options, more),
                                         .logger = options->logger};
     struct serve_tls tls;
     int error;

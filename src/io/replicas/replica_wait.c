@@ -183,6 +183,8 @@ static void waiting_listen(struct waiting *waiting, const char *host)
                                          .self = waiting->round->self + 1,
                                          .listen_host = host,
                                          .listen_port = options->listen_port,
+                                         .more_listen = options->more_listen,
+                                         .more_listen_count = options->more_listen_count,
                                          .roster = &waiting->source,
                                          .tls = options->tls};
 

@@ -14,6 +14,8 @@ struct replica_wait_options {    /* all borrowed */
     enum peer_network network;
     const char *listen_host;
     uint16_t listen_port;
+    const struct peer_address *more_listen; /* further addresses, used if that is possible */
+    uint32_t more_listen_count;
     struct tls_policy tls; /* The TLS context must have no open connection and no tls_watch. */
     const struct logger *logger;
 };
