@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "etcd_config_file.h"
 #include "serve_arguments.h"
 #include "serve_settings.h"
 #include "shared_flags.h"
@@ -176,6 +177,24 @@ static void a_new_member_gets_the_same_rules(void **state)
         " --transport http --election-ms 500 --max-request-bytes 33554432 --public-member-list --console=false");
 }
 
+static void a_new_member_gets_the_times_of_a_file_with_a_unit(void **state)
+{
+    char text[SHARED_FLAGS_BYTES];
+
+    (void)state;
+    options_of("");
+    assert_int_equal(etcd_config_file_parse(&flags, "etcd.yml",
+                                            "grpc-keepalive-interval: 30000000000\n"
+                                            "grpc-keepalive-timeout: 5s\n",
+                                            sentence),
+                     0);
+    assert_int_equal(serve_settings_read(&settings, &flags, sentence), 0);
+    shared_flags_write(&settings.options, &flags, text);
+    serve_flags_release(&flags);
+    assert_int_equal(options_of(text)->settings.ping_interval_ms, 30000);
+    assert_int_equal(settings.options.settings.ping_timeout_ms, 5000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +204,7 @@ int main(void)
         cmocka_unit_test(members_allow_plaintext_only_on_request),
         cmocka_unit_test(flags_for_users_reach_the_options),
         cmocka_unit_test(a_new_member_gets_the_same_rules),
+        cmocka_unit_test(a_new_member_gets_the_times_of_a_file_with_a_unit),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

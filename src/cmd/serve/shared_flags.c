@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "go_values.h"
+
 #define SHELL_SAFE "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.,/:=+@"
 #define CUT_MARK " ..."
 
@@ -67,6 +69,20 @@ static void shared_append_all_used(char *text, const struct serve_flags *flags,
             shared_append_used(text, flags, settings, setting);
 }
 
+/* Appends a flag with its given value. A bare number of nanoseconds gets a unit, because only the
+ * configuration file may have such a time. */
+static void shared_append_given(char *text, const struct serve_flags *flags, unsigned flag)
+{
+    const char *value = flags->values[flag];
+    int64_t ns;
+
+    shared_append(text, " --%s=", flag_name(flag));
+    if (flag_row(flag)->kind == KIND_TIME && !go_duration_parse(value, &ns))
+        shared_append(text, "%" PRId64 "ms", setting_number(flags, flag / FLAG_NAMES, 0));
+    else
+        shared_append_word(text, value, strlen(value));
+}
+
 /* Appends --certs with the new member's folder, which lies beside this member's. */
 static void shared_append_certs(char *text, const char *folder)
 {
@@ -85,12 +101,9 @@ void shared_flags_write(const struct serve_options *options, const struct serve_
 {
     text[0] = '\0';
     shared_append_all_used(text, flags, &options->settings, false);
-    for (unsigned flag = 0; flag < FLAG_COUNT; flag++) {
-        if (flag_row(flag)->sharing != SHARED_AS_GIVEN || !flag_is_given(flags, flag))
-            continue;
-        shared_append(text, " --%s=", flag_name(flag));
-        shared_append_word(text, flags->values[flag], strlen(flags->values[flag]));
-    }
+    for (unsigned flag = 0; flag < FLAG_COUNT; flag++)
+        if (flag_row(flag)->sharing == SHARED_AS_GIVEN && flag_is_given(flags, flag))
+            shared_append_given(text, flags, flag);
     if (options->tls.clients_allow_plain)
         shared_append(text, " --client-allow-plaintext");
     if (options->tls.peers_allow_plain)
