@@ -223,6 +223,8 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
         return error;
     if (!setting_has_own(flags, SETTING(cluster)) && options->replicas.count == 0)
         serve_settings_fall_back(settings);
+    if (settings->format == LOG_FORMAT_ETCD)
+        options->print_ready = log_outputs_print_ready;
     shared_flags_write(options, flags, shared_flags);
     options->shared_flags = shared_flags;
     log_settings(settings, flags, logger);
@@ -250,8 +252,6 @@ static int serve_logged(struct serve_settings *settings, const struct serve_flag
     log_outputs_open(&outputs, &places);
     etcd_lines_init(&lines, &outputs, &settings->options);
     settings->options.logger = flags->as_etcd ? &lines.logger : &outputs.logger;
-    if (settings->format == LOG_FORMAT_ETCD)
-        settings->options.print_ready = log_outputs_print_ready;
     sudden_end_redirect(on_sudden_end, &outputs);
     error = settings->options.settings.requests_founding
                 ? replica_request_founding(&settings->options, sentence)
