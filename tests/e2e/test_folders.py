@@ -2,6 +2,7 @@
 """test_folders.py -- the folders that decree makes in place of etcd, under runbooks, other names, full disks and Ctrl-C."""
 import contextlib
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -10,7 +11,7 @@ import pytest
 
 from etcd_files import database, put
 from etcd_members import Member
-from nodes import DECREE
+from nodes import DECREE, free_ports
 from test_from_etcd import run
 from test_takeover import members_of
 
@@ -110,6 +111,50 @@ def test_the_journal_moves_to_the_wal_dir(one, tmp_path):
     assert value(one, *apart) == [b"written"]
     shutil.rmtree(one.data / "member")
     assert "has a journal that is not that of" in one.refusal(*apart)
+
+
+def test_all_lines_of_a_takeover_are_json(one):
+    one.as_etcd().serves().stop()
+    assert one.start(DECREE).serves().stop() == 0
+    assert [line for line in one.text().splitlines() if not line.startswith("{")] == []
+
+
+def test_a_salvage_names_a_missing_wal_dir(one, tmp_path):
+    write(one, "--wal-dir", tmp_path / "log")
+    (tmp_path / "log").rename(tmp_path / "moved")
+    salvage = [DECREE, "snapshot", "restore", one.data, "--accept-damaged-values", "--data", tmp_path / "new"]
+    assert str(tmp_path / "log/decree") in run(*salvage, status=74).stderr
+    (tmp_path / "log/decree").mkdir(parents=True)
+    assert "write_lost" in run(*salvage[:-1], tmp_path / "without").stderr
+    (one.data / "member/journal-dir").write_text(f"{tmp_path}/moved/decree")
+    run(*salvage)
+    one.data = tmp_path / "new"
+    assert value(one) == [b"written"]
+
+
+@pytest.mark.parametrize("has_wal_dir", [False, True])
+def test_a_second_start_leaves_the_folder_of_a_waiting_member(one, tmp_path, has_wal_dir):
+    port = free_ports(1)[0]
+    replicas = [f"--auto-join=db-{{n}}=127.0.0.1{{n}}:{port}", "--replicas=1"]
+    one.name, one.url = "db-0", f"http://127.0.0.10:{port}"
+    one.flags = [*replicas, "--found-on-request", *(["--wal-dir", tmp_path / "log"] if has_wal_dir else [])]
+    one.as_decree().says("nobody requests")
+    second = subprocess.run(one.process.args, capture_output=True, text=True, timeout=60, check=False)
+    run(DECREE, "serve", "--request-founding", *replicas)
+    one.serves().client.put(b"k", b"written")
+    one.stop()
+    assert value(one) == [b"written"]
+    assert second.returncode == 75 and "another process uses" in second.stderr
+
+
+def test_a_conversion_into_a_descriptor_keeps_its_values_on_disk(tmp_path):
+    if b"__asan_init" in pathlib.Path(DECREE).read_bytes():
+        pytest.skip("a sanitizer needs more memory than the limit")
+    (tmp_path / "huge").write_bytes(database(key=[put(2 + i, b"%d" % i, bytes(1 << 20), 2 + i, 1) for i in range(80)]))
+    run(DECREE, "snapshot", "convert", "--native", tmp_path / "huge", tmp_path / "native")  # its one page exceeds the limit
+    for target in "/dev/fd/1", "/proc/self/fd/1":
+        subprocess.run(["prlimit", f"--data={80 << 20}", DECREE, "snapshot", "convert", tmp_path / "native", target],
+                       stdout=subprocess.DEVNULL, env=dict(os.environ, TMPDIR=str(tmp_path)), timeout=60, check=True)
 
 
 @pytest.fixture

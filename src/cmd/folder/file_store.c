@@ -2,6 +2,7 @@
 /* file_store.c -- loads a snapshot file into a store; see file_store.h. */
 #include "file_store.h"
 
+#include <fnmatch.h>
 #include <libgen.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,9 +12,16 @@
 #include "etcd_snapshot.h"
 #include "given_snapshot.h"
 
+/* Returns true for the folders of devices and descriptors. They seem writable, but files in /dev
+ * take memory, and the others take no files. */
+static bool folder_is_special(const char *folder)
+{
+    return strcmp(folder, "/dev") == 0 || strcmp(folder, "/dev/fd") == 0 ||
+           fnmatch("/proc/*/fd", folder, 0) == 0;
+}
+
 /* Chooses the folder for the store's values. That is the folder of the file `near`, or a
- * temporary folder if it is not writable. If `near` is /dev/stdout, a temporary folder is used
- * too, because files in /dev take memory. */
+ * temporary folder if it is special or not writable. */
 static void file_store_choose_folder(struct file_store *store, const char *near)
 {
     const char *temporary = environment_setting("TMPDIR"), *folder;
@@ -21,7 +29,7 @@ static void file_store_choose_folder(struct file_store *store, const char *near)
 
     (void)snprintf(path, sizeof(path), "%s", near);
     folder = dirname(path);
-    if (strcmp(folder, "/dev") == 0 || access(folder, W_OK) != 0)
+    if (folder_is_special(folder) || access(folder, W_OK) != 0)
         folder = temporary != NULL ? temporary : "/tmp";
     (void)snprintf(store->folder, sizeof(store->folder), "%s", folder);
 }

@@ -13,6 +13,7 @@
 #include "etcd_file.h"
 #include "etcd_position.h"
 #include "fs_owner.h"
+#include "os.h"
 #include "segment.h"
 #include "snapshot_file.h"
 
@@ -320,7 +321,7 @@ int folder_layout_mark(struct folder_layout *layout, char *sentence)
 
 void folder_layout_unmark(const struct folder_layout *layout)
 {
-    if (layout->kind != LAYOUT_NESTED || has_state(layout->home))
+    if (layout->kind != LAYOUT_NESTED || layout->is_in_use || has_state(layout->home))
         return;
     if (folder_is_placeholder(path_in(layout->member, "snap/db").text))
         (void)unlink(path_in(layout->member, "snap/db").text);
@@ -345,14 +346,36 @@ static int lock_journal(struct folder_layout *layout, char *sentence)
                                        strerror(-result));
 }
 
+/* Locks a nested folder without data until the process ends. A member may wait there for its peers
+ * before the journal takes its own lock, and a second start must not unmark the folder then. */
+static int lock_new_home(struct folder_layout *layout, char *sentence)
+{
+    int folder, result;
+
+    if (layout->kind != LAYOUT_NESTED || has_state(layout->home))
+        return 0;
+    folder = open(layout->home, O_RDONLY | O_CLOEXEC);
+    if (folder < 0)
+        return 0;
+    result = os_lock(folder);
+    if (result != 0)
+        (void)close(folder);
+    layout->is_in_use = result == -EWOULDBLOCK;
+    return !layout->is_in_use ? 0
+                              : sentence_fail(sentence, DECREE_LOCKED,
+                                              "another process uses %.1000s", layout->home);
+}
+
 /* With --wal-dir, this also locks the journal's folder until the process ends. Otherwise a
  * member that runs on a copy of the data folder could write to the same journal. */
 int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence)
 {
     struct start_refusal refusal = {.folder = layout->given, .detail = layout->journal};
-    int error;
+    int error = lock_new_home(layout, sentence);
 
     *ret_fs = NULL;
+    if (error != 0)
+        return error;
     if (layout->wal_dir == NULL && !has_started(layout->home))
         (void)unlink(path_in(layout->home, JOURNAL_DIR_NAME).text);
     if (layout->wal_dir == NULL || (layout->kind == LAYOUT_FLAT && !folder_layout_is_split(layout)))

@@ -44,6 +44,7 @@ struct folder_layout {
     char etcd_state[LAYOUT_PATH_BYTES], taken[LAYOUT_PATH_BYTES];
     /* folder_layout_mark() and folder_layout_open_journal() use the following fields. */
     bool has_made_given;
+    bool is_in_use; /* The folder has no data yet, but another process has started in it. */
     char journal[LAYOUT_PATH_BYTES];
     struct fs_split split;
     int journal_lock;

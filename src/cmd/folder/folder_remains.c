@@ -3,8 +3,10 @@
  * checkpoint.h, loader.h, paxos/save.h and machines.h define the bytes of a checkpoint. */
 #include "folder_remains.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "arithmetic.h"
 #include "array.h"
@@ -51,8 +53,14 @@ static int find_journal(struct folder_remains *remains, const struct folder_layo
         if (result != 0)
             return result;
         (void)snprintf(remains->journal_dir, sizeof(remains->journal_dir), "%.*s",
-                       size > 0 ? (int)size - 1 : 0, (const char *)line);
+                       (int)size - (size > 0 && line[size - 1] == '\n'), (const char *)line);
         free(line);
+        if (access(remains->journal_dir, R_OK) != 0)
+            return store_error_set(
+                error, DECREE_IO, 0,
+                "cannot list the journal's folder %.300s: %s. If it has moved, correct %.300s/" JOURNAL_DIR_NAME
+                "; if it is lost, make an empty folder there",
+                remains->journal_dir, strerror(errno), layout->home);
         fs = fs_split_init(&remains->split, fs, layout->home, remains->journal_dir);
     }
     *ret_fs = fs;
