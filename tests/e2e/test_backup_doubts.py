@@ -13,7 +13,7 @@ import threading
 import pytest
 
 from nodes import DECREE
-from test_backup import SECONDS, begin_anew, follower, histories, put  # noqa: F401
+from test_backup import SECONDS, Follower, begin_anew, follower, histories, put  # noqa: F401
 from test_backup_faults import YEAR, flip_bit, run
 from test_snapshot import decree
 from wait import wait_until
@@ -163,16 +163,69 @@ def test_a_replaced_snapshot_hides_no_earlier_loss(two_snapshots, follower):  # 
     assert f"{earlier.name}' is missing" in decree("backup", "verify", follower.folder, status=78)
 
 
+def run_while_deleting(held, deleted, *words):
+    """Runs a command, and deletes files while it opens the file `held`. Returns its status, its output and its errors."""
+    # A Linux file lease holds the command. The holder gets SIGURG, which is ignored by default.
+    with open(held, "rb") as file:
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        command = subprocess.Popen([DECREE, "backup", *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        wait_until(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK, SECONDS, "the command opens the file")
+        for each in list(held.parent.glob(deleted)):
+            each.unlink()
+    texts = command.communicate(timeout=SECONDS)
+    return command.returncode, *texts
+
+
 def test_files_that_expire_during_verify_are_no_damage(two_snapshots, follower):  # noqa: F811
-    # A Linux file lease holds the command when it opens the newest file. The holder gets SIGURG, which is ignored by default.
-    with open(max(follower.folder.glob("*.changes")), "rb") as newest:
-        fcntl.fcntl(newest, fcntl.F_SETSIG, signal.SIGURG)
-        fcntl.fcntl(newest, fcntl.F_SETLEASE, fcntl.F_WRLCK)
-        verify = subprocess.Popen([DECREE, "backup", "verify", follower.folder], stderr=subprocess.PIPE, text=True)
-        wait_until(lambda: fcntl.fcntl(newest, fcntl.F_GETLEASE) != fcntl.F_WRLCK, SECONDS, "verify has read the older files")
-        for name in "00000001.snapshot", "00000001.changes":
-            (follower.folder / name).unlink()
-    assert (verify.communicate(timeout=SECONDS)[1], verify.returncode) == ("", 0)
+    status, _, errors = run_while_deleting(max(follower.folder.glob("*.changes")), "00000001.*", "verify", follower.folder)
+    assert (status, errors) == (0, "")
+
+
+def test_files_may_expire_while_the_folder_is_read(make_cluster, follower, tmp_path):  # noqa: F811
+    node = make_cluster(1).started().nodes[0]
+    follower.start(node.endpoint, "--full-every", "1s")
+    follower.says("00000003.snapshot")
+    follower.kill()
+    follow_a_deletion(follower, node)
+    follower.kill()
+    commands = {"verify": ([], "is sound"), "list": ([], "every revision"), "changes": ([], "app/innocent"),
+                "undo": (["app/", "--dry-run", "--endpoints", node.endpoint], "would come back")}
+    working = set()
+    for numbers in "1", "12", "2":  # The last one is a loss, because --keep deletes the oldest files first.
+        for part, (words, wanted) in commands.items():
+            copy = shutil.copytree(follower.folder, tmp_path / (part + numbers))
+            status, output, _ = run_while_deleting(copy / "00000001.changes", f"0000000[{numbers}].*", part, copy, *words)
+            if status == 0 and wanted in output:
+                working.add((part, numbers))
+    assert working == {(part, numbers) for part in commands for numbers in ("1", "12")}
+
+
+def test_a_snapshot_expires_after_the_loss_of_its_changes(two_snapshots, follower):  # noqa: F811
+    (follower.folder / "00000001.changes").unlink()
+    follower.start(two_snapshots.endpoint, "--keep", "1ms")
+    wait_until(lambda: run("backup", "verify", follower.folder).returncode == 0, SECONDS, "the backup is sound", pause=0.3)
+
+
+def test_a_member_with_all_its_followers_still_proves_its_history(two_snapshots, follower, tmp_path):  # noqa: F811
+    node, four = two_snapshots, [Follower(tmp_path / name) for name in "abcd"]
+    with contextlib.ExitStack() as stack:
+        for each in four:
+            each.log.parent.mkdir()
+            stack.callback(each.kill)
+            each.start(node.endpoint)
+        for each in four:
+            each.says("full snapshot")
+            assert "failed" not in each.log.read_text()
+        put(node, b"app/a")
+        last = delete(node, b"app/a")
+        four[0].reach(last)
+        assert "would come back" in undo(four[0], node, "--dry-run")
+        follower.start(node.endpoint)
+        follower.says("too many backups")
+        assert follower.ask("status")[0]["revision"] < last
+    follower.reach(last)
+    assert follower.hash("latest") == node.client.hash_kv(last).hash and histories(follower) == 1
 
 
 def test_a_backup_of_0_3_0_has_no_proven_end(tmp_path):

@@ -6,6 +6,7 @@ By default each operation gets one of the errors, and reads get EIO too. With DE
 import errno
 import os
 import pathlib
+import resource
 import shutil
 import subprocess
 import zlib
@@ -15,6 +16,7 @@ import pytest
 import rpc
 from etcd_files import database, put
 from nodes import DECREE
+from test_backup import follower  # noqa: F401
 from wait import wait_until
 
 ERRORS = [errno.EIO, errno.EACCES, errno.ENOSPC, errno.ENOMEM, errno.EMFILE]
@@ -169,3 +171,22 @@ def test_a_restore_succeeds_only_after_the_sync_of_each_slab_file(tmp_path):
     assert before.count("sync .slabs") == before.count("create .slabs") > 1
     assert "sync ." in before[len(before) - before[::-1].index("create .slabs"):]
     assert operations.index("sync .slabs") > operations.index("mmap .slabs"), "the restore has waited for a sync"
+
+
+def test_a_backup_can_neither_write_nor_delete_its_new_file(make_cluster, follower, tmp_path):  # noqa: F811
+    cluster = make_cluster(1).started()
+    node, fault = cluster.nodes[0], tmp_path / "fault"
+    node.kill()
+    fault.write_text(f"{errno.EIO} unlink 00000001.changes\n")
+    follower.start(node.endpoint, LD_PRELOAD=os.environ["FILE_ERRORS"], FILES_FOLDER=str(follower.folder),
+                   FILES_FAULT=str(fault))
+    follower.says("trying again")
+    limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.prlimit(follower.process.pid, resource.RLIMIT_FSIZE, (1, limits[1]))
+    cluster.started()
+    file = follower.folder / "00000001.changes"
+    wait_until(lambda: file.exists() and file.stat().st_size == 1, 60, "the write has failed")
+    resource.prlimit(follower.process.pid, resource.RLIMIT_FSIZE, limits)
+    fault.unlink()
+    follower.reach(node.client.put(b"a", b"1").header.revision)
+    assert follower.ask("verify")[0]["sound"]

@@ -143,6 +143,17 @@ uint64_t backup_folder_last_number(const struct backup_folder *folder)
     return folder->mark.file > number ? folder->mark.file : number;
 }
 
+bool backup_folder_has_expired(const struct backup_folder *folder, uint64_t number)
+{
+    size_t i = 0;
+
+    for (; i < folder->count && folder->numbers[i] <= number; i++)
+        if (access(backup_path(folder->path, folder->numbers[i], BACKUP_CHANGES).text, F_OK) == 0 ||
+            errno != ENOENT)
+            return false;
+    return 0 < i && i < folder->count;
+}
+
 void backup_folder_release(struct backup_folder *folder)
 {
     backup_moments_release(&folder->moments);
@@ -223,6 +234,12 @@ static bool folder_has_snapshot(void *folder, uint64_t number, const struct back
     return !backup_folder_has_lost_snapshot(folder, number, full);
 }
 
+static void folder_forget_read(struct backup_folder *folder)
+{
+    backup_moments_release(&folder->moments);
+    folder->damaged_file = folder->torn_file = 0;
+}
+
 static int folder_read_file(struct backup_folder *folder, uint64_t number)
 {
     struct backup_path path = backup_path(folder->path, number, BACKUP_CHANGES);
@@ -230,6 +247,8 @@ static int folder_read_file(struct backup_folder *folder, uint64_t number)
     enum backup_read result;
     int error = backup_folder_open_file(folder, number, &reader);
 
+    if (error != 0 && backup_folder_has_expired(folder, number))
+        folder_forget_read(folder);
     if (error != 0)
         return folder->moments.chain_count == 0 && folder->last_errno == ENOENT
                    ? 0 /* the follower has just deleted it */
@@ -253,10 +272,9 @@ int backup_folder_read_between(struct backup_folder *folder, uint64_t first, uin
 {
     int error = 0;
 
-    backup_moments_release(&folder->moments);
+    folder_forget_read(folder);
     folder->moments.context = folder;
     folder->moments.has_snapshot = folder_has_snapshot;
-    folder->damaged_file = folder->torn_file = 0;
     for (size_t i = 0; error == 0 && i < folder->count; i++)
         if (first <= folder->numbers[i] && folder->numbers[i] <= last)
             error = folder_read_file(folder, folder->numbers[i]);

@@ -65,6 +65,10 @@ int backup_folder_check_end(struct backup_folder *folder, const struct backup_mo
 /* Returns the highest number that a file of the folder has, or has had. */
 uint64_t backup_folder_last_number(const struct backup_folder *folder);
 
+/* Returns true if the files of changes up to `number` were all deleted since the folder was listed,
+ * as --keep does. The newest file never expires. */
+bool backup_folder_has_expired(const struct backup_folder *folder, uint64_t number);
+
 /* These open and close a file of changes. The reader must be closed even after an error. The
  * function that closes returns its argument `error` if that is not 0, and otherwise IO if a read
  * has failed. */

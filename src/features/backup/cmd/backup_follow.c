@@ -79,6 +79,8 @@ struct follower {
     int file;            /* the open file of changes; -1 if the next message begins a new one */
     struct backup_place written, whole, synced;
     int disk_error; /* the errno of a failed disk operation, or 0 */
+    /* This process has created the next file, but could neither begin nor delete it. */
+    bool has_leftover;
     int lock;
     struct backup_mark mark; /* what the end mark (backup_file.h) should say */
     bool is_marked;          /* The end mark on disk is up to date. */
@@ -172,7 +174,9 @@ static bool follower_begin_file(struct follower *follower, uint64_t cluster_id)
      * an end mark as soon as the chain has a snapshot. */
     if (follower->cluster_id == 0 && !backup_folder_has_mark(&follower->folder))
         (void)backup_folder_write_mark(&follower->folder, &(struct backup_mark){0});
-    follower->file = open(path.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    follower->file = open(
+        path.text, O_WRONLY | O_CREAT | O_CLOEXEC | (follower->has_leftover ? O_TRUNC : O_EXCL),
+        0600);
     if (follower->file < 0)
         return follower_check_disk(follower, -errno);
     follower->written.end = 0;
@@ -180,9 +184,10 @@ static bool follower_begin_file(struct follower *follower, uint64_t cluster_id)
         !follower_sync(follower) ||
         !follower_check_disk(follower, fs->ops->sync_directory(fs, follower->folder.path))) {
         follower_close_file(follower);
-        (void)unlink(path.text);
+        follower->has_leftover = unlink(path.text) != 0 && errno != ENOENT;
         return false;
     }
+    follower->has_leftover = false;
     follower->number = header.number;
     follower->is_tentative = follower->cluster_id == 0;
     follower->cluster_id = cluster_id;
@@ -652,7 +657,8 @@ static int follower_run(struct follower *follower)
     for (;;) {
         enum grpc_status code = follower_stream(follower);
 
-        failures = follower->has_message ? 0 : failures + 1;
+        /* A member that has too many followers may send one message before it refuses. */
+        failures = follower->has_message && code != GRPC_RESOURCE_EXHAUSTED ? 0 : failures + 1;
         refusals = is_refusal(code) ? refusals + 1 : 0;
         if (code == GRPC_UNIMPLEMENTED && refusals == servers && !follower->has_ever_followed)
             return command_fail(EXIT_FAILED,

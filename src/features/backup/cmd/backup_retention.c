@@ -82,6 +82,15 @@ static const struct retention_port port = {.steady_ms = port_steady_ms,
                                            .remove = port_remove,
                                            .on_failed_test = port_on_failed_test};
 
+static uint64_t retention_oldest(const struct backup_folder *folder)
+{
+    uint64_t oldest = folder->count > 0 ? folder->numbers[0] : 0;
+
+    for (size_t i = 0; i < folder->snapshot_count; i++)
+        oldest = folder->snapshots[i] < oldest ? folder->snapshots[i] : oldest;
+    return oldest;
+}
+
 static void *retention_run(void *context)
 {
     struct retention *retention = context;
@@ -92,7 +101,7 @@ static void *retention_run(void *context)
     pause_ms = pause_ms > LOOK_MS_MAX ? LOOK_MS_MAX : pause_ms;
     for (int error = backup_folder_read(folder);; error = backup_folder_list(folder)) {
         if (error == 0)
-            retention_scan(retention, folder->numbers, folder->count);
+            retention_scan(retention, folder->numbers, folder->count, retention_oldest(folder));
         uv_sleep((unsigned)pause_ms);
     }
     return NULL;

@@ -64,6 +64,8 @@ static int walk_read_file(struct revision_walk *walk, struct backup_folder *fold
     struct backup_frame frame;
     int error = backup_folder_open_file(folder, number, &reader);
 
+    if (error != 0 && backup_folder_has_expired(folder, number))
+        return 0;
     walk->open.file = number;
     if (error == 0)
         result = backup_read_header(&reader, &header);

@@ -118,6 +118,8 @@ static void verify_missing(struct verifier *verifier, uint64_t number, const cha
 {
     struct backup_folder *folder = &verifier->folder;
 
+    if (backup_folder_has_expired(folder, number))
+        return;
     verify_judge(verifier, sentence_fail(folder->sentence, DECREE_CORRUPT,
                                          "'%.500s' is missing, or is not the file that was saved",
                                          backup_path(folder->path, number, ending).text));
@@ -169,8 +171,6 @@ int backup_verify(const struct backup_arguments *arguments)
     }
     verifier.error = folder->damaged_file != 0 || folder->torn_file != 0 ? DECREE_CORRUPT : 0;
     verify_judge(&verifier, backup_moment_latest(folder, &latest));
-    if (moments->lost_base != 0)
-        verify_missing(&verifier, moments->lost_base, BACKUP_SNAPSHOT);
     for (size_t i = 1; i < folder->count; i++)
         if (folder->numbers[i] != folder->numbers[i - 1] + 1)
             verify_missing(&verifier, folder->numbers[i] - 1, BACKUP_CHANGES);
@@ -178,6 +178,9 @@ int backup_verify(const struct backup_arguments *arguments)
         verify_base(&verifier, i);
     for (size_t i = 0; i < folder->snapshot_count; i++)
         verify_unnamed(&verifier, folder->snapshots[i]);
+    /* This check comes last, because --keep deletes a snapshot shortly before its changes. */
+    if (moments->lost_base != 0)
+        verify_missing(&verifier, moments->lost_base, BACKUP_SNAPSHOT);
     if (verifier.error == 0 && folder->mark_fault != 0)
         fprintf(
             stderr,

@@ -10,6 +10,10 @@
  *
  * The first read comes before the feed is opened. Otherwise a lagging member would lack the
  * backup's last revision, and would be taken for a member of another cluster.
+ *
+ * Clients also open a stream only to have a digest checked, as a follower does for each full
+ * snapshot. That must work while STREAMS_MAX backups follow. A further request with a digest
+ * therefore gets a "spare" stream, which sends the verdict without any changes, and then refuses.
  */
 #include <stdlib.h>
 
@@ -25,6 +29,8 @@
 METHODS_DECLARE(BACKUP_METHODS)
 
 #define STREAMS_MAX 4u
+#define SPARE_STREAMS_MAX 4u
+#define TOO_MANY "decree: too many backups follow this member; use another one"
 /* At this interval, a stream makes a linearizable read to prove that its changes are up to date. */
 #define CHECK_MS 1000u
 /* A linearizable read that is older than this no longer proves that a message is up to date. */
@@ -48,7 +54,7 @@ struct backup_stream {
     Decree__V1__BackupRequest request;
     Decree__V1__BackupChanges message;
     struct byte_buffer entries;
-    bool is_unsent, is_reading, has_read;
+    bool is_spare, is_unsent, is_reading, has_read;
     uint64_t read_ms, confirmed_ms, unpinned_ms, store_changes;
     int64_t read_revision;
 };
@@ -183,6 +189,15 @@ static enum feed_result backup_make_message(struct backup_stream *stream)
     return result;
 }
 
+static void backup_end_spare(struct backup_stream *stream)
+{
+    stream->message.revision = stream->feed.at.revision;
+    stream->message.compacted = stream->feed.at.compacted;
+    stream->message.is_proven = stream->feed.is_proven;
+    (void)grpc_stream_send_message(stream->call, &stream->message.base);
+    backup_end(stream, GRPC_RESOURCE_EXHAUSTED, TOO_MANY);
+}
+
 /* Sends the stream's new changes. It may send several messages in one turn. With only one, it
  * would never catch up while each turn applies many large commands. */
 static void backup_work(struct task *task)
@@ -202,6 +217,10 @@ static void backup_work(struct task *task)
     if (!kv_is_complete(call_kv(stream->call)) ||
         spoiled != kv_spoiled_reads(call_kv(stream->call))) {
         backup_end(stream, GRPC_UNAVAILABLE, etcd_error_text(etcd_error_of_damage(stream->call)));
+        return;
+    }
+    if (result == FEED_IDLE && stream->is_spare) {
+        backup_end_spare(stream);
         return;
     }
     if (result == FEED_IDLE)
@@ -281,20 +300,23 @@ static void backup_begin(struct grpc_call *call, const Decree__V1__BackupRequest
 {
     struct backend *backend = call_backend(call);
     struct backup_stream *stream = backend->side_context;
-    unsigned count = 0;
+    unsigned count = 0, spares = 0;
 
-    for (; stream != NULL; stream = stream->next)
-        count++;
-    stream = count < STREAMS_MAX ? calloc(1, sizeof(*stream)) : NULL;
+    for (; stream != NULL; stream = stream->next) {
+        count += !stream->is_spare;
+        spares += stream->is_spare;
+    }
+    if (count < STREAMS_MAX || (request->digest != 0 && spares < SPARE_STREAMS_MAX))
+        stream = calloc(1, sizeof(*stream));
     if (stream == NULL) {
-        grpc_stream_end(call, GRPC_RESOURCE_EXHAUSTED,
-                        "decree: too many backups follow this member; use another one");
+        grpc_stream_end(call, GRPC_RESOURCE_EXHAUSTED, TOO_MANY);
         return;
     }
     *stream = (struct backup_stream){.next = backend->side_context,
                                      .call = call,
                                      .services = call_services(call),
                                      .request = *request,
+                                     .is_spare = count == STREAMS_MAX,
                                      .message = DECREE__V1__BACKUP_CHANGES__INIT};
     stream->message.cluster_id = backend->cluster_id;
     stream->message.compares_digests = true;

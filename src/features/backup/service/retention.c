@@ -106,7 +106,8 @@ static void retention_delete(struct retention *retention, uint64_t oldest, uint6
 /* A snapshot is due when it is older than keep_ms. If it then passes a test restore, the files
  * before it are deleted. The newest snapshot that is due is tested first, because it replaces the
  * most files. If it fails, an older one may still replace some. */
-void retention_scan(struct retention *retention, const uint64_t *files, size_t file_count)
+void retention_scan(struct retention *retention, const uint64_t *files, size_t file_count,
+                    uint64_t oldest)
 {
     const struct retention_port *port = retention->port;
 
@@ -116,13 +117,13 @@ void retention_scan(struct retention *retention, const uint64_t *files, size_t f
         struct aged_snapshot *snapshot = &retention->snapshots[i];
         int error;
 
-        if (snapshot->file == files[0] || port->steady_ms(retention->context) < snapshot->due_ms)
+        if (snapshot->file == oldest || port->steady_ms(retention->context) < snapshot->due_ms)
             continue;
         error = retention_test(retention, i);
         snapshot->due_ms = port->steady_ms(retention->context) +
                            retention_retry_ms(retention, error);
         if (error == 0) {
-            retention_delete(retention, files[0], snapshot->file);
+            retention_delete(retention, oldest, snapshot->file);
             return;
         }
         if (error != DECREE_NOT_FOUND)

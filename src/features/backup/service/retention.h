@@ -49,11 +49,13 @@ struct retention { /* The owner sets the first four fields, and zeroes the rest.
 
 /* Notes new snapshots, and deletes the files before a snapshot that is older than keep_ms and
  * passes a test restore. `files` has the numbers of the files of changes, in ascending order.
+ * `oldest` is the lowest number of any file, which may be a snapshot that has lost its changes.
  *
  * A snapshot that is seen for the first time gets its age from retention->moments, or the age 0 if
  * it is not listed there. So at the first scan, retention->moments should be filled from all files.
  * At later scans, retention->moments must be empty. */
-void retention_scan(struct retention *retention, const uint64_t *files, size_t file_count);
+void retention_scan(struct retention *retention, const uint64_t *files, size_t file_count,
+                    uint64_t oldest);
 void retention_release(struct retention *retention);
 
 #endif

@@ -393,7 +393,7 @@ void sim_backup_scan(struct sim_backup *backup)
         if (!backup->files[number].is_deleted)
             numbers[count++] = number;
     backup->has_deleted = false;
-    retention_scan(&backup->retention, numbers, count);
+    retention_scan(&backup->retention, numbers, count, numbers[0]);
     backup_moments_release(&backup->moments);
     if (backup->has_deleted)
         folder_check_promises(backup);
