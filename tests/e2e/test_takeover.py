@@ -341,6 +341,30 @@ def test_folders_that_etcd_has_restored_meet_over_tls(member, tmp_path):
     assert a.serves().client.range(b"k").count == b.serves().client.range(b"k").count == 1
 
 
+def test_a_late_founder_brings_no_removed_learner_back(member):
+    a, b, late = voters = [member(name) for name in ("a", "b", "late")]
+    removed, last = (member(name).url for name in ("removed", "last"))
+    for each in voters:
+        each.flags = ["--initial-cluster", ",".join(f"{each.name}={each.url}" for each in voters),
+                      "--strict-reconfig-check=false"]
+        each.as_etcd()
+    a.serves()
+    wait_until(lambda: a.etcdctl("member", "add", "x", "--learner", "--peer-urls", removed).returncode == 0, 60, "etcd adds it")
+    a.client.put(b"k", b"1")
+    for each in voters:
+        assert each.serves().client.range(b"k").count == 1
+    for each in voters:
+        each.stop()
+    a.as_decree("--lost-members", "late")
+    b.as_decree().serves()
+    for each in a.serves(), b:
+        found = wait_until(lambda: re.search(rf"(?m)^(\w+),.*{removed},", each.etcdctl("member", "list").stdout), 60, "a learner")
+    assert a.etcdctl("member", "remove", found[1]).returncode == 0
+    late.as_decree().serves().client.put(b"k", b"2")
+    late.etcdctl("member", "add", "last", "--learner", "--peer-urls", last)  # This waits behind the member's own changes.
+    assert {url for _, url, is_learner in members_of(late) if is_learner} == {last}
+
+
 @pytest.fixture(scope="module")
 def stopped(tmp_path_factory):
     """Makes a stopped etcd cluster with the voters a, b and c, and a learner. It began with a alone. b has stopped first, and

@@ -14,6 +14,30 @@ static void on_learner_added(void *argument, int error, const struct roster_outc
         learners->next++;
 }
 
+static void learners_on_read(void *argument, int error, decree_slot slot, void *result)
+{
+    struct serve_learners *learners = argument;
+
+    (void)slot;
+    (void)result;
+    learners->is_asking = false;
+    learners->has_read = error == 0;
+}
+
+/* Returns true once it is known that this founder has started before any change of members. */
+static bool learners_begin(struct serve_learners *learners, struct engine *engine)
+{
+    if (learners->has_begun)
+        return true;
+    if (!learners->has_read)
+        learners->is_asking = engine_read(engine, learners_on_read, learners) == 0;
+    else if ((engine_roster(engine)->flags & ROSTER_CHANGED) != 0)
+        learners->view = NULL;
+    else
+        learners->has_begun = true;
+    return learners->has_begun;
+}
+
 void serve_learners_turn(struct serve_learners *learners, struct host *host)
 {
     const struct takeover_view *view = learners->view;
@@ -29,10 +53,12 @@ void serve_learners_turn(struct serve_learners *learners, struct host *host)
         learners->view = NULL;
         return;
     }
+    engine = host_engine(host);
+    if (engine == NULL || !learners_begin(learners, engine))
+        return;
     change = (struct roster_change){.kind = ROSTER_ADD, .learner = true, .count = 1};
     change.contacts[0] = view->members[learners->next].contact;
     takeover_name(view, &view->members[learners->next], change.contacts[0].name);
-    engine = host_engine(host);
-    learners->is_asking = engine != NULL && engine_change(engine, &change, TIMEOUT_NS,
-                                                          on_learner_added, learners) == 0;
+    learners->is_asking = engine_change(engine, &change, TIMEOUT_NS, on_learner_added, learners) ==
+                          0;
 }
