@@ -536,6 +536,16 @@ def test_curl_can_ask(make_synod, kind):
     assert subprocess.run([*curl[:-1], url + "s"], capture_output=True, text=True, check=True).stdout.endswith(" 404")
 
 
+def test_a_wait_that_ends_during_a_question_reports_the_last_answer():
+    with socket.create_server(("127.0.0.1", 0)) as node:
+        node.settimeout(PATIENCE_S)
+        with subprocess.Popen([DECREE, "synod", "get", f":{node.getsockname()[1]}", "--wait", "--timeout=2s"],
+                              stderr=subprocess.PIPE, text=True) as get, node.accept()[0] as first:
+            first.recv(4096)
+            first.sendall(b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n")
+            assert "not chosen yet" in get.communicate(timeout=PATIENCE_S)[1] and get.returncode == 1
+
+
 def test_who_asks_nobody_is_told(make_synod):
     synod = make_synod("tcp")
     address = synod.nodes[0].address

@@ -35,6 +35,7 @@ THREE = "0 start 3 0\n1 start 3 0\n2 start 3 0\n"
     ("-1 waitForAck", "name of the message is missing"),
     ("-1 waitForAck 7", "7"),
     ("0 msg 1", "ID msg NAME TEXT"),
+    ("0 msg " + 64 * "n" + " hello", "fewer than 64"),
     ("0 get lost", "chatLog"),
     ("1 get chatLog", "not been started"),
     ("1 msg 1 hello", "not been started"),
@@ -148,6 +149,20 @@ def test_the_processes_end_with_their_master(environment, tmp_path, number):
         assert player.wait(60) == (-9 if number == signal.SIGKILL else 130)
     for pid in pids:
         wait_until(lambda pid=pid: not os.path.exists(f"/proc/{pid}"), 60, f"process {pid} is gone")
+
+
+def test_an_interrupted_wait_is_no_timeout(environment, tmp_path):
+    with subprocess.Popen([*WITH_PARENT, DECREE, "master"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE, text=True, env=environment, cwd=tmp_path) as player:
+        player.stdin.write(THREE + "0 get chatLog\n")
+        player.stdin.flush()
+        assert player.stdout.readline() == "\n"
+        os.kill(int(next(tmp_path.rglob("1/pid")).read_text().split()[0]), signal.SIGSTOP)
+        player.stdin.write("0 get chatLog\n1 get chatLog\n")
+        player.stdin.flush()
+        assert player.stdout.readline() == "\n"
+        player.terminate()
+        assert (player.wait(60), player.stderr.read()) == (130, "")
 
 
 def test_an_endless_line_and_a_missing_script(master):

@@ -79,6 +79,8 @@ __attribute__((format(printf, 2, 3))) static bool master_fail(struct master *mas
 {
     va_list arguments;
 
+    if (master->interrupted)
+        return false; /* A wait that a signal has ended is no failure of the line. */
     master->failed = true;
     if (master->line > 0)
         fprintf(stderr, "decree master: line %u: ", master->line);
@@ -111,6 +113,8 @@ __attribute__((format(printf, 2, 3))) static void master_note(const struct maste
 static void on_deadline(uv_timer_t *deadline)
 {
     ((struct master *)deadline->data)->expired = true;
+    /* libuv before 1.45 also runs timers before it polls, and would then block without a limit. */
+    uv_stop(deadline->loop);
 }
 
 static void master_on_signal(uv_signal_t *handle, int number)

@@ -13,6 +13,7 @@
 #include <decree/paxos.h>
 
 #include "number.h"
+#include "process_server.h"
 #include "text_lookalike.h"
 
 #define BLANKS " \t\r\n"
@@ -96,6 +97,9 @@ static bool parse_msg(char *rest, struct script_line *line, char *sentence)
     line->text = rest;
     if (line->name[0] == '\0' || rest[0] == '\0')
         return refuse(sentence, "msg needs a name and a text: ID msg NAME TEXT");
+    if (strlen(line->name) >= MESSAGE_ID_BYTES)
+        return refuse(sentence, "the name of a message must have fewer than %u bytes",
+                      MESSAGE_ID_BYTES);
     return true;
 }
 

@@ -29,8 +29,6 @@
 #include "number.h"
 #include "pid_file.h"
 
-#define MESSAGE_ID_BYTES 64u
-
 /* The state of one client's connection. It outlives the connection, because the client's
  * requests may still complete after the connection has closed. */
 struct session {

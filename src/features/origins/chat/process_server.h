@@ -30,6 +30,8 @@
 #include "logger.h"
 #include "run_folder.h"
 
+#define MESSAGE_ID_BYTES 64u
+
 struct process_options { /* The options are borrowed until process_run() returns. */
     uint32_t id, count;
     uint16_t port;

@@ -220,18 +220,22 @@ static void synod_get_ask(const struct get *get, const struct endpoint *endpoint
                         : get->wait          ? FOREVER_MS
                                              : TIMEOUT_MS_DEFAULT;
     uint64_t began_ms = uv_hrtime() / 1000000;
+    bool was_undecided = false;
 
     for (;;) {
         uint64_t passed_ms = uv_hrtime() / 1000000 - began_ms;
         uint64_t left_ms = limit_ms > passed_ms ? limit_ms - passed_ms : 1;
-        bool more = get->wait && left_ms > AGAIN_MS;
 
-        ask_once(get, endpoint, more && left_ms > TRY_MS ? TRY_MS : left_ms, ret_answer);
-        if (!more || ret_answer->outcome == SYNOD_OUTCOME_VALUE)
-            return;
-        synod_answer_release(ret_answer);
+        ask_once(get, endpoint, get->wait && left_ms > TRY_MS ? TRY_MS : left_ms, ret_answer);
+        if (!get->wait || ret_answer->outcome == SYNOD_OUTCOME_VALUE ||
+            uv_hrtime() / 1000000 - began_ms + AGAIN_MS >= limit_ms)
+            break;
+        was_undecided = ret_answer->outcome == SYNOD_OUTCOME_NOT_YET;
         uv_sleep(AGAIN_MS);
     }
+    /* The last attempt may have had too little time for an answer. */
+    if (was_undecided && ret_answer->outcome == SYNOD_OUTCOME_UNREACHABLE)
+        ret_answer->outcome = SYNOD_OUTCOME_NOT_YET;
 }
 
 static int report(const struct get *get, const struct synod_answer *answer)
