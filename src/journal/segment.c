@@ -56,8 +56,17 @@ static int segment_sync(const struct segment_maker *maker, struct store_error *e
     return store_error_of_sync(error);
 }
 
+static void segment_close(struct segment_maker *maker)
+{
+    maker->order.fs->ops->close(maker->order.fs, maker->file);
+    maker->is_open = false;
+    free(maker->edges);
+    maker->edges = NULL;
+}
+
 /* Creates the file, and reserves its space. If the disk is too full for the wanted size, the
- * segment gets a smaller size. */
+ * segment gets a smaller size. Each attempt begins with an empty file, because a failed one may
+ * leave the file longer than the next size. */
 static int segment_begin(struct segment_maker *maker, struct store_error *error)
 {
     const struct segment_order *order = &maker->order;
@@ -68,15 +77,18 @@ static int segment_begin(struct segment_maker *maker, struct store_error *error)
     assert(order->bytes > SEGMENT_FRAMES_AT);
     assert(order->bytes <= SEGMENT_BYTES_MAX);
     fs_path(path, order->directory, SEGMENT_NEW_NAME);
-    if ((result = fs->ops->open(fs, path, FS_OPEN_CREATE, &maker->file)) != 0)
-        return segment_fail(maker, result, "make", error);
-    maker->is_open = true;
     maker->bytes = order->bytes;
-    result = fs->ops->reserve(fs, maker->file, maker->bytes);
-    while (store_errno_is_full(-result) && maker->bytes / 2 >= order->bytes_min &&
-           order->bytes_min > 0) {
-        maker->bytes = maker->bytes / 2 / SEGMENT_UNIT * SEGMENT_UNIT;
+    for (;;) {
+        if ((result = fs->ops->open(fs, path, FS_OPEN_CREATE, &maker->file)) != 0)
+            return segment_fail(maker, result, "make", error);
+        maker->is_open = true;
         result = fs->ops->reserve(fs, maker->file, maker->bytes);
+        if (!store_errno_is_full(-result) || order->bytes_min == 0 ||
+            maker->bytes / 2 < order->bytes_min)
+            break;
+        segment_close(maker);
+        segment_remove_unfinished(fs, order->directory);
+        maker->bytes = maker->bytes / 2 / SEGMENT_UNIT * SEGMENT_UNIT;
     }
     if (result != 0 && result != -EOPNOTSUPP)
         return segment_fail(maker, result, "reserve space for", error);
@@ -108,14 +120,6 @@ static int segment_sync_directory(const struct segment_maker *maker, struct stor
         return 0;
     fs_fail(error, result, "sync directory", order->directory);
     return store_error_of_sync(error);
-}
-
-static void segment_close(struct segment_maker *maker)
-{
-    maker->order.fs->ops->close(maker->order.fs, maker->file);
-    maker->is_open = false;
-    free(maker->edges);
-    maker->edges = NULL;
 }
 
 static int segment_complete(struct segment_maker *maker, struct store_error *error)

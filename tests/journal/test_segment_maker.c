@@ -131,12 +131,49 @@ static void test_without_a_reservation_only_the_zeros_give_the_file_its_length(v
     assert_int_equal(make(100, false), SEGMENT_BYTES / MIB);
 }
 
+/* Like ext4, this leaves all the space that it has found in the file, even if that is too little. */
+static int reserve_what_is_left(struct fs *fs, int file, uint64_t bytes)
+{
+    const uint64_t left = SEGMENT_BYTES + MIB;
+    uint64_t size;
+
+    assert_int_equal(fs->ops->size(fs, file, &size), 0);
+    if (bytes > size)
+        assert_int_equal(ftruncate(file, (off_t)(bytes < left ? bytes : left)), 0);
+    return bytes <= left ? 0 : -ENOSPC;
+}
+
+/* A start takes a file that is longer than its header says for damaged. */
+static void test_a_halved_segment_keeps_nothing_of_a_failed_reservation(void **state)
+{
+    char directory[] = "segment-maker-XXXXXX", path[FS_PATH_MAX];
+    struct fs_ops ops = *fs_system()->ops;
+    struct fs fs = {.ops = &ops};
+    const struct segment_order order = {.fs = &fs,
+                                        .directory = directory,
+                                        .incarnation = 1,
+                                        .number = 1,
+                                        .bytes = 4 * SEGMENT_BYTES,
+                                        .bytes_min = MIB};
+    struct store_error error;
+
+    (void)state;
+    ops.reserve = reserve_what_is_left;
+    assert_non_null(mkdtemp(directory));
+    assert_int_equal(segment_prepare(&order, &error), 0);
+    fs_path(path, directory, "0000000001.journal");
+    check_segment(path);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(rmdir(directory), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_beside_a_calm_journal_all_zeros_are_written),
         cmocka_unit_test(test_beside_a_busy_journal_the_rest_is_only_reserved),
         cmocka_unit_test(test_without_a_reservation_only_the_zeros_give_the_file_its_length),
+        cmocka_unit_test(test_a_halved_segment_keeps_nothing_of_a_failed_reservation),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
