@@ -14,6 +14,7 @@
  * it.
  */
 #include <assert.h>
+#include <errno.h>
 
 #include "arithmetic.h"
 #include "checkpoint.h"
@@ -114,6 +115,14 @@ static bool first_is_reusable(const struct disk_journal *journal)
            journal->segments.first > journal->damaged_segment;
 }
 
+/* Returns true if the file is gone. An operator may have deleted it already, to free space. */
+static bool delete_segment(struct fs *fs, const char *path)
+{
+    int result = fs->ops->unlink(fs, path);
+
+    return result == 0 || result == -ENOENT;
+}
+
 static void forget_dropped(struct disk_journal *journal)
 {
     /* If the file that is open for fetches has been deleted, close it. Otherwise its disk space
@@ -143,7 +152,7 @@ void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_byte
     disk_journal_path(journal, journal->segments.first, path);
     fs_path(new_path, journal->directory, SEGMENT_NEW_NAME);
     order->reuses = fs->ops->rename(fs, path, new_path) == 0;
-    if (!order->reuses && fs->ops->unlink(fs, path) != 0)
+    if (!order->reuses && !delete_segment(fs, path))
         return;
     segment_table_drop_first(&journal->segments);
     forget_dropped(journal);
@@ -171,10 +180,8 @@ uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, u
     assert(needed_lsn == 0 || needed_lsn >= journal->needed_lsn);
     assert(needed_lsn <= journal->synced_lsn + 1);
     if (needed_lsn != 0) {
-        struct store_error ignored;
-
         journal->needed_lsn = needed_lsn;
-        (void)checkpoint_find(journal->fs, journal->directory, &journal->checkpoint, &ignored);
+        journal->has_new_checkpoint = true;
     }
     for (uint32_t i = 0; i < CUT_SEGMENTS_MAX; i++) {
         uint64_t spare_bytes = first_is_reusable(journal) ? journal->spare_bytes : 0;
@@ -182,7 +189,7 @@ uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, u
         if (!first_may_go(journal, tail_bytes) || !first_may_go(journal, tail_bytes + spare_bytes))
             break;
         disk_journal_path(journal, segments->first, path);
-        if (journal->fs->ops->unlink(journal->fs, path) != 0)
+        if (!delete_segment(journal->fs, path))
             break;
         segment_table_drop_first(segments);
     }
@@ -204,7 +211,7 @@ void disk_journal_appended_again(struct disk_journal *journal, uint64_t bytes)
 
 bool disk_journal_has_checkpoint(const struct disk_journal *journal)
 {
-    return journal->checkpoint != 0;
+    return journal->checkpoint != 0 || journal->has_new_checkpoint;
 }
 
 uint64_t disk_journal_checkpoint_bytes(const struct disk_journal *journal)

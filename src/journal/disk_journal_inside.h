@@ -59,9 +59,10 @@ struct disk_journal {
     decree_lsn written_lsn, synced_lsn;
     uint64_t segment_last;         /* the highest number of any segment that has been made */
     struct segment_table segments; /* all segments up to the one that is written to */
-    uint64_t checkpoint;           /* number of the latest checkpoint; 0: none */
+    uint64_t checkpoint;           /* number of the checkpoint that was loaded; 0: none */
     uint64_t checkpoint_bytes;     /* the size of the checkpoint that was loaded */
     bool checkpoint_loaded, checkpoint_is_damaged;
+    bool has_new_checkpoint; /* A checkpoint was completed since the journal was opened. */
     /* The checkpoint replaces all records before this lsn. It is 1 without a checkpoint. */
     decree_lsn needed_lsn;
     /* About this many bytes of records were appended again, so that they outlive the segments that

@@ -53,12 +53,15 @@ static int split_open(struct fs *fs, const char *path, enum fs_open_mode mode, i
     return split->inner->ops->open(split->inner, located(split, path, room), mode, ret_file);
 }
 
+/* This tries both directories, because located() needs a free descriptor. */
 static int split_unlink(struct fs *fs, const char *path)
 {
     const struct fs_split *split = split_of(fs);
     char room[FS_PATH_MAX];
+    const char *other = moved(split, path, room);
+    int result = other != path ? split->inner->ops->unlink(split->inner, path) : -ENOENT;
 
-    return split->inner->ops->unlink(split->inner, located(split, path, room));
+    return result == -ENOENT ? split->inner->ops->unlink(split->inner, other) : result;
 }
 
 /* Renames a file within the directory where it lies. After a rename in the segments' directory,

@@ -27,9 +27,12 @@ bool store_errno_is_full(int system_errno)
     return system_errno == ENOSPC || system_errno == EDQUOT;
 }
 
+/* A directory is opened for its sync. Without a free descriptor, no sync has begun, so none has
+ * failed. */
 int store_error_of_sync(struct store_error *error)
 {
     assert(error->system_errno > 0);
-    error->fatal = !store_errno_is_full(error->system_errno);
+    error->fatal = !store_errno_is_full(error->system_errno) && error->system_errno != EMFILE &&
+                   error->system_errno != ENFILE;
     return error->code;
 }

@@ -13,6 +13,7 @@
 
 #include "checkpoint.h"
 #include "checkpoint_policy.h"
+#include "fs_split.h"
 #include "fs_util.h"
 #include "journal_fixture.h"
 #include "segment.h"
@@ -440,6 +441,84 @@ static void test_a_larger_segment_of_an_earlier_start_is_no_growth(void **state)
     fixture_release(&fixture);
 }
 
+static void test_a_segment_that_was_deleted_by_hand_stops_no_cut(void **state)
+{
+    struct fixture fixture;
+    struct fs *fs;
+
+    (void)state;
+    begin(&fixture, 4);
+    fs = &fixture.disk->fs;
+    assert_int_equal(fixture_open(&fixture), 0);
+    append_batches(&fixture, BATCHES);
+    assert_int_equal(fs->ops->unlink(fs, FIXTURE_DIRECTORY "/0000000001.journal"), 0);
+    assert_int_equal(fixture_checkpoint(&fixture, SMALL_BYTES, 0), 0);
+    assert_int_equal(list_names(fixture.disk).segments, 1);
+    fixture_release(&fixture);
+}
+
+/* Lets each operation of this kind fail once for lack of descriptors, in appends and a checkpoint. */
+static void lack_descriptors(enum fake_op op)
+{
+    bool has_failed = true;
+
+    for (uint64_t at = 1; has_failed; at++) {
+        struct fixture fixture;
+        decree_lsn promised;
+
+        begin(&fixture, at);
+        assert_int_equal(fixture_open(&fixture), 0);
+        fake_disk_heal(fixture.disk);
+        fixture.disk->fail_op = op;
+        fixture.disk->fail_at = at;
+        fixture.disk->fail_errno = at % 2 == 0 ? EMFILE : ENFILE;
+        for (unsigned i = 0; i < BATCHES; i++)
+            assert_true(fixture_append(&fixture, 5) == 0 || !fixture.error.fatal);
+        if (fixture_checkpoint(&fixture, SMALL_BYTES, 0) == 0)
+            assert_true(disk_journal_has_checkpoint(fixture.journal));
+        else
+            assert_false(fixture.error.fatal);
+        has_failed = fixture.disk->counts[op] >= at;
+        fake_disk_heal(fixture.disk);
+        promised = disk_journal_synced_lsn(fixture.journal);
+        fixture_crash(&fixture);
+        open_again(&fixture, promised);
+        fixture_release(&fixture);
+    }
+}
+
+static void test_a_directory_that_cannot_be_opened_is_no_failed_sync(void **state)
+{
+    (void)state;
+    lack_descriptors(FAKE_SYNC_DIRECTORY);
+}
+
+static void test_a_cut_without_descriptors_knows_of_its_checkpoint(void **state)
+{
+    (void)state;
+    lack_descriptors(FAKE_LIST);
+}
+
+static void test_a_segment_in_a_second_directory_is_deleted_without_descriptors(void **state)
+{
+    struct fake_disk *disk = fake_disk_new(1);
+    struct fs_split split;
+    struct fs *fs = fs_split_init(&split, &disk->fs, "data", "fast");
+    int file;
+
+    (void)state;
+    assert_int_equal(fs->ops->open(fs, "data/0000000001.journal", FS_OPEN_CREATE, &file), 0);
+    disk->fs.ops->close(&disk->fs, file);
+    assert_non_null(fake_disk_file(disk, "fast/0000000001.journal"));
+    fake_disk_heal(disk);
+    disk->fail_op = FAKE_OPEN;
+    disk->fail_at = 1;
+    disk->fail_errno = EMFILE;
+    assert_int_equal(fs->ops->unlink(fs, "data/0000000001.journal"), 0);
+    assert_null(fake_disk_file(disk, "fast/0000000001.journal"));
+    fake_disk_free(disk);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -454,6 +533,10 @@ int main(void)
         cmocka_unit_test(test_the_tail_is_there_for_members_that_are_behind),
         cmocka_unit_test(test_random_lives),
         cmocka_unit_test(test_a_larger_segment_of_an_earlier_start_is_no_growth),
+        cmocka_unit_test(test_a_segment_that_was_deleted_by_hand_stops_no_cut),
+        cmocka_unit_test(test_a_directory_that_cannot_be_opened_is_no_failed_sync),
+        cmocka_unit_test(test_a_cut_without_descriptors_knows_of_its_checkpoint),
+        cmocka_unit_test(test_a_segment_in_a_second_directory_is_deleted_without_descriptors),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
