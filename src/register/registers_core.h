@@ -60,6 +60,7 @@ struct rewrite {
     bool begun;
     uint64_t chosen;  /* the latest chosen version when this cell was begun, or 0 */
     uint64_t first;   /* the first version that was not compacted when this cell was begun */
+    uint64_t last;    /* the highest version with an entry when this cell was begun, or 0 */
     uint64_t version; /* the next version of this cell to append */
 };
 

@@ -17,6 +17,8 @@
  * new promises and votes never wait in the journal behind a whole rewrite. A key that is added
  * meanwhile needs no rewrite. A key that changes meanwhile may get new records before it is
  * rewritten. These may refer to records that are deleted later; see was_cut in register_acceptor.h.
+ * Versions that are appended while their key is rewritten have only new records, and are left out.
+ * So a rewrite ends even if clients write faster than it does.
  *
  * Versions that were dropped because of keep_versions have no record of that, so the rewrite records
  * them as compacted. Otherwise they would come back after a restart without their votes, and the
@@ -82,6 +84,18 @@ static bool rewrite_cell(struct decree_registers *registers, const struct cell *
     return cell->first == 1 || registers_append(registers, &compact);
 }
 
+/* Works like rewrite_cell(), and notes that the key's compaction has a record. */
+static bool rewrite_key(struct decree_registers *registers, struct cell *cell)
+{
+    if (!rewrite_cell(registers, cell))
+        return false;
+    /* No answer may report the compaction before its record is durable. */
+    if (cell->forgotten != cell->first)
+        cell->record = registers->outbox.appended;
+    cell->forgotten = cell->first;
+    return true;
+}
+
 /* Appends the next part of the present key, or moves on to the next key. Returns false if memory runs
  * out. */
 static bool rewrite_next(struct decree_registers *registers)
@@ -91,23 +105,19 @@ static bool rewrite_next(struct decree_registers *registers)
     const struct cell_version *version;
 
     if (!rewrite->begun) {
-        if (!rewrite_cell(registers, cell))
+        if (!rewrite_key(registers, cell))
             return false;
-        /* No answer may report the compaction before its record is durable. */
-        if (cell->forgotten != cell->first)
-            cell->record = registers->outbox.appended;
-        cell->forgotten = cell->first;
+        version = cell_below(cell, UINT64_MAX);
+        rewrite->last = version == NULL ? 0 : version->version;
         rewrite->chosen = cell->chosen;
         rewrite->first = cell->first;
         rewrite->begun = true;
         return true;
     }
     version = cell_from(cell, rewrite->version);
-    if (version == NULL && cell->first != rewrite->first) {
-        rewrite->begun = false;
-        return true;
-    }
-    if (version == NULL) {
+    if (version == NULL || version->version > rewrite->last) {
+        if (cell->first != rewrite->first && !rewrite_key(registers, cell))
+            return false;
         *rewrite = (struct rewrite){.cell = cell->next};
         return true;
     }

@@ -380,12 +380,51 @@ static void test_random_operations_between_the_slices(void **state)
     assert_true(cuts > 40);
 }
 
+/* ---- a busy key ---- */
+
+/* With each sync, the key gets a version that is larger than a slice. */
+static void rewrite_beside_a_writer(uint64_t keep_versions)
+{
+    static char large[3 * LARGE_BYTES + 1];
+    struct bed *bed = open_bed(1, keep_versions);
+    struct rewriting rewriting;
+
+    memset(large, 'x', sizeof(large) - 1);
+    bed_start_all(bed);
+    for (int i = 0; i < 4; i++)
+        assert_non_null(bed_await(bed, 1, bed_set(bed, 1, "k", large, 0)));
+    begin_rewrite(bed, &rewriting);
+    for (int i = 0; i < 30 && decree_registers_is_rewriting(bed->nodes[1].registers); i++) {
+        bed_set(bed, 1, "k", large, 0);
+        bed_persist(bed, 1, 0);
+    }
+    assert_false(decree_registers_is_rewriting(bed->nodes[1].registers));
+    check_restored(bed, 1, false);
+    check_restored(bed, rewriting.first, true);
+    close_bed(bed);
+}
+
+static void test_a_rewrite_ends_while_a_key_grows(void **state)
+{
+    (void)state;
+    rewrite_beside_a_writer(0);
+}
+
+static void test_a_rewrite_ends_while_a_key_drops_versions(void **state)
+{
+    (void)state;
+    rewrite_beside_a_writer(1);
+    rewrite_beside_a_writer(3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_compaction_between_two_slices_is_kept),
         cmocka_unit_test(test_a_slice_waits_for_the_one_before),
         cmocka_unit_test(test_random_operations_between_the_slices),
+        cmocka_unit_test(test_a_rewrite_ends_while_a_key_grows),
+        cmocka_unit_test(test_a_rewrite_ends_while_a_key_drops_versions),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
