@@ -202,6 +202,10 @@ void cell_vote(struct cell *cell, struct cell_version *version, struct decree_ba
     assert(!ballot_is_bottom(ballot));
     decree_value_ref(value);
     *cell->kept_bytes += cell_vote_bytes(cell, value);
+    if (version->version <= cell->chosen) {
+        cell->filled -= cell_version_is_filled(version);
+        cell->filled += !mark_is_blank(mark);
+    }
     cell_drop_value(cell, version->value);
     version->value = value;
     version->voted = ballot;
@@ -218,6 +222,9 @@ void cell_decide(struct cell *cell, struct cell_version *version)
 {
     assert(version->value != NULL);
     version->decided = true;
+    for (const struct cell_version *at = version; at != NULL && at->version > cell->chosen;
+         at = cell_before(cell, at))
+        cell->filled += cell_version_is_filled(at);
     if (version->version > cell->chosen)
         cell->chosen = version->version;
 }
@@ -242,6 +249,7 @@ void cell_compact(struct cell *cell, uint64_t first)
 {
     assert(first <= cell->chosen);
     while (cell->count > 0 && cell->versions[cell->start].version < first) {
+        cell->filled -= cell_version_is_filled(&cell->versions[cell->start]);
         cell_drop_value(cell, cell->versions[cell->start].value);
         cell->start++;
         cell->count--;
@@ -254,9 +262,11 @@ void cell_compact(struct cell *cell, uint64_t first)
 
 uint64_t cell_keep_from(const struct cell *cell, uint64_t keep)
 {
-    uint32_t rank = cell_rank(cell, cell->chosen);
+    uint64_t version = 0;
 
-    if (keep == 0 || cell->chosen == 0 || rank + 1u <= keep)
+    if (keep == 0 || cell->filled <= keep)
         return cell->first;
-    return cell->versions[cell->start + (rank + 1 - (uint32_t)keep)].version;
+    for (uint32_t left = cell->filled; left >= keep; left--)
+        version = cell_next(cell, version);
+    return version;
 }

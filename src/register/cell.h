@@ -68,6 +68,8 @@ struct cell {
     /* an array of `room` entries, of which [start, start + count) are in use */
     struct cell_version *versions;
     uint32_t start, count, room;
+    uint32_t
+        filled; /* counts the entries up to `chosen` for which cell_version_is_filled() holds */
     /* The number of scans over all cells that are positioned at this cell. The cell is not freed
      * while this is above 0. */
     uint32_t cursors;
@@ -161,7 +163,8 @@ void cell_decide(struct cell *cell, struct cell_version *version);
 /* Drops the versions below `first`, which must not be above cell->chosen. */
 void cell_compact(struct cell *cell, uint64_t first);
 /* Returns the version below which the key may be compacted, so that the last `keep` versions up
- * to cell->chosen stay. If `keep` is 0, all versions stay, and it returns cell->first. */
+ * to cell->chosen stay. If `keep` is 0, all versions stay, and it returns cell->first. An entry
+ * with only a promise or a blank does not count as a version. */
 uint64_t cell_keep_from(const struct cell *cell, uint64_t keep);
 
 #endif

@@ -350,6 +350,24 @@ static void test_a_version_that_is_damaged_everywhere_gets_no_second_value(void 
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_bed, close_bed)
 
+/* Each of these sets leaves a blank behind the version before it. */
+static void test_a_blank_is_no_kept_version(void **state)
+{
+    static struct bed bed;
+
+    (void)state;
+    bed_init(&bed, 3, &(struct decree_registers_config){.seed = 1, .keep_versions = 4});
+    bed.upgraded = true;
+    bed_start_all(&bed);
+    for (uint64_t version = 10; version <= 60; version += 10)
+        assert_int_equal(bed_await(&bed, 1, bed_set(&bed, 1, "k", "v", version))->error, 0);
+    bed_run(&bed, 100 * BED_MS);
+    assert_int_equal(bed_await(&bed, 2, bed_history(&bed, 2, "k", 0, 0))->version_count, 4);
+    assert_int_equal(bed_await(&bed, 2, bed_get(&bed, 2, "k", 30))->error, 0);
+    assert_int_equal(bed_await(&bed, 2, bed_get(&bed, 2, "k", 20))->error, DECREE_COMPACTED);
+    bed_release(&bed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -365,6 +383,7 @@ int main(void)
         TEST(test_an_absent_node_does_not_bring_a_deleted_key_back),
         TEST(test_a_refusal_alone_does_not_show_a_deleted_version),
         TEST(test_a_version_that_is_damaged_everywhere_gets_no_second_value),
+        cmocka_unit_test(test_a_blank_is_no_kept_version),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
