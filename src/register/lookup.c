@@ -77,6 +77,11 @@ static uint32_t history_limit(const struct operation *operation)
     return operation->limit;
 }
 
+static bool history_make_room(struct operation *operation)
+{
+    return ARRAY_RESERVE(operation->found, operation->found_room, operation->found_count + 1, 16);
+}
+
 /* Adds a version to the result of a history. Returns false if it does not fit, so that the history
  * ends before it. */
 static bool history_add(struct operation *operation, uint64_t version, struct decree_value *value)
@@ -85,7 +90,7 @@ static bool history_add(struct operation *operation, uint64_t version, struct de
         (operation->found_count > 0 &&
          operation->found_bytes + value->size > DECREE_REGISTER_HISTORY_BYTES_MAX))
         return false;
-    if (!ARRAY_RESERVE(operation->found, operation->found_room, operation->found_count + 1, 16))
+    if (!history_make_room(operation))
         return false;
     operation->found[operation->found_count++] = (struct decree_register_version){
         .version = version, .value = decree_value_ref(value)};
@@ -202,7 +207,11 @@ static void history_on_outcome(struct decree_registers *registers, struct operat
         history_on_nothing(registers, operation);
         return;
     case ROUND_CHOSEN:
-        history_on_chosen(registers, operation);
+        /* Lack of memory may shorten a history, but an empty one would mean that no version exists. */
+        if (first && !history_make_room(operation))
+            round_pause(registers, &operation->round);
+        else
+            history_on_chosen(registers, operation);
         return;
     case ROUND_COMPACTED:
         if (first)

@@ -109,7 +109,8 @@ static bool registers_sender_is_sane(const struct decree_registers *registers,
         return membership_has(members, message->from);
     return (message->type == DECREE_REGISTER_PREPARE || message->type == DECREE_REGISTER_ACCEPT) &&
            (message->ballot.node & DECREE_REGISTER_OUTSIDER) != 0 &&
-           message->ballot.round <= OUTSIDER_ROUND_MAX && message->version != 0;
+           message->ballot.round <= OUTSIDER_ROUND_MAX && message->version != 0 &&
+           message->version <= DECREE_REGISTER_VERSION_MAX;
 }
 
 /* Returns true if the message's value has an acceptable size. The configured limit applies only
@@ -432,6 +433,14 @@ static uint64_t registers_wake_at(const struct decree_registers *registers)
     return first != NULL && first->at_ns < copy_ns ? first->at_ns : copy_ns;
 }
 
+/* Returns false for the events that never fail for lack of memory. Their work reserves its own room
+ * in the outbox, or waits for a later step. */
+static bool registers_needs_room(enum decree_register_event_type type)
+{
+    return type != DECREE_REGISTER_EVENT_PERSISTED && type != DECREE_REGISTER_EVENT_WAKE &&
+           type != DECREE_REGISTER_EVENT_CUT;
+}
+
 int decree_registers_step(struct decree_registers *registers,
                           const struct decree_register_event *event)
 {
@@ -441,7 +450,7 @@ int decree_registers_step(struct decree_registers *registers,
     if (event->now_ns < before_ns)
         return DECREE_MISUSE;
     register_outbox_begin(&registers->outbox);
-    if (!register_outbox_reserve(&registers->outbox))
+    if (registers_needs_room(event->type) && !register_outbox_reserve(&registers->outbox))
         return DECREE_NOMEM;
     registers->now_ns = event->now_ns;
     error = registers_step_event(registers, event);

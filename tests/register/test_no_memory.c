@@ -216,6 +216,55 @@ static void test_each_allocation_of_a_run_may_fail(void **state)
     assert_true(nth > 200);
 }
 
+/* An empty history would tell the client that there is no further version. */
+static void test_a_history_is_not_empty_for_lack_of_memory(void **state)
+{
+    static struct bed bed;
+
+    (void)state;
+    hard = false;
+    bed_init(&bed, 1, &(struct decree_registers_config){.seed = 1});
+    bed_start_all(&bed);
+    assert_non_null(bed_await(&bed, 1, bed_set(&bed, 1, "k", "v", 0)));
+    for (uint64_t nth = 1; nth < 10; nth++) {
+        uint64_t name;
+
+        fail_at = nth;
+        name = bed_history(&bed, 1, "k", 0, 0);
+        fail_at = 0;
+        if (name != 0)
+            assert_int_equal(bed_await(&bed, 1, name)->version_count, 1);
+    }
+    bed_release(&bed);
+}
+
+/* The engine asserts that these events succeed. The requests fill the outbox, which then cannot grow. */
+static void test_a_wake_and_a_sync_need_no_memory(void **state)
+{
+    static struct bed bed;
+    struct decree_register_event get = {
+        .type = DECREE_REGISTER_EVENT_REQUEST,
+        .u.request = {.operation = DECREE_REGISTER_GET, .key = bed_key("k"), .version = 1}};
+    struct decree_register_event wake = {.type = DECREE_REGISTER_EVENT_WAKE};
+    struct decree_register_event synced = {.type = DECREE_REGISTER_EVENT_PERSISTED,
+                                           .u.persisted = 1};
+
+    (void)state;
+    hard = true;
+    for (uint64_t nth = 21; nth < 40; nth++) {
+        bed_init(&bed, 3, &(struct decree_registers_config){.seed = 1});
+        bed_start_all(&bed);
+        fail_at = nth;
+        while (decree_registers_step(bed.nodes[1].registers, &get) == 0)
+            continue;
+        assert_int_equal(decree_registers_step(bed.nodes[1].registers, &wake), 0);
+        assert_int_equal(decree_registers_step(bed.nodes[1].registers, &synced), 0);
+        fail_at = 0;
+        assert_non_null(bed_await(&bed, 1, bed_set(&bed, 1, "k", "v", 0)));
+        bed_release(&bed);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -223,6 +272,8 @@ int main(void)
         cmocka_unit_test(test_each_allocation_of_a_move_may_fail),
         cmocka_unit_test(test_each_allocation_of_a_run_may_fail),
         cmocka_unit_test(test_many_allocations_in_a_row_may_fail),
+        cmocka_unit_test(test_a_history_is_not_empty_for_lack_of_memory),
+        cmocka_unit_test(test_a_wake_and_a_sync_need_no_memory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -99,6 +99,29 @@ static void late_rounds_last_for_a_century(void **state)
     assert_true((REGISTER_ROUND_SANE_MAX - round) / step > ballots);
 }
 
+/* A record cannot hold the version after this one. */
+static void test_an_outsider_cannot_use_up_the_versions(void **state)
+{
+    static struct bed bed;
+    struct decree_register_message accept = {.type = DECREE_REGISTER_ACCEPT,
+                                             .to = 1,
+                                             .key = bed_key("k"),
+                                             .version = INT64_MAX,
+                                             .ballot = {1, DECREE_REGISTER_OUTSIDER | 1},
+                                             .value = decree_value_copy("o", 1)};
+
+    (void)state;
+    bed_init(&bed, 1, &(struct decree_registers_config){.seed = 1});
+    bed_start_all(&bed);
+    bed_send(&bed, &accept);
+    assert_int_equal(bed_deliver(&bed, 0, 1, 0), 0);
+    assert_int_equal(bed_await(&bed, 1, bed_set(&bed, 1, "k", "v", 0))->error, 0);
+    bed_crash(&bed, 1);
+    assert_int_equal(bed_start(&bed, 1), 0);
+    bed_release(&bed);
+    decree_value_unref(accept.value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -107,6 +130,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(masked_ballots_differ_between_copies_and_between_starts,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(late_rounds_last_for_a_century, setup, teardown),
+        cmocka_unit_test(test_an_outsider_cannot_use_up_the_versions),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
