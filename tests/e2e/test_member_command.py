@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """test_member_command.py -- decree member and decree recover. Members are started by the commands that these print."""
+import concurrent.futures
 import json
 import pathlib
 import re
@@ -10,9 +11,11 @@ import subprocess
 import urllib.error
 import urllib.request
 
+import grpc
 import pytest
 
 from nodes import DECREE, STEADY, WITH_PARENT, free_ports
+from registers import load_messages
 from wait import wait_until
 
 
@@ -130,6 +133,50 @@ def test_single_steps_print_what_etcdctl_prints(single, spawn):
     decree(f"put city Paris --endpoints {report(node)['members'][1]['client_urls'][0]},{node.endpoint}")
     assert re.fullmatch(ids % "promoted in", member(node, "promote n2"))
     assert {role for _, role in roles(node)} == {"voter"}
+
+
+def test_an_update_without_a_scheme_keeps_that_of_the_member(single):
+    node = single.nodes[0]
+    member(node, f"add n2={address()} --learner")
+    for given, expected in [("", "http://"), ("https://", "https://"), ("", "https://"), ("http://", "http://")]:
+        peer = address()
+        member(node, f"update n2={given}{peer}")
+        assert f" {expected}{peer}," in member(node, "list -w simple")
+
+
+@pytest.mark.parametrize("form", ["set {}", "set {},n2={} --no-wait", "replace n1 {}", "replace gone {}"])
+def test_a_plan_does_not_pretend_to_change_a_scheme(single, form):
+    node = single.nodes[0]
+    entry = f"n1=https://{node.peer}"
+    wait_until(lambda: "client_urls" in report(node)["members"][0], 60, "n1 has published its address")
+    assert f"`decree member update {entry}`" in member(node, form.format(entry, address()), expect=1)
+    assert roles(node) == [("n1", "voter")]
+    member(node, f"update {entry}")
+    for each in (entry, f"n1={node.peer}"):
+        assert "Done" in member(node, f"set {each}")
+
+
+@pytest.mark.parametrize("stale", [[], [dict(id=7, name="db1")]])
+def test_a_name_of_hexadecimal_digits_is_looked_up_in_the_latest_list(stale):
+    messages, = load_messages("members")
+
+    class LaggingServer(grpc.GenericRpcHandler):
+        def service(self, handler_call_details):
+            def answer(request, _):
+                if not handler_call_details.method.endswith("Members/Status"):
+                    return b""
+                is_latest = messages.MembersStatusRequest.FromString(request).linearizable
+                return messages.MembersReport(members=[dict(id=8, name="db1")] if is_latest else stale).SerializeToString()
+            return grpc.unary_unary_rpc_method_handler(answer)
+
+    server = grpc.server(concurrent.futures.ThreadPoolExecutor(1), [LaggingServer()], options=[("grpc.so_reuseport", 0)])
+    port = server.add_insecure_port("127.0.0.1:0")
+    server.start()
+    try:
+        for line in ("remove db1", "promote db1", f"update db1=http://{address()}"):
+            assert decree(f"member {line} --endpoints 127.0.0.1:{port} --timeout 30s").split()[1] == "8"
+    finally:
+        server.stop(None)
 
 
 def test_a_lost_disk_and_then_a_lost_majority(make_cluster, spawn, tmp_path):

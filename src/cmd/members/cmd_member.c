@@ -194,7 +194,7 @@ static const struct member_part update_part = {
     .options = {OPTION_PEER_URLS},
     .doc =
         "Changes the address where the others reach a member, given by its name or id. The member keeps its data. "
-        "Restart it with the new address afterwards.\v"
+        "Restart it with the new address afterwards. An address without http:// or https:// keeps the present scheme.\v"
         "Examples:\n"
         "  decree member update n3=10.0.1.3:2380\n"
         "  decree member update 8211f1d0f64f3269 --peer-urls=http://10.0.1.3:2380",

@@ -279,15 +279,38 @@ static int member_choose(const Decree__V1__MembersReport *report, const char *te
     return EXIT_OK;
 }
 
+/* Fetches the report in which `text` is looked up. An id always means the same member, so any report
+ * that has it will do. All else may be a name, even "db1", and needs a linearizable read. */
+static enum grpc_status member_fetch_report(struct client *client, const char *text,
+                                            Decree__V1__MembersReport **ret_report)
+{
+    Decree__V1__MembersReport *report = NULL;
+    const Decree__V1__MemberReport *member;
+    enum grpc_status code;
+    uint64_t id;
+
+    if (member_id_parse(text, &id)) {
+        code = client_members_status(client, false, &report);
+        if (code != GRPC_OK)
+            return code;
+        member = report_find(report, text);
+        if (member != NULL && member->id == id) {
+            *ret_report = report;
+            return GRPC_OK;
+        }
+        report_free(report);
+    }
+    return client_members_status(client, true, ret_report);
+}
+
 /* Finds the id of the member that `text` names, by name or by id. It fetches decree's report on
- * the members, with a linearizable read if `text` is a name. An etcd server has no such report,
- * so there `text` must be an id. The caller frees *ret_report. */
+ * the members. An etcd server has no such report, so there `text` must be an id. The caller frees
+ * *ret_report. */
 static int member_look_up(struct client *client, const char *text, uint64_t *ret_id,
                           Decree__V1__MembersReport **ret_report)
 {
     Decree__V1__MembersReport *report = NULL;
-    uint64_t id;
-    enum grpc_status code = client_members_status(client, !member_id_parse(text, &id), &report);
+    enum grpc_status code = member_fetch_report(client, text, &report);
     int status;
 
     if (code == GRPC_OK)
@@ -350,6 +373,28 @@ int member_run_remove(struct member_arguments *arguments, struct client *client)
     return status;
 }
 
+/* Finds the scheme of a member's peer URL. It uses etcd's call, which all servers have. */
+static int member_find_scheme(struct client *client, uint64_t id, const char **ret_scheme)
+{
+    Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
+    Etcdserverpb__MemberListResponse *list;
+    enum grpc_status code;
+
+    request.linearizable = true;
+    code = client_member_list(client, &request, &list);
+    if (code != GRPC_OK)
+        return client_failure(client, code);
+    *ret_scheme = "http://";
+    for (size_t i = 0; i < list->n_members; i++) {
+        const Etcdserverpb__Member *member = list->members[i];
+
+        if (member->id == id && member->n_peerurls > 0 && member_url_is_https(member->peerurls[0]))
+            *ret_scheme = "https://";
+    }
+    etcdserverpb__member_list_response__free_unpacked(list, NULL);
+    return EXIT_OK;
+}
+
 int member_run_update(struct member_arguments *arguments, struct client *client)
 {
     Etcdserverpb__MemberUpdateRequest request = ETCDSERVERPB__MEMBER_UPDATE_REQUEST__INIT;
@@ -358,14 +403,15 @@ int member_run_update(struct member_arguments *arguments, struct client *client)
     char url[URLS_BYTES], *urls[] = {url};
     enum grpc_status code;
 
+    if (status == EXIT_OK && arguments->list != NULL) {
+        const char *address = arguments->list + strlen(arguments->member) + 1, *scheme = "";
+
+        if (strstr(address, "://") == NULL)
+            status = member_find_scheme(client, request.id, &scheme);
+        snprintf(url, sizeof(url), "%s%s", scheme, address);
+    }
     if (status != EXIT_OK)
         return status;
-    if (arguments->list != NULL) {
-        const char *address = arguments->list + strlen(arguments->member) + 1;
-
-        snprintf(url, sizeof(url), "%s%s", strstr(address, "://") == NULL ? "http://" : "",
-                 address);
-    }
     request.peerurls = arguments->list != NULL ? urls : arguments->urls;
     request.n_peerurls = arguments->list != NULL ? 1 : arguments->url_count;
     code = client_member_update(client, &request, &response);

@@ -47,6 +47,20 @@ static const Decree__V1__MemberReport *plan_find_staying(const Decree__V1__Membe
     return NULL;
 }
 
+/* Fails if the entry asks for https, but its member stays and lacks it. A plan never changes the
+ * address of such a member. `member` may be NULL. */
+static int plan_check_scheme(const Decree__V1__MemberReport *member,
+                             const struct cluster_member *entry)
+{
+    if (member == NULL || !entry->is_https || member_url_is_https(member->address))
+        return EXIT_OK;
+    return command_fail(
+        EXIT_FAILED,
+        "decree member: %s has this address without https://. Leave that out, or first run "
+        "`decree member update %s=https://%s`\n",
+        entry->name, entry->name, member->address);
+}
+
 /* ---- set ---- */
 
 static bool set_is_planned(const struct member_arguments *arguments,
@@ -86,6 +100,8 @@ static int plan_set(struct member_arguments *arguments, struct client *client,
         if (entry->port == 0 && report_find(report, entry->name) == NULL)
             return member_print_choices(report, "expected NAME=HOST:PORT for the new member",
                                         entry->name);
+        if (plan_check_scheme(plan_find_staying(report, entry), entry) != EXIT_OK)
+            return EXIT_FAILED;
     }
     if (set_is_planned(arguments, report))
         return plan_show(arguments, client, report);
@@ -135,6 +151,16 @@ static int replace_ask(const struct member_arguments *arguments, struct client *
     return plan_show_answer(arguments, client, code, plan);
 }
 
+/* Shows a replacement that is planned or complete already. */
+static int replace_show(const struct member_arguments *arguments, const struct client *client,
+                        const Decree__V1__MembersReport *report)
+{
+    const struct cluster_member *entry = &arguments->spec.members[0];
+    int status = plan_check_scheme(plan_find_staying(report, entry), entry);
+
+    return status != EXIT_OK ? status : plan_show(arguments, client, report);
+}
+
 static int plan_replace(struct member_arguments *arguments, struct client *client,
                         const Decree__V1__MembersReport *report)
 {
@@ -153,11 +179,11 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
     if (old == NULL) {
         fprintf(stderr, "decree member: %s is not a member, and %s is one already\n",
                 arguments->member, entry->name);
-        return plan_show(arguments, client, report);
+        return replace_show(arguments, client, report);
     }
     if (member_will_leave(old) && successor != NULL)
         return member_is(successor, "emptied") ? replace_ask(arguments, client, successor)
-                                               : plan_show(arguments, client, report);
+                                               : replace_show(arguments, client, report);
     if (member_will_leave(old)) {
         command_error("decree member: another change removes %s already\n", member_label(old));
         member_print_pending(stderr, report);
@@ -166,7 +192,7 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
     if (successor != old || !replace_finds_running(arguments->settings, old))
         return replace_ask(arguments, client, old);
     if (arguments->list != NULL) /* the member has this address already */
-        return plan_show(arguments, client, report);
+        return replace_show(arguments, client, report);
     return command_fail(
         EXIT_FAILED,
         "decree member: %s is running, and has its data. To discard them, stop it first. To move it, "
