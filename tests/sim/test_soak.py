@@ -203,6 +203,9 @@ class Soak(unittest.TestCase):
         os.killpg(process.pid, signal.SIGINT)
         self.assertEqual(json.loads(self.finish(process, 0)[0])["ended_by"], "signal")
 
+    def test_json_names_the_largest_seed(self):
+        self.assertEqual(self.soak(1, "--seed", 2**64 - 1, *HOPELESS)[0]["seed"], 2**64 - 1)
+
     def test_a_run_whose_worker_is_killed_is_repeated_once(self):
         process = self.start("--seed", HANG, "--count", 1, "--jobs", 1, "--kind", "log", "--json", "--findings", "a//b/", *SHORT)
         first, = workers_of(process, 1)

@@ -94,13 +94,14 @@ static void print_failure(const struct sim_scenario *scenario, uint64_t seed,
 static void print_failure_json(const struct sim_scenario *scenario, uint64_t seed,
                                const struct verdict *verdict)
 {
-    json_t *object = json_pack("{s:b, s:I, s:s*, s:s, s:f, s:s}", "ok", 0, "seed", (json_int_t)seed,
-                               "scenario", scenario != NULL ? scenario->name : NULL, "checker",
-                               verdict->checker, "at_ms", (double)verdict->at_ns / 1e6, "text",
-                               verdict->text);
+    json_t *object = json_pack(
+        "{s:s*, s:s, s:f, s:s}", "scenario", scenario != NULL ? scenario->name : NULL, "checker",
+        verdict->checker, "at_ms", (double)verdict->at_ns / 1e6, "text", verdict->text);
 
-    json_dumpf(object, stdout, JSON_COMPACT);
-    printf("\n");
+    /* The integers of jansson are signed, so they cannot hold every seed. */
+    printf("{\"ok\":false,\"seed\":%" PRIu64 "%s", seed, object != NULL ? "," : "");
+    json_dumpf(object, stdout, JSON_COMPACT | JSON_EMBED);
+    printf("}\n");
     json_decref(object);
 }
 
