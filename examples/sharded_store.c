@@ -94,6 +94,12 @@ static int serve(char *line)
 
     if (key == NULL)
         return 0;
+    if (strlen(key) >= sizeof(pair.key) ||
+        (value != NULL &&
+         (strlen(value) >= sizeof(pair.value) || strtok_r(NULL, " \n", &rest) != NULL))) {
+        printf("write: KEY [VALUE], each a word of at most %zu bytes\n", sizeof(pair.key) - 1);
+        return 0;
+    }
     (void)snprintf(pair.key, sizeof(pair.key), "%s", key);
     (void)snprintf(pair.value, sizeof(pair.value), "%s", value != NULL ? value : "");
     node = nodes[shard_of(pair.key)];
@@ -111,21 +117,23 @@ int main(int argc, char **argv)
                                             .data_dir = argc == 3 ? argv[1] : "n1",
                                             .waits_for_founders = true};
     struct decree_groups *groups = NULL;
-    char *why = NULL, text[128];
+    char *why = NULL, *line = NULL, name[32];
+    size_t room = 0;
     int error = decree_groups_open(&groups, &process, &why);
 
     for (unsigned i = 0; i < SHARDS && error == 0; i++) {
         struct decree_node_options options = {.machine = shard_machine(&shards[i])};
 
-        (void)snprintf(text, sizeof(text), "shard-%u", i);
-        error = decree_group_open(&nodes[i], groups, text, &options, NULL, &why);
+        (void)snprintf(name, sizeof(name), "shard-%u", i);
+        error = decree_group_open(&nodes[i], groups, name, &options, NULL, &why);
     }
-    while (error == 0 && fgets(text, sizeof(text), stdin) != NULL) {
-        error = serve(text);
+    while (error == 0 && getline(&line, &room, stdin) >= 0) {
+        error = serve(line);
         (void)fflush(stdout);
     }
     if (error != 0)
         fprintf(stderr, "sharded_store: %s\n", why != NULL ? why : decree_error_text(error));
+    free(line);
     free(why);
     decree_groups_close(groups);
     return error != 0;

@@ -328,7 +328,7 @@ static void add_error(const struct connection *connection, sqlite3_str *answer)
     if (sqlite3_strglob("cannot VACUUM*", text) == 0)
         text = "VACUUM cannot be replicated; SQLite uses free pages again by itself";
     sqlite3_str_appendf(
-        answer, "Error: %s%s\n", text,
+        answer, SQL_ANSWER_ERROR "%s%s", text,
         sqlite3_strglob("no such table: main.*", text) == 0
             ? "; if a dump creates it later, put PRAGMA foreign_keys=OFF; before the dump"
             : "");
@@ -383,7 +383,7 @@ int connection_run(struct connection *connection, const uint8_t *head, const cha
     if (answer != NULL && code != SQLITE_OK)
         add_error(connection, answer);
     else if (answer != NULL)
-        sqlite3_str_appendf(answer, "%s",
+        sqlite3_str_appendf(answer, SQL_ANSWER_ROWS "%s",
                             sqlite3_str_errcode(rows) == SQLITE_OK
                                 ? sqlite3_str_value(rows)
                                 : "Done, but the rows are too large to show\n");

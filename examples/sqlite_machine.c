@@ -52,7 +52,7 @@ char *database_query(struct database *database, const char *sql)
     if (code == SQLITE_OK)
         code = connection_run(&reader, head, sql, answer);
     else
-        sqlite3_str_appendf(answer, "Error: %s\n", sqlite3_errstr(code));
+        sqlite3_str_appendf(answer, SQL_ANSWER_ERROR "%s", sqlite3_errstr(code));
     connection_close(&reader);
     pthread_mutex_unlock(&database->swap);
     text = code == SQLITE_READONLY ? NULL : sqlite3_mprintf("%s", sqlite3_str_value(answer));

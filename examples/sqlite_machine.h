@@ -21,13 +21,17 @@
 #define SQL_MARK_KEYS_ON "/*decree:keys=1*/"
 #define SQL_MARK_KEYS_OFF "/*decree:keys=0*/"
 
+/* An answer is a string whose first character says what follows, because a row may have any text. */
+#define SQL_ANSWER_ROWS "+"
+#define SQL_ANSWER_ERROR "-"
+
 struct database;
 
 /* The database is the file main.db in this folder, which must exist. Returns NULL without memory. */
 struct database *database_new(const char *folder);
 void database_free(struct database *database);
 
-/* The result of a command is a string with its rows, or with a line that begins with "Error: ". */
+/* The result of a command is an answer with its rows, or with the reason for its error. */
 struct decree_disk_machine database_machine(struct database *database);
 
 /* The versions of this machine. When version 2 is in force, all members understand
@@ -44,7 +48,7 @@ uint64_t database_digest(void *context);
 void database_write_head(uint8_t *head);
 
 /* Runs one statement on this member's present state, on any thread. Returns its rows or its error
- * as a string, to be freed with sqlite3_free(). Returns NULL if the statement writes, and so must
+ * as an answer, to be freed with sqlite3_free(). Returns NULL if the statement writes, and so must
  * be proposed. */
 char *database_query(struct database *database, const char *sql);
 

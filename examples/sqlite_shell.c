@@ -52,24 +52,20 @@ struct shell {
     bool bails, has_failed, quits;
 };
 
-static void note_failure(struct shell *shell)
+static void say_error(struct shell *shell, const char *reason)
 {
     shell->has_failed = true;
     shell->quits = shell->quits || shell->bails;
-}
-
-static void say(struct shell *shell, const char *text)
-{
-    if (strncmp(text, "Error: ", 7) == 0)
-        note_failure(shell);
-    fputs(text, stdout);
+    printf("Error: %s\n", reason);
     fflush(stdout);
 }
 
-static void say_error(struct shell *shell, const char *reason)
+static void say_answer(struct shell *shell, const char *answer)
 {
-    note_failure(shell);
-    printf("Error: %s\n", reason);
+    if (answer[0] == SQL_ANSWER_ROWS[0])
+        fputs(answer + 1, stdout);
+    else
+        say_error(shell, answer[0] == SQL_ANSWER_ERROR[0] ? answer + 1 : "the answer is missing");
     fflush(stdout);
 }
 
@@ -103,7 +99,7 @@ static void propose_marked(struct shell *shell, const char *mark, const char *sq
                                          &answer);
     }
     if (answer != NULL)
-        say(shell, answer);
+        say_answer(shell, answer);
     else if (error == DECREE_TOO_LARGE)
         say_error(shell, "a transaction has at most 40 MiB; divide it with COMMIT and BEGIN");
     else
@@ -150,7 +146,7 @@ static void run_alone(struct shell *shell, const char *sql)
             shell,
             "the statement has not run: this member has no majority, is behind, or has ended");
     else if (answer != NULL)
-        say(shell, answer);
+        say_answer(shell, answer);
     else
         propose(shell, sql);
     sqlite3_free(answer);
@@ -269,12 +265,16 @@ static void run_member_command(struct shell *shell, char *line)
             change.member = member->id;
     if (strncmp(line, ".add ", 5) == 0)
         change = (struct decree_change){.kind = DECREE_CHANGE_ADD, .to = line + 5};
-    if (change.member == 0 && change.to == NULL)
-        say(shell, strcmp(line, ".members") == 0 ? "" : "Error: no such command or member\n" HELP);
-    else if ((error = decree_node_change(shell->node, &change, on_changed, shell)) != 0)
+    if (strcmp(line, ".members") == 0)
+        return;
+    if (change.member == 0 && change.to == NULL) {
+        say_error(shell, "no such command or member");
+        fputs(HELP, stdout);
+    } else if ((error = decree_node_change(shell->node, &change, on_changed, shell)) != 0) {
         say_error(shell, decree_error_text(error));
-    else if (read(shell->changed[0], line, 1) != 1)
+    } else if (read(shell->changed[0], line, 1) != 1) {
         abort();
+    }
 }
 
 /* ---- the program ---- */
@@ -289,7 +289,7 @@ static void run_dot_command(struct shell *shell, char *line)
     else if (strcmp(line, ".bail on") == 0 || strcmp(line, ".bail off") == 0)
         shell->bails = strcmp(line, ".bail on") == 0;
     else if (strcmp(line, ".help") == 0)
-        say(shell, HELP);
+        fputs(HELP, stdout);
     else if (strcmp(line, ".quit") == 0 || strcmp(line, ".exit") == 0)
         shell->quits = true;
     else

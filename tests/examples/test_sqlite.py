@@ -130,6 +130,11 @@ class SqliteTest(unittest.TestCase):
         status, lines = self.script("CREATE TABLE t(v); PRAGMA synchronous = OFF; DROP TABLE t;\nDROP TABLE t;\n")
         self.assertEqual((status, len(lines), self.script(".tables\n")), (1, 1, (0, ["t"])))
 
+    def test_a_row_that_looks_like_an_error_stops_no_script(self):
+        self.assertEqual(self.script("CREATE TABLE t(v); INSERT INTO t VALUES ('Error: x') RETURNING v; SELECT v FROM t;\n"),
+                         (0, ["Error: x"] * 2))
+        self.assertEqual([self.script(text)[0] for text in ("SELECT w FROM t;\n", ".nonsense\n")], [1, 1])
+
     def test_a_dump(self):
         source = sqlite3.connect(":memory:")
         self.addCleanup(source.close)
