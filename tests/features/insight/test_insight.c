@@ -13,6 +13,7 @@
 
 #include "call_failures.h"
 #include "chronicle_events.h"
+#include "etcd.h"
 #include "hitters.h"
 #include "insight_inside.h"
 #include "prng.h"
@@ -513,6 +514,103 @@ static void commands_are_undecided_only_under_a_leader(void **state)
     assert_int_equal(vitals_undecided_ms(&vitals), 0);
 }
 
+/* This backend refuses each command with `refusal`, or keeps it for the test to complete. */
+static struct {
+    struct kv *kv;
+    int refusal;
+    decree_done *done;
+    void *argument;
+} probed;
+
+static int probed_propose(struct backend *backend, struct decree_value *command, decree_done *done,
+                          void *argument)
+{
+    (void)backend, (void)command;
+    if (probed.refusal == 0) {
+        probed.done = done;
+        probed.argument = argument;
+    }
+    return probed.refusal;
+}
+
+static const struct kv *probed_kv(struct backend *backend)
+{
+    (void)backend;
+    return probed.kv;
+}
+
+static const struct roster *probed_roster(struct backend *backend)
+{
+    (void)backend;
+    return NULL;
+}
+
+static void probed_status(struct backend *backend, struct backend_status *ret_status)
+{
+    *ret_status = (struct backend_status){.leader_id = backend->member_id};
+}
+
+static uint64_t probed_time(void *context)
+{
+    (void)context;
+    return 1000;
+}
+
+static bool probed_random(void *context, void *bytes, size_t size)
+{
+    (void)context;
+    memset(bytes, 7, size);
+    return true;
+}
+
+static void on_probe_end(void *context, enum grpc_status status, const char *text,
+                         const uint8_t *message, size_t size)
+{
+    (void)context, (void)text, (void)message, (void)size;
+    assert_int_not_equal(status, GRPC_OK);
+}
+
+/* Begins a probe, and returns the time since which a probe waits. */
+static uint64_t probe(struct etcd *etcd, int refusal)
+{
+    const struct grpc_local_request request = {
+        .path = "/decree.v1.Insight/Probe", .message = "", .done = on_probe_end};
+
+    probed.refusal = refusal;
+    assert_int_equal(grpc_local_call(etcd_calls(etcd), &request), 0);
+    return insight_of(etcd_services(etcd))->vitals.probe_ms;
+}
+
+static void a_probe_that_has_failed_waits_no_longer(void **state)
+{
+    static const struct backend_ops OPS = {.propose = probed_propose,
+                                           .kv = probed_kv,
+                                           .roster = probed_roster,
+                                           .status = probed_status};
+    static const struct insight_port PORT = {.read_node = NULL};
+    struct backend backend = {.ops = &OPS, .role = BACKEND_VOTER, .member_id = 1};
+    struct etcd_options options = {
+        .backend = &backend,
+        .ports = {.clock = {.now_ms = probed_time, .now_ns = probed_time},
+                  .wall_ms = probed_time,
+                  .random = probed_random},
+        .settings = {SETTINGS_DEFAULTS}};
+    struct etcd *etcd;
+
+    (void)state;
+    probed.kv = kv_new(NULL);
+    options.feature_ports[service_feature_place(&insight_services)] = &PORT;
+    assert_int_equal(etcd_new(&etcd, &options), 0);
+    assert_int_equal(probe(etcd, 0), 1000);
+    assert_int_equal(probe(etcd, DECREE_NOMEM), 1000);
+    probed.done(probed.argument, DECREE_LOST, 0, NULL);
+    assert_int_equal(insight_of(etcd_services(etcd))->vitals.probe_ms, 0);
+    assert_int_equal(probe(etcd, DECREE_NOMEM), 0);
+    etcd_stop(etcd, ETCD_STOP_AT_ONCE);
+    etcd_free(etcd);
+    kv_free(probed.kv);
+}
+
 static void a_member_gets_time_to_catch_up_after_a_full_disk(void **state)
 {
     (void)state;
@@ -715,6 +813,7 @@ int main(void)
         cmocka_unit_test(a_leader_that_is_found_again_is_news_only_after_a_loss),
         cmocka_unit_test(an_ended_connection_is_a_break_but_a_pause_is_not),
         cmocka_unit_test(commands_are_undecided_only_under_a_leader),
+        cmocka_unit_test(a_probe_that_has_failed_waits_no_longer),
         cmocka_unit_test(a_member_gets_time_to_catch_up_after_a_full_disk),
         cmocka_unit_test(an_election_gets_its_time_after_the_quorum_is_back),
         cmocka_unit_test(a_replaced_connection_counts_only_while_heartbeats_pass),

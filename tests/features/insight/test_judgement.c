@@ -276,6 +276,8 @@ static void a_voter_that_is_heard_but_does_not_work_counts_as_failed(void **stat
     world.told[0].diagnosis.leader_id = 1;
     judge(7);
     assert_false(judgement.margin.works);
+    assert_int_equal(judgement.margin.running, 3);
+    assert_int_equal(judgement.margin.survives, 0);
     assert_non_null(strstr(judgement.text, "their leader decides nothing"));
 }
 

@@ -285,8 +285,7 @@ static void insight_on_probed(void *argument, int error, decree_slot slot, void 
 
     (void)slot;
     (void)result;
-    if (error == 0)
-        insight_of(call_services(call))->vitals.probe_ms = 0;
+    insight_of(call_services(call))->vitals.probe_ms = 0;
     if (!kept_call_resume(call, error))
         return;
     (void)grpc_reply_begin(call);
@@ -300,12 +299,15 @@ int insight_probe_call(struct grpc_call *call, const uint8_t *message, size_t si
 {
     const struct command revoke = {.op = COMMAND_LEASE_REVOKE};
     struct insight *insight = insight_of(call_services(call));
+    int error;
 
     if (insight_request(call, &decree__v1__probe_request__descriptor, message, size) == NULL)
         return 0;
-    if (insight->vitals.probe_ms == 0)
+    error = kv_ask(call, &revoke, insight_on_probed);
+    /* After FULL the call waits too, and is offered again. */
+    if ((error == 0 || error == DECREE_FULL) && insight->vitals.probe_ms == 0)
         insight->vitals.probe_ms = tasks_now_ms(call_tasks(call));
-    return kept_call_offered(call, kv_ask(call, &revoke, insight_on_probed));
+    return kept_call_offered(call, error);
 }
 
 /* ---- Load ---- */

@@ -438,6 +438,7 @@ static void judgement_set_margin(struct judgement *judgement, const struct views
 
     if (margin.works && leader_decides_nothing(views, voters)) {
         judgement_describe_stall(judgement, views, voting);
+        judgement->margin.running = margin.running;
         judgement->stop = "undecided";
         return;
     }

@@ -94,7 +94,7 @@ struct vitals {
     /* Since this time, commands of this member have waited while no slot was decided. It is 0 if none waits. */
     uint64_t undecided_ms;
     /* This is when the oldest waiting call of the method Probe began. The owner sets it, and resets
-     * it to 0 when a probe's command is decided. */
+     * it to 0 when a probe's command is decided or lost. */
     uint64_t probe_ms;
     uint64_t stall_length_ms; /* the length of the last stall */
     struct occasions leaders, stalls;
