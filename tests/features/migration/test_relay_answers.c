@@ -207,6 +207,28 @@ static void a_full_relay_ends_only_a_watch_that_is_behind(void **state)
     relay.queued_bytes -= bytes_of_others;
 }
 
+static void lose_answer_of(const char *path)
+{
+    static struct grpc_call call;
+
+    for (call.method_index = 0; strcmp(call_method(&call)->path, path) != 0;)
+        call.method_index++;
+    watch.call = &call;
+    watch.is_stream = false;
+    watch.is_unary = watch.queue.failed = true;
+    passage_on_message(&watch, event, 1);
+}
+
+static void a_write_without_room_for_its_answer_is_not_to_be_repeated(void **state)
+{
+    (void)state;
+    lose_answer_of("/etcdserverpb.KV/Range");
+    assert_int_equal(watch.status, GRPC_UNAVAILABLE);
+    lose_answer_of("/etcdserverpb.KV/Txn");
+    assert_null(strstr(watch.text, "try again"));
+    assert_int_equal(watch.status, GRPC_UNKNOWN);
+}
+
 #define WITH_WORLD(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
 #define WITH_WATCH(name) cmocka_unit_test_setup_teardown(name, open_watch, close_watch)
 
@@ -216,6 +238,7 @@ int main(void)
         WITH_WORLD(an_accepted_write_is_repeated_unless_decree_has_copied_it),
         WITH_WORLD(in_a_pause_a_refusal_is_repeated_and_a_success_waits),
         WITH_WATCH(a_watch_ends_when_too_many_events_wait),
+        WITH_WATCH(a_write_without_room_for_its_answer_is_not_to_be_repeated),
         WITH_WATCH(one_huge_event_may_wait_but_no_second),
         WITH_WATCH(a_full_relay_ends_only_a_watch_that_is_behind)};
 

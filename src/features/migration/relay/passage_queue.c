@@ -28,14 +28,20 @@ void passage_forbid_repeat(struct passage *passage)
     byte_buffer_release(&passage->unanswered);
 }
 
+/* Ends a call whose answer cannot be kept. etcd has performed the call, so the client must not
+ * repeat a change. Only the answer would show whether that change has outlasted a cut-over. */
 static void passage_overflow(struct passage *passage)
 {
+    static const struct relay_end repeatable = {
+        GRPC_UNAVAILABLE, .text = "decree: there is no room for more answers of etcd; try again"};
+    static const struct relay_end unknown = {
+        GRPC_UNKNOWN,
+        .text = "decree: there is no room for etcd's answer; " GRPC_OUTCOME_UNKNOWN_TEXT};
+    bool is_harmless = passage->is_stream || call_method(passage->call)->is_repeatable;
+
     passage_leave_etcd(passage);
     passage_forbid_repeat(passage);
-    passage_on_end(passage,
-                   &(struct relay_end){
-                       GRPC_UNAVAILABLE,
-                       .text = "decree: there is no room for more answers of etcd; try again"});
+    passage_on_end(passage, is_harmless ? &repeatable : &unknown);
 }
 
 /* Returns true if too many bytes wait for a stream's client. etcd cannot be made to wait, so such a stream ends, and the
