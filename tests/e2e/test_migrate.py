@@ -280,6 +280,40 @@ def test_the_way_back_takes_a_put_and_a_txn_near_the_limit(sides):
     sides.assert_equal()
 
 
+@pytest.mark.parametrize("way, count, size", [("range", 18, 100_000), ("range", 30, 100_000), ("lease", 18, 100_000),
+                                              ("txn", 125, 10_000)])
+def test_the_way_back_takes_a_deletion_of_long_keys(sides, way, count, size):
+    sides.start().start_etcd()
+    call(sides.etcd_client, "Lease", "LeaseGrant", ID=6, TTL=3000)
+    keys = [b"long/%03d" % i + b"k" * size for i in range(count)]
+    for key in keys:
+        sides.etcd_client.put(key, b"", lease=0 if way == "range" else 6)
+    sides.etcd_client.put(b"long/005", b"between", lease=6 if way == "txn" else 0)
+    sides.migrate("--from", sides.url, "--cut-over")
+    if way == "range":
+        sides.client.delete(b"long/", b"long0")
+    elif way == "txn":
+        call(sides.client, "KV", "Txn", success=[{"request_delete_range": {"key": key}} for key in keys])
+    else:
+        call(sides.client, "Lease", "LeaseRevoke", ID=6)
+    sides.migrate("--back")
+    sides.assert_equal()
+
+
+def test_the_way_back_takes_a_lease_that_was_granted_again(sides):
+    sides.start().start_etcd()
+    call(sides.etcd_client, "Lease", "LeaseGrant", ID=6, TTL=300)
+    sides.etcd_client.put(b"city", b"Rome", lease=6)
+    sides.migrate("--from", sides.url, "--cut-over")
+    sides.client.put(b"town", b"Bath", lease=6)
+    call(sides.client, "Lease", "LeaseRevoke", ID=6)
+    call(sides.client, "Lease", "LeaseGrant", ID=6, TTL=3000)
+    sides.client.put(b"city", b"Oslo", lease=6)
+    sides.migrate("--back")
+    sides.assert_equal()
+    assert call(sides.etcd_client, "Lease", "LeaseTimeToLive", ID=6).grantedTTL == 3000
+
+
 def test_back_to_a_restored_etcd(sides):
     sides.start()
     call(sides.client, "Lease", "LeaseGrant", ID=9, TTL=3000)

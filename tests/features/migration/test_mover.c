@@ -764,10 +764,92 @@ static void a_password_without_an_answer_is_waited_for_longer(void **state)
     close_world();
 }
 
+static void grant_with_key(void (*apply)(struct command command), uint64_t seconds, bool has_key)
+{
+    apply((struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {99, seconds}});
+    if (has_key)
+        apply((struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("held"), .lease = 99}});
+}
+
+static void write_before_the_move(struct command command)
+{
+    write_to_model(command);
+    assert_int_equal(move_apply(&world, world.truth, &command), KV_OK);
+}
+
+static void a_lease_that_was_granted_again_returns_with_its_new_time(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 8; i++) {
+        bool had_key = (i & 1) != 0, has_key = (i & 2) != 0, is_under_way = (i & 4) != 0;
+        struct move_actor actor;
+        struct kv_lease lease;
+
+        open_world(MOVE_FAULT_NONE, 0);
+        world.is_quiet = true;
+        grant_with_key(write_before_the_move, 100, had_key);
+        move_run_until(&world, true);
+        assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+        move_actor_init(&world, &actor);
+        for (unsigned steps = 0; is_under_way && !kv_auth_is_enabled(world.backend.kv); steps++)
+            assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+        if (had_key)
+            write_to_decree(
+                (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("more"), .lease = 99}});
+        write_to_decree((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+        grant_with_key(write_to_decree, 600, has_key);
+        for (unsigned steps = 0; move_phase(&world) != MIGRATION_PASSING; steps++)
+            assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+        move_actor_release(&actor);
+        assert_true(kv_lease(world.backend.kv, 99, &lease));
+        assert_int_equal(lease.granted, 600);
+        move_check_one_side_has_all(&world);
+        close_world();
+    }
+}
+
+static void a_cancelled_return_forgets_nothing_about_etcd(void **state)
+{
+    (void)state;
+    for (unsigned is_replaced = 0; is_replaced < 2; is_replaced++) {
+        Decree__V1__MigrationProgress *note;
+        struct command step = {.op = COMMAND_EXTENSION,
+                               .caller.kind = CALLER_SERVER,
+                               .u.extension.kind = MIGRATION_NOTE};
+        struct move_actor actor;
+        uint8_t bytes[256];
+
+        open_world_with_old_etcd();
+        move_run_until(&world, true);
+        end_a_lease_in_etcd();
+        note = note_of_a_new_leader();
+        /* An etcd with a shorter log than the noted one counts as another etcd. */
+        note->fenced_index += is_replaced * 100000;
+        step.u.extension.attempt = kv_migration(world.decree)->attempt;
+        step.u.extension.data = (struct kv_bytes){bytes,
+                                                  protobuf_c_message_pack(&note->base, bytes)};
+        remote_free(note);
+        assert_int_equal(move_apply(&world, world.decree, &step), KV_OK);
+        move_actor_init(&world, &actor);
+        assert_true(mover_step(actor.mover));
+        world.has_new_access = true;
+        assert_true(move_order(&world, MIGRATION_BACK) == KV_OK && mover_step(actor.mover));
+        assert_true(move_order(&world, MIGRATION_CANCEL) == KV_OK && mover_step(actor.mover));
+        move_actor_release(&actor);
+        note = note_of_a_new_leader();
+        assert_int_equal(note->stray_revisions, 1);
+        assert_int_equal(note->etcd_is_replaced, is_replaced);
+        remote_free(note);
+        close_world();
+    }
+}
+
 /* An argument is a pattern for the names of the tests to run. */
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_lease_that_was_granted_again_returns_with_its_new_time),
+        cmocka_unit_test(a_cancelled_return_forgets_nothing_about_etcd),
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
         cmocka_unit_test(a_change_that_passes_the_lock_is_copied_or_reported),
         cmocka_unit_test(a_count_that_passes_is_no_client),

@@ -123,7 +123,8 @@ static bool find_position(struct mover *mover)
     /* Somebody else may have written etcd's last revisions, so the hashes must be compared again. */
     work->is_proven = false;
     work->knows_position = true;
-    return mover_list_leases_of_etcd(mover, &mover->leases);
+    return mover_list_leases_of_etcd(mover, &mover->leases) &&
+           mover_call_for_leases(mover, LEASES_ASK, &mover->leases);
 }
 
 /* ---- unfencing ---- */
@@ -189,8 +190,10 @@ static bool touch(struct mover *mover, bool is_fenced)
         return mover_fail_remote(mover);
     if (!is_fenced)
         passwords_revision = mover->remote.minor >= 5 ? 0 : mark - 1;
-    return return_users_can_travel(mover, passwords_revision) &&
-           mover_propose(mover, MIGRATION_TOUCH,
+    if (!return_users_can_travel(mover, passwords_revision))
+        return false;
+    mover->guarded.fenced_revision = 0;
+    return mover_propose(mover, MIGRATION_TOUCH,
                          is_enabled ? MIGRATION_HAD_USERS : MIGRATION_WAS_OPEN, passwords_revision,
                          mover->remote.cluster_id, (struct kv_bytes){0});
 }
@@ -266,11 +269,14 @@ static bool run_round(struct mover *mover)
                    (remote_revision(&mover->remote, &reached) || mover_fail_remote(mover)) &&
                    (reached == revision ||
                     mover_fail(mover, MOVER_TRIES_AGAIN, "etcd is further than expected")) &&
-                   mover_list_leases_of_etcd(mover, &mover->leases) &&
+                   mover_relist_leases(mover) && mover_correct_leases(mover, &here) &&
                    call_for_missing(mover, LEASES_REVOKE, &mover->leases, &here) &&
                    call_for_missing(mover, LEASES_GRANT, &here, &mover->leases) &&
                    compact_etcd(mover, mover->compacted);
 
+    for (size_t i = 0; i < here.count; i++)
+        if (mover_lease_differs(mover, &here.all[i]))
+            here.all[i] = *lease_rows_find(&mover->leases, here.all[i].id);
     lease_rows_release(&mover->leases);
     mover->leases = here;
     mover->progress.etcd_revision = mover->work.position;

@@ -188,12 +188,21 @@ static void report_trouble(struct mover *mover)
     }
 }
 
+/* Returns false if mover->guarded may no longer describe etcd. */
+static bool guard_stays_valid(const struct mover *mover)
+{
+    return (mover->view.leads || !mover->view.has_leader) &&
+           (mover->state.phase == MIGRATION_SERVING || mover->state.phase == MIGRATION_RETURNING);
+}
+
 bool mover_step(struct mover *mover)
 {
     if (!mover_look(mover))
         return false;
     if (mover->state.attempt != mover->attempt || (mover->view.has_leader && !mover->view.leads))
         forget_work(mover);
+    if (!guard_stays_valid(mover))
+        mover->guarded.fenced_revision = 0;
     mover->attempt = mover->state.attempt;
     mover->verdict = MOVER_TRIES_AGAIN;
     mover->trouble[0] = '\0';
@@ -208,23 +217,22 @@ bool mover_step(struct mover *mover)
 
 /* ---- keeping etcd's leases alive, and lifting obsolete fences ---- */
 
-static bool list_leases(struct mover *mover)
+/* Plans each renewal by the lease's TTL in decree, if that is sooner. On the way back, the leader
+ * can give etcd's lease that TTL at any moment; see mover_correct_leases(). */
+static void advance_renewals(struct mover *mover)
 {
-    struct lease_rows rows = {0};
-    bool is_done = mover_list_leases_of_etcd(mover, &rows);
+    int64_t now_ms = (int64_t)mover_now_ms(mover), revision;
+    struct lease_rows here = {0};
 
-    for (size_t i = 0; is_done && i < rows.count; i++) {
-        const struct lease_row *known = lease_rows_find(&mover->leases, rows.all[i].id);
+    (void)mover_list_leases_here(mover, &here, &revision);
+    for (size_t i = 0; i < here.count; i++) {
+        struct lease_row *row = lease_rows_find(&mover->leases, here.all[i].id);
+        int64_t due_ms = now_ms + here.all[i].number * 250;
 
-        rows.all[i].number = known != NULL ? known->number : 0;
+        if (row != NULL && row->number > due_ms)
+            row->number = due_ms;
     }
-    if (is_done) {
-        lease_rows_release(&mover->leases);
-        mover->leases = rows;
-    } else {
-        lease_rows_release(&rows);
-    }
-    return is_done;
+    lease_rows_release(&here);
 }
 
 /* Renews those of etcd's leases for which a quarter of the TTL has passed since the last
@@ -265,11 +273,13 @@ static void keep_leases(struct mover *mover, bool needs_fence)
 {
     if (mover->listed_ms == 0 ||
         mover_now_ms(mover) >= mover->listed_ms + (needs_fence ? FENCED_LIST_MS : LIST_MS)) {
-        if ((needs_fence && !has_own_fence(mover)) || !list_leases(mover)) {
+        if ((needs_fence && !has_own_fence(mover)) || !mover_relist_leases(mover)) {
             lease_rows_release(&mover->leases);
             mover_rest(mover, needs_fence ? IDLE_MS : RETRY_MS / 2);
             return;
         }
+        if (!needs_fence && mover->state.phase != MIGRATION_FENCED)
+            advance_renewals(mover);
         mover->listed_ms = mover_now_ms(mover);
     }
     renew_due_leases(mover);

@@ -166,7 +166,8 @@ struct mover {
     struct mover_work work;
     /* This collects the changes, leases or users for the next command that the mover proposes. */
     struct byte_buffer batch;
-    /* These are the leases that etcd had when it was last asked. */
+    /* These are the leases that etcd had when it was last asked. On the way back, each row has
+     * the TTL in etcd, or 0 if that is unknown. */
     struct lease_rows leases;
     struct lease_rows named_leases; /* the leases that the changes in `batch` refer to */
     /* These are the times when mover_tend() last listed etcd's leases, last saw that decree has a
@@ -177,6 +178,10 @@ struct mover {
     enum mover_verdict verdict;
     char trouble[MOVER_TEXT_BYTES];
     Decree__V1__MigrationProgress progress;
+    /* This is `progress` as fence_guard() has last left it. The order BACK erases the store's note,
+     * and the guard needs it again if that order ends before it has changed any etcd. The copy is
+     * void if its fenced_revision is 0. */
+    Decree__V1__MigrationProgress guarded;
     uint64_t noted_ms, noted_sum, logged_sum;
 };
 
@@ -267,6 +272,8 @@ void lease_rows_release(struct lease_rows *rows);
  * store. */
 bool mover_list_leases_here(struct mover *mover, struct lease_rows *rows, int64_t *ret_revision);
 bool mover_list_leases_of_etcd(struct mover *mover, struct lease_rows *rows);
+/* Lists etcd's leases into mover->leases. A lease that was there before keeps its number. */
+bool mover_relist_leases(struct mover *mover);
 
 enum lease_action {
     /* Grants each lease with its row's TTL. A lease that already exists is no error. */
@@ -275,10 +282,18 @@ enum lease_action {
     LEASES_RENEW, /* Renews each lease, and stores its TTL in the row, or 0 if it is gone. */
     LEASES_ASK,   /* Stores each lease's TTL in its row, without renewing the lease. */
     /* Stores each lease's remaining seconds in its row, or INT64_MAX if etcd has no such lease. */
-    LEASES_ASK_LEFT
+    LEASES_ASK_LEFT,
+    LEASES_COUNT_KEYS /* Stores the number of each lease's keys in its row. */
 };
 
 bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows);
+
+/* Returns true if mover->leases has the row's lease with another TTL. A client can cause that by
+ * granting an id again. */
+bool mover_lease_differs(const struct mover *mover, const struct lease_row *row);
+/* Gives such leases in etcd the TTLs of `wanted`. Only a revocation and a new grant can do that, so
+ * a lease stays as it is while it has keys. */
+bool mover_correct_leases(struct mover *mover, const struct lease_rows *wanted);
 
 /* ---- fence.c ---- */
 

@@ -91,6 +91,25 @@ bool mover_list_leases_of_etcd(struct mover *mover, struct lease_rows *rows)
     return is_whole || mover_fail_memory(mover);
 }
 
+bool mover_relist_leases(struct mover *mover)
+{
+    struct lease_rows rows = {0};
+    bool is_done = mover_list_leases_of_etcd(mover, &rows);
+
+    for (size_t i = 0; is_done && i < rows.count; i++) {
+        const struct lease_row *known = lease_rows_find(&mover->leases, rows.all[i].id);
+
+        rows.all[i].number = known != NULL ? known->number : 0;
+    }
+    if (is_done) {
+        lease_rows_release(&mover->leases);
+        mover->leases = rows;
+    } else {
+        lease_rows_release(&rows);
+    }
+    return is_done;
+}
+
 union lease_request {
     ProtobufCMessage base;
     Etcdserverpb__LeaseGrantRequest grant;
@@ -115,6 +134,7 @@ static void make_request(enum lease_action action, const struct lease_row *row,
     } else {
         etcdserverpb__lease_time_to_live_request__init(&request->question);
         request->question.id = row->id;
+        request->question.keys = action == LEASES_COUNT_KEYS;
     }
 }
 
@@ -133,6 +153,8 @@ static bool take_answer(enum lease_action action, const struct remote_call *call
         row->number = time->grantedttl;
     else if (action == LEASES_ASK_LEFT)
         row->number = time->grantedttl > 0 ? time->ttl : INT64_MAX;
+    else if (action == LEASES_COUNT_KEYS)
+        row->number = (int64_t)time->n_keys;
     return true;
 }
 
@@ -169,4 +191,33 @@ bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct
         remote_release(calls, count);
     }
     return is_done || mover_fail_remote(mover);
+}
+
+bool mover_lease_differs(const struct mover *mover, const struct lease_row *row)
+{
+    const struct lease_row *there = lease_rows_find(&mover->leases, row->id);
+
+    return there != NULL && there->number != row->number;
+}
+
+bool mover_correct_leases(struct mover *mover, const struct lease_rows *wanted)
+{
+    struct lease_rows rows = {0};
+    bool is_done = true;
+    size_t count = 0;
+
+    for (size_t i = 0; is_done && i < wanted->count; i++)
+        if (mover_lease_differs(mover, &wanted->all[i]))
+            is_done = lease_rows_add(&rows, wanted->all[i].id, 0) || mover_fail_memory(mover);
+    is_done = is_done && mover_call_for_leases(mover, LEASES_COUNT_KEYS, &rows);
+    for (size_t i = 0; i < rows.count; i++)
+        if (rows.all[i].number == 0)
+            rows.all[count++] = *lease_rows_find(wanted, rows.all[i].id);
+    rows.count = count;
+    is_done = is_done && mover_call_for_leases(mover, LEASES_REVOKE, &rows) &&
+              mover_call_for_leases(mover, LEASES_GRANT, &rows);
+    for (size_t i = 0; is_done && i < rows.count; i++)
+        *lease_rows_find(&mover->leases, rows.all[i].id) = rows.all[i];
+    lease_rows_release(&rows);
+    return is_done;
 }

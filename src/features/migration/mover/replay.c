@@ -42,9 +42,9 @@
 /* At most this many bytes of a revision's deletions are kept in memory. Further deletions are only
  * counted. */
 #define DELETED_BYTES_MAX ((size_t)2 << 20)
-/* Every etcd accepts a request of this size. If a revision has many ops and its txn is larger than
- * this, make_revocation() checks whether it only deletes keys, as the end of a lease does. If so,
- * it tries to make the same revision by revoking that lease. */
+/* Every etcd accepts a request of this size. If a revision has many ops or was refused, and its
+ * txn is larger than this, make_revocation() checks whether it only deletes keys, as the end of a
+ * lease does. If so, it tries to make the same revision by revoking that lease. */
 #define REQUEST_BYTES ((size_t)1 << 20)
 #define CHANGES_PER_LOOK 1024u
 #define FLAT_OPS_MAX 120u
@@ -110,6 +110,7 @@ struct portion {
 
     struct kv_change *changes;
     size_t count, room;
+    struct lease_rows leases; /* the leases of the changes, with the TTLs that etcd is to have */
     struct arena arena;
 };
 
@@ -235,27 +236,76 @@ static void look_at_times(void *argument, const struct member_view *view)
             rows->all[i].number = lease.granted;
 }
 
-static bool grant_leases(struct mover *mover, const struct portion *portion)
+static bool list_leases(struct mover *mover, struct portion *portion)
+{
+    for (size_t i = 0; i < portion->count; i++) {
+        const struct kv_pair *pair = &portion->changes[i].pair;
+        const struct lease_row *there;
+
+        if (pair->lease == 0 || pair->mod_revision < portion->first)
+            continue;
+        there = lease_rows_find(&mover->leases, pair->lease);
+        if (!lease_rows_add(&portion->leases, pair->lease,
+                            there != NULL ? there->number : STAND_IN_SECONDS))
+            return mover_fail_memory(mover);
+    }
+    lease_rows_sort(&portion->leases);
+    return portion->leases.count == 0 || mover_visit(mover, look_at_times, &portion->leases);
+}
+
+static bool grant_leases(struct mover *mover, struct portion *portion)
+{
+    struct lease_rows rows = {0};
+    bool is_done = list_leases(mover, portion);
+
+    for (size_t i = 0; is_done && i < portion->leases.count; i++) {
+        const struct lease_row *row = &portion->leases.all[i];
+
+        if (lease_rows_find(&mover->leases, row->id) == NULL)
+            is_done = lease_rows_add(&rows, row->id, row->number) || mover_fail_memory(mover);
+    }
+    is_done = is_done && mover_call_for_leases(mover, LEASES_GRANT, &rows);
+    for (size_t i = 0; is_done && i < rows.count; i++)
+        is_done = lease_rows_add(&mover->leases, rows.all[i].id, rows.all[i].number) ||
+                  mover_fail_memory(mover);
+    if (rows.count > 0)
+        lease_rows_sort(&mover->leases);
+    lease_rows_release(&rows);
+    return is_done;
+}
+
+/* Returns true if one of the changes from `at` to `end` has a lease with another TTL in etcd. */
+static bool has_differing_lease(const struct mover *mover, const struct portion *portion, size_t at,
+                                size_t end)
+{
+    for (; at < end; at++) {
+        const struct lease_row *row = lease_rows_find(&portion->leases,
+                                                      portion->changes[at].pair.lease);
+
+        if (row != NULL && mover_lease_differs(mover, row))
+            return true;
+    }
+    return false;
+}
+
+/* Corrects the TTLs of these changes' leases. The history does not show when an id was granted
+ * again, so each revision with that lease may be the last before which it has no keys. etcd must be
+ * at the previous revision. */
+static bool correct_leases(struct mover *mover, const struct portion *portion, size_t at,
+                           size_t end)
 {
     struct lease_rows rows = {0};
     bool is_done = true;
 
-    for (size_t i = 0; is_done && i < portion->count; i++) {
-        const struct kv_pair *pair = &portion->changes[i].pair;
+    for (; is_done && at < end; at++) {
+        const struct lease_row *row = lease_rows_find(&portion->leases,
+                                                      portion->changes[at].pair.lease);
 
-        if (pair->lease != 0 && pair->mod_revision >= portion->first &&
-            lease_rows_find(&mover->leases, pair->lease) == NULL)
-            is_done = lease_rows_add(&rows, pair->lease, STAND_IN_SECONDS) ||
-                      mover_fail_memory(mover);
+        if (row != NULL)
+            is_done = lease_rows_add(&rows, row->id, row->number) || mover_fail_memory(mover);
     }
     lease_rows_sort(&rows);
-    if (is_done && rows.count > 0)
-        is_done = mover_visit(mover, look_at_times, &rows) &&
-                  mover_call_for_leases(mover, LEASES_GRANT, &rows);
-    for (size_t i = 0; is_done && i < rows.count; i++)
-        is_done = lease_rows_add(&mover->leases, rows.all[i].id, 0) || mover_fail_memory(mover);
-    if (rows.count > 0)
-        lease_rows_sort(&mover->leases);
+    is_done = is_done && mover_correct_leases(mover, &rows);
     lease_rows_release(&rows);
     return is_done;
 }
@@ -405,6 +455,11 @@ static size_t run_at(const struct revision_txn *txn, size_t at)
     return end - at;
 }
 
+static bool says_too_large(const char *text)
+{
+    return strstr(text, "too large") != NULL || strstr(text, "larger than max") != NULL;
+}
+
 /* Checks whether `run` deletions, from the index `at` on, can be sent as the deletion of one
  * range. They can if etcd has no other keys in that range. *ret_end is set to the range's end,
  * or is empty if they cannot. etcd must be at the previous revision. */
@@ -416,14 +471,15 @@ static bool find_range(struct mover *mover, struct portion *portion, const struc
                                ? (struct kv_bytes){portion->last_key.data, portion->last_key.size}
                                : txn->changes[at + run - 1].pair.key;
     uint8_t *end = arena_alloc(&portion->arena, last.size + 1);
-    int64_t count;
+    int64_t count = 0;
 
     if (end == NULL)
         return mover_fail_memory(mover);
     memcpy(end, last.data, last.size);
     end[last.size] = 0;
     *ret_end = (struct kv_bytes){end, last.size + 1};
-    if (!remote_count(&mover->remote, txn->changes[at].pair.key, *ret_end, &count))
+    if (!remote_count(&mover->remote, txn->changes[at].pair.key, *ret_end, &count) &&
+        !says_too_large(mover->remote.text))
         return mover_fail_remote(mover);
     ret_end->size = (uint64_t)count == run + skipped ? ret_end->size : 0;
     return true;
@@ -446,6 +502,17 @@ static bool make_revocation(struct mover *mover, struct revision_txn *txn)
     txn->revoke.id = response->n_kvs == 1 && run_at(txn, 0) == txn->count ? response->kvs[0]->lease
                                                                           : 0;
     remote_free(response);
+    /* A lease with another number of keys would make another revision. That is worth asking only if
+     * the txn is complete, and can be sent instead. */
+    if (txn->revoke.id != 0 && txn->skipped == 0) {
+        struct lease_row row = {.id = txn->revoke.id};
+
+        if (!mover_call_for_leases(mover, LEASES_COUNT_KEYS,
+                                   &(struct lease_rows){.all = &row, .count = 1}))
+            return false;
+        if ((uint64_t)row.number != txn->count)
+            txn->revoke.id = 0;
+    }
     if (txn->revoke.id != 0)
         txn->request = &txn->revoke.base;
     mover->work.is_proven = mover->work.is_proven && txn->revoke.id == 0;
@@ -460,6 +527,7 @@ static bool make_txn(struct mover *mover, struct portion *portion, struct revisi
     struct arena *arena = &portion->arena;
     Etcdserverpb__RequestOp **ops = arena_alloc(arena,
                                                 txn->count * sizeof(Etcdserverpb__RequestOp *));
+    bool was_refused = txn->changes[0].pair.mod_revision == mover->work.bare_revision;
     struct kv_bytes end = {0};
     size_t count = 0;
 
@@ -468,8 +536,8 @@ static bool make_txn(struct mover *mover, struct portion *portion, struct revisi
     for (size_t at = 0, run; at < txn->count; at += run) {
         run = txn->changes[at].deleted ? run_at(txn, at) : 1;
         end.size = 0;
-        if (txn->count > FLAT_OPS_MAX &&
-            (run >= RUN_MIN || (txn->skipped > 0 && at + run == txn->count)) &&
+        if (((txn->count > FLAT_OPS_MAX && run >= RUN_MIN) || (was_refused && run > 1) ||
+             (txn->skipped > 0 && at + run == txn->count)) &&
             !find_range(mover, portion, txn, at, run, &end))
             return false;
         for (size_t i = 0; i < (end.size > 0 ? 1 : run); i++)
@@ -479,14 +547,15 @@ static bool make_txn(struct mover *mover, struct portion *portion, struct revisi
     txn->txn.success = ops;
     txn->txn.n_success = nest(arena, ops, count);
     txn->request = &txn->txn.base;
-    if (txn->changes[0].pair.mod_revision != mover->work.bare_revision)
+    if (!was_refused)
         add_guards(txn);
     else if (txn->count == 1 && !txn->changes[0].deleted && ops[0] != NULL)
         txn->request = &ops[0]->request_put->base;
     if (arena->exhausted)
         return mover_fail_memory(mover);
     if ((txn->skipped > 0 && (end.size == 0 || portion->is_too_large)) ||
-        (count > FLAT_OPS_MAX && protobuf_c_message_get_packed_size(txn->request) > REQUEST_BYTES))
+        ((count > FLAT_OPS_MAX || (was_refused && count > 1)) &&
+         protobuf_c_message_get_packed_size(txn->request) > REQUEST_BYTES))
         return make_revocation(mover, txn);
     return true;
 }
@@ -509,11 +578,6 @@ static int64_t revision_made(const ProtobufCMessage *message, int64_t last)
         response = response->responses[0]->response_txn;
     }
     return last;
-}
-
-static bool says_too_large(const char *text)
-{
-    return strstr(text, "too large") != NULL || strstr(text, "larger than max") != NULL;
 }
 
 static bool judge_refusal(struct mover *mover, const struct remote_call *call)
@@ -664,6 +728,10 @@ static size_t make_window(struct mover *mover, struct portion *portion, size_t a
                 : count > 0 && (load.ops > FLAT_OPS_MAX || load.bytes > WINDOW_BYTES ||
                                 !shows_its_revision(start, first - 1)))
             break;
+        if (count > 0 && has_differing_lease(mover, portion, at, end))
+            break;
+        if (count == 0 && !correct_leases(mover, portion, at, end))
+            return 0;
         txns[count] = (struct revision_txn){.changes = first,
                                             .count = end - at,
                                             .before = at > 0 ? first - 1 : NULL,
@@ -814,6 +882,7 @@ bool replay_up_to(struct mover *mover, int64_t revision)
         arena_release(&portion.arena);
         byte_buffer_release(&portion.bytes);
         byte_buffer_release(&portion.last_key);
+        lease_rows_release(&portion.leases);
         free(portion.changes);
     }
     return is_fine;
