@@ -320,7 +320,7 @@ static int lab_server_listen(struct lab_server *server, const struct lab_argumen
     struct sockaddr_storage address;
     char host[INET6_ADDRSTRLEN];
     uint16_t port = arguments->address.port;
-    int error = listen_address_find(&server->loop, arguments->address.host, port, &address);
+    int error = listen_address_find(arguments->address.host, port, &address);
 
     if (error == 0)
         error = uv_ip_name((const struct sockaddr *)&address, host, sizeof(host));

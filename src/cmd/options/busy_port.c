@@ -34,7 +34,7 @@ bool busy_port_is_held(const char *host, uint16_t port)
 {
     struct sockaddr_storage address;
 
-    return listen_address_find(uv_default_loop(), host, port, &address) == 0 && is_held(&address);
+    return listen_address_find(host, port, &address) == 0 && is_held(&address);
 }
 
 /* Finds the endpoint at which a client reaches the program that listens at this address. */
@@ -104,8 +104,8 @@ bool busy_port_explain_to(FILE *stream, const char *host, uint16_t port, const c
     struct sockaddr_storage address;
     struct endpoints endpoints;
 
-    if (port == 0 || listen_address_find(uv_default_loop(), host, port, &address) != 0 ||
-        !is_held(&address) || !busy_port_find_endpoint(&address, port, &endpoints))
+    if (port == 0 || listen_address_find(host, port, &address) != 0 || !is_held(&address) ||
+        !busy_port_find_endpoint(&address, port, &endpoints))
         return false;
     output_keep_sigpipe();
     fprintf(stream, "%s: ", endpoints.items[0].name);

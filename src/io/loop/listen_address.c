@@ -55,14 +55,12 @@ int listen_address_choose(const struct address_list *addresses, char *ret_numeri
     return UV_EADDRNOTAVAIL;
 }
 
-int listen_address_find(uv_loop_t *loop, const char *host, uint16_t port,
-                        struct sockaddr_storage *ret_address)
+int listen_address_find(const char *host, uint16_t port, struct sockaddr_storage *ret_address)
 {
     struct address_list addresses;
     int error = find_all(host, port, &addresses);
     uint32_t i = 0;
 
-    (void)loop;
     if (error != 0)
         return error;
     assert(addresses.count > 0);

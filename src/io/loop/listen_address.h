@@ -14,8 +14,7 @@ bool listen_address_is_loopback(const char *host);
 /* Finds the first address of `host` that belongs to this machine. If none does, it takes the last
  * address of `host`. `host` is a name, an address without brackets, or NULL for all addresses. The
  * call blocks while a name is looked up. Returns 0 or libuv's error. */
-int listen_address_find(uv_loop_t *loop, const char *host, uint16_t port,
-                        struct sockaddr_storage *ret_address);
+int listen_address_find(const char *host, uint16_t port, struct sockaddr_storage *ret_address);
 
 /* Writes the first address of `host` that this machine has into ret_numeric, a buffer of
  * ADDRESS_TEXT_BYTES. Returns 0 or libuv's error, such as EADDRNOTAVAIL. */

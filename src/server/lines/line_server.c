@@ -718,7 +718,7 @@ int line_server_listen(struct line_server *server, const char *host, uint16_t po
                        const struct tls_policy *tls, uint16_t *ret_port)
 {
     struct sockaddr_storage address = {0};
-    int error = listen_address_find(server->loop, host, port, &address);
+    int error = listen_address_find(host, port, &address);
 
     assert(!server->is_listening);
     if (error == 0)

@@ -441,7 +441,7 @@ static int listen_at(struct takeover_peers *peers, const char *host, uint16_t po
 {
     struct sockaddr_storage address;
     char numeric[INET6_ADDRSTRLEN];
-    int error = listen_address_find(&peers->loop, host, port, &address);
+    int error = listen_address_find(host, port, &address);
 
     if (error == 0)
         error = uv_ip_name((const struct sockaddr *)&address, numeric, sizeof(numeric));

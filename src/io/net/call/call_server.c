@@ -262,7 +262,7 @@ static int call_server_listen(struct call_transport *transport, const char *host
 {
     char numeric[HOST_TEXT_BYTES];
     struct sockaddr_storage address;
-    int error = listen_address_find(transport->links.loop, host, port, &address);
+    int error = listen_address_find(host, port, &address);
 
     if (error == 0)
         error = uv_ip_name((const struct sockaddr *)&address, numeric, sizeof(numeric));

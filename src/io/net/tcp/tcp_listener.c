@@ -166,7 +166,7 @@ static int add_listener(struct tcp *tcp, const char *host, uint16_t port, struct
     loop_part_hold(&tcp->links.part);
     listener->socket.data = tcp;
     listener->tls = tls;
-    error = listen_address_find(tcp->links.loop, host, port, &address);
+    error = listen_address_find(host, port, &address);
     return error != 0
                ? error
                : listen_address_open(&listener->socket, &address, BACKLOG, on_connection, ret_port);
