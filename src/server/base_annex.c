@@ -92,7 +92,7 @@ static int annex_file_open(struct annex_file *file, const char *data_dir, enum a
 
 /* Reads the checksum at the end of a file, and the file's size. Both are zero if it is missing. */
 static int annex_file_sum(const char *data_dir, enum annex_stream stream,
-                          uint8_t ret_sum[STATE_SUM_BYTES], long *ret_size, char *sentence)
+                          uint8_t ret_sum[STATE_SUM_BYTES], off_t *ret_size, char *sentence)
 {
     struct annex_file file;
     int error = annex_file_open(&file, data_dir, stream, sentence);
@@ -101,10 +101,10 @@ static int annex_file_sum(const char *data_dir, enum annex_stream stream,
     *ret_size = 0;
     if (file.file == NULL)
         return error;
-    if (fseek(file.file, -(long)STATE_SUM_BYTES, SEEK_END) != 0 ||
+    if (fseeko(file.file, -(off_t)STATE_SUM_BYTES, SEEK_END) != 0 ||
         fread(ret_sum, 1, STATE_SUM_BYTES, file.file) != STATE_SUM_BYTES)
         error = annex_file_fail(&file, sentence);
-    *ret_size = ftell(file.file);
+    *ret_size = ftello(file.file);
     (void)fclose(file.file);
     return error;
 }
@@ -115,7 +115,7 @@ int base_annex_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *senten
 
     for (enum annex_stream stream = ANNEX_LOG; stream < ANNEX_STREAMS && error == 0; stream++) {
         uint8_t own[STATE_SUM_BYTES];
-        long size;
+        off_t size;
 
         error = annex_file_sum(data_dir, stream, own, &size, sentence);
         for (size_t i = 0; i < STATE_SUM_BYTES; i++)
@@ -129,9 +129,10 @@ void base_annex_shrink(const char *data_dir)
     for (enum annex_stream stream = ANNEX_LOG; stream < ANNEX_STREAMS; stream++) {
         char sentence[SENTENCE_BYTES];
         uint8_t sum[STATE_SUM_BYTES];
-        long size;
+        off_t size;
 
-        if (annex_file_sum(data_dir, stream, sum, &size, sentence) == 0 && size > (long)sizeof(sum))
+        if (annex_file_sum(data_dir, stream, sum, &size, sentence) == 0 &&
+            size > (off_t)sizeof(sum))
             (void)data_files_replace(data_dir, base_annex_names[stream], sum, sizeof(sum));
     }
 }

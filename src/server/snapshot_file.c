@@ -77,7 +77,7 @@ static int fail_snapshot(const struct snapshot_file *file, enum snapshot_error e
 static int open_file(struct snapshot_file *file)
 {
     struct stat found;
-    long size;
+    off_t size;
 
     if (stat(file->path, &found) == 0 && !S_ISREG(found.st_mode))
         return sentence_fail(file->sentence, DECREE_IO,
@@ -86,8 +86,8 @@ static int open_file(struct snapshot_file *file)
     file->file = fopen(file->path, "rb");
     if (file->file == NULL)
         return fail_errno(file, "open");
-    if (fseek(file->file, 0, SEEK_END) != 0 || (size = ftell(file->file)) < 0 ||
-        fseek(file->file, 0, SEEK_SET) != 0)
+    if (fseeko(file->file, 0, SEEK_END) != 0 || (size = ftello(file->file)) < 0 ||
+        fseeko(file->file, 0, SEEK_SET) != 0)
         return fail_errno(file, "read");
     file->size = (uint64_t)size;
     file->data_size = file->size;
@@ -255,7 +255,7 @@ static int read_sum(struct snapshot_file *file, uint8_t *ret_sum)
     file->file = fopen(file->path, "rb");
     if (file->file == NULL)
         return fail_errno(file, "open");
-    if (fseek(file->file, -(long)SHA256_BYTES, SEEK_END) != 0)
+    if (fseeko(file->file, -(off_t)SHA256_BYTES, SEEK_END) != 0)
         return sentence_fail(file->sentence, DECREE_CORRUPT, "'%.500s' is incomplete", file->path);
     return read_bytes_of(file, ret_sum, SHA256_BYTES);
 }
@@ -323,7 +323,7 @@ int snapshot_base_shrink(const char *data_dir)
     if (error != 0)
         return error;
     error = read_sum(&file, sum);
-    if (error == 0 && ftell(file.file) > (long)SHA256_BYTES)
+    if (error == 0 && ftello(file.file) > (off_t)SHA256_BYTES)
         error = data_files_replace(data_dir, SNAPSHOT_BASE_NAME, sum, sizeof(sum));
     close_file(&file);
     if (error == 0)

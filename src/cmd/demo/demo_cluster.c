@@ -241,7 +241,7 @@ void demo_node_print_log(const struct demo_cluster *cluster, size_t index)
     file = fopen(path, "r");
     if (file == NULL)
         return;
-    if (fseek(file, -LOG_TAIL_BYTES, SEEK_END) != 0)
+    if (fseeko(file, -LOG_TAIL_BYTES, SEEK_END) != 0)
         rewind(file);
     size = fread(text, 1, LOG_TAIL_BYTES, file);
     fclose(file);
