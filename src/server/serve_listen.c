@@ -7,6 +7,7 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #define NUMERIC_BYTES 64u
 
@@ -18,6 +19,11 @@ static int resolve(char *numeric, const char *name)
     int error = getaddrinfo(name, NULL, &hints, &found);
     const struct addrinfo *best = found;
 
+    /* Some containers have no /etc/hosts. RFC 6761 reserves this name for the loopback address. */
+    if (error != 0 && strcasecmp(name, "localhost") == 0) {
+        (void)snprintf(numeric, NUMERIC_BYTES, "127.0.0.1");
+        return 0;
+    }
     while (best != NULL && best->ai_family != AF_INET)
         best = best->ai_next;
     if (best == NULL)

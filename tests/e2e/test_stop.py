@@ -39,6 +39,14 @@ def test_a_replica_that_looks_up_its_own_name_stops(make_cluster):
     assert node.terminate() == 0
 
 
+def test_localhost_needs_no_resolver(make_cluster):
+    node = make_cluster(1).nodes[0]
+    node.serve("--cluster", f"{node.name}={node.peer}", "--name", node.name, "--listen-metrics-urls", "http://localhost:0",
+               LD_PRELOAD=os.environ["SILENT_RESOLVER"])
+    wait_until(lambda: "ready name=" in node.text_of_log() or not node.is_running(), 60, "the start ends")
+    assert node.is_running(), node.text_of_log()
+
+
 def test_rolling_restart_under_load(cluster):
     with Load(cluster) as load:
         for node in cluster.nodes:
