@@ -314,6 +314,8 @@ static int member_open_node(struct member *member, char *error_text)
     if (error != 0)
         return host_store_explain(&member->store, error, error_text);
     process_features_on_folder_locked(member->features);
+    if (options->on_journal_open != NULL)
+        options->on_journal_open(options);
     member->store.backend.upkeep = member_upkeep;
     host_store_attach(&member->store, member->host, etcd_front_services(member->front),
                       member_rules(options));
@@ -680,34 +682,34 @@ static void renew_memory_limit(struct serve_options *options)
     member_memory_prepare_process(&limit);
 }
 
-static int serve_and_repair(const struct serve_options *options, struct process_features *features,
+static int serve_and_repair(struct serve_options *options, struct process_features *features,
                             char *error_text)
 {
     struct repair_limit limit = {.count = 0};
-    struct serve_options present = *options;
 
     for (;;) {
-        bool had_tried_votes = present.has_tried_votes;
+        bool had_tried_votes = options->has_tried_votes;
         const char *reason = NULL;
-        int error = serve_once(&present, features, &reason, error_text);
+        int error = serve_once(options, features, &reason, error_text);
 
-        if (present.has_tried_votes && !had_tried_votes)
+        if (options->has_tried_votes && !had_tried_votes)
             continue;
         if (reason == NULL)
             return error;
         if (error != 0 && !repair_limit_allows(&limit))
             return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
         /* A restart must not repeat --force-new-cluster, because the new cluster may have more
-         * members by now. */
-        present.settings.force_new_cluster = false;
-        present.founding = NULL;
-        renew_memory_limit(&present);
+         * members by now. Nor has the operator accepted damage that arose since the start. */
+        options->settings.force_new_cluster = false;
+        options->settings.accepts_damage = false;
+        options->founding = NULL;
+        renew_memory_limit(options);
         log_info(options->logger, "restarting", "node=%s reason=\"%s\"",
                  cluster_spec_name(&options->cluster, options->self), reason);
     }
 }
 
-int serve_run(const struct serve_options *options, char *error_text)
+int serve_run(struct serve_options *options, char *error_text)
 {
     struct process_features features = {{NULL}};
     struct serve_options logged = *options;
@@ -716,6 +718,7 @@ int serve_run(const struct serve_options *options, char *error_text)
 
     if (error == 0)
         error = serve_and_repair(&logged, &features, error_text);
+    options->settings = logged.settings;
     process_features_close(&features, error != 0 ? error_text : NULL);
     return error;
 }

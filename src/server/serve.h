@@ -15,7 +15,9 @@
  * It also returns 0 when the member is removed. It returns a decree_error if it could not start,
  * or if the other members refuse its data directory. error_text, a buffer of SENTENCE_BYTES,
  * explains the error.
+ *
+ * Flags that act only once are cleared in options->settings when a restart must not repeat them.
  */
-int serve_run(const struct serve_options *options, char *error_text);
+int serve_run(struct serve_options *options, char *error_text);
 
 #endif

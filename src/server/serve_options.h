@@ -80,6 +80,8 @@ struct serve_options { /* borrowed until serve_run() returns */
     const char *given_dir;
     struct fs *fs;           /* the journal's file system; NULL: the real one */
     const char *journal_dir; /* NULL: the journal is in data_dir */
+    /* Is called when a start has accepted the journal. It may be NULL. */
+    void (*on_journal_open)(const struct serve_options *options);
     /* The ids that the new cluster is to have. This applies only to a first start. If it is NULL,
      * the ids are derived from the token. */
     const struct serve_founding *founding;

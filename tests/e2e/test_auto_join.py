@@ -9,6 +9,7 @@ import pytest
 from etcd_files import program
 from nodes import DECREE, WITH_PARENT
 from replicas import QUICK, SECONDS
+from test_divergence import harm
 from wait import wait_until
 
 
@@ -51,6 +52,23 @@ def test_found_replace_grow_and_shrink_with_tls_and_users(replicas):
     replicas.run(4)  # a removed replica that is restarted does not undo its removal
     assert replicas.nodes[4].wait() == 0
     assert replicas.voters(0, 1, 2) == after
+
+
+def test_a_replica_that_joins_anew_does_not_reset_the_password_again(replicas):
+    node, file = replicas.nodes[2], replicas.folder / "password"
+    replicas.run(0, 1, 2)
+    replicas.voters(0, 1, 2)
+    wait_until(lambda: replicas.ask(0, "user", "add", "root:lost"), SECONDS, "root exists")
+    node.terminate()
+    file.write_text("temporary\n")
+    replicas.arguments = [*QUICK, "--failpoints=127.0.0.1:0", "--corrupt-check-time=100ms", f"--reset-root-password={file}"]
+    replicas.run(2)
+    replicas.logs(2, "warn root_password_reset")
+    file.unlink()
+    os.rename(node.data, replicas.folder / "away")
+    harm(node, "flip", replicas.nodes[0])
+    wait_until(lambda: node.text_of_log().count("ready name=") > 1 or not node.is_running(), SECONDS, "the replica starts again")
+    assert node.is_running(), node.text_of_log()
 
 
 def test_empty_replicas_leave_the_last_copy_alone(replicas):

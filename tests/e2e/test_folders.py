@@ -132,6 +132,17 @@ def test_a_salvage_names_a_missing_wal_dir(one, tmp_path):
     assert value(one) == [b"written"]
 
 
+def test_a_salvage_reads_the_wal_dir_of_the_last_run(one, tmp_path):
+    assert value(one, "--wal-dir", tmp_path / "log") == []
+    shutil.copytree(tmp_path / "log", tmp_path / "moved")
+    write(one, "--wal-dir", tmp_path / "moved")
+    (tmp_path / "wrong/decree").mkdir(parents=True)
+    one.refusal("--wal-dir", tmp_path / "wrong")
+    run(DECREE, "snapshot", "restore", one.data, "--accept-damaged-values", "--data", tmp_path / "new")
+    one.data = tmp_path / "new"
+    assert value(one) == [b"written"]
+
+
 @pytest.mark.parametrize("has_wal_dir", [False, True])
 def test_a_second_start_leaves_the_folder_of_a_waiting_member(one, tmp_path, has_wal_dir):
     port = free_ports(1)[0]

@@ -13,6 +13,7 @@ from etcd_operator import join, metric, restore
 from nodes import DECREE
 from rpc import messages
 from test_checkpoint import MIB, compact, last_values, value_of, values, write
+from test_divergence import harm
 from test_full_disk import diagnosis, small_disk  # noqa: F401, a fixture
 from test_takeover import member, swap  # noqa: F401, a fixture
 from wait import wait_until
@@ -248,6 +249,20 @@ def test_the_only_member_repeats_writes_whose_values_have_rotted_since(make_clus
     cluster.started()
     answer = node.client.range(b"k009")
     assert (answer.header.revision, answer.kvs[0].value) == (revision, b"later")
+
+
+def test_a_repair_does_not_give_up_a_missing_file(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    node.terminate()
+    cluster.arguments[:] = ["--failpoints=127.0.0.1:0", "--corrupt-check-time=1s", "--accept-damaged-values"]
+    cluster.started()
+    slab_files(node.data)[0].unlink()
+    harm(node, "flip", node)
+    wait_until(lambda: node.text_of_log().count("ready name=") == 3 or not node.is_running(), 60, "the repair ends")
+    # The member keeps running only if it has written the file again before the repair.
+    assert node.is_running() or "start once with --accept-damaged-values" in node.text_of_log()
+    assert "write_lost" not in node.text_of_log()
 
 
 def test_the_only_member_writes_a_file_again_that_somebody_has_deleted(make_cluster):

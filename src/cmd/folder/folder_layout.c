@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -366,6 +367,23 @@ static int lock_new_home(struct folder_layout *layout, char *sentence)
                                               "another process uses %.1000s", layout->home);
 }
 
+int folder_record_journal(const char *home, const char *journal, char *sentence)
+{
+    struct store_error ignored = {0};
+    const struct directory directory = {fs_system(), home, &ignored};
+    char line[LAYOUT_PATH_BYTES + 1];
+    bool is_recorded = false;
+    uint8_t *old;
+    size_t size;
+
+    (void)snprintf(line, sizeof(line), "%s\n", journal);
+    if (directory_read(&directory, JOURNAL_DIR_NAME, sizeof(line), &old, &size) == 0) {
+        is_recorded = size == strlen(line) && memcmp(old, line, size) == 0;
+        free(old);
+    }
+    return is_recorded ? 0 : make_file(home, home, JOURNAL_DIR_NAME, line, sentence);
+}
+
 /* With --wal-dir, this also locks the journal's folder until the process ends. Otherwise a
  * member that runs on a copy of the data folder could write to the same journal. */
 int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence)
@@ -386,12 +404,12 @@ int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs,
     if (error == 0 && !folder_layout_is_split(layout)) {
         const struct start_place place = {
             .has_stray_journal = folder_has_ending(layout->journal, SEGMENT_ENDING)};
-        char line[LAYOUT_PATH_BYTES + 1];
 
         if (start_check_place(&refusal, &place) != 0)
             return start_refusal_write(&refusal, REFUSAL_IN_SERVER, sentence);
-        (void)snprintf(line, sizeof(line), "%s\n", layout->journal);
-        error = make_file(layout->given, layout->home, JOURNAL_DIR_NAME, line, sentence);
+        error = make_folder(layout->given, layout->home, sentence);
+        if (error == 0)
+            error = folder_record_journal(layout->home, layout->journal, sentence);
     }
     if (error == 0)
         *ret_fs = fs_split_init(&layout->split, fs_system(), layout->home, layout->journal);

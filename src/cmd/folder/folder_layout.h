@@ -12,7 +12,8 @@
  * placeholder also makes a real etcd fail on this folder, instead of serving an empty store.
  *
  * With --wal-dir, the journal is in WAL_DIR/decree, except in the flat layout. The file "journal-dir" then holds that path
- * and a newline. A start checks only whether this file exists, to notice that the flag --wal-dir is missing.
+ * and a newline. A start checks only whether this file exists, to notice that the flag --wal-dir is missing. A salvage
+ * reads the path, so a start corrects it once the journal is open.
  *
  * Commit b77d9452 is the first that writes these files.
  */
@@ -69,6 +70,10 @@ void folder_layout_unmark(const struct folder_layout *layout);
 /* Sets *ret_fs to the file system that the journal must use, or to NULL for the usual one. That
  * file system is valid as long as `layout` is. Errors, with a sentence: IO, LOCKED, IDENTITY. */
 int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence);
+
+/* Writes the journal's path to the file "journal-dir" in `home`, unless the file has it already.
+ * Errors, with a sentence: those of directory_replace(). */
+int folder_record_journal(const char *home, const char *journal, char *sentence);
 
 /* Returns true if the journal is in another folder than the member's other files (--wal-dir). */
 bool folder_layout_is_split(const struct folder_layout *layout);

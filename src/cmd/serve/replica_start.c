@@ -245,7 +245,7 @@ static int replica_serve_once(struct serve_options *options, enum replica_folder
     return serve_run(options, error_text);
 }
 
-int replica_serve(const struct serve_options *options, char *error_text)
+int replica_serve(struct serve_options *options, char *error_text)
 {
     struct replica_start *start = malloc(sizeof(*start));
     int error;
@@ -258,6 +258,7 @@ int replica_serve(const struct serve_options *options, char *error_text)
         char token[SNAPSHOT_TOKEN_BYTES];
 
         error = replica_serve_once(&present, folder, start, token, error_text);
+        options->settings = present.settings;
         if (error == 0 || starts == STARTS_MAX ||
             (folder != FOLDER_USED && error != DECREE_IDENTITY) ||
             replica_look(options->data_dir) != FOLDER_EMPTY)

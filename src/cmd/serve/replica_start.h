@@ -15,7 +15,7 @@ int replica_flags_read(struct serve_options *options, const struct serve_flags *
                        char *sentence);
 
 /* Works like serve_run(), for a member with --auto-join. */
-int replica_serve(const struct serve_options *options, char *error_text);
+int replica_serve(struct serve_options *options, char *error_text);
 
 /* Carries out --request-founding. Returns 0 only if the replicas have a cluster. */
 int replica_request_founding(const struct serve_options *options, char *error_text);

@@ -24,9 +24,20 @@ int serve_folder_inherit(struct serve_settings *settings, const struct serve_fla
     return error;
 }
 
+/* A salvage finds the journal by the recorded path, so that path must follow a --wal-dir that has
+ * moved. A start that is refused for a wrong --wal-dir does not get here. */
+static void record_journal_dir(const struct serve_options *options)
+{
+    char sentence[SENTENCE_BYTES];
+
+    if (options->journal_dir != NULL &&
+        folder_record_journal(options->data_dir, options->journal_dir, sentence) != 0)
+        log_warn(options->logger, "wal_dir_not_recorded",
+                 "reason=\"%s\" hint=\"the next start tries again\"", sentence);
+}
+
 int serve_folder_run(struct serve_settings *settings,
-                     int (*run)(const struct serve_options *options, char *sentence),
-                     char *sentence)
+                     int (*run)(struct serve_options *options, char *sentence), char *sentence)
 {
     struct serve_options *options = &settings->options;
     struct folder_layout *layout = &settings->layout;
@@ -42,6 +53,7 @@ int serve_folder_run(struct serve_settings *settings,
     if (error == 0)
         error = folder_layout_open_journal(layout, &options->fs, sentence);
     options->journal_dir = options->fs != NULL ? layout->journal : NULL;
+    options->on_journal_open = record_journal_dir;
     if (error == 0 && layout->wal_dir != NULL && options->fs == NULL)
         log_info(
             options->logger, "flag_without_effect",

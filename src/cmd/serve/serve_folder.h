@@ -19,7 +19,6 @@ int serve_folder_inherit(struct serve_settings *settings, const struct serve_fla
  * works like it.
  */
 int serve_folder_run(struct serve_settings *settings,
-                     int (*run)(const struct serve_options *options, char *sentence),
-                     char *sentence);
+                     int (*run)(struct serve_options *options, char *sentence), char *sentence);
 
 #endif
