@@ -76,6 +76,11 @@ const struct decree_pvalue *paxos_vote(const struct decree_paxos *paxos, decree_
     return log_has(&paxos->log, slot) ? log_at(&paxos->log, slot) : NULL;
 }
 
+bool paxos_leads_after_gap(const struct decree_paxos *paxos)
+{
+    return paxos->leader.active && paxos->log.decided + 1 < paxos->leader.commander.first;
+}
+
 uint64_t paxos_ahead_bytes(const struct decree_paxos *paxos)
 {
     return paxos->log.ahead_bytes;

@@ -32,6 +32,9 @@ bool paxos_has_recorded(const struct decree_paxos *paxos);
  * next step or take. */
 const struct decree_pvalue *paxos_vote(const struct decree_paxos *paxos, decree_slot slot);
 
+/* Returns true if this node leads, but still lacks slots that were decided before its ballot. */
+bool paxos_leads_after_gap(const struct decree_paxos *paxos);
+
 /* Returns the size of the values in slots that are not delivered. */
 uint64_t paxos_ahead_bytes(const struct decree_paxos *paxos);
 

@@ -4,6 +4,7 @@
 
 #include "ballot.h"
 #include "leadership.h"
+#include "repair.h"
 
 /* A member that has resigned for lack of progress (give_way.h) waits this many election timeouts
  * before it tries to lead again. That is even longer than members of the lowest rank wait. */
@@ -43,7 +44,7 @@ static void timers_on_scout(struct decree_paxos *paxos)
  * commands for these slots. */
 static bool timers_is_stuck_behind(const struct decree_paxos *paxos)
 {
-    return paxos->leader.active && paxos->log.decided + 1 < paxos->leader.commander.first &&
+    return paxos_leads_after_gap(paxos) &&
            paxos->outbox.now_ns - paxos->catchup.reached_ns > paxos->config.suspect_after_ns;
 }
 

@@ -43,7 +43,10 @@ def test_three_members_with_equal_disks_keep_that_room_through_elections(make_cl
         return any("disk_low" in node.text_of_log() for node in cluster.nodes)
     wait_until(load_fills_a_disk, 300, "a member refuses writes")
     assert not any("journal_stuck" in node.text_of_log() for node in cluster.nodes)
-    free_half_and_write(cluster.nodes[0])
+    # A slow member may have fallen too far behind for its disk. It returns when the others have freed room.
+    free_half_and_write(max(cluster.nodes, key=lambda node: node.client.status(timeout=60).header.revision))
+    for node in cluster.nodes:
+        wait_until(lambda: try_small_put(node, b"last"), 120, "each member takes writes")
 
 
 def test_a_member_that_starts_on_a_disk_which_another_program_has_filled_frees_its_dead_data(make_cluster, make_disk):
@@ -179,6 +182,9 @@ def try_small_put(node, key):
 
 def test_a_member_that_its_peers_have_filled_returns_with_a_larger_disk(make_cluster, make_disk):
     _, small, _, disk = overfilled(make_cluster, make_disk)
+    wait_until(lambda: re.search(rf"{small.name} .* behind +\| [1-9]", subprocess.run(
+        [DECREE, "member", "status", "--endpoints", small.endpoint], capture_output=True, text=True, timeout=60).stdout),
+               60, "the member itself says that it lags", pause=0.3)
     subprocess.run(["mount", "-o", f"remount,size={DISK_BYTES}", str(disk)], check=True)
     wait_until_back(small)
     assert "store_given_up" not in small.text_of_log()

@@ -361,10 +361,136 @@ static void a_full_member_does_not_count_on_one_without_memory_for_votes(void **
     nodes[2].is_cut_off = true;
     run(3 * SECOND_NS);
     engine_note_room(n4->engine, &(struct shortage_room){.is_stuck = true}, 0);
-    run(SECOND_NS);
+    run(2 * SECOND_NS);
     fill_disk(n4);
     propose(4);
     assert_true(engine_shortage(n5->engine).is_left_behind);
+}
+
+/* Sends n5 the leader's p2a for a slot behind a gap, and returns true if n5 votes. The stream
+ * replaces that slot, so its command does not matter. */
+static bool n5_votes_with_room(decree_slot distance, uint64_t bytes)
+{
+    struct decree_status status;
+    struct decree_pvalue pvalue;
+
+    engine_note_room(n5->engine,
+                     &(struct shortage_room){.command_bytes = bytes / 2, .beside_bytes = bytes}, 0);
+    engine_status(n5->engine, &status);
+    pvalue = (struct decree_pvalue){.ballot = status.leader_ballot,
+                                    .slot = status.decided + distance};
+    deliver(&(struct decree_message){.type = DECREE_P2A,
+                                     .from = status.leader,
+                                     .to = 5,
+                                     .ballot = pvalue.ballot,
+                                     .slot = pvalue.slot,
+                                     .pvalues = &pvalue,
+                                     .pvalue_count = 1});
+    engine_status(n5->engine, &status);
+    return status.accepted == pvalue.slot;
+}
+
+static void votes_do_not_take_the_room_of_a_state_that_is_under_way(void **state)
+{
+    (void)state;
+    (void)begin_stream();
+    assert_false(n5_votes_with_room(2, STREAM_BYTES));
+    assert_true(n5_votes_with_room(2, 10 * STREAM_BYTES));
+    assert_false(n5_votes_with_room(3, STREAM_BYTES)); /* That vote has not closed the gap. */
+}
+
+/* Two peers pause, so the others have no quorum without n5. */
+static void a_short_pause_of_peers_forces_no_vote_after_a_gap(void **state)
+{
+    (void)state;
+    (void)begin_stream();
+    n5->waits = true;
+    engine_refuse_peers(nodes[2].engine, true);
+    engine_refuse_peers(n4->engine, true);
+    run(SECOND_NS / 2);
+    assert_false(n5_votes_with_room(2, STREAM_BYTES));
+    run(SECOND_NS);
+    assert_true(n5_votes_with_room(2, STREAM_BYTES));
+}
+
+static void a_stalled_member_does_not_take_its_peers_for_lost(void **state)
+{
+    (void)state;
+    (void)begin_stream();
+    now_ns += 2 * SECOND_NS;
+    engine_set_now(n5->engine, now_ns);
+    assert_false(n5_votes_with_room(2, STREAM_BYTES));
+}
+
+static void lose_decisions(struct letter *letter)
+{
+    letter->is_lost = letter->message.type == DECREE_CATCH_UP;
+}
+
+static void a_lagging_leader_without_room_takes_no_proposal(void **state)
+{
+    static struct decree_value value = {.refs = 1, .size = 1, .data = (const uint8_t *)"c"};
+    struct decree_pvalue pvalue = {
+        .command = {.origin = 1, .incarnation = 9, .sequence = 1, .value = &value}};
+    struct decree_status before, after;
+
+    (void)state;
+    n5->is_cut_off = true;
+    propose(2);
+    engine_note_room(n5->engine,
+                     &(struct shortage_room){.command_bytes = UINT32_MAX, .is_tight = true}, 0);
+    on_letter = lose_decisions;
+    n5->is_cut_off = false;
+    RUN_UNTIL((engine_campaign(n5->engine), run(5 * STEP_NS), leader_of(n5) == 5));
+    engine_status(n5->engine, &before);
+    deliver(&(struct decree_message){
+        .type = DECREE_PROPOSE, .from = 1, .to = 5, .pvalues = &pvalue, .pvalue_count = 1});
+    engine_status(n5->engine, &after);
+    assert_int_equal(after.accepted, before.accepted);
+}
+
+static void a_lagging_member_knows_that_it_is_behind(void **state)
+{
+    (void)state;
+    (void)begin_stream();
+    n5->waits = true;
+    run(2 * SECOND_NS);
+    assert_false(engine_progress(n5->engine, 5).caught_up);
+    assert_true(engine_progress(n5->engine, 1).caught_up);
+    n5->waits = false;
+    RUN_UNTIL(engine_progress(n5->engine, 5).caught_up);
+}
+
+static void expect_n5_to_decline_the_lead(void)
+{
+    decree_node_id leader = leader_of(&nodes[0]);
+
+    engine_hand_over(nodes[leader - 1].engine, 5);
+    for (uint64_t end_ns = now_ns + SECOND_NS / 2; now_ns < end_ns; run(STEP_NS))
+        assert_int_equal(leader_of(&nodes[0]), leader);
+}
+
+static void a_member_does_not_take_the_lead_before_its_state_has_arrived(void **state)
+{
+    (void)state;
+    (void)begin_stream();
+    n5->waits = true;
+    expect_n5_to_decline_the_lead();
+    n5->waits = false;
+    RUN_UNTIL(has_caught_up(n5));
+    engine_hand_over(nodes[leader_of(n5) - 1].engine, 5);
+    RUN_UNTIL(leader_of(&nodes[0]) == 5);
+}
+
+static void a_member_with_a_full_disk_does_not_take_the_lead(void **state)
+{
+    (void)state;
+    n5->is_cut_off = true; /* so that another member leads */
+    propose(1);
+    n5->is_cut_off = false;
+    run(2 * SECOND_NS);
+    fill_disk(n5);
+    expect_n5_to_decline_the_lead();
 }
 
 int main(void)
@@ -392,6 +518,13 @@ int main(void)
         CASE(a_member_without_a_checkpoint_keeps_its_state),
         CASE(a_damaged_state_is_no_proof_for_giving_up),
         CASE(a_stuck_peer_is_no_proof_for_giving_up),
+        CASE(votes_do_not_take_the_room_of_a_state_that_is_under_way),
+        CASE(a_short_pause_of_peers_forces_no_vote_after_a_gap),
+        CASE(a_stalled_member_does_not_take_its_peers_for_lost),
+        CASE(a_lagging_leader_without_room_takes_no_proposal),
+        CASE(a_lagging_member_knows_that_it_is_behind),
+        CASE(a_member_does_not_take_the_lead_before_its_state_has_arrived),
+        CASE(a_member_with_a_full_disk_does_not_take_the_lead),
         CASE(a_full_member_does_not_count_on_one_that_lags_too_far),
         cmocka_unit_test_prestate_setup_teardown(
             a_full_member_does_not_count_on_one_without_memory_for_votes, start_all, stop_all,

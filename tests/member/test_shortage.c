@@ -66,10 +66,23 @@ static void a_needed_member_votes_but_replays_nothing_large(void **state)
     struct shortage shortage = paused();
 
     (void)state;
-    assert_true(shortage_shuns_gaps(&shortage, &TWO));
-    assert_false(shortage_shuns_gaps(&shortage, &ONE));
     assert_true(admits(&shortage, &ONE, MIB, true));
     assert_false(admits(&shortage, &ONE, MIB, false));
+}
+
+static void votes_after_a_gap_get_a_small_part_of_the_room(void **state)
+{
+    struct shortage shortage = {.is_measured = false};
+
+    (void)state;
+    assert_false(shortage_shuns_gaps(&shortage, MIB, 0));
+    shortage_on_room(&shortage, &(struct shortage_room){.beside_bytes = 100 * MIB}, 0, 0);
+    assert_false(shortage_shuns_gaps(&shortage, MIB, 0));
+    assert_true(shortage_shuns_gaps(&shortage, 10 * MIB, 0));
+    assert_true(shortage_shuns_gaps(&shortage, MIB, 90 * MIB));
+    assert_true(shortage_shuns_gaps(&shortage, 0, UINT64_MAX));
+    shortage.room.is_tight = true;
+    assert_true(shortage_shuns_gaps(&shortage, 0, 0));
 }
 
 static void changes_that_fit_are_taken_and_end_the_pause(void **state)
@@ -175,6 +188,7 @@ int main(void)
         cmocka_unit_test(commands_take_no_more_than_the_measured_room),
         cmocka_unit_test(small_commands_have_a_bounded_grace),
         cmocka_unit_test(a_needed_member_votes_but_replays_nothing_large),
+        cmocka_unit_test(votes_after_a_gap_get_a_small_part_of_the_room),
         cmocka_unit_test(changes_that_fit_are_taken_and_end_the_pause),
         cmocka_unit_test(the_state_goes_only_if_able_voters_with_a_later_one_are_a_quorum),
         cmocka_unit_test(a_member_without_files_takes_a_whole_state_beside_its_own),

@@ -205,6 +205,21 @@ static void report_fill_command(struct report *report, uint32_t index, const cha
         command_add(row, "%s", name);
 }
 
+/* Returns the highest slot that any running member has, because this member may lag itself. */
+static uint64_t report_latest_slot(struct backend *backend, const struct roster *roster,
+                                   uint64_t own)
+{
+    uint64_t latest = own;
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        struct engine_progress progress = backend->ops->progress(backend, roster->members[i].id);
+
+        if (progress.heard && progress.applied > latest)
+            latest = progress.applied;
+    }
+    return latest;
+}
+
 /* Builds a report on all members, or returns NULL without memory. It borrows from the backend until
  * the next turn, and free() releases it. */
 static Decree__V1__MembersReport *members_report_new(const struct services *services,
@@ -214,13 +229,15 @@ static Decree__V1__MembersReport *members_report_new(const struct services *serv
     struct backend *backend = services->backend;
     Decree__V1__MembersReport *message;
     struct backend_status status;
+    uint64_t decided;
 
     if (report == NULL)
         return NULL;
     backend->ops->status(backend, &status);
+    decided = report_latest_slot(backend, roster, status.decided);
     report->roster = roster;
     for (uint32_t i = 0; i < roster->count; i++) {
-        report_fill_row(&report->rows[i], backend, &roster->members[i], status.decided);
+        report_fill_row(&report->rows[i], backend, &roster->members[i], decided);
         report->members[i] = &report->rows[i].message;
     }
     for (uint32_t i = 0; i < roster->count; i++)

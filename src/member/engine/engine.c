@@ -460,6 +460,8 @@ static void engine_note_received(struct engine *engine, const struct decree_mess
         engine->not_voting &= ~roster_seat_bit(message->from);
         if ((message->count & ACK_CANNOT_VOTE) != 0)
             engine->not_voting |= roster_seat_bit(message->from);
+        else if (seat != 0)
+            engine->voting_until_ns[seat - 1] = engine->view.now_ns + engine->view.election_ns;
     }
     if (message->type == DECREE_HEARTBEAT) {
         abilities_on_heartbeat(
@@ -530,6 +532,14 @@ static void engine_on_survey(struct engine *engine, const struct decree_message 
     }
 }
 
+/* Returns true if this member would stop the cluster by taking the lead. A leader decides nothing
+ * before it has all earlier slots, and it needs room for the commands. */
+static bool engine_cannot_lead(const struct engine *engine)
+{
+    return engine_takes_state(engine) || transfer_is_moving(&engine->transfer) ||
+           engine_is_paused(engine) || engine_is_left_behind(engine);
+}
+
 /* Filters an incoming message, in an engine whose members can change. Returns true if it is for the
  * core or for a state transfer. Otherwise it was handled here, or dropped. */
 static bool engine_admit(struct engine *engine, const struct decree_message *message)
@@ -549,6 +559,8 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
         (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
          message->type == DECREE_PROPOSE) &&
         (engine_refuses_commands(engine, false) || !engine_has_room_for(engine, message)))
+        return false;
+    if (message->type == DECREE_HAND_OVER && engine_cannot_lead(engine))
         return false;
     if (stamp_travels_with(message->type))
         marks_on_stamp(&engine->marks, peer->id, stamp_unpack(message));

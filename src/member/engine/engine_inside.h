@@ -56,6 +56,9 @@ struct engine {
     uint32_t asking_again;
     /* The peers whose last answer said that they cannot vote, as a set of roster_seat_bit(). */
     uint32_t not_voting;
+    /* This is an election timeout after each peer last said that it can vote. The index is the
+     * peer's seat minus 1. */
+    uint64_t voting_until_ns[DECREE_MEMBERS_MAX];
     /* When the disk is full, this member may ask a peer for its whole state. This is the id of
      * the last such request. */
     uint64_t whole_request;

@@ -3,14 +3,14 @@
  * its decisions. */
 #include "engine_room.h"
 
+#include "ballot.h"
 #include "engine_inside.h"
 #include "repair.h"
 
 /* A command takes about this many bytes in the journal besides its value. */
 #define RECORD_BYTES 64u
 
-/* Collects the facts about the peers that shortage.h needs. For one election timeout after a
- * start, is_needed stays false, because the member may simply not have heard from all peers yet. */
+/* Collects the facts about the peers that shortage.h needs. */
 static struct shortage_peers engine_shortage_peers(const struct engine *engine)
 {
     const struct view *view = &engine->view;
@@ -36,7 +36,7 @@ static struct shortage_peers engine_shortage_peers(const struct engine *engine)
     }
     peers.quorum = (uint32_t)max_u64(roster_quorums_need(roster->quorums, voters), 1);
     peers.is_needed = is_voter && membership_size(peers.able) < peers.quorum &&
-                      (roster->count == 1 || view->now_ns - view->started_ns >= view->election_ns);
+                      (roster->count == 1 || !peers_are_stale(&engine->peers));
     return peers;
 }
 
@@ -85,16 +85,51 @@ bool engine_is_left_behind(const struct engine *engine)
     return false;
 }
 
+static bool engine_has_voted(const struct engine *engine, decree_slot slot,
+                             struct decree_ballot ballot)
+{
+    const struct decree_pvalue *vote = paxos_vote(engine->log.paxos, slot);
+
+    return vote != NULL && ballot_equal(vote->ballot, ballot);
+}
+
+/* Returns true if this member must catch up before it can apply the commands of a p2a. */
+static bool engine_has_gap_before(const struct engine *engine, const struct decree_message *p2a)
+{
+    decree_slot next = engine->view.applied + 1;
+
+    return p2a->slot > next && !(engine_has_voted(engine, next, p2a->ballot) &&
+                                 engine_has_voted(engine, p2a->slot - 1, p2a->ballot));
+}
+
+/* Returns true if the others have no quorum without this member, and not only for a moment. A peer
+ * with little room stops voting during each of its checkpoints. */
+static bool engine_is_needed_for_long(const struct engine *engine)
+{
+    const struct roster *roster = &engine->view.standing.roster;
+    struct shortage_peers peers = engine_shortage_peers(engine);
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        uint32_t seat = roster_seat(roster->members[i].id) - 1;
+
+        if ((roster->members[i].flags & ROSTER_VOTER) != 0 &&
+            engine->view.now_ns < engine->voting_until_ns[seat])
+            peers.able |= UINT32_C(1) << seat;
+    }
+    return peers.is_needed && membership_size(peers.able) < peers.quorum;
+}
+
+/* Even without room, a follower votes after a gap if the others need it. A leader has no such reason,
+ * because it decides nothing before it has caught up. */
 static bool engine_shuns_vote(const struct engine *engine, const struct decree_message *message)
 {
-    struct shortage_peers peers;
-
-    if (!engine->shortage.room.is_tight || message->type != DECREE_P2A ||
-        message->slot <= engine->view.applied + 1 ||
-        paxos_vote(engine->log.paxos, message->slot - 1) != NULL)
+    if (!shortage_shuns_gaps(&engine->shortage, paxos_ahead_bytes(engine->log.paxos),
+                             engine_takes_state(engine) ? engine->taker.taking.estimate : 0))
         return false;
-    peers = engine_shortage_peers(engine);
-    return shortage_shuns_gaps(&engine->shortage, &peers);
+    if (message->type == DECREE_PROPOSE)
+        return paxos_leads_after_gap(engine->log.paxos);
+    return message->type == DECREE_P2A && engine_has_gap_before(engine, message) &&
+           !engine_is_needed_for_long(engine);
 }
 
 bool engine_has_room_for(struct engine *engine, const struct decree_message *message)

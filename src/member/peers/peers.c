@@ -98,9 +98,27 @@ void peers_tick(struct peers *peers)
     peers_forget_strangers(peers, peers->view->now_ns);
     if (peers->view->now_ns - peers->sampled_ns < peers->view->election_ns / 2)
         return;
+    if (peers->sampled_ns != 0 &&
+        peers->view->now_ns - peers->sampled_ns > peers->view->election_ns)
+        peers->stale_until_ns = peers->view->now_ns + peers->view->election_ns / 2;
     peers->sampled_ns = peers->view->now_ns;
     peers->recent[1] = peers->recent[0];
     peers->recent[0] = peers->view->applied;
+    for (uint32_t i = 0; i < peers->count; i++) {
+        struct engine_progress progress = peers_progress(peers, peers->all[i].id);
+
+        if (progress.heard && progress.applied > peers->recent[0])
+            peers->recent[0] = progress.applied;
+    }
+}
+
+bool peers_are_stale(const struct peers *peers)
+{
+    const struct view *view = peers->view;
+
+    return view->now_ns - view->started_ns < view->election_ns ||
+           view->now_ns - peers->sampled_ns > view->election_ns ||
+           view->now_ns < peers->stale_until_ns;
 }
 
 void peers_hear(struct peers *peers)
@@ -149,7 +167,8 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
 
     if (member == peers->view->self)
         return (struct engine_progress){.heard = true,
-                                        .caught_up = view_takes_part(peers->view),
+                                        .caught_up = view_takes_part(peers->view) &&
+                                                     peers->view->applied >= peers->recent[1],
                                         .in_doubt = peers->view->standing.doubt != 0,
                                         .applied = peers->view->applied};
     if (peer == NULL)

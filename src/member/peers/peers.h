@@ -51,10 +51,11 @@ struct peers {
     struct effects *out;
     struct marks *marks;
 
-    /* This node's applied slot at its last two periodic checks, the later one first. A member
-     * counts as caught up if it has reached recent[1]. */
+    /* The highest slot that any running member had applied at this node's last two periodic checks,
+     * the later one first. A member counts as caught up if it has reached recent[1]. */
     decree_slot recent[2];
     uint64_t sampled_ns;
+    uint64_t stale_until_ns; /* see peers_are_stale() */
     uint32_t count;
     struct peer all[PEERS_MAX];
 };
@@ -151,5 +152,9 @@ struct peer *greet_receive(struct peers *peers, decree_node_id from,
  * Call it after greet_receive(), once the engine has learned the roster that came with the
  * greeting. */
 bool greet_recognise(struct peers *peers, struct peer *peer);
+
+/* Returns true if this node has just started, or has just been stalled. A peer may then seem silent
+ * only because its heartbeats were not read yet. */
+bool peers_are_stale(const struct peers *peers);
 
 #endif

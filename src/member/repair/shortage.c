@@ -9,6 +9,10 @@
 #include "arithmetic.h"
 #include "membership.h"
 
+/* Votes after a gap may take only this part of the free room. Each is written at least three times,
+ * and the member does not know how much room the missing commands need. */
+#define GAP_VOTES_PART 32u
+
 static uint64_t shortage_left_bytes(const struct shortage *shortage)
 {
     return shortage->limit_bytes - min_u64(shortage->admitted_bytes, shortage->limit_bytes);
@@ -76,9 +80,13 @@ bool shortage_admits(struct shortage *shortage, const struct shortage_peers *pee
     return true;
 }
 
-bool shortage_shuns_gaps(const struct shortage *shortage, const struct shortage_peers *peers)
+bool shortage_shuns_gaps(const struct shortage *shortage, uint64_t voted_bytes,
+                         uint64_t state_bytes)
 {
-    return shortage->room.is_tight && !peers->is_needed;
+    const struct shortage_room *room = &shortage->room;
+    uint64_t left = room->beside_bytes - min_u64(state_bytes, room->beside_bytes);
+
+    return shortage->is_measured && (room->is_tight || voted_bytes >= left / GAP_VOTES_PART);
 }
 
 bool shortage_is_on(const struct shortage *shortage, const struct shortage_peers *peers,

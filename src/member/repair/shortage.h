@@ -107,10 +107,14 @@ bool shortage_admits_at_once(struct shortage *shortage, uint64_t bytes);
 bool shortage_admits(struct shortage *shortage, const struct shortage_peers *peers, uint64_t bytes,
                      bool is_vote, uint64_t now_ns);
 
-/* Returns true if the member's disk is nearly full, so that it should not vote in slots that
- * come after a gap in its log. It could not apply such a command before the gap is filled. Until
- * then, each checkpoint would write the vote to the journal again. */
-bool shortage_shuns_gaps(const struct shortage *shortage, const struct shortage_peers *peers);
+/* Returns true if the member lacks the room to vote in slots that come after a gap in its log. It
+ * could not apply such a command before the gap is filled. Until then, each checkpoint would write
+ * the vote to the journal again, and so take the room that filling the gap needs.
+ *
+ * voted_bytes is the size of the commands that the member has voted for, but not applied.
+ * state_bytes is the size of the peer's state that it is receiving, or 0. */
+bool shortage_shuns_gaps(const struct shortage *shortage, uint64_t voted_bytes,
+                         uint64_t state_bytes);
 
 /* Returns true if the member has dropped its peers' commands for SHORTAGE_WAIT_NS, and the cluster
  * continues without it. */
