@@ -267,8 +267,7 @@ void grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text
 
 void grpc_refuse(struct grpc_call *call, enum grpc_status status, const char *text)
 {
-    if (call->counted)
-        call->server->counters.methods[call->method_index].refused[status]++;
+    grpc_count_refused(call, status);
     grpc_fail(call, status, text);
 }
 

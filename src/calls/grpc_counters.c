@@ -139,6 +139,12 @@ void grpc_count_started(struct grpc_call *call)
         call->server->counters.versions[call->version].unary++;
 }
 
+void grpc_count_refused(struct grpc_call *call, enum grpc_status status)
+{
+    if (call->counted)
+        counters_of(call)->refused[status]++;
+}
+
 void grpc_count_handled(struct grpc_call *call, enum grpc_status status)
 {
     struct grpc_method_counters *counters;

@@ -27,7 +27,7 @@ struct grpc_method_counters {
     bool is_stream;
     uint64_t started, received, sent; /* started calls, received messages, and sent messages */
     uint64_t handled[GRPC_STATUSES];  /* the finished calls, by status */
-    uint64_t refused[GRPC_STATUSES];  /* the part of `handled` that grpc_refuse() has ended */
+    uint64_t refused[GRPC_STATUSES];  /* the part of `handled` that counts as refused */
     struct histogram handling_ms;
     struct histogram failed_ms; /* the durations of the calls whose status is not OK */
 };
@@ -43,6 +43,9 @@ struct grpc_version_counters {
 /* Works like grpc_fail(), and also counts the call as refused. Use it if the request is wrong or
  * lacks a right, but clients expect a status that otherwise means a failure of the server. */
 void grpc_refuse(struct grpc_call *call, enum grpc_status status, const char *text);
+
+/* Counts a call as refused. The caller must end the call with this status at once. */
+void grpc_count_refused(struct grpc_call *call, enum grpc_status status);
 
 /* Returns the counters of the method with this index, from 0, or NULL past the last one. They are
  * borrowed until grpc_server_free(). */

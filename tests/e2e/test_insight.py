@@ -2,6 +2,7 @@
 """test_insight.py -- diagnose, top, du and events must name hidden troubles. It also tests who may see what, and what is
 left after a kill."""
 import concurrent.futures
+import gzip
 import json
 import os
 import re
@@ -253,6 +254,40 @@ def test_malformed_and_oversized_requests_count_as_refused(make_cluster, size, s
         with pytest.raises(grpc.RpcError):
             caller.channel.unary_unary("/etcdserverpb.KV/Put")(b"\xff" * size, timeout=SECONDS)
     assert findings_of_calls(caller) == [("notice", f"n1 refused 10 of 10 calls of KV/Put within a minute, last with {status}.")]
+
+
+def framed(message=b"", flag=0):
+    return bytes([flag]) + len(message).to_bytes(4, "big") + message
+
+
+PUT, GZIP = "etcdserverpb.KV/Put", ["-H", "grpc-encoding: gzip"]
+WRONG_CALLS = {
+    "verb": (PUT, framed(), ["-X", "PUT"]),
+    "timeout": (PUT, framed(), ["-H", "grpc-timeout: soon"]),
+    "no encoding": (PUT, framed(b"x", 1), []),
+    "no gzip": (PUT, framed(b"x", 1), GZIP),
+    "large gzip": (PUT, framed(gzip.compress(bytes(3 << 20)), 1), GZIP),
+    "flag": (PUT, framed(flag=2), []),
+    "cut put": (PUT, framed(b"xx")[:-1], []),
+    "cut watch": ("etcdserverpb.Watch/Watch", framed(b"xx")[:-1], []),
+    "malformed user": ("etcdserverpb.Auth/UserAdd", framed(b"\xff"), []),
+    "no request": ("etcdserverpb.Maintenance/Snapshot", b"", []),
+    "two puts": (PUT, framed() * 2, []),
+    "two snapshots": ("etcdserverpb.Maintenance/Snapshot", framed() * 2, []),
+    "two observations": ("decree.v1.Members/Observe", framed() * 2, []),
+    "two backups": ("decree.v1.Backup/Follow", framed() * 2, []),
+    "two health watches": ("grpc.health.v1.Health/Watch", framed() * 2, []),
+}
+
+
+@pytest.mark.parametrize("case", WRONG_CALLS)
+def test_calls_that_break_the_rules_of_grpc_count_as_refused(make_cluster, case):
+    endpoint = make_cluster(1).started().nodes[0].endpoint
+    path, body, options = WRONG_CALLS[case]
+    for _ in range(10):
+        subprocess.run(["curl", "-s", "--noproxy", "*", "--http2-prior-knowledge", "-Hcontent-type: application/grpc", *options,
+                        "--data-binary", "@-", f"http://{endpoint}/{path}"], input=body, capture_output=True, timeout=SECONDS)
+    assert [text.partition(" calls")[0] for _, text in findings_of_calls(Caller(endpoint))] == ["n1 refused 10 of 10"]
 
 
 @pytest.mark.parametrize("method", ["Lock/Lock", "Election/Campaign"])

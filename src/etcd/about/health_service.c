@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "grpc_counters.h"
 #include "health.pb-c.h"
 #include "services.h"
 
@@ -70,7 +71,7 @@ static int health_watch_message(struct grpc_call *call, const uint8_t *message, 
     if (request == NULL)
         return 0;
     if (call->has_message) {
-        grpc_fail(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
+        grpc_refuse(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
         return 0;
     }
     response = status_of(request->service);

@@ -17,6 +17,7 @@
 #include "auth_state.h"
 #include "base64.h"
 #include "checksum.h"
+#include "grpc_counters.h"
 #include "kept_call.h"
 #include "kv_messages.h"
 #include "kv_propose.h"
@@ -830,12 +831,14 @@ static int auth_handle(struct grpc_call *call, const struct auth_method *method,
     if (task == NULL)
         return 0;
     task->login.is_alone = login_is_alone(call);
-    if (!auth_request_read(&task->request, task->method, (struct kv_bytes){task->message, size}))
+    if (!auth_request_read(&task->request, task->method, (struct kv_bytes){task->message, size})) {
+        grpc_count_refused(call, etcd_error_status(ETCD_MALFORMED_REQUEST));
         (void)auth_task_fail(task, ETCD_MALFORMED_REQUEST);
-    else if (size > AUTH_REQUEST_BYTES_MAX)
+    } else if (size > AUTH_REQUEST_BYTES_MAX) {
         (void)auth_task_fail(task, ETCD_TOO_LARGE);
-    else
+    } else {
         auth_task_start(task);
+    }
     return 0;
 }
 

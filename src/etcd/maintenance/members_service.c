@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "cluster_spec.h"
+#include "grpc_counters.h"
 #include "kept_call.h"
 #include "members.pb-c.h"
 #include "method_table.h"
@@ -466,7 +467,7 @@ static void observer_begin(struct grpc_call *call)
 static int observer_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     if (call->has_message)
-        grpc_fail(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
+        grpc_refuse(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
     else if (call_services(call)->members_observers->count == MEMBERS_OBSERVERS_MAX)
         grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "too many clients observe the members");
     else if (grpc_decode(call, &decree__v1__members_observe_request__descriptor, message, size) !=

@@ -21,6 +21,7 @@
 
 #include "etcd_version.h"
 #include "etcd_writer.h"
+#include "grpc_counters.h"
 #include "lessor.h"
 #include "rights.h"
 #include "rpc.pb-c.h"
@@ -429,7 +430,7 @@ static int snapshot_call_message(struct grpc_call *call, const uint8_t *message,
     bool is_native;
 
     if (call->has_message) {
-        grpc_stream_end(call, GRPC_INTERNAL, "decree: this call takes one request only");
+        grpc_refuse(call, GRPC_INTERNAL, "decree: this call takes one request only");
         return 0;
     }
     request = grpc_decode(call, &etcdserverpb__snapshot_request__descriptor, message, size);
@@ -448,7 +449,7 @@ static int snapshot_call_message(struct grpc_call *call, const uint8_t *message,
 static void snapshot_call_half_close(struct grpc_call *call)
 {
     if (!call->has_message)
-        grpc_stream_end(call, GRPC_INTERNAL, "decree: the request is missing");
+        grpc_refuse(call, GRPC_INTERNAL, "decree: the request is missing");
 }
 
 static void snapshot_call_writable(struct grpc_call *call)

@@ -22,6 +22,7 @@
 #include "backup.pb-c.h"
 #include "backup_methods.h"
 #include "change_feed.h"
+#include "grpc_counters.h"
 #include "kv_mend.h"
 #include "rights.h"
 #include "services.h"
@@ -334,7 +335,7 @@ static int backup_call_message(struct grpc_call *call, const uint8_t *message, s
     const Decree__V1__BackupRequest *request;
 
     if (call->has_message) {
-        grpc_stream_end(call, GRPC_INTERNAL, "decree: this call takes one request only");
+        grpc_refuse(call, GRPC_INTERNAL, "decree: this call takes one request only");
         return 0;
     }
     request = grpc_decode(call, &decree__v1__backup_request__descriptor, message, size);

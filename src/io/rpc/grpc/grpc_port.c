@@ -105,9 +105,10 @@ static void answer_error(struct grpc_call *call, const char *http_status, enum g
     http2_answer(stream_of(call), headers, count, NULL, 0);
 }
 
-static void fail_as(struct grpc_call *call, const char *http_status, enum grpc_status status,
-                    const char *text)
+static void refuse_as(struct grpc_call *call, const char *http_status, enum grpc_status status,
+                      const char *text)
 {
+    grpc_count_refused(call, status);
     grpc_call_finish(call, status);
     answer_error(call, http_status, status, text);
 }
@@ -359,11 +360,11 @@ static void grpc_on_head(struct http2_stream *stream)
 
     grpc_count_started(call);
     if (!carried(call)->is_post)
-        fail_as(call, "405", GRPC_INTERNAL, "gRPC takes POST only");
+        refuse_as(call, "405", GRPC_INTERNAL, "gRPC takes POST only");
     else if (!carried(call)->is_grpc)
-        fail_as(call, "415", GRPC_INVALID_ARGUMENT, "invalid gRPC request content-type");
+        refuse_as(call, "415", GRPC_INVALID_ARGUMENT, "invalid gRPC request content-type");
     else if (carried(call)->bad_timeout)
-        fail_as(call, "400", GRPC_INTERNAL, "malformed grpc-timeout");
+        refuse_as(call, "400", GRPC_INTERNAL, "malformed grpc-timeout");
     else if (call->method == NULL)
         fail_unknown_path(call);
     else if (call->method->handle == NULL && call->method->stream == NULL)
@@ -386,7 +387,8 @@ static void grpc_on_head(struct http2_stream *stream)
 static bool grpc_encoding_check(struct grpc_call *call)
 {
     if (carried(call)->encoding == GRPC_ENCODING_IDENTITY)
-        grpc_fail(call, GRPC_INTERNAL, "grpc: compressed flag set with identity or empty encoding");
+        grpc_refuse(call, GRPC_INTERNAL,
+                    "grpc: compressed flag set with identity or empty encoding");
     else if (carried(call)->encoding == GRPC_ENCODING_UNSUPPORTED)
         grpc_fail(call, GRPC_UNIMPLEMENTED, "grpc: this grpc-encoding is not supported");
     return carried(call)->encoding == GRPC_ENCODING_DEFLATED;
@@ -400,11 +402,11 @@ static void grpc_fail_inflating(struct grpc_call *call, int error)
         (void)snprintf(text, sizeof(text),
                        "grpc: received message after decompression larger than max %u",
                        call->server->options.message_bytes_max);
-        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, text);
+        grpc_refuse(call, GRPC_RESOURCE_EXHAUSTED, text);
     } else if (error == DECREE_NOMEM) {
         grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for a request of this size");
     } else {
-        grpc_fail(call, GRPC_INTERNAL, "grpc: failed to decompress the received message");
+        grpc_refuse(call, GRPC_INTERNAL, "grpc: failed to decompress the received message");
     }
 }
 
@@ -465,7 +467,7 @@ static bool grpc_check_prefix(struct grpc_call *call, size_t at)
     if (prefix[0] == 1 && !grpc_encoding_check(call))
         return false;
     if (prefix[0] > 1)
-        grpc_fail(call, GRPC_INTERNAL, "grpc: received unexpected payload format");
+        grpc_refuse(call, GRPC_INTERNAL, "grpc: received unexpected payload format");
     else if (length > call->server->options.message_bytes_max)
         grpc_fail_too_large(call, length);
     return !call->is_over;
@@ -538,7 +540,7 @@ static void hand_on_messages(struct grpc_call *call)
 static void half_close(struct grpc_call *call)
 {
     if (call->in->size > 0)
-        grpc_stream_end(call, GRPC_INTERNAL, "unexpected EOF");
+        grpc_refuse(call, GRPC_INTERNAL, "unexpected EOF");
     else
         grpc_stream_half_close(call);
 }
@@ -577,7 +579,7 @@ static void grpc_on_body(struct http2_stream *stream)
     if (stream->in_parts && has_message(call, 0))
         http2_offer(stream);
     else if (!stream->in_parts && stream->in.size > stream->expected_bytes)
-        grpc_fail(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
+        grpc_refuse(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
 }
 
 /* Is called when the whole request has come. The server's own time limit begins now. */
@@ -632,7 +634,7 @@ static int grpc_on_request(struct http2_stream *stream)
     }
     if (size < GRPC_PREFIX_BYTES ||
         size - GRPC_PREFIX_BYTES < grpc_prefix_length(stream->in.data)) {
-        grpc_fail(call, GRPC_INTERNAL, "unexpected EOF");
+        grpc_refuse(call, GRPC_INTERNAL, "unexpected EOF");
         return 0;
     }
     if (!server->options.admit(call) || (stream->in.data[0] == 1 && !grpc_inflate_request(call)))
