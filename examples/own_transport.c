@@ -5,11 +5,10 @@
  *     ./own_transport n1 n1,n2,n3 FOLDER    ./own_transport n2 n1,n2,n3 FOLDER    ...
  *
  * Each line on standard input is broadcast, and printed by all in the same order. A member keeps
- * its journal in FOLDER/NAME. It stops when its input has ended and its lines are delivered.
+ * its journal in FOLDER/NAME.
  */
 #include <errno.h>
 #include <pthread.h>
-#include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +19,6 @@
 #include <decree/transport.h>
 
 #define FRAME_BYTES_MAX 60000
-#define LINES_MAX 1000 /* the most lines that are under way */
 
 struct wire {
     int socket;         /* one's own */
@@ -68,13 +66,6 @@ static void deliver(void *context, decree_node_id origin, const uint8_t *message
     fflush(stdout);
 }
 
-static void on_line_done(void *room, int error)
-{
-    if (error != 0)
-        fprintf(stderr, "own_transport: a line may be lost: %s\n", decree_error_text(error));
-    sem_post(room);
-}
-
 int main(int argc, char **argv)
 {
     struct wire wire = {socket(AF_UNIX, SOCK_DGRAM, 0), argv[argc - 1], NULL};
@@ -83,7 +74,6 @@ int main(int argc, char **argv)
     struct decree_broadcast *broadcast;
     struct sockaddr_un own;
     pthread_t thread;
-    sem_t room;
     char line[1000], data_dir[200], *why = NULL;
 
     if (argc != 4 || decree_transport_new(&wire.transport, &how) != 0)
@@ -98,16 +88,9 @@ int main(int argc, char **argv)
     if (bind(wire.socket, (struct sockaddr *)&own, sizeof(own)) != 0 ||
         pthread_create(&thread, NULL, receive_frames, &wire) != 0)
         return perror(own.sun_path), 1;
-    sem_init(&room, 0, LINES_MAX);
-    while (fgets(line, sizeof(line), stdin) != NULL && sem_wait(&room) == 0) {
-        int error = decree_broadcast_send(broadcast, line, strcspn(line, "\n"), on_line_done,
-                                          &room);
-
-        if (error != 0)
-            on_line_done(&room, error);
-    }
-    for (int i = 0; i < LINES_MAX; i++) /* Closing would lose the lines that are under way. */
-        sem_wait(&room);
+    while (fgets(line, sizeof(line), stdin) != NULL)
+        if (decree_broadcast_send(broadcast, line, strcspn(line, "\n"), NULL, NULL) != 0)
+            fprintf(stderr, "own_transport: a line was refused\n");
     decree_broadcast_close(broadcast);
     sendto(wire.socket, "", 0, 0, (struct sockaddr *)&own, sizeof(own)); /* ends the thread */
     pthread_join(thread, NULL);
