@@ -103,6 +103,13 @@ def test_imported_empty_and_longest_passwords(nobody):
         assert nobody.attempt("Auth/Authenticate", name=name, password=password[:-1] + "è") == LOGIN_FAILED
 
 
+def test_a_long_password_that_an_old_etcd_has_taken_still_opens(nobody):
+    password = "0123456789abcdef" * 8
+    nobody.login("root").call("Auth/UserAdd", name="u", password=password[:72])  # etcd 3.4 hashes only these bytes.
+    assert nobody.attempt("Auth/Authenticate", name="u", password=password) == OK
+    assert nobody.attempt("Auth/Authenticate", name="u", password=password[:71] + "x" + password[72:]) == LOGIN_FAILED
+
+
 def test_only_a_repeated_correct_login_skips_hashing(nobody):
     for name, password, hashed in [("root", PASSWORD, 1), ("unknown", PASSWORD, 2), ("root", "guess", 3), ("root", PASSWORD, 4)]:
         is_right = (name, password) == ("root", PASSWORD)

@@ -473,9 +473,12 @@ static uint32_t login_decoy_cost(const struct auth_task *task)
 
 static enum deferred_state auth_login_begin(struct auth_task *task)
 {
-    const struct auth_request *request = &task->request;
+    struct auth_request *request = &task->request;
     struct kv_user user = {0};
 
+    /* Old releases of etcd let a user set a longer password, and bcrypt ignored the rest. */
+    if (request->password.size > PASSWORD_BYTES_MAX)
+        request->password.size = PASSWORD_BYTES_MAX;
     if (!kv_auth_is_enabled(auth_task_kv(task)))
         return auth_task_fail(task, ETCD_AUTH_NOT_ENABLED);
     if (!password_is_usable(request->password))
