@@ -7,6 +7,7 @@ import pytest
 
 import h2
 import rpc
+from callers import Caller
 from rpc import messages
 
 DESCRIPTION = messages.DESCRIPTOR
@@ -91,6 +92,15 @@ def test_errors_of_services(client):
     assert client.range(b"k").header.revision == 2
     put(b"k", b"", ignore_value=True)
     assert client.range(b"k").kvs[0].value == b"v"
+
+
+def test_the_limit_of_a_write_spares_a_txn_that_only_reads(start):
+    caller, value = Caller(f"127.0.0.1:{start().port}"), bytes(900_000)
+    caller.call("KV/Put", key=b"k", value=value)
+    compares = [dict(key=b"k", target="VALUE", value=value)] * 2
+    assert caller.call("KV/Txn", compare=compares, success=[dict(request_range=dict(key=b"other"))]).succeeded
+    assert caller.attempt("KV/Txn", compare=compares, failure=[dict(request_put=dict(key=b"k"))]) == (
+        "INVALID_ARGUMENT", "etcdserver: request is too large")
 
 
 def test_size_limits(client):

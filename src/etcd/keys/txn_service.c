@@ -306,7 +306,7 @@ int kv_txn_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct pending pending = {.arena = malloc(sizeof(*pending.arena))};
     const struct services *services = call_services(call);
-    enum etcd_error error = size > services->settings->request_bytes_max ? ETCD_TOO_LARGE : ETCD_OK;
+    enum etcd_error error;
     int status = 0;
 
     if (pending.arena == NULL) {
@@ -314,15 +314,16 @@ int kv_txn_call(struct grpc_call *call, const uint8_t *message, size_t size)
         return 0;
     }
     arena_init_small(pending.arena, TXN_ARENA_BYTES_MAX);
-    if (error == ETCD_OK)
-        error = txn_request_read(pending.arena, services->settings->txn_ops_max, message, size,
-                                 &pending.txn);
+    error = txn_request_read(pending.arena, services->settings->txn_ops_max, message, size,
+                             &pending.txn);
     if (error != ETCD_OK)
         etcd_fail(call, error);
     else if (pending.txn == NULL && pending.arena->exhausted)
         etcd_fail(call, ETCD_NO_MEMORY);
     else if (pending.txn == NULL)
         grpc_fail_malformed(call);
+    else if (!pending.txn->read_only && size > services->settings->request_bytes_max)
+        etcd_fail(call, ETCD_TOO_LARGE);
     else
         status = perform(call, message, size, &pending);
     txn_pending_free(&pending);
