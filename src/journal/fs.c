@@ -126,10 +126,17 @@ static void system_read_once(struct fs *fs, int file, uint64_t offset)
         os_file_advise(file, 0, offset, OS_FILE_NOT_SOON);
 }
 
+/* Refuses a file that still has a name, such as a hard link in a copy of the data directory. */
 static int system_shrink(struct fs *fs, int file, uint64_t bytes)
 {
+    struct stat status;
+
     (void)fs;
     assert(bytes <= INT64_MAX);
+    if (fstat(file, &status) != 0)
+        return -errno;
+    if (status.st_nlink > 0)
+        return -EMLINK;
     return result_of(ftruncate(file, (off_t)bytes));
 }
 

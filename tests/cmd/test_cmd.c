@@ -7,13 +7,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
+#include "base_file.h"
 #include "client_options.h"
 #include "command_hints.h"
 #include "command_line.h"
 #include "commands.h"
+#include "data_files.h"
 #include "duration.h"
 #include "message_json.h"
 #include "range_arguments.h"
@@ -206,9 +210,28 @@ static void test_pings_need_an_option(void **state)
     assert_int_equal(with.keepalive_timeout_ms, 6000);
 }
 
+static void test_a_hard_link_to_a_removed_base_stays_whole(void **state)
+{
+    char folder[] = "/tmp/decree-base-XXXXXX", base[64], copy[64];
+    struct stat status;
+
+    (void)state;
+    assert_non_null(mkdtemp(folder));
+    (void)snprintf(base, sizeof(base), "%s/base.snapshot", folder);
+    (void)snprintf(copy, sizeof(copy), "%s/copy", folder);
+    assert_int_equal(data_files_replace(folder, "copy", "store", 5), 0);
+    assert_int_equal(link(copy, base), 0);
+    base_file_remove(folder);
+    assert_int_equal(stat(copy, &status), 0);
+    assert_int_equal(unlink(copy), 0);
+    assert_int_equal(rmdir(folder), 0);
+    assert_int_equal(status.st_size, 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_hard_link_to_a_removed_base_stays_whole),
         cmocka_unit_test(test_options_before_a_command),
         cmocka_unit_test(test_commands_are_found_by_their_word),
         cmocka_unit_test(test_what_was_meant_is_suggested),

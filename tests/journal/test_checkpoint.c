@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -356,6 +358,41 @@ static void test_the_file_before_shrinks_in_steps_unless_it_is_read(void **state
     }
 }
 
+/* Replaces a checkpoint of this size on the real disk. Returns the size that its file has then. */
+static off_t size_after_replacement(off_t bytes, bool has_link)
+{
+    char directory[] = "/tmp/decree-checkpoint-XXXXXX", first[FS_PATH_MAX], copy[FS_PATH_MAX];
+    struct fs *fs = fs_system();
+    struct bed bed = {.place = {.fs = fs, .directory = directory, .incarnation = INCARNATION}};
+    struct stat status;
+    int file;
+
+    assert_non_null(mkdtemp(directory));
+    fs_path(first, directory, "0000000001.checkpoint");
+    fs_path(copy, directory, "copy");
+    assert_int_equal(fs->ops->open(fs, first, FS_OPEN_CREATE, &file), 0);
+    assert_int_equal(ftruncate(file, bytes), 0);
+    assert_true(!has_link || link(first, copy) == 0);
+    assert_int_equal(write_contents(&bed, 400, 1000), 0);
+    while (bed.writer.stage != CHECKPOINT_NONE)
+        assert_int_equal(checkpoint_writer_step(&bed.writer, 7, 0, &bed.error), 0);
+    assert_int_equal(fstat(file, &status), 0);
+    fs->ops->close(fs, file);
+    fs->ops->unlink(fs, copy);
+    fs_remove_numbered(fs, directory, CHECKPOINT_ENDING, 3);
+    assert_int_equal(rmdir(directory), 0);
+    return status.st_size;
+}
+
+static void test_a_hard_link_to_the_file_before_stays_whole(void **state)
+{
+    const off_t bytes = 20 << 20;
+
+    (void)state;
+    assert_true(size_after_replacement(bytes, false) < bytes);
+    assert_int_equal(size_after_replacement(bytes, true), bytes);
+}
+
 /* Returns true if a checkpoint of the first `size` bytes is written as a local one. */
 static bool is_local(const char *contents, size_t size)
 {
@@ -393,6 +430,7 @@ int main(void)
         cmocka_unit_test(test_the_latest_counts_and_older_ones_are_deleted),
         cmocka_unit_test(test_a_cancelled_checkpoint_leaves_nothing_or_a_whole_file),
         cmocka_unit_test(test_the_file_before_shrinks_in_steps_unless_it_is_read),
+        cmocka_unit_test(test_a_hard_link_to_the_file_before_stays_whole),
         cmocka_unit_test(test_a_file_that_cannot_be_read_back_gets_no_name),
         cmocka_unit_test(test_the_local_mark_counts_at_the_start_or_after_the_sum),
     };

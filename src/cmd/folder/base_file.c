@@ -13,6 +13,7 @@
 
 #include "base_image.h"
 #include "base_store.h"
+#include "data_files.h"
 #include "directory.h"
 #include "exit_status.h"
 #include "fs_util.h"
@@ -110,6 +111,19 @@ static void remove_slab_files(struct removal removal)
     (void)fs_system()->ops->list(fs_system(), removal.folder, remove_unless_kept, &removal);
 }
 
+/* Empties base.snapshot.part. A file with a second hard link is replaced instead, because that link
+ * belongs to somebody's copy. */
+static bool empty_part(const char *folder)
+{
+    char part[FS_PATH_MAX];
+    struct stat status;
+
+    fs_path(part, folder, BASE_PART_NAME);
+    if (stat(part, &status) == 0 && status.st_nlink > 1)
+        return data_files_replace(folder, BASE_PART_NAME, "", 0) == 0;
+    return truncate(part, 0) == 0;
+}
+
 /* Renames base.snapshot to base.snapshot.part and empties it, and only then deletes the slab
  * files. So if this is interrupted, the remaining slab files are marked as unfinished. */
 void base_file_empty(const char *folder)
@@ -119,7 +133,7 @@ void base_file_empty(const char *folder)
     fs_path(whole, folder, SNAPSHOT_BASE_NAME);
     fs_path(part, folder, BASE_PART_NAME);
     (void)rename(whole, part);
-    if (truncate(part, 0) == 0)
+    if (empty_part(folder))
         remove_slab_files((struct removal){.folder = folder});
 }
 
@@ -452,7 +466,7 @@ static int write_part(const struct base_file *file, const struct byte_buffer *by
     if (result == 0)
         result = fs->ops->sync(fs, descriptor);
     if (result != 0)
-        (void)fs->ops->shrink(fs, descriptor, 0);
+        (void)empty_part(file->folder);
     fs->ops->close(fs, descriptor);
     return result == 0 ? 0 : fail_on_disk(file, "write " SNAPSHOT_BASE_NAME, -result);
 }
