@@ -338,7 +338,12 @@ void grpc_reply_end(struct grpc_call *call)
     struct byte_buffer *out = call->out;
 
     if (out->failed || out->size - GRPC_PREFIX_BYTES > UINT32_MAX) {
-        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for a reply of this size");
+        const char *text = "decree: no memory for a reply of this size";
+
+        if (call->has_proposed || call->is_once_only)
+            grpc_fail_unknown(call, text);
+        else
+            grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, text);
         return;
     }
     assert(out->size >= GRPC_PREFIX_BYTES && !call->is_over);

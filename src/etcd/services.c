@@ -22,7 +22,13 @@ static const char *text_for_call(const struct grpc_call *call, enum etcd_error e
 void etcd_fail(struct grpc_call *call, enum etcd_error error)
 {
     assert(error != ETCD_OK);
-    grpc_fail(call, etcd_error_status(error), text_for_call(call, error));
+    /* A change whose answer is lost must not look refused, or its client would repeat it. */
+    if (call->has_proposed && error == ETCD_ANSWER_NO_ROOM)
+        grpc_fail_unknown(call, "decree: neither memory nor disk has room for the answer");
+    else if (call->has_proposed && (error == ETCD_ANSWER_TOO_LARGE || error == ETCD_ANSWER_UNREAD))
+        grpc_fail_unknown(call, etcd_error_text(error));
+    else
+        grpc_fail(call, etcd_error_status(error), text_for_call(call, error));
 }
 
 void etcd_fail_bare(struct grpc_call *call, enum etcd_error error)

@@ -254,6 +254,21 @@ static void test_a_stop_ends_a_stream_that_nobody_reads(void **state)
     assert_int_equal(world.status, GRPC_UNAVAILABLE);
 }
 
+static void test_a_change_without_memory_for_its_reply_is_not_refused(void **state)
+{
+    (void)state;
+    for (int has_proposed = 0; has_proposed <= 1; has_proposed++) {
+        (void)begin_put(0);
+        pass(0);
+        assert_true(grpc_resume(world.call));
+        world.call->has_proposed = has_proposed;
+        grpc_reply_begin(world.call)->failed = true;
+        grpc_reply_end(world.call);
+        pass(0);
+        assert_int_equal(world.status, has_proposed ? GRPC_UNKNOWN : GRPC_RESOURCE_EXHAUSTED);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
 
 int main(void)
@@ -265,6 +280,7 @@ int main(void)
         TEST(test_a_cancelled_call_lives_while_it_is_kept),
         TEST(test_a_stream_that_is_held_back_loses_nothing),
         TEST(test_a_stop_ends_a_stream_that_nobody_reads),
+        TEST(test_a_change_without_memory_for_its_reply_is_not_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

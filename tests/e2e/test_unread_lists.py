@@ -154,3 +154,15 @@ def test_the_list_outlasts_its_store(make_cluster, memory):
         catch_up(cluster, node, others)
         assert received_bytes(node)[0] > KEYS // 2 * VALUE_BYTES
         unread.expect_all_keys()
+
+
+def test_a_change_whose_answer_cannot_be_sent_is_not_refused(make_cluster):
+    client, messages = make_cluster(1).started().nodes[0].client, rpc.messages
+    for number in range(36):
+        client.put(b"k%d" % number, bytes(MIB))
+    lists = [messages.RequestOp(request_range=messages.RangeRequest(key=b"k", range_end=b"l"))] * 120
+    put = messages.RequestOp(request_put=messages.PutRequest(key=b"done"))
+    for puts, code in ([], "RESOURCE_EXHAUSTED"), ([put], "UNKNOWN"):
+        with pytest.raises(rpc.Failure, match="above 4 GiB") as failure:
+            client.call("/etcdserverpb.KV/Txn", messages.TxnRequest(success=puts + lists), messages.TxnResponse, SECONDS)
+        assert (client.range(b"done").count, str(failure.value).split(":")[0]) == (len(puts), code)

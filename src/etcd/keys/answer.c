@@ -620,7 +620,7 @@ static void answer_later(struct answer *answer)
 
     if (large == NULL) {
         release(answer, call_kv(call));
-        etcd_fail(call, ETCD_NO_MEMORY);
+        etcd_fail(call, call->has_proposed ? ETCD_ANSWER_NO_ROOM : ETCD_NO_MEMORY);
         return;
     }
     *large = (struct large_answer){

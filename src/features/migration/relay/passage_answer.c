@@ -108,10 +108,11 @@ static void passage_reply_in_pieces(struct passage *passage)
         passage_wake(passage);
     else if (result == DECREE_FULL)
         tasks_poll(passage_tasks(passage), &passage->task);
+    else if (passage_release(passage) == NULL)
+        return;
     else if (result != 0)
-        passage_fail(passage,
-                     result == DECREE_TOO_LARGE ? ETCD_ANSWER_TOO_LARGE : ETCD_ANSWER_NO_ROOM);
-    else if (passage_release(passage) != NULL)
+        etcd_fail(call, result == DECREE_TOO_LARGE ? ETCD_ANSWER_TOO_LARGE : ETCD_ANSWER_NO_ROOM);
+    else
         grpc_reply_pieces_end(call);
 }
 
