@@ -201,6 +201,45 @@ def test_files_may_expire_while_the_folder_is_read(make_cluster, follower, tmp_p
     assert working == {(part, numbers) for part in commands for numbers in ("1", "12")}
 
 
+@pytest.fixture
+def three_deletions(make_cluster, follower):  # noqa: F811
+    """Makes a backup with a deletion in each of three files. Returns the node and the revisions of the deletions."""
+    node, revisions = make_cluster(1).started().nodes[0], []
+    for number in 1, 2, 3:
+        if number > 1:
+            follower.start(node.endpoint, "--full-every", "1s")
+            follower.says(f"0000000{number}.snapshot")
+            follower.kill()
+        follower.start(node.endpoint)
+        follower.reach(node.client.status().header.revision)
+        follower.reach(put(node, b"app/%d" % number))
+        revisions.append(delete(node, b"app/%d" % number))
+        follower.reach(revisions[-1])
+        follower.kill()
+    return node, revisions
+
+
+def test_a_list_of_changes_has_no_silent_hole(three_deletions, follower, tmp_path):  # noqa: F811
+    copy = shutil.copytree(follower.folder, tmp_path / "copy")
+    status, _, errors = run_while_deleting(copy / "00000001.changes", "0000000[12].*", "changes", copy, "--json")
+    (follower.folder / "00000002.changes").unlink()
+    lost = run("backup", "changes", follower.folder, "--json")
+    assert (status, lost.returncode) == (74, 78)
+    assert "has expired" in errors and "are missing" in lost.stderr
+
+
+def test_undo_refuses_if_it_has_only_a_part_of_the_revisions(three_deletions, follower):  # noqa: F811
+    node, (first, _, third) = three_deletions
+    words = ["undo", follower.folder, "app/", "--dry-run", "--endpoints", node.endpoint, "--revision"]
+    assert "To put back: 3" in run("backup", *words, "1-1000").stdout
+    status, _, errors = run_while_deleting(follower.folder / "00000001.changes", "00000001.*", *words, f"{first}-{third}")
+    put(node, b"app/4")
+    late = run("backup", *words, f"{third}-{delete(node, b'app/4')}")
+    assert (status, late.returncode) == (64, 64)
+    assert "can undo only" in errors and "can undo only" in late.stderr
+    assert "To put back: 1" in run("backup", *words, str(third)).stdout
+
+
 def test_a_snapshot_expires_after_the_loss_of_its_changes(two_snapshots, follower):  # noqa: F811
     (follower.folder / "00000001.changes").unlink()
     follower.start(two_snapshots.endpoint, "--keep", "1ms")

@@ -205,5 +205,7 @@ int backup_changes(const struct backup_arguments *arguments)
     backup_folder_release(&folder);
     if (!table.has_heading && arguments->settings.format != OUTPUT_JSON)
         fprintf(stderr, "The backup has no such change.\n");
-    return folder.damaged_file != 0 ? exit_status(DECREE_CORRUPT) : output_finish();
+    if (folder.damaged_file != 0 || folder.torn_file != 0)
+        return exit_status(DECREE_CORRUPT);
+    return output_finish();
 }

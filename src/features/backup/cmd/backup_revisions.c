@@ -10,15 +10,17 @@ struct revision_walk {
     struct kv_bytes prefix;
     backup_revision_take *take;
     void *context;
-    bool is_stopped;
+    bool has_taken, is_stopped;
     uint64_t last_sum;           /* the last checksum of the previous file */
     struct backup_revision open; /* the revision whose changes are being counted */
 };
 
 static void walk_finish_revision(struct revision_walk *walk)
 {
-    if (walk->open.puts + walk->open.deletions > 0 && !walk->is_stopped)
+    if (walk->open.puts + walk->open.deletions > 0 && !walk->is_stopped) {
+        walk->has_taken = true;
         walk->is_stopped = !walk->take(walk->context, &walk->open);
+    }
     walk->open.puts = walk->open.deletions = 0;
 }
 
@@ -56,6 +58,31 @@ static void walk_add_frame(struct revision_walk *walk, const struct backup_frame
         walk_finish_revision(walk);
 }
 
+/* An expired file is skipped only before the first revision, where it leaves no hole. */
+static int walk_skip_expired(struct revision_walk *walk, struct backup_folder *folder,
+                             uint64_t number)
+{
+    if (walk->has_taken)
+        return sentence_fail(folder->sentence, DECREE_IO,
+                             "'%.500s' has expired while the backup was read; try again",
+                             backup_path(folder->path, number, BACKUP_CHANGES).text);
+    walk->open.history = 0;
+    return 0;
+}
+
+static void walk_add_header(struct revision_walk *walk, struct backup_folder *folder,
+                            const struct backup_header *header)
+{
+    if (header->previous != 0 && header->previous == walk->last_sum)
+        return;
+    if (header->previous != 0 && walk->open.history != 0) {
+        fprintf(stderr, "warning: the changes before '%s' are missing or incomplete\n",
+                backup_path(folder->path, walk->open.file, BACKUP_CHANGES).text);
+        folder->torn_file = walk->open.file;
+    }
+    walk->open.history = walk->open.file;
+}
+
 static int walk_read_file(struct revision_walk *walk, struct backup_folder *folder, uint64_t number)
 {
     enum backup_read result = BACKUP_END;
@@ -65,12 +92,12 @@ static int walk_read_file(struct revision_walk *walk, struct backup_folder *fold
     int error = backup_folder_open_file(folder, number, &reader);
 
     if (error != 0 && backup_folder_has_expired(folder, number))
-        return 0;
+        return walk_skip_expired(walk, folder, number);
     walk->open.file = number;
     if (error == 0)
         result = backup_read_header(&reader, &header);
-    if (result == BACKUP_READ && (header.previous == 0 || header.previous != walk->last_sum))
-        walk->open.history = number;
+    if (result == BACKUP_READ)
+        walk_add_header(walk, folder, &header);
     while (result == BACKUP_READ && (result = backup_read_frame(&reader, &frame)) == BACKUP_READ)
         if ((frame.flags & BACKUP_FULL) == 0)
             walk_add_frame(walk, &frame);

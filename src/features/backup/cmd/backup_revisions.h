@@ -22,8 +22,9 @@ struct backup_revision {
 /* Receives one revision, which is borrowed. Returns false to stop. */
 typedef bool backup_revision_take(void *context, const struct backup_revision *revision);
 
-/* Calls `take` for each revision that has changed a key with the prefix. A damaged file is reported on standard error,
- * noted in the folder, and skipped. Errors: INVALID if the folder has no backup, and those of reading. */
+/* Calls `take` for each revision that has changed a key with the prefix. A damaged or missing file
+ * is reported on standard error, noted in the folder, and skipped. Errors: INVALID if the folder has
+ * no backup, IO if a file expires after the first call of `take`, and those of reading. */
 int backup_revisions_visit(struct backup_folder *folder, const char *prefix,
                            backup_revision_take *take, void *context);
 

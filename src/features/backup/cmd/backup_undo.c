@@ -164,6 +164,25 @@ static int undo_refuse_choice(const struct undo *undo)
 
 /* ---- their keys and values ---- */
 
+/* Fails if the user has named revisions that the chain lacks, because these may have deleted keys
+ * too. Revision 1 is the empty store, and nothing follows the end of a backup that is up to date. */
+static int undo_check_range(struct undo *undo, size_t index)
+{
+    const struct backup_arguments *arguments = undo->arguments;
+    const struct backup_chain *chain = &undo->folder.moments.chains[index];
+    bool has_first = chain->first_revision == 1 ||
+                     chain->first_revision < arguments->first_revision;
+    bool has_last = arguments->last_revision <= chain->last.revision ||
+                    (index + 1 == undo->folder.moments.chain_count && undo->match.is_up_to_date);
+
+    if (arguments->first_revision == 0 || (has_first && has_last))
+        return 0;
+    return sentence_fail(undo->folder.sentence, DECREE_INVALID,
+                         "this history of the backup can undo only the revisions %" PRId64
+                         "-%" PRId64 ", so choose among those",
+                         chain->first_revision + 1, chain->last.revision);
+}
+
 /* Sets undo->moment to the revision of the last deletion to undo. The store must be restored from a
  * snapshot that is older than the first deletion to undo, because a later snapshot may lack the
  * deleted values. */
@@ -190,7 +209,7 @@ static int undo_find_moment(struct undo *undo)
                              "; `decree backup list %.500s` shows all that it has",
                              undo->first.revision - 1, undo->last.revision, folder->path);
     undo->moment.base = *base;
-    return 0;
+    return undo_check_range(undo, chain);
 }
 
 static bool undo_has_prefix(const struct undo *undo, struct kv_bytes key)
