@@ -68,8 +68,8 @@ struct cell {
     /* an array of `room` entries, of which [start, start + count) are in use */
     struct cell_version *versions;
     uint32_t start, count, room;
-    uint32_t
-        filled; /* counts the entries up to `chosen` for which cell_version_is_filled() holds */
+    /* The number of entries up to `chosen` for which cell_version_is_filled() holds. */
+    uint32_t filled;
     /* The number of scans over all cells that are positioned at this cell. The cell is not freed
      * while this is above 0. */
     uint32_t cursors;

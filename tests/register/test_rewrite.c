@@ -102,6 +102,15 @@ static void check_version(const struct bed_node *node, const struct cell *now,
                     0);
 }
 
+static void check_filled(const struct cell *cell)
+{
+    uint32_t filled = 0;
+
+    for (uint64_t at = cell_next(cell, 0); at != 0 && at <= cell->chosen; at = cell_next(cell, at))
+        filled++;
+    assert_int_equal(cell->filled, filled);
+}
+
 static void check_cell(const struct bed_node *node, const struct cell *now,
                        const struct cell *restored)
 {
@@ -111,6 +120,8 @@ static void check_cell(const struct bed_node *node, const struct cell *now,
         assert_true(ballot_is_bottom(now->promised));
         return;
     }
+    check_filled(now);
+    check_filled(restored);
     assert_true(ballot_equal(restored->promised, now->promised));
     assert_true(restored->first >= now->forgotten);
     assert_true(restored->first <= (now->chosen > 1 ? now->chosen : 1));
