@@ -162,6 +162,12 @@ def test_failed_proposals(start):
     assert families["etcd_server_read_indexes_failed_total"].value() == 1
 
 
+def test_a_slow_range_is_counted(start):
+    server = start("held=1", "timeout=1100")
+    assert Web(server).post("/v3/kv/range", {"key": "YQ=="})[0] != 200
+    assert read(server)["etcd_server_slow_read_indexes_total"].value() == 1
+
+
 def test_the_reads_of_health_checks_are_no_calls(start):
     """`decree diagnose` finds failing calls in these counters."""
     server = start("held=1", "timeout=100")

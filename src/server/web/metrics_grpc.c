@@ -154,6 +154,14 @@ void metrics_grpc_put(const struct metrics_grpc *metrics, const struct grpc_serv
 
 /* ---- metrics that are derived from the counters of certain methods ---- */
 
+static struct histogram add_times(struct histogram times, const struct histogram *more)
+{
+    for (uint32_t i = 0; i <= times.bound_count; i++)
+        times.counts[i] += more->counts[i];
+    times.sum += more->sum;
+    return times;
+}
+
 void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
                       struct grpc_method_counters *ret_sum)
 {
@@ -168,6 +176,6 @@ void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
         ret_sum->sent += counters->sent;
         for (unsigned code = 0; code < GRPC_STATUSES; code++)
             ret_sum->handled[code] += counters->handled[code];
-        ret_sum->handling_ms = counters->handling_ms;
+        ret_sum->handling_ms = add_times(counters->handling_ms, &ret_sum->handling_ms);
     }
 }

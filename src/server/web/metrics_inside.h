@@ -21,8 +21,7 @@
 void metrics_grpc_put(const struct metrics_grpc *metrics, const struct grpc_server *grpc,
                       bool is_brief, struct byte_buffer *out);
 
-/* Adds up the counters of all methods that have this metric. Durations are not added up: the result
- * has the durations of the last such method. */
+/* Adds up the counters of all methods that have this metric. */
 void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
                       struct grpc_method_counters *ret_sum);
 
