@@ -361,7 +361,7 @@ static void a_full_member_does_not_count_on_one_without_memory_for_votes(void **
     nodes[2].is_cut_off = true;
     run(3 * SECOND_NS);
     engine_note_room(n4->engine, &(struct shortage_room){.is_stuck = true}, 0);
-    run(2 * SECOND_NS);
+    run(SECOND_NS);
     fill_disk(n4);
     propose(4);
     assert_true(engine_shortage(n5->engine).is_left_behind);

@@ -109,6 +109,10 @@ static bool engine_is_needed_for_long(const struct engine *engine)
     const struct roster *roster = &engine->view.standing.roster;
     struct shortage_peers peers = engine_shortage_peers(engine);
 
+    /* A paused member offers its vote as soon as it is needed, and another paused member then relies
+     * on that. If both waited, each could keep the other waiting. */
+    if (engine->shortage.is_paused)
+        return peers.is_needed;
     for (uint32_t i = 0; i < roster->count; i++) {
         uint32_t seat = roster_seat(roster->members[i].id) - 1;
 

@@ -3,6 +3,8 @@
  * peers.h. */
 #include "peers.h"
 
+#include "arithmetic.h"
+
 #define STRANGERS_MAX 8u
 /* A node outside the roster gets greetings for this many election timeouts. */
 #define STRANGER_ELECTIONS 3u
@@ -93,13 +95,21 @@ uint32_t peers_follow_roster(struct peers *peers)
     return seats;
 }
 
+/* A sample is due every half election timeout, and a tick comes with each heartbeat. */
+static bool peers_missed_ticks(const struct peers *peers)
+{
+    const struct view *view = peers->view;
+
+    return view->now_ns - peers->sampled_ns >
+           view->election_ns / 2 + max_u64(view->election_ns / 2, 4 * view->heartbeat_ns);
+}
+
 void peers_tick(struct peers *peers)
 {
     peers_forget_strangers(peers, peers->view->now_ns);
     if (peers->view->now_ns - peers->sampled_ns < peers->view->election_ns / 2)
         return;
-    if (peers->sampled_ns != 0 &&
-        peers->view->now_ns - peers->sampled_ns > peers->view->election_ns)
+    if (peers->sampled_ns != 0 && peers_missed_ticks(peers))
         peers->stale_until_ns = peers->view->now_ns + peers->view->election_ns / 2;
     peers->sampled_ns = peers->view->now_ns;
     peers->recent[1] = peers->recent[0];
@@ -116,8 +126,7 @@ bool peers_are_stale(const struct peers *peers)
 {
     const struct view *view = peers->view;
 
-    return view->now_ns - view->started_ns < view->election_ns ||
-           view->now_ns - peers->sampled_ns > view->election_ns ||
+    return view->now_ns - view->started_ns < view->election_ns || peers_missed_ticks(peers) ||
            view->now_ns < peers->stale_until_ns;
 }
 
