@@ -144,12 +144,14 @@ def test_an_update_without_a_scheme_keeps_that_of_the_member(single):
         assert f" {expected}{peer}," in member(node, "list -w simple")
 
 
-@pytest.mark.parametrize("form", ["set {}", "set {},n2={} --no-wait", "replace n1 {}", "replace gone {}"])
+@pytest.mark.parametrize("form", ["set {}", "replace n1 {}", "replace gone {}"])
 def test_a_plan_does_not_pretend_to_change_a_scheme(single, form):
     node = single.nodes[0]
     entry = f"n1=https://{node.peer}"
     wait_until(lambda: "client_urls" in report(node)["members"][0], 60, "n1 has published its address")
-    assert f"`decree member update {entry}`" in member(node, form.format(entry, address()), expect=1)
+    result = subprocess.run([DECREE, "member", "--endpoints", node.endpoint, *form.format(entry).split()], capture_output=True,
+                            text=True, timeout=90, check=True)
+    assert f"`decree member update {entry}`" in result.stderr
     assert roles(node) == [("n1", "voter")]
     member(node, f"update {entry}")
     for each in (entry, f"n1={node.peer}"):

@@ -47,18 +47,16 @@ static const Decree__V1__MemberReport *plan_find_staying(const Decree__V1__Membe
     return NULL;
 }
 
-/* Fails if the entry asks for https, but its member stays and lacks it. A plan never changes the
+/* Warns if the entry asks for https, but its member stays and lacks it. A plan never changes the
  * address of such a member. `member` may be NULL. */
-static int plan_check_scheme(const Decree__V1__MemberReport *member,
-                             const struct cluster_member *entry)
+static void plan_warn_of_scheme(const Decree__V1__MemberReport *member,
+                                const struct cluster_member *entry)
 {
-    if (member == NULL || !entry->is_https || member_url_is_https(member->address))
-        return EXIT_OK;
-    return command_fail(
-        EXIT_FAILED,
-        "decree member: %s has this address without https://. Leave that out, or first run "
-        "`decree member update %s=https://%s`\n",
-        entry->name, entry->name, member->address);
+    if (member != NULL && entry->is_https && !member_url_is_https(member->address))
+        fprintf(stderr,
+                "decree member: %s keeps its address without https://. To change that, run "
+                "`decree member update %s=https://%s`\n",
+                entry->name, entry->name, member->address);
 }
 
 /* ---- set ---- */
@@ -100,8 +98,7 @@ static int plan_set(struct member_arguments *arguments, struct client *client,
         if (entry->port == 0 && report_find(report, entry->name) == NULL)
             return member_print_choices(report, "expected NAME=HOST:PORT for the new member",
                                         entry->name);
-        if (plan_check_scheme(plan_find_staying(report, entry), entry) != EXIT_OK)
-            return EXIT_FAILED;
+        plan_warn_of_scheme(plan_find_staying(report, entry), entry);
     }
     if (set_is_planned(arguments, report))
         return plan_show(arguments, client, report);
@@ -156,9 +153,9 @@ static int replace_show(const struct member_arguments *arguments, const struct c
                         const Decree__V1__MembersReport *report)
 {
     const struct cluster_member *entry = &arguments->spec.members[0];
-    int status = plan_check_scheme(plan_find_staying(report, entry), entry);
 
-    return status != EXIT_OK ? status : plan_show(arguments, client, report);
+    plan_warn_of_scheme(plan_find_staying(report, entry), entry);
+    return plan_show(arguments, client, report);
 }
 
 static int plan_replace(struct member_arguments *arguments, struct client *client,
