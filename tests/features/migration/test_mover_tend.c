@@ -67,21 +67,6 @@ static void a_lease_in_a_fenced_etcd_is_renewed_after_a_quarter_of_its_time(void
     assert_int_equal(count_renewals(LONG_LEASE, 10), 1);
 }
 
-/* The way back can give etcd's lease the shorter TTL at any moment. */
-static void a_lease_that_is_shorter_in_decree_is_renewed_sooner(void **state)
-{
-    const struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = LONG_LEASE};
-    const struct command grant = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {LONG_LEASE, 40}};
-
-    (void)state;
-    grant_in_etcd(LONG_LEASE, 400);
-    move_run_until(&world, true);
-    assert_true(move_apply(&world, world.decree, &revoke) == KV_OK &&
-                move_apply(&world, world.decree, &grant) == KV_OK);
-    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
-    assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
-}
-
 /* An etcd without the fence may be a new one at the same addresses. */
 static void leases_are_left_alone_in_an_etcd_without_the_fence(void **state)
 {
@@ -201,7 +186,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_lease_in_a_fenced_etcd_is_renewed_after_a_quarter_of_its_time),
-        TEST(a_lease_that_is_shorter_in_decree_is_renewed_sooner),
         TEST(leases_are_left_alone_in_an_etcd_without_the_fence),
         TEST(leases_are_left_to_their_clients_while_etcd_serves),
         TEST(a_hand_over_that_is_taken_back_owes_no_renewals),

@@ -274,9 +274,12 @@ static bool run_round(struct mover *mover)
                    call_for_missing(mover, LEASES_GRANT, &here, &mover->leases) &&
                    compact_etcd(mover, mover->compacted);
 
-    for (size_t i = 0; i < here.count; i++)
-        if (mover_lease_differs(mover, &here.all[i]))
-            here.all[i] = *lease_rows_find(&mover->leases, here.all[i].id);
+    for (size_t i = 0; i < here.count; i++) {
+        const struct lease_row *there = lease_rows_find(&mover->leases, here.all[i].id);
+
+        if (there != NULL)
+            here.all[i] = *there;
+    }
     lease_rows_release(&mover->leases);
     mover->leases = here;
     mover->progress.etcd_revision = mover->work.position;

@@ -217,24 +217,6 @@ bool mover_step(struct mover *mover)
 
 /* ---- keeping etcd's leases alive, and lifting obsolete fences ---- */
 
-/* Plans each renewal by the lease's TTL in decree, if that is sooner. On the way back, the leader
- * can give etcd's lease that TTL at any moment; see mover_correct_leases(). */
-static void advance_renewals(struct mover *mover)
-{
-    int64_t now_ms = (int64_t)mover_now_ms(mover), revision;
-    struct lease_rows here = {0};
-
-    (void)mover_list_leases_here(mover, &here, &revision);
-    for (size_t i = 0; i < here.count; i++) {
-        struct lease_row *row = lease_rows_find(&mover->leases, here.all[i].id);
-        int64_t due_ms = now_ms + here.all[i].number * 250;
-
-        if (row != NULL && row->number > due_ms)
-            row->number = due_ms;
-    }
-    lease_rows_release(&here);
-}
-
 /* Renews those of etcd's leases for which a quarter of the TTL has passed since the last
  * renewal. */
 static void renew_due_leases(struct mover *mover)
@@ -278,8 +260,6 @@ static void keep_leases(struct mover *mover, bool needs_fence)
             mover_rest(mover, needs_fence ? IDLE_MS : RETRY_MS / 2);
             return;
         }
-        if (!needs_fence && mover->state.phase != MIGRATION_FENCED)
-            advance_renewals(mover);
         mover->listed_ms = mover_now_ms(mover);
     }
     renew_due_leases(mover);

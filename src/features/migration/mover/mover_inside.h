@@ -288,9 +288,10 @@ enum lease_action {
 
 bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows);
 
-/* Returns true if mover->leases has the row's lease with another TTL. A client can cause that by
- * granting an id again. */
-bool mover_lease_differs(const struct mover *mover, const struct lease_row *row);
+/* Returns true if mover->leases has the row's lease with a shorter TTL. A client can cause that by
+ * granting an id again. A longer TTL stays: it may be etcd's minimum, and a shortened lease could
+ * end before the renewal that another member has planned. */
+bool mover_lease_is_short(const struct mover *mover, const struct lease_row *row);
 /* Gives such leases in etcd the TTLs of `wanted`. Only a revocation and a new grant can do that, so
  * a lease stays as it is while it has keys. */
 bool mover_correct_leases(struct mover *mover, const struct lease_rows *wanted);

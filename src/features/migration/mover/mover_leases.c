@@ -193,11 +193,11 @@ bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct
     return is_done || mover_fail_remote(mover);
 }
 
-bool mover_lease_differs(const struct mover *mover, const struct lease_row *row)
+bool mover_lease_is_short(const struct mover *mover, const struct lease_row *row)
 {
     const struct lease_row *there = lease_rows_find(&mover->leases, row->id);
 
-    return there != NULL && there->number != row->number;
+    return there != NULL && there->number < row->number;
 }
 
 bool mover_correct_leases(struct mover *mover, const struct lease_rows *wanted)
@@ -207,7 +207,7 @@ bool mover_correct_leases(struct mover *mover, const struct lease_rows *wanted)
     size_t count = 0;
 
     for (size_t i = 0; is_done && i < wanted->count; i++)
-        if (mover_lease_differs(mover, &wanted->all[i]))
+        if (mover_lease_is_short(mover, &wanted->all[i]))
             is_done = lease_rows_add(&rows, wanted->all[i].id, 0) || mover_fail_memory(mover);
     is_done = is_done && mover_call_for_leases(mover, LEASES_COUNT_KEYS, &rows);
     for (size_t i = 0; i < rows.count; i++)

@@ -274,15 +274,15 @@ static bool grant_leases(struct mover *mover, struct portion *portion)
     return is_done;
 }
 
-/* Returns true if one of the changes from `at` to `end` has a lease with another TTL in etcd. */
-static bool has_differing_lease(const struct mover *mover, const struct portion *portion, size_t at,
-                                size_t end)
+/* Returns true if one of the changes from `at` to `end` has a lease with a shorter TTL in etcd. */
+static bool has_short_lease(const struct mover *mover, const struct portion *portion, size_t at,
+                            size_t end)
 {
     for (; at < end; at++) {
         const struct lease_row *row = lease_rows_find(&portion->leases,
                                                       portion->changes[at].pair.lease);
 
-        if (row != NULL && mover_lease_differs(mover, row))
+        if (row != NULL && mover_lease_is_short(mover, row))
             return true;
     }
     return false;
@@ -728,7 +728,7 @@ static size_t make_window(struct mover *mover, struct portion *portion, size_t a
                 : count > 0 && (load.ops > FLAT_OPS_MAX || load.bytes > WINDOW_BYTES ||
                                 !shows_its_revision(start, first - 1)))
             break;
-        if (count > 0 && has_differing_lease(mover, portion, at, end))
+        if (count > 0 && has_short_lease(mover, portion, at, end))
             break;
         if (count == 0 && !correct_leases(mover, portion, at, end))
             return 0;
