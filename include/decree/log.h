@@ -101,7 +101,7 @@ void decree_log_close(struct decree_log *log);
  * do not block. error is one of these:
  *   0         index is that of the item
  *   CONFLICT  the item at index has the same request id and other values
- *   LOST      the log was closed first, and the item may still be entered */
+ *   LOST      the outcome is unknown, as after a close, and the item may still be entered */
 typedef void decree_log_done(void *argument, int error, uint64_t index);
 
 /* Proposes an item with one value, which it copies. done, which may be NULL, is called when the
@@ -148,8 +148,10 @@ int decree_log_read(struct decree_log *log, decree_log_done *done, void *argumen
 typedef int decree_log_deliver(void *argument, const struct decree_log_item *item);
 
 /* Delivers all existing and future items from the index from on. Dropped items stay in memory until
- * the subscription has delivered them. No more items come after members.ended. Errors: INVALID, NOMEM, COMPACTED (the item is dropped
- * already), IO (no thread could be started). */
+ * the subscription has delivered them. But a member that was away never gets the items that its
+ * peers have dropped meanwhile, so the index then jumps. No more items come after members.ended.
+ * Errors: INVALID, NOMEM, CLOSED, COMPACTED (the item is dropped already), IO (no thread could be
+ * started). */
 int decree_log_subscribe(struct decree_log *log, uint64_t from, decree_log_deliver *deliver,
                          void *argument, struct decree_log_subscription **ret_subscription);
 

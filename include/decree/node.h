@@ -293,8 +293,9 @@ struct decree_node_extras { /* strings and structs are copied; 0 and NULL mean t
 int decree_node_open_with(struct decree_node **ret_node, const struct decree_node_options *options,
                           const struct decree_node_extras *extras, char **ret_error_text);
 
-/* Called once, on the loop thread. error is 0, or LOST if the node was closed before the outcome
- * was known. result is the pointer that apply returned; for a read it is NULL. */
+/* Called once, on the loop thread. error is 0, or LOST if the outcome is unknown. That happens when
+ * the node closes or ends first, or catches up by loading a peer's state. result is the pointer
+ * that apply returned; for a read it is NULL. */
 typedef void decree_done(void *argument, int error, decree_slot slot, void *result);
 
 /* Proposes a command, and calls done after this node has applied it. Copies data. Any thread may

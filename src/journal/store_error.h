@@ -24,8 +24,8 @@ __attribute__((format(printf, 4, 5))) int store_error_set(struct store_error *er
 /* Returns true for the errno of a full disk or an exhausted quota. */
 bool store_errno_is_full(int system_errno);
 
-/* Marks the error of a sync or a direct write as fatal, unless it means that the disk is full.
- * Every other errno is fatal, because a bad medium reports many besides EIO, such as ENODATA,
+/* Marks the error of a sync or a direct write as fatal, unless the disk is full or no descriptor is
+ * free. Every other errno is fatal, because a bad medium reports many besides EIO, such as ENODATA,
  * EREMOTEIO, ENOLINK and ETIMEDOUT. `error` must be filled in already. Returns its code. */
 int store_error_of_sync(struct store_error *error);
 

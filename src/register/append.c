@@ -95,9 +95,8 @@ static void append_hold_key(struct decree_registers *registers, struct operation
     round_prepare(registers, operation->cell, &operation->round, 0);
 }
 
-/* Returns how many appends, from `first` on, are now proposed together as a run (run.h). The run
- * has all appends that were proposed before and are still open, and then as many waiting sets as
- * fit. */
+/* Returns how many operations, from `first` on, go into one proposal (a run; see run.h). It
+ * includes all that were proposed before, and then as many new SET operations as fit. */
 static uint32_t append_count_run(const struct decree_registers *registers,
                                  const struct operation *first)
 {

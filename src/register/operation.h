@@ -75,8 +75,8 @@ struct operation {
     struct operation_list *list;
     struct operation *next, *previous;
     struct asker *askers;
-    /* For an operation that resolves a version for a copy, this is that copy, and no request waits
-     * for it. Otherwise it is NULL. */
+    /* This is NULL for a client's request. Otherwise the operation is a step in copying the keys of
+     * other members (copy.h). */
     struct copy *copy;
     enum decree_register_operation kind;
     enum operation_step step;

@@ -248,9 +248,9 @@ static bool take_identity(void *context, const Etcdserverpb__SnapshotResponse *r
     return false;
 }
 
-/* Asks the server for its revision and its cluster. The cluster is in the first message of a
- * snapshot. A failed save may not have received one, because a full disk can refuse even an empty
- * file. The revision in the result is 0 if the server does not answer. */
+/* Asks the server for its revision and its cluster's identity. A save learns that identity from the
+ * snapshot's first message, but on a full disk it may fail earlier. The revision in the result is 0
+ * if the server does not answer. */
 static struct snapshot_origin ask_cluster(const struct save_arguments *arguments)
 {
     struct snapshot_origin cluster = {.revision = ask_revision(&arguments->settings)};

@@ -23,8 +23,8 @@ struct range_arguments {
 
 extern const struct argp range_argp;
 
-/* Like range_argp, but its options also take =true and =false, as guides to etcd's roles write
- * them. */
+/* Like range_argp, but its options also take a value, as in --prefix=true. Many guides to etcd use
+ * that form. */
 extern const struct argp range_with_values_argp;
 
 /* Converts the arguments to a key and a range end for the API. ret_end may point into *ret_memory,

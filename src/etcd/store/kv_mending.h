@@ -47,8 +47,8 @@ bool kv_mending_begin(struct kv_mending *mending, struct kv *kv, uint32_t peer_c
  * the slab is whole. */
 bool kv_mending_finish(struct kv_mending *mending, struct kv *kv);
 
-/* Notes that the member is about to ask a peer for its state. Returns true if a state with damaged
- * values is acceptable. */
+/* Counts an attempt to get a peer's state. Returns true once there was an attempt for each peer
+ * without progress. The member then accepts a state with damaged values too. */
 bool kv_mending_begin_state(struct kv_mending *mending, const struct kv *kv, uint32_t peer_count);
 
 void kv_mending_release(struct kv_mending *mending);

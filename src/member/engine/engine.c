@@ -280,13 +280,9 @@ static void engine_fetch(struct engine *engine, const struct decree_effects *eff
         engine->journal->ops->fetch(engine->journal, &fetches[i]);
 }
 
-/* Returns how many messages the leader sends before it writes to its own journal, or 0 if it
- * sends all of them first.
- *
- * The leader's write is one vote of the majority, so it can begin once enough peers for a
- * majority have been sent the proposal. But the proposal must then be encoded again for the other
- * peers. So a message with many commands goes to all peers first.
- */
+/* The leader can begin its own write as soon as it has sent a proposal to enough peers for a
+ * majority. This returns that number of messages. It returns 0 if all messages go first. That is
+ * better for a proposal with many commands, which would otherwise be encoded twice. */
 static uint32_t engine_early_messages(const struct engine *engine,
                                       const struct decree_effects *effects)
 {

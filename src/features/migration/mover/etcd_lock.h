@@ -46,8 +46,8 @@ struct etcd_lock {
     struct byte_buffer grants;
 };
 
-/* Reads from etcd the record of the roles that locking revokes from etcd's users. Call
- * etcd_lock_release() afterwards, also after a failure. */
+/* Locking takes the roles from etcd's users, and keeps a record of them in etcd. This function
+ * reads that record. Call etcd_lock_release() afterwards, also after a failure. */
 bool etcd_lock_find(struct remote *remote, const struct fence_owner *owner,
                     struct etcd_lock *ret_lock);
 void etcd_lock_release(struct etcd_lock *lock);

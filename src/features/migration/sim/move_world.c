@@ -276,9 +276,9 @@ bool move_meets_fault(struct move_actor *actor, bool is_at_etcd)
     if (fault == MOVE_FAULT_STALL)
         move_run_until(world, !world->has_served);
     if (fault == MOVE_FAULT_RECOVER) {
-        /* former_identity should be the identity before this recovery, but half of the time it gets
-         * another value. That models two recoveries in a row. The cluster then has forgotten its
-         * first identity, which marks the alarms and locks that it has put into etcd. */
+        /* Half of the time, this models two recoveries in a row, after which the cluster has
+         * forgotten its first identity. It then cannot recognise its own alarms and locks in etcd,
+         * because they carry that identity. */
         world->former_identity = world->identity + world->calls % 2;
         world->identity += 2;
     }

@@ -131,7 +131,7 @@ static void note_branch(struct kv *kv, bool succeeded)
 }
 
 /* The first error of any put in a txn, and the first error of any range. If a txn has both, etcd
- * reports the put's error. If both the key and the lease of a put are wrong, etcd reports the key
+ * 3.4 reports the put's error. If both the key and the lease of a put are wrong, etcd reports the key
  * inside a txn, but the lease outside of one. */
 struct txn_errors {
     enum kv_error put, range;

@@ -8,7 +8,8 @@
 #include "arithmetic.h"
 #include "checksum.h"
 
-/* The key's last change so far must be followed by another; see is_last_forbidden. */
+/* This flag means that the key's history must not end with the change that was seen last; see
+ * is_last_forbidden. */
 #define TAG_IS_OPEN UINT64_C(1)
 #define TAG_IS_USED UINT64_C(2)
 #define FIRST_PLACES_MAX 64u
