@@ -329,3 +329,15 @@ def test_back_to_a_restored_etcd(sides):
     wait_until(lambda: sides.state()["serves"] == "etcd", 60, "the members go on without the command")
     sides.assert_equal()
     assert sides.cluster.nodes[0].terminate() == 0
+
+
+def test_a_range_that_etcd_lists_twice_keeps_both_rights(sides):
+    sides.start(tls=True).start_etcd()
+    grants = [f"role grant-permission staff {each}" for each in ("read s", "write s --prefix", "read s --prefix")]
+    for line in ("user add root:secret", "user grant-role root root", "user add alice:first", "role add staff", *grants,
+                 "user grant-role alice staff", "auth enable"):
+        sides.etcd(*line.split())
+    root, alice = (sides.cluster.ca.issue(name, hosts=[], usage=["client"]) for name in ("root", "alice"))
+    sides.migrate("--from", sides.url, "--etcd-user", "root:secret", "--etcd-cert", root.cert, "--etcd-key", root.key)
+    sides.decree("put", "s1", "value", "--cert", alice.cert, "--key", alice.key)
+    assert "value" in sides.decree("get", "s1", "--cert", alice.cert, "--key", alice.key).stdout
