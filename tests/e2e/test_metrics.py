@@ -121,6 +121,26 @@ def test_a_lost_leader_is_counted(cluster):
                before[node]["decree_ballots_adopted_total"].value() for node in others) >= 1
 
 
+def test_a_new_member_inherits_no_round_trips(cluster):
+    node = cluster.wait_for_leader()
+    old, new = next(other for other in cluster.nodes if other is not node), cluster.spare()
+
+    def counts():
+        samples = read(node.endpoint)["etcd_network_peer_round_trip_time_seconds"].samples
+        return {labels: number for (name, labels), number in samples.items() if name.endswith("_count")}
+
+    def change(*words):
+        command = [DECREE, "member", *words, "--endpoints", node.endpoint]
+        wait_until(lambda: subprocess.run(command, check=False).returncode == 0, 30, "the change is accepted")
+
+    wait_until(lambda: all(counts().values()), 60, "heartbeats are answered")
+    change("remove", old.name)
+    wait_until(lambda: len(counts()) == 1, 60, "the member has left")
+    known = counts()
+    change("add", f"{new.name}={new.peer}")
+    assert [number for labels, number in counts().items() if labels not in known] == [0]
+
+
 def test_checks_of_health_are_counted_by_path_and_outcome(single):
     node = single.nodes[0]
 

@@ -589,6 +589,51 @@ static void unsafe_quorums_are_refused(void **state)
     assert_int_equal(engine_open(&engine, &config), DECREE_QUORUM);
 }
 
+/* Runs for 20 heartbeats. Member 2 answers each of them `delay` heartbeats later. It pauses for the
+ * first `pause` heartbeats, and then sends all answers that are due. */
+static struct histogram time_answers(unsigned delay, unsigned pause)
+{
+    struct decree_message ack = {.type = DECREE_HEARTBEAT_ACK, .from = 2, .to = 1};
+    struct bed *bed = open_bed(3, 64);
+    struct histogram times;
+    uint64_t rounds[20];
+
+    start(bed);
+    for (unsigned i = 0, answered = 0; i < 20; i++) {
+        bed->now_ns += 100 * MS;
+        engine_set_now(bed->engine, bed->now_ns);
+        engine_turn(bed->engine);
+        persist(bed);
+        engine_turn(bed->engine);
+        rounds[i] = bed->sent[DECREE_HEARTBEAT].round;
+        for (; i >= pause && answered + delay <= i; answered++) {
+            ack.round = rounds[answered];
+            engine_on_message(bed->engine, &ack);
+        }
+    }
+    times = *engine_round_trips(bed->engine, 2);
+    close_bed(bed);
+    return times;
+}
+
+static void a_round_trip_may_take_longer_than_a_heartbeat(void **state)
+{
+    struct histogram times = time_answers(2, 0);
+
+    (void)state;
+    assert_true(histogram_count(&times) > 0);
+    assert_int_equal(times.sum, histogram_count(&times) * 200 * MS);
+}
+
+static void a_pause_of_the_peer_is_no_round_trip(void **state)
+{
+    struct histogram times = time_answers(0, 5);
+
+    (void)state;
+    assert_true(histogram_count(&times) > 0);
+    assert_int_equal(times.sum, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -605,6 +650,8 @@ int main(void)
         cmocka_unit_test(what_was_journalled_comes_back),
         cmocka_unit_test(a_record_that_contradicts_is_corrupt),
         cmocka_unit_test(unsafe_quorums_are_refused),
+        cmocka_unit_test(a_round_trip_may_take_longer_than_a_heartbeat),
+        cmocka_unit_test(a_pause_of_the_peer_is_no_round_trip),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

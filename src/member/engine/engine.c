@@ -144,6 +144,36 @@ static bool engine_cannot_vote(const struct engine *engine)
            engine_gets_state(engine) || engine->holder.bytes > HOLDER_BYTES_MAX;
 }
 
+static void engine_begin_round_trip(struct engine *engine, const struct decree_message *heartbeat)
+{
+    struct round_trips *trips = &engine->round_trips[roster_seat(heartbeat->to) - 1];
+
+    engine->round = heartbeat->round;
+    if (trips->peer != heartbeat->to)
+        *trips = (struct round_trips){.peer = heartbeat->to, .times = engine->no_round_trips};
+    if (trips->round == 0) {
+        trips->round = heartbeat->round;
+        trips->sent_ns = engine->view.now_ns;
+    }
+}
+
+/* On a slow link all answers come after the next round has begun. A single late answer, or one that
+ * takes an election timeout, shows a pause instead, and is not counted. */
+static void engine_end_round_trip(struct engine *engine, const struct decree_message *ack)
+{
+    struct round_trips *trips = &engine->round_trips[roster_seat(ack->from) - 1];
+    uint64_t ns = engine->view.now_ns - trips->sent_ns;
+    bool is_late = ack->round != engine->round;
+
+    if (trips->peer != ack->from || trips->round == 0 || ack->round < trips->round)
+        return;
+    if (ack->round == trips->round &&
+        (!is_late || (trips->was_late && ns < engine->view.election_ns)))
+        histogram_add(&trips->times, ns);
+    trips->was_late = is_late;
+    trips->round = 0;
+}
+
 static void engine_send_own(struct engine *engine, struct decree_message own)
 {
     struct peer_message message = {PEER_PAXOS, {.paxos = &own}};
@@ -170,10 +200,8 @@ static void engine_send_own(struct engine *engine, struct decree_message own)
     if (!engine_send(engine, &message))
         return;
     engine->counters.sent[own.type]++;
-    if (own.type == DECREE_HEARTBEAT && own.round != engine->round) {
-        engine->round = own.round;
-        engine->round_sent_ns = engine->view.now_ns;
-    }
+    if (own.type == DECREE_HEARTBEAT && roster_seat(own.to) != 0)
+        engine_begin_round_trip(engine, &own);
 }
 
 /* Applies the command to the machine. Returns false if the command must wait until the machine is
@@ -474,9 +502,8 @@ static void engine_note_received(struct engine *engine, const struct decree_mess
         engine->asking_again &= ~roster_seat_bit(message->from);
         if (slots_ask_unpack(message).is_repeated)
             engine->asking_again |= roster_seat_bit(message->from);
-    } else if (message->type == DECREE_HEARTBEAT_ACK && message->round == engine->round &&
-               seat != 0) {
-        histogram_add(&engine->round_trips[seat - 1], engine->view.now_ns - engine->round_sent_ns);
+    } else if (message->type == DECREE_HEARTBEAT_ACK && seat != 0) {
+        engine_end_round_trip(engine, message);
     }
 }
 

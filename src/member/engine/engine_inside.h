@@ -33,6 +33,14 @@
 #include "taker.h"
 #include "transfer.h"
 
+/* The round trips to one peer. Only one heartbeat is timed at once. */
+struct round_trips {
+    decree_node_id peer;
+    bool was_late;           /* The last timed answer came after the next round had begun. */
+    uint64_t round, sent_ns; /* the heartbeat that is being timed; round 0: none */
+    struct histogram times;
+};
+
 struct engine {
     struct journal *journal;
     struct transport *transport;
@@ -64,8 +72,8 @@ struct engine {
     uint64_t whole_request;
     /* engine_warn() reports nothing before this time. */
     uint64_t warn_ns;
-    /* The number of the last round of heartbeats, and when it was sent. */
-    uint64_t round, round_sent_ns;
+    /* The number of the last round of heartbeats. */
+    uint64_t round;
     struct {
         struct decree_ballot ballot;
         decree_slot decided;
@@ -129,7 +137,8 @@ struct engine {
     struct applier *applier; /* NULL: the machine is in memory */
     uint64_t room_ns;        /* the last time that the applier's queue had room */
 
-    struct histogram round_trips[DECREE_MEMBERS_MAX];
+    struct round_trips round_trips[DECREE_MEMBERS_MAX]; /* the index is the seat minus 1 */
+    struct histogram no_round_trips;                    /* stays empty */
     struct roster scratch;
 };
 

@@ -128,8 +128,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     engine->log.vote_bytes_max = config->vote_bytes_max;
     engine->view.level = FEATURES_OWN;
     engine->tick_ns = engine->marks.wake_ns = engine->registers.wake_at_ns = UINT64_MAX;
-    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)
-        histogram_init(&engine->round_trips[i], ROUND_TRIP_FIRST_NS, 2, ROUND_TRIP_BOUNDS);
+    histogram_init(&engine->no_round_trips, ROUND_TRIP_FIRST_NS, 2, ROUND_TRIP_BOUNDS);
     error = engine_open_cores(engine, config);
     if (error != 0) {
         engine_free(engine);
@@ -357,8 +356,11 @@ void engine_members(const struct engine *engine, struct decree_members *ret_memb
 
 const struct histogram *engine_round_trips(const struct engine *engine, decree_node_id member)
 {
+    const struct round_trips *trips;
+
     assert(roster_seat(member) != 0);
-    return &engine->round_trips[roster_seat(member) - 1];
+    trips = &engine->round_trips[roster_seat(member) - 1];
+    return trips->peer == member ? &trips->times : &engine->no_round_trips;
 }
 
 decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *ret_received,
