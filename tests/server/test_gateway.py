@@ -415,10 +415,11 @@ def test_each_allocation_fails_once(start):
         server = start(f"fail={number}")
         statuses = use(server)
         lost = [status for status, wanted in zip(statuses, well_done) if status != wanted]
-        assert len(lost) <= 1 and set(lost) <= {0, 400, 429, 503}, (number, statuses)
+        assert len(lost) <= 1 and set(lost) <= {0, 400, 429, 500, 503}, (number, statuses)
+        assert 500 not in statuses[1:], "only the put can have an unknown outcome"
         seen |= set(lost)
         well = 0 if lost else well + 1
         if lost:
             assert use(server) == well_done
     assert 30 < number < 1000
-    assert {0, 429, 503} <= seen
+    assert {0, 429, 500, 503} <= seen

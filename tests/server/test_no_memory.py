@@ -23,7 +23,8 @@ def use(port):
             if got is None or got[0] == h2.GOAWAY:
                 break
             if got[0] == HEADERS and got[1] & END_STREAM:
-                statuses.append(got[3]["grpc-status"])
+                is_put = got[2] in (1, 3)
+                statuses.append("unknown" if is_put and got[3]["grpc-status"] == "2" else got[3]["grpc-status"])
             elif got[0] == h2.RST_STREAM:
                 statuses.append("reset")
     return statuses
@@ -37,7 +38,7 @@ def test_each_allocation_fails_once(start):
         server = start(f"fail={number}")
         statuses = use(server.port)
         seen.add(tuple(statuses))
-        assert set(statuses) <= {"0", "8", "reset"}, statuses
+        assert set(statuses) <= {"0", "8", "reset", "unknown"}, statuses
         if statuses == ["0"] * 4:
             well += 1
         else:
@@ -45,7 +46,7 @@ def test_each_allocation_fails_once(start):
             assert use(server.port) == ["0"] * 4
     assert 30 < number < 1000
     assert () in seen, "no connection was lost"
-    for loss in ("8", "reset"):
+    for loss in ("8", "reset", "unknown"):
         assert any(loss in statuses for statuses in seen), f"no call was lost by {loss}"
 
 

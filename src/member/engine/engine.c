@@ -22,6 +22,7 @@
 #include "numbers.h"
 #include "register_members.h"
 #include "registers_core.h"
+#include "repair.h"
 
 /* A turn takes the cores' effects at most this often, so that the loop can serve its sockets. */
 #define TAKES_PER_TURN_MAX 64u
@@ -168,7 +169,7 @@ static void engine_end_round_trip(struct engine *engine, const struct decree_mes
     if (trips->peer != ack->from || trips->round == 0 || ack->round < trips->round)
         return;
     if (ack->round == trips->round &&
-        (!is_late || (trips->was_late && ns < engine->view.election_ns)))
+        (!is_late || (trips->was_late && ns < paxos_config(engine->log.paxos)->suspect_after_ns)))
         histogram_add(&trips->times, ns);
     trips->was_late = is_late;
     trips->round = 0;
