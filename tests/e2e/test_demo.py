@@ -50,8 +50,8 @@ def test_demo_ignores_the_settings_of_a_real_member(tmp_path):
 
 
 def test_demo_works_under_a_parent_that_ignores_sigchld(tmp_path):
-    result = subprocess.run([DECREE, "demo"], env=demo_environment(tmp_path), capture_output=True, text=True, timeout=60,
-                            preexec_fn=lambda: signal.signal(signal.SIGCHLD, signal.SIG_IGN))
+    result = subprocess.run(["env", "--ignore-signal=CHLD", DECREE, "demo"], env=demo_environment(tmp_path), capture_output=True,
+                            text=True, timeout=60)
     assert result.returncode == 0, result.stdout + result.stderr
 
 

@@ -231,8 +231,9 @@ def test_a_lost_lock_is_no_success(single):
 
 
 def run_ignoring(number, cluster, verb, *words):
-    return subprocess.run([*WITH_PARENT, DECREE, verb, "--endpoints", cluster.endpoints, *words], capture_output=True, text=True,
-                          preexec_fn=lambda: signal.signal(number, signal.SIG_IGN), timeout=SECONDS, check=False)
+    """This uses env, because the fork for a preexec_fn can hang while gRPC has threads."""
+    return subprocess.run([*WITH_PARENT, "env", f"--ignore-signal={number.name}", DECREE, verb, "--endpoints", cluster.endpoints,
+                           *words], capture_output=True, text=True, timeout=SECONDS, check=False)
 
 
 def test_a_command_under_nohup_survives_a_hangup(single):
