@@ -109,6 +109,7 @@ static int teardown(void **state)
 {
     (void)state;
     tasks_stop(&tasks);
+    watch_hub_stop(hub);
     watch_hub_free(hub);
     memory_backend_close(&backend);
     uv_run(&loop, UV_RUN_DEFAULT);
