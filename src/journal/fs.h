@@ -65,7 +65,8 @@ struct fs_ops {
      * can drop the pages before it, and read further ahead. May be NULL. */
     void (*read_once)(struct fs *fs, int file, uint64_t offset);
 
-    /* Truncates the file to this size, so that its space can be freed in steps. May be NULL. */
+    /* Truncates a deleted file to this size, so that its space can be freed in steps. May be
+     * NULL. */
     int (*shrink)(struct fs *fs, int file, uint64_t bytes);
 
     int (*sync_directory)(struct fs *fs, const char *path);

@@ -95,7 +95,8 @@ uint32_t peers_follow_roster(struct peers *peers)
     return seats;
 }
 
-/* A sample is due every half election timeout, and a tick comes with each heartbeat. */
+/* Returns true if this node's loop has stalled. peers_tick() normally updates sampled_ns every half
+ * election timeout, and at most one heartbeat late. */
 static bool peers_missed_ticks(const struct peers *peers)
 {
     const struct view *view = peers->view;

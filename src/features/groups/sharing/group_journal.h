@@ -76,8 +76,8 @@ void group_journal_poll(struct group_journal *journal, decree_lsn durable);
 /* Begins to close the journal. Call this with the lock held, when the engine is closed. */
 void group_journal_close(struct group_journal *journal);
 
-/* Begins to drop the records of an ABANDONED journal from the shared journal. They are no longer
- * needed, because the group's directory has been removed. The caller holds the lock. */
+/* Begins to drop the records of an ABANDONED journal from the shared journal. Call it after the
+ * group's directory has been removed, and with the lock held. */
 void group_journal_forget(struct group_journal *journal);
 
 /* Carries out up to jobs_max jobs on the disk. The caller holds the lock, which this function

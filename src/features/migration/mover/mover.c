@@ -188,7 +188,8 @@ static void report_trouble(struct mover *mover)
     }
 }
 
-/* Returns false if mover->guarded may no longer describe etcd. */
+/* Returns true while mover->guarded can be trusted. Another leader, or another phase of the
+ * migration, may change etcd without updating that copy. */
 static bool guard_stays_valid(const struct mover *mover)
 {
     return (mover->view.leads || !mover->view.has_leader) &&

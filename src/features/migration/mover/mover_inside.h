@@ -272,7 +272,8 @@ void lease_rows_release(struct lease_rows *rows);
  * store. */
 bool mover_list_leases_here(struct mover *mover, struct lease_rows *rows, int64_t *ret_revision);
 bool mover_list_leases_of_etcd(struct mover *mover, struct lease_rows *rows);
-/* Lists etcd's leases into mover->leases. A lease that was there before keeps its number. */
+/* Replaces mover->leases with the leases that etcd has now. A lease that was listed before keeps
+ * the field `number` of its row. */
 bool mover_relist_leases(struct mover *mover);
 
 enum lease_action {
