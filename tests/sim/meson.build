@@ -92,6 +92,13 @@ foreach range : ['151..325', '326..500']
   test('sim-etcd-seeds-' + range, simulate, args: ['--etcd', '--seeds', range], suite: further_seeds, timeout: 180)
 endforeach
 
+# Options beyond those that seeds draw: a sync takes twenty heartbeats, and the times of all leases exceed the size of a command.
+test('sim-etcd-slow-disks', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--calm', '--drill', '0', '--sync-time', '400ms',
+  '--heartbeat', '20ms', '--election', '3s', '--seconds', '20s', '--lease-time', '8s', '--clients', '1', '--watchers', '0', '--seeds', '1..3'])
+test('sim-etcd-many-leases', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--calm', '--drill', '0', '--sessions', '16',
+  '--value-bytes', '1k', '--seconds', '60s', '--lease-time', '60s', '--think', '1ms', '--operations', '20000', '--clients', '1', '--watchers', '0',
+  '--seed', '2'])
+
 test('sim-migration-seeds-1..320', simulate, args: ['--migration', '--seeds', '1..320'], suite: 'sim', timeout: 180)
 test('sim-migration', import('python').find_installation(), suite: further_seeds, timeout: 180, args: [files('test_migration.py'), simulate])
 

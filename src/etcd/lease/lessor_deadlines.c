@@ -120,8 +120,8 @@ static void on_checkpoint(void *argument, int error, decree_slot slot, void *res
         lessor_wake(lessor);
 }
 
-/* Proposes one command with the remaining times of these leases. Returns false if the backend did
- * not take the command. */
+/* Proposes the remaining times of these leases, in one command if the backend allows its size.
+ * Returns false if the backend did not take them all. */
 static bool propose_checkpoint(struct lessor *lessor, const struct command_lease_grant *leases,
                                size_t count)
 {
@@ -129,14 +129,14 @@ static bool propose_checkpoint(struct lessor *lessor, const struct command_lease
                                     .u.checkpoint = {.stamp = kv_lease_stamp(lessor_kv(lessor)),
                                                      .leases = leases,
                                                      .lease_count = count}};
+    int error = kv_offer(lessor->backend, &command, on_checkpoint, lessor);
 
-    if (count == 0)
-        return true;
-    if (kv_offer(lessor->backend, &command, on_checkpoint, lessor) != 0)
-        return false;
-    lessor->checkpoints_under_way++;
-    lessor->checkpoints_left--;
-    return true;
+    if (error == DECREE_TOO_LARGE && count > 1)
+        return propose_checkpoint(lessor, leases, count / 2) &&
+               propose_checkpoint(lessor, leases + count / 2, count - count / 2);
+    if (error == 0)
+        lessor->checkpoints_under_way++;
+    return error == 0;
 }
 
 /* Computes the lease's remaining time in whole seconds. It is rounded up, so that the lease
@@ -163,8 +163,12 @@ static void propose_added(struct lessor *lessor)
     for (size_t i = 0; i < lessor->checkpoint_count; i++)
         count += read_remaining(lessor, lease_table_find(&lessor->table, lessor->checkpoint_ids[i]),
                                 &lease, &leases[count]);
-    if (propose_checkpoint(lessor, leases, count))
-        lessor->checkpoint_count = 0;
+    if (count > 0) {
+        if (!propose_checkpoint(lessor, leases, count))
+            return;
+        lessor->checkpoints_left--;
+    }
+    lessor->checkpoint_count = 0;
 }
 
 bool lessor_add_checkpoint(struct lessor *lessor, int64_t id)

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "arithmetic.h"
 #include "etcd_run.h"
 #include "kv_propose.h"
 
@@ -13,7 +14,8 @@
 #define LIMIT_NS (20 * SIM_SECOND)
 #define STEADY_NS SIM_SECOND
 /* A lease may end late by SLACK_NS plus SLACK_HEARTBEATS heartbeats. That allows for a few ticks
- * of the leader's lease timer. */
+ * of the leader's lease timer, and a few decisions. On a disk so slow that two syncs take longer
+ * than a heartbeat, their time counts instead. */
 #define SLACK_NS (300 * SIM_MILLISECOND)
 #define SLACK_HEARTBEATS 6u
 
@@ -334,7 +336,8 @@ void sim_etcd_run(const struct sim_options *options, struct sim_trace *trace,
     assert(etcd != NULL && options->etcd && options->roster != 0);
     etcd_checks_init(&etcd->checks, &etcd->run.world, &etcd->run.verdict);
     etcd->checks.skew = options->clock_skew;
-    etcd->checks.slack_ns = SLACK_NS + SLACK_HEARTBEATS * options->heartbeat;
+    etcd->checks.slack_ns = SLACK_NS +
+                            SLACK_HEARTBEATS * max_u64(options->heartbeat, 2 * options->sync_time);
     etcd_members_init(&etcd->members, &etcd->run.cluster, options, &etcd->checks);
     of_nodes.guest = &etcd->members.guest;
     of_nodes.clients = 0;
