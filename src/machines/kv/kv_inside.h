@@ -88,6 +88,10 @@ struct kv {
     int64_t forgotten;
     int64_t keyless; /* the revision of the change without a key, or 0; see kv_keyless() */
     int64_t trimmed; /* Compaction has removed the records before this revision from the index. */
+    /* Up to this revision, the store may lack the tombstone between two puts of a key. That is so
+     * only for records that were compacted already when they came from a file or a peer, or when
+     * damage was given up. */
+    int64_t loose_until;
     /* If trim_begun is set, compaction continues to clean the index with the record at this
      * position. */
     uint64_t trim_at;
@@ -321,6 +325,13 @@ void kv_note_compaction(struct kv *kv);
 /* Lets kv_tidy() free the compacted records, except those that kv_custody.holds_history
  * protects. */
 void kv_forget(struct kv *kv);
+
+/* Returns false if a compaction need not look up this record's key. A put that creates its key makes
+ * no record obsolete, because the tombstone before it has done that, unless that one is missing. */
+static inline bool kv_may_make_obsolete(const struct kv *kv, const struct record *record)
+{
+    return record->tombstone || record->version > 1 || record->revision.main <= kv->loose_until;
+}
 
 /* Returns the number of the key's oldest records that nobody can read after a compaction to this
  * revision. */

@@ -8,8 +8,10 @@
 
 #include <cmocka.h>
 
+#include "index_inner.h"
 #include "kv.h"
 #include "kv_help.h"
+#include "kv_inside.h"
 #include "prng.h"
 
 #define KEYS 2000u
@@ -241,6 +243,28 @@ static void new_slabs_do_not_reopen_a_compaction(void **state)
     kv_free(kv);
 }
 
+/* The test takes the tree away, so a search in the index would crash. */
+static void new_keys_are_trimmed_without_a_search(void **state)
+{
+    struct kv *kv = kv_new(NULL);
+    struct inner nothing = {0};
+    struct index index;
+    char key[32];
+
+    (void)state;
+    for (uint32_t i = 0; i < KEYS; i++) {
+        (void)key_of(i, key, sizeof(key));
+        (void)put(kv, key, "v");
+    }
+    compact(kv, kv_revision(kv));
+    index = kv->index;
+    kv->index.root = &nothing;
+    while (kv_tidy(kv)) {}
+    kv->index = index;
+    assert_true(index.height > 0 && kv_is_tidy(kv));
+    kv_free(kv);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -250,6 +274,7 @@ int main(void)
         cmocka_unit_test(a_revision_with_many_changes_is_trimmed_a_bit_at_a_time),
         cmocka_unit_test(a_walk_that_is_interrupted_begins_anew),
         cmocka_unit_test(new_slabs_do_not_reopen_a_compaction),
+        cmocka_unit_test(new_keys_are_trimmed_without_a_search),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

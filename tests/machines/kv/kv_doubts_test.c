@@ -303,6 +303,10 @@ static void each_key_is_as_before_or_named(void **state)
         assert_true(!is_one_byte || lost > 0 || has_copy || named == 0);
         if (lost > 0) {
             assert_copies_load(&story);
+            if (seed % 4 < 2) { /* The next start has to finish the compaction. */
+                save_and_stop(&story);
+                start(&story);
+            }
             while (kv_tidy(story.kv) || sim_slabs_run(&story.bed.slabs, true) ||
                    sim_slabs_run(&story.bed.slabs, false)) {}
             assert_true(kv_is_tidy(story.kv));

@@ -71,7 +71,7 @@ static void delta_sum_obsolete(struct delta_sum *sum, const struct kv *kv)
     const uint64_t *marks, *mark;
     uint32_t count;
 
-    if (!index_seek(&kv->index, record->key, &cursor))
+    if (!kv_may_make_obsolete(kv, record) || !index_seek(&kv->index, record->key, &cursor))
         return;
     key_index = index_at(&kv->index, &cursor);
     marks = key_index_marks(key_index, &count);

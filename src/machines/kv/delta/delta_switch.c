@@ -116,7 +116,7 @@ static void switch_end(struct kv *kv, struct kv *rest)
     kv->leases_begun = rest->leases_begun;
     kv->keyless = rest->keyless;
     kv->revision = rest->revision;
-    kv->compacted = rest->compacted;
+    kv->compacted = kv->loose_until = rest->compacted;
     /* Drop the compaction notes (struct compaction_note). They rely on the sum of all records
      * that the store has ever had, and that sum lacks the records that the delta has left out. */
     kv->note_count = 0;

@@ -224,9 +224,8 @@ static void trim_some(struct kv *kv)
             return;
         }
         kv->trimmed = record.revision.main;
-        /* Even a put that creates its key can make records obsolete, because the tombstone before
-         * it may be lost (kv_give_up_damage()). */
-        wastes_left -= trim_key(kv, record.key, wastes_left);
+        if (kv_may_make_obsolete(kv, &record))
+            wastes_left -= trim_key(kv, record.key, wastes_left);
     }
     /* If the budget is used up, the last key may have more obsolete records, so the next call
      * repeats this slice. */

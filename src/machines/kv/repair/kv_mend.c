@@ -534,7 +534,9 @@ uint64_t kv_give_up_damage(struct kv *kv, void (*report)(void *context, const st
                                      &(struct sifting){.report = report, .context = context});
         store->folder->wants_list = true;
     }
-    if (lost > 0)
+    if (lost > 0) {
         (void)kv_compact(kv, kv->revision);
+        kv->loose_until = kv->compacted;
+    }
     return lost;
 }

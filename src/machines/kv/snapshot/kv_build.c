@@ -12,7 +12,7 @@ void kv_build_begin(struct kv *kv, int64_t revision, int64_t compacted)
 {
     assert(compacted >= -1 && compacted <= revision);
     kv->revision = revision;
-    kv->compacted = kv->forgotten = compacted;
+    kv->compacted = kv->forgotten = kv->loose_until = compacted;
     kv->trimmed = compacted + 1;
 }
 
@@ -145,6 +145,7 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
     /* This change may add a record that the compaction should have removed. The notes on
      * compactions do not account for it, so drop them. */
     kv->note_count = 0;
+    kv->loose_until = kv->compacted;
     kv_move_slab(kv);
     if (!index_seek(&kv->index, record.key, &cursor))
         return record.tombstone && record.revision.main < kv->compacted
