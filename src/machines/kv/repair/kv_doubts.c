@@ -2,19 +2,25 @@
 /* kv_doubts.c -- see kv_doubts.h. */
 #include "kv_doubts.h"
 
-#include <string.h>
-
 #include "kv_inside.h"
 #include "kv_mend.h"
 
 /* ---- what a command depends on ---- */
+
+static bool doubts_have_named(const struct kv_doubts *doubts, struct kv_bytes key)
+{
+    struct lease_keys_place place = lease_keys_seek(&doubts->keys, key);
+    struct kv_bytes found;
+
+    return lease_keys_next(&doubts->keys, &place, &found) && key_compare(found, key) == 0;
+}
 
 static bool doubts_have_key(const struct kv_doubts *doubts, struct kv_bytes key,
                             struct kv_bytes range_end)
 {
     if (doubts->has_unknown_keys)
         return true;
-    return range_end.size > 0 ? doubts->keys.count > 0 : name_table_has(&doubts->keys, key);
+    return range_end.size > 0 ? doubts->keys.count > 0 : doubts_have_named(doubts, key);
 }
 
 static bool doubts_have_revision(const struct kv_doubts *doubts, int64_t revision)
@@ -82,16 +88,12 @@ static bool op_is_doubtful(const struct kv_doubts *doubts, const struct kv *kv,
 
 static void doubts_add_key(struct kv_doubts *doubts, struct kv_bytes key, struct kv_bytes range_end)
 {
-    uint8_t *copy;
-
-    if (range_end.size > 0) {
+    if (range_end.size > 0)
         doubts->has_unknown_keys = true;
-    } else if (name_table_has(&doubts->keys, key)) {
+    else if (doubts_have_named(doubts, key))
         return;
-    } else {
-        copy = memcpy(allocator_new(&doubts->allocator, key.size), key.data, key.size);
-        name_table_add(&doubts->keys, &doubts->allocator, (struct kv_bytes){copy, key.size}, copy);
-    }
+    else
+        lease_keys_add(&doubts->keys, &doubts->allocator, key);
     doubts->name(doubts->context, key, range_end);
 }
 
@@ -194,8 +196,6 @@ void kv_doubts_apply_despite_damage(struct kv_doubts *doubts, struct kv *kv, con
 
 void kv_doubts_release(struct kv_doubts *doubts)
 {
-    for (size_t i = 0; i < doubts->keys.count; i++)
-        allocator_free(&doubts->allocator, doubts->keys.values[i], doubts->keys.names[i].size);
-    name_table_release(&doubts->keys, &doubts->allocator);
+    lease_keys_release(&doubts->keys, &doubts->allocator);
     *doubts = (struct kv_doubts){.name = doubts->name, .context = doubts->context};
 }

@@ -27,7 +27,7 @@
 #define DECREE_KV_KV_DOUBTS_H
 
 #include "kv.h"
-#include "name_table.h"
+#include "lease_keys.h"
 
 /* The owner sets `name` and `context`, and zeroes the rest. */
 struct kv_doubts {
@@ -37,7 +37,7 @@ struct kv_doubts {
     void *context;
 
     struct allocator allocator;
-    struct name_table keys; /* the keys that were reported; it owns their bytes */
+    struct lease_keys keys; /* the keys that were reported, which may be millions */
     bool has_unknown_keys;  /* Keys that are not in `keys` may be wrong too. */
     bool has_gap;           /* Commands may be lost, and not only records. */
     /* Revisions after this one may differ from those that clients have seen. It is 0 while all
