@@ -262,6 +262,8 @@ def test_a_damaged_checkpoint_loses_no_key_and_says_when_users_are_gone(original
     losses, differing = check(original, make_cluster, lambda paths: flip(paths[-1], paths[-1].read_bytes().index(text) + offset),
                               "*.checkpoint")
     assert ("users_lost" in losses.text) == loses_users
+    # The lost users may have had no right to the plain puts of the journal.
+    assert not loses_users or re.search('write_in_doubt key="new2" after_revision', losses.text)
     assert all(original[1].values[key] is None and losses.names(key) for key in differing)
     if text == b"decreeC" or offset == 40:
         assert not differing and "write_in_doubt" not in losses.text

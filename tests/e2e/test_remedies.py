@@ -13,7 +13,7 @@ import pytest
 
 from etcd_files import database, put
 from nodes import DECREE
-from rpc import messages
+from rpc import Failure, messages
 from test_checkpoint import compact, value_of, values
 from test_slab_files import ALL, SMALL_JOURNAL, fill, flip, slab_files
 from wait import wait_until
@@ -229,6 +229,68 @@ def test_a_recovery_names_the_writes_that_a_gap_in_the_journal_takes_with_it(mak
     assert re.findall('write_in_doubt key="(.*?)"', report.stderr) == ["account"] and "write_in_doubt" in report.stdout
     cluster.started()
     assert [node.client.range(key).kvs[0].value for key in (b"before", b"account", b"plain")] == [b"1", b"0", b"1"]
+
+
+def refuse_a_put_by_an_alarm(node):
+    """Returns the bytes of the alarm's member, by which a test finds the alarm in the journal."""
+    alarm = messages.AlarmRequest(action="ACTIVATE", memberID=int.from_bytes(b"a member", "little"), alarm="NOSPACE")
+    node.client.put(b"before", b"1")
+    node.client.call("/etcdserverpb.Maintenance/Alarm", alarm, messages.AlarmResponse, 20)
+    with pytest.raises(Failure, match="space exceeded"):
+        node.client.put(b"refused", b"1")
+    return b"a member"
+
+
+# The offsets count from the alarm's member. Two bytes before it is the kind of the command, and 1 is that of a put.
+@pytest.mark.parametrize("offset, byte", [(0, 0), (-2, 1), (-3, 0)], ids=["readable", "as a put", "unreadable"])
+def test_a_write_that_a_lost_alarm_has_refused_is_named(make_cluster, tmp_path, offset, byte):
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+    mark = refuse_a_put_by_an_alarm(node)
+    assert node.terminate() == 0
+    segment = pathlib.Path(node.data, "0000000001.journal")
+    data = bytearray(segment.read_bytes())
+    data[data.index(mark) + offset] = byte
+    segment.write_bytes(data)
+    for report in (run("snapshot", "restore", node.data, "--accept-damaged-values", "--data", str(tmp_path / "new")),
+                   run("recover", "--data", node.data)):
+        assert re.findall('write_in_doubt key="(.*?)"', report.stderr) == ["refused"]
+    cluster.started()
+    assert node.client.range(b"refused").count == 1
+
+
+def test_a_write_that_the_alarm_of_a_damaged_checkpoint_has_refused_is_named(make_cluster, tmp_path):
+    node = make_cluster(1, SMALL_JOURNAL).started().nodes[0]
+    node.client.put(b"small", b"a small value")
+    mark = refuse_a_put_by_an_alarm(node)
+
+    def has_saved_the_alarm():
+        with pytest.raises(Failure, match="space exceeded"):
+            node.client.put(b"filler", bytes(200_000))
+        return " checkpoint node" in node.text_of_log()
+
+    wait_until(has_saved_the_alarm, 120, "a checkpoint has the alarm")
+    with pytest.raises(Failure, match="space exceeded"):
+        node.client.put(b"last", b"1")
+    node.kill()
+    checkpoint = max(pathlib.Path(node.data).glob("*.checkpoint"))
+    assert mark in checkpoint.read_bytes()
+    checkpoint.write_bytes(checkpoint.read_bytes().replace(b"a small value", b"A SMALL VALUE"))
+    report = run("snapshot", "restore", node.data, "--accept-damaged-values", "--data", str(tmp_path / "new")).stderr
+    assert 'write_in_doubt key="last"' in report and "users_lost" not in report
+
+
+def test_the_writes_after_a_lost_change_of_rights_are_named(make_cluster):
+    node = make_cluster(1).started().nodes[0]
+    node.client.put(b"before", b"1")
+    for words in "user add mallory --no-password", "user delete mallory":
+        run(*words.split(), "--endpoints", node.endpoint)
+    node.client.put(b"put", b"1")
+    node.client.delete(b"deleted")
+    assert node.terminate() == 0
+    segment = pathlib.Path(node.data, "0000000001.journal")
+    segment.write_bytes(b"mallorY".join(segment.read_bytes().rsplit(b"mallory", 1)))
+    assert re.findall('write_in_doubt key="(.*?)"', run("recover", "--data", node.data).stderr) == ["put", "deleted"]
 
 
 def test_a_recovery_and_a_salvage_describe_each_lost_command(make_cluster, tmp_path):

@@ -98,8 +98,17 @@ static int explain_file_error(const struct folder_salvage *work, int error, char
         work->layout.home, strerror(error > 0 ? error : EIO));
 }
 
-static int salvage_saved(struct folder_salvage *work, bool is_outdated, bool *ret_is_exact,
-                         char *sentence)
+/* With lacks_refusals, an alarm or a change of rights may be lost, which puts all later writes in
+ * doubt. */
+static void begin_doubts(struct kv_backend *backend, bool lacks_refusals)
+{
+    if (backend->losses.stores == NULL)
+        kv_losses_begin_at_gap(&backend->losses, &backend->stores);
+    if (lacks_refusals)
+        kv_losses_doubt_all(&backend->losses);
+}
+
+static int salvage_saved(struct folder_salvage *work, bool is_outdated, char *sentence)
 {
     struct kv_stores *stores = &work->store.store.backend.stores;
     const struct byte_buffer *saved = &work->remains.saved;
@@ -116,17 +125,12 @@ static int salvage_saved(struct folder_salvage *work, bool is_outdated, bool *re
     log_findings(&work->logger.logger, &salvage);
     kv_free(stores->kv);
     stores->kv = kv;
-    *ret_is_exact = salvage.is_exact;
+    if (!salvage.is_exact)
+        begin_doubts(&work->store.store.backend, salvage.lacks_users || salvage.lacks_alarms);
     return 0;
 }
 
 /* ---- the journal ---- */
-
-static void begin_doubts(struct kv_backend *backend)
-{
-    if (backend->losses.stores == NULL)
-        kv_losses_begin_at_gap(&backend->losses, &backend->stores);
-}
 
 static void repeat_command(struct kv_backend *backend, const struct decree_pvalue *vote)
 {
@@ -138,19 +142,19 @@ static void repeat_command(struct kv_backend *backend, const struct decree_pvalu
 }
 
 /* Applies the journal's commands to the salvaged store. If the slot of the saved store is not
- * known, some commands may be applied a second time. That does no harm to plain writes, because
- * all later writes are repeated too. For any other kind of write, the keys are logged as
- * possibly wrong. */
+ * known, some commands may be applied a second time, and under other alarms and rights than
+ * originally. The keys of all writes are then logged as possibly wrong. */
 static void repeat_commands(const struct folder_remains *remains, struct kv_backend *backend)
 {
-    struct lost_commands lost = {remains, backend->stores.logger, remains->slot + 1};
+    struct lost_commands lost = {
+        .remains = remains, .logger = backend->stores.logger, .next = remains->slot + 1};
 
     if (!remains->knows_slot) {
         log_warn(
             backend->stores.logger, "journal_repeated",
             "reason=\"the place of the checkpoint in the journal is lost, so commands may count twice or be missing, and revisions may shift\""
             " hint=\"restart clients that watch or cache keys\"");
-        begin_doubts(backend);
+        begin_doubts(backend, true);
     }
     if (!remains->knows_slot && remains->slot == 0)
         lost.next = remains->vote_count > 0 ? remains->votes[0].slot : remains->last_slot + 1;
@@ -160,7 +164,7 @@ static void repeat_commands(const struct folder_remains *remains, struct kv_back
         if (vote->slot < lost.next)
             continue;
         if (lost_commands_log_before(&lost, vote->slot, kv_revision(backend->stores.kv)))
-            begin_doubts(backend);
+            begin_doubts(backend, lost.may_have_refused);
         repeat_command(backend, vote);
     }
     lost_commands_log_rest(&lost, kv_revision(backend->stores.kv));
@@ -208,7 +212,6 @@ static int add_later_files(struct folder_salvage *work, char *sentence)
     struct folder_remains *remains = &work->remains;
     struct kv_salvage files = {.error = 0};
     int64_t last = kv_salvage_last_revision(&files, work->store.options.folder);
-    bool is_exact;
 
     if (files.error != 0)
         return explain_file_error(work, files.error, sentence);
@@ -221,22 +224,19 @@ static int add_later_files(struct folder_salvage *work, char *sentence)
     remains->knows_slot = false;
     kv_losses_release(&backend->losses);
     backend->losses = (struct kv_losses){.stores = NULL};
-    return salvage_saved(work, true, &is_exact, sentence);
+    return salvage_saved(work, true, sentence);
 }
 
 static int salvage_store(struct folder_salvage *work, const struct memory_limit *limit,
                          char *sentence)
 {
     struct kv_backend *backend = &work->store.store.backend;
-    bool is_exact = true;
     int error = sentence_explain(
         sentence, base_store_init(&work->store, limit, work->layout.home, HOST_STORE_IS_SCRATCH));
 
     backend->stores.logger = &work->logger.logger;
     if (error == 0 && !work->remains.begins_empty)
-        error = salvage_saved(work, false, &is_exact, sentence);
-    if (error == 0 && !is_exact)
-        begin_doubts(backend);
+        error = salvage_saved(work, false, sentence);
     if (error == 0 && (work->remains.begins_empty || work->remains.is_base)) {
         repeat_beginning(&work->remains, backend);
         error = add_later_files(work, sentence);

@@ -14,6 +14,9 @@ struct lost_commands { /* both pointers are borrowed */
     const struct folder_remains *remains;
     const struct logger *logger;
     decree_slot next; /* the next slot to check; the caller sets the first */
+    /* A command that was logged may have been an alarm or a change of rights, so it may have refused
+     * later writes. */
+    bool may_have_refused;
 };
 
 /* Logs a lost command for each slot before `end` that has no undamaged vote. Returns true if there

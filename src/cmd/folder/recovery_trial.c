@@ -102,6 +102,8 @@ static void *trial_apply(void *context, decree_slot slot, const uint8_t *data, u
     if (trial->first_missing != 0 && slot > trial->first_missing &&
         !kv_losses_cover(&backend->losses, slot))
         kv_losses_begin_at_gap(&backend->losses, &backend->stores);
+    if (trial->lost.may_have_refused)
+        kv_losses_doubt_all(&backend->losses);
     if (trial->server.apply(trial->server.context, slot, data, size) == EXCHANGE_HELD)
         trial->damage = (struct kv_damage){.file = spoiled->slab->file->number,
                                            .read_error = spoiled->read_error};
@@ -299,8 +301,10 @@ static int run_once(const struct recovery_trial_options *options, struct fs *fs,
     trial->options = options;
     trial->first_missing = log->first_missing;
     trial->spares = spares;
-    trial->lost = (struct lost_commands){remains, options->logger,
-                                         log->first_missing != 0 ? log->first_missing : UINT64_MAX};
+    trial->lost = (struct lost_commands){.remains = remains,
+                                         .logger = options->logger,
+                                         .next = log->first_missing != 0 ? log->first_missing
+                                                                         : UINT64_MAX};
     error = sentence_explain(error_text, open_machines(trial));
     if (error == 0)
         error = try_recovery(trial, fs, error_text);

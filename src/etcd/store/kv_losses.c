@@ -75,6 +75,11 @@ void kv_losses_begin_at_gap(struct kv_losses *losses, struct kv_stores *stores)
     kv_doubts_note_gap(&losses->doubts, stores->kv);
 }
 
+void kv_losses_doubt_all(struct kv_losses *losses)
+{
+    kv_doubts_note_lost_refusals(&losses->doubts);
+}
+
 void kv_losses_apply(struct kv_losses *losses, const uint8_t *data, uint32_t size,
                      struct kv_result *ret_result)
 {

@@ -28,6 +28,10 @@ bool kv_losses_begin(struct kv_losses *losses, struct kv_stores *stores, decree_
  * command after the gap. A recovery does so when it tests the replay. */
 void kv_losses_begin_at_gap(struct kv_losses *losses, struct kv_stores *stores);
 
+/* Call this after kv_losses_begin_at_gap() if an alarm or a change of rights may be lost. The keys of
+ * all later writes are then logged. */
+void kv_losses_doubt_all(struct kv_losses *losses);
+
 /* Returns true if the command of this slot must be applied with kv_losses_apply(). */
 static inline bool kv_losses_cover(const struct kv_losses *losses, decree_slot slot)
 {

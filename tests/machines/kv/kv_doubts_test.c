@@ -421,6 +421,34 @@ static void the_keys_of_a_lease_whose_revocation_fails_after_a_gap_are_named(voi
     kv_free(kv);
 }
 
+/* alice may use a lease only if she may write all its keys. A lost key of the lease may have
+ * refused her commands. */
+static void the_keys_of_a_lease_that_a_lost_key_has_protected_are_named(void **state)
+{
+    static struct story story;
+    struct kv_doubts doubts = {.name = note_doubt, .context = &story};
+    struct kv *kv = locked_store();
+    struct command commands[] = {{.op = COMMAND_PUT, .u.put = {.key = key_at(1), .lease = 1}},
+                                 {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 1}};
+    struct kv_result result;
+    uint8_t data[64];
+
+    (void)state;
+    OK(grant(kv, "staff", AUTH_WRITE, "a", "c"));
+    OK(as_server(kv, (struct command){.op = COMMAND_PUT, .u.put = {.key = key_at(0), .lease = 1}}));
+    kv_doubts_note_loss(&doubts, kv);
+    for (unsigned i = 0; i < 2; i++) {
+        commands[i].caller = caller_of(kv, "alice");
+        command_encode(&commands[i], data, command_size(&commands[i]));
+        kv_doubts_apply(&doubts, kv, data, command_size(&commands[i]), &result);
+        OK(result.error);
+        assert_true(story.is_named[1]);
+        assert_int_equal(story.is_named[0], i == 1);
+    }
+    kv_doubts_release(&doubts);
+    kv_free(kv);
+}
+
 /* The entry of the second key points to the third key's record, which reads well. */
 static void a_damaged_offset_does_not_pass_one_key_off_as_another(void **state)
 {
@@ -457,6 +485,7 @@ int main(void)
         cmocka_unit_test(a_put_that_finds_its_lease_after_a_gap_is_named),
         cmocka_unit_test(the_keys_of_a_lease_that_expires_after_a_gap_are_named),
         cmocka_unit_test(the_keys_of_a_lease_whose_revocation_fails_after_a_gap_are_named),
+        cmocka_unit_test(the_keys_of_a_lease_that_a_lost_key_has_protected_are_named),
         cmocka_unit_test(a_damaged_offset_does_not_pass_one_key_off_as_another),
     };
 

@@ -2,6 +2,7 @@
 /* kv_doubts.c -- see kv_doubts.h. */
 #include "kv_doubts.h"
 
+#include "kv_auth.h"
 #include "kv_inside.h"
 #include "kv_mend.h"
 
@@ -84,6 +85,34 @@ static bool op_is_doubtful(const struct kv_doubts *doubts, const struct kv *kv,
     return is_doubtful;
 }
 
+/* Returns true if the op, or one of its nested ops, needs a right to all keys of a lease. */
+static bool op_uses_lease(const struct command *op)
+{
+    const struct command_txn_body *body = &op->u.txn_body;
+    struct reader reader;
+
+    if (op->op != COMMAND_TXN)
+        return op->op == COMMAND_LEASE_REVOKE || (op->op == COMMAND_PUT && op->u.put.lease != 0);
+    command_seek_ops(&reader, body);
+    for (size_t i = 0; i < body->success_count + body->failure_count; i++) {
+        struct command inner = command_read_op(&reader);
+
+        if (op_uses_lease(&inner))
+            return true;
+    }
+    return false;
+}
+
+/* Returns true if something that is lost may have refused the command. That can be an alarm, a
+ * change of rights, or a key of a lease that the caller was not allowed to write. */
+static bool may_have_been_refused(const struct kv_doubts *doubts, const struct kv *kv,
+                                  const struct command *command)
+{
+    return doubts->lacks_refusals ||
+           ((doubts->has_unknown_keys || doubts->keys.count > 0) && op_uses_lease(command) &&
+            kv_permits_root(kv, &command->caller) != KV_OK);
+}
+
 /* ---- what it can write ---- */
 
 static void doubts_add_key(struct kv_doubts *doubts, struct kv_bytes key, struct kv_bytes range_end)
@@ -162,12 +191,18 @@ void kv_doubts_note_gap(struct kv_doubts *doubts, const struct kv *kv)
     kv_doubts_note_loss(doubts, kv);
 }
 
+void kv_doubts_note_lost_refusals(struct kv_doubts *doubts)
+{
+    doubts->lacks_refusals = true;
+}
+
 void kv_doubts_apply(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data, size_t size,
                      struct kv_result *ret_result)
 {
     struct command command;
     bool is_decoded = command_decode(data, size, &command);
-    bool is_doubtful = is_decoded && op_is_doubtful(doubts, kv, &command);
+    bool is_doubtful = is_decoded && (may_have_been_refused(doubts, kv, &command) ||
+                                      op_is_doubtful(doubts, kv, &command));
 
     assert(!kv->is_incomplete);
     if (is_doubtful)

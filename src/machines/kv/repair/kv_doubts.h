@@ -9,7 +9,9 @@
  *   - the revision at which it reads;
  *   - a key whose value or lease it keeps;
  *   - a lease that it names, and that the loss may have brought back, as a gap may do to any lease;
- *   - the number of earlier grants and renewals, if it lets a lease expire (kv_lease.c).
+ *   - the number of earlier grants and renewals, if it lets a lease expire (kv_lease.c);
+ *   - the keys of a lease that it uses, if its caller needs a right to them;
+ *   - the alarms and the rights. If one of these may be lost, every command is doubtful.
  *
  * After a loss, a command that fails is doubtful too, because a lost lease or right may be the cause.
  * The doubt spreads to later commands in two ways:
@@ -19,9 +21,7 @@
  *                    other revisions than clients have seen.
  *
  * All keys that a doubtful command can write, in any branch, are reported. Every other key gets the same
- * values as originally, with two exceptions. A lost write may have changed it. Or the loss hides an alarm
- * or a change of rights that has refused a write, so that this write succeeds now. That can be true of any
- * write after a gap, so a report of them all would hide the keys that matter.
+ * values as originally, unless a lost write has changed it.
  */
 #ifndef DECREE_KV_KV_DOUBTS_H
 #define DECREE_KV_KV_DOUBTS_H
@@ -40,6 +40,7 @@ struct kv_doubts {
     struct lease_keys keys; /* the keys that were reported, which may be millions */
     bool has_unknown_keys;  /* Keys that are not in `keys` may be wrong too. */
     bool has_gap;           /* Commands may be lost, and not only records. */
+    bool lacks_refusals;    /* An alarm or a change of rights may be lost. */
     /* Revisions after this one may differ from those that clients have seen. It is 0 while all
      * revisions are certain. */
     int64_t sure_revision;
@@ -49,6 +50,10 @@ struct kv_doubts {
  * the next commands of the journal. */
 void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv);
 void kv_doubts_note_gap(struct kv_doubts *doubts, const struct kv *kv);
+
+/* Notes that a gap may hide an alarm or a change of rights, which may have refused any later write.
+ * Call kv_doubts_note_gap() first. */
+void kv_doubts_note_lost_refusals(struct kv_doubts *doubts);
 
 /* Works like kv_apply() on a complete store, and also reports the keys that the command may make
  * wrong. A command that needs a damaged value returns KV_DAMAGED. */

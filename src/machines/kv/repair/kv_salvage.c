@@ -174,6 +174,7 @@ static void read_saved(struct rebuilding *rebuilding)
     rebuilding->records.failed |= reader == NULL || image->rest.failed || image->records.failed;
     salvage->lacks_users = rebuilding->header.revision == 0 ||
                            rebuilding->auth_count < rebuilding->header.auth_count;
+    salvage->lacks_alarms = rebuilding->header.revision == 0 || rebuilding->header.alarm_count > 0;
     salvage->lacks_list = salvage->is_outdated || (salvage->lacks_list && !image->has_slabs);
     salvage_image_records(
         image, rebuilding->header.revision != 0 ? rebuilding->header.revision : REVISION_MAX,
