@@ -8,6 +8,7 @@
  *       txn.c   kv_lease.c   kv_alarm.c      a txn; leases; alarms
  *         change.c                    puts and deletions of keys
  *           range.c   compaction.c    reads; removal of the past
+ *             renumbering.c           lower numbers for slabs, after a compaction
  *             deletion.c              deletions of very many keys
  *               span.c                the keys of a range
  *                 index.h   store.h   lease.h   accounts.h
@@ -31,6 +32,8 @@
 /* One slice of reading visits this many bytes of keys and values. */
 #define KV_STEP_BYTES ((size_t)1 << 20)
 
+#define KV_ROT_IN_INDEX "the index does not match the records"
+
 struct kv_scrub {
     /* the slab being checked, and the slab at which this pass ends; equal if no pass is running */
     uint32_t slab, end;
@@ -44,6 +47,14 @@ struct kv_scrub {
     /* kv_digest_prepare() sets this to kv->forgotten + 1 when it has summed all compacted records.
      * Any other value means that it has work to do. */
     int64_t summed_compacted;
+};
+
+struct kv_renumbering {    /* see renumbering.c */
+    uint64_t records_left; /* The present compaction may renumber this many more records. */
+    uint64_t warmed;       /* the position up to which the keys of the next slab are in the cache */
+    /* These were the numbers of discarded records and of empty slabs after the last compaction. */
+    uint64_t wastes;
+    uint32_t empty;
 };
 
 /* Limits what readers see while the store applies a delta (delta.h). It is all zero otherwise. */
@@ -122,6 +133,7 @@ struct kv {
     struct kv_shown shown;
     struct compaction_note notes[KV_NOTES_MAX];
     uint32_t note_count;
+    struct kv_renumbering renumbering;
     /* These hold the results of the last command. */
     struct kv_pair *pairs;
     size_t pair_count, pair_capacity;
@@ -307,6 +319,13 @@ static inline struct kv_pair kv_pair_of(const struct record *record)
         .lease = record->lease,
     };
 }
+
+/* ---- renumbering.c ---- */
+
+/* kv_plan_renumbering() sets kv->renumbering.records_left, when a compaction has freed its records.
+ * While that is not 0, kv_renumber_some() does a slice of the work. */
+void kv_plan_renumbering(struct kv *kv);
+void kv_renumber_some(struct kv *kv);
 
 /* ---- compaction.c ---- */
 

@@ -12,6 +12,7 @@
 
 #include "kv.h"
 #include "kv_help.h"
+#include "kv_inside.h"
 #include "prng.h"
 
 #define KEY_BYTES 16u
@@ -191,6 +192,32 @@ static void an_empty_store_costs_little(void **state)
     kv_free(kv);
 }
 
+/* Each round takes a slab. The keys of a few rounds stay for ever, between the empty slabs. */
+static void memory_does_not_grow_with_the_compacted_history(void **state)
+{
+    struct kv *kv = kv_new(NULL);
+    struct kv_stats stats;
+    char key[32];
+
+    (void)state;
+    for (unsigned round = 0; round < 20000; round++) {
+        snprintf(key, sizeof(key), "key%05u", round % 5000 == 0 ? round : 1);
+        (void)put(kv, key, "value");
+        store_seal(&kv->store);
+        if (round % 100 != 99)
+            continue;
+        (void)apply(
+            kv, &(struct command){.op = COMMAND_COMPACT, .u.compact = (uint64_t)kv_revision(kv)});
+        while (kv_tidy(kv)) {}
+        kv_stats(kv, &stats);
+        assert_in_range(stats.memory_bytes - stats.slab_bytes, 0, 250000);
+    }
+    assert_string_equal(shown_range(kv, "key00000", "key10000", 0),
+                        "key00000=value 2 2 1; key00001=value 3 20001 19996; "
+                        "key05000=value 5002 5002 1; count=3");
+    kv_free(kv);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,6 +225,7 @@ int main(void)
         cmocka_unit_test(a_key_costs_a_tenth_of_its_272_bytes),
         cmocka_unit_test(ten_revisions_cost_no_more_each),
         cmocka_unit_test(an_empty_store_costs_little),
+        cmocka_unit_test(memory_does_not_grow_with_the_compacted_history),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

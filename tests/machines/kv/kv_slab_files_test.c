@@ -91,6 +91,74 @@ static void no_answer_depends_on_files_or_power_cuts(void **state)
     assert_true(punched > 10000);
 }
 
+/* ---- new numbers for slabs ---- */
+
+static bool count_change(void *context, const struct kv_change *change)
+{
+    (void)change;
+    ++*(unsigned *)context;
+    return true;
+}
+
+/* Checks the searches by revision. A revision counts as large if it begins two slabs. */
+static void assert_same_past(struct member *member)
+{
+    int64_t first = kv_compacted(member->plain) < 1 ? 1 : kv_compacted(member->plain);
+
+    for (int64_t revision = first; revision <= kv_settled(member->kv); revision++) {
+        uint64_t hashes[2];
+        unsigned counts[2] = {0, 0};
+
+        assert_int_equal(kv_hash(member->kv, revision, &hashes[0]), KV_OK);
+        assert_int_equal(kv_hash(member->plain, revision, &hashes[1]), KV_OK);
+        kv_changes(member->kv, revision, revision, count_change, &counts[0]);
+        kv_changes(member->plain, revision, revision, count_change, &counts[1]);
+        assert_true(hashes[0] == hashes[1] && counts[0] == counts[1]);
+        assert_true(counts[0] > 1 || kv_next_large(member->kv, revision, revision) == 0);
+    }
+}
+
+/* Slabs are tiny here, so they get new numbers while jobs run, and while the scrub reads them. */
+static void no_answer_depends_on_the_numbers_of_slabs(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        struct slab_limits limits = LIMITS;
+        struct member *member;
+        unsigned cuts = 0;
+
+        limits.held = seed % 3 == 0 ? limits.held : 1;
+        limits.file = 512u << seed % 6;
+        member = member_new(seed, limits);
+        while (member->count < 1500) {
+            const struct store *store = &member->kv->store;
+            uint32_t count = store->slab_count, vacant = store->vacant_first;
+            uint64_t what = prng_below(&member->prng, 100);
+
+            if (what < 8)
+                change_something(member);
+            else if (what < 12)
+                store_seal(&member->kv->store);
+            else if (what < 14)
+                (void)sim_slabs_run(&member->bed.slabs, what % 2 == 0);
+            else if (what < 40)
+                assert_null(kv_scrub(member->kv, 1 + prng_below(&member->prng, 3000)).rot);
+            else
+                (void)kv_tidy(member->kv);
+            cuts += store->slab_count < count;
+            if (store->vacant_first != vacant && what % 8 == 0)
+                assert_same_past(member);
+        }
+        assert_true(cuts > 0);
+        checkpoint(member);
+        assert_same_at_rest(member);
+        cut_power(member);
+        start(member);
+        assert_same_at_rest(member);
+        member_free(member);
+    }
+}
+
 /* ---- the index after a start ---- */
 
 /* Changes a key that is hard to sort. Such keys are prefixes of each other, and contain zero
@@ -647,6 +715,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_answer_depends_on_files_or_power_cuts),
+        cmocka_unit_test(no_answer_depends_on_the_numbers_of_slabs),
         cmocka_unit_test(a_start_sorts_any_keys),
         cmocka_unit_test(random_updates_are_written_little_more_than_once),
         cmocka_unit_test(more_holes_are_made_at_a_time_only_while_the_folder_grows),

@@ -18,8 +18,6 @@
 #include "kv_inside.h"
 #include "store_files.h"
 
-#define ROT_IN_INDEX "the index does not match the records"
-
 /* Records that the store's memory is corrupt. It casts away the const, which is harmless,
  * because no answer of the store depends on this field. */
 static void scrub_note_rot(const struct kv *kv)
@@ -93,7 +91,7 @@ static void scrub_end_slab(struct kv *kv)
 
     if (scrub->wastes == kv->store.wastes &&
         scrub->indexed + slab->wasted_count != slab->record_count)
-        kv->store.rot = ROT_IN_INDEX;
+        kv->store.rot = KV_ROT_IN_INDEX;
     scrub->slab++;
     scrub->walk = (struct slab_walk){.offset = 0};
 }

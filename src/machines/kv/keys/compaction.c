@@ -6,12 +6,13 @@
  * at that revision, and all later records. If the current record is a tombstone, it is kept only if it
  * has exactly that revision, because a watch may begin there.
  *
- * kv_tidy() then frees memory in two passes. Each call does one slice.
+ * kv_tidy() then frees memory in three passes. Each call does one slice.
  *
  *     trim     Removes the obsolete records from the index, and counts them as waste. It visits only
  *              the keys that have changed since the previous compaction, since no others have any.
  *     sweep    Rewrites the slabs in memory that have much waste. Slabs in files are rewritten by
  *              background jobs (store_files.h).
+ *     renumber Frees the entries of empty slabs, if there are many (renumbering.c).
  *
  * No answer of the store depends on the progress of this work. The work waits:
  *
@@ -280,8 +281,15 @@ static void sweep_one(struct kv *kv)
         kv->swept++;
     if (kv->swept < kv->store.slab_count && kv_may_copy_slab(kv, kv->swept++))
         rewrite_slab(kv, kv->swept - 1);
-    if (kv->swept >= kv->store.slab_count)
-        kv->swept = UINT32_MAX; /* later slabs have no compacted records */
+    if (kv->swept < kv->store.slab_count)
+        return;
+    kv->swept = UINT32_MAX; /* later slabs have no compacted records */
+    kv_plan_renumbering(kv);
+}
+
+static bool has_slabs_to_tidy(const struct kv *kv)
+{
+    return kv->swept < kv->store.slab_count || kv->renumbering.records_left > 0;
 }
 
 static bool tidy_memory(struct kv *kv)
@@ -294,11 +302,15 @@ static bool tidy_memory(struct kv *kv)
     }
     if (kv->forgotten < 0 || !store_end_warming(&kv->store, false) || kv->pins > 0)
         return false;
-    if (is_trimmed(kv))
+    if (!is_trimmed(kv)) {
+        if (store_warm(&kv->store))
+            trim_some(kv);
+    } else if (kv->swept != UINT32_MAX) {
         sweep_one(kv);
-    else if (store_warm(&kv->store))
-        trim_some(kv);
-    return kv->swept < kv->store.slab_count && kv->store.warming == NULL;
+    } else if (kv->renumbering.records_left > 0) {
+        kv_renumber_some(kv);
+    }
+    return has_slabs_to_tidy(kv) && kv->store.warming == NULL;
 }
 
 static void begin_tidying(struct kv *kv)
@@ -342,6 +354,5 @@ bool kv_only_compacts(const struct kv *kv)
 bool kv_is_tidy(const struct kv *kv)
 {
     return kv->deletions == NULL && !kv->is_incomplete &&
-           (kv->forgotten < 0 ||
-            (kv->trimmed > kv->forgotten && kv->swept >= kv->store.slab_count));
+           (kv->forgotten < 0 || (kv->trimmed > kv->forgotten && !has_slabs_to_tidy(kv)));
 }

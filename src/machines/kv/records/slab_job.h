@@ -40,7 +40,7 @@ struct lost_value {
 };
 
 struct slab_source {
-    uint32_t number; /* the slab's number in its store */
+    uint32_t number; /* the slab's number in its store, which may change while the job runs */
     /* The slab's file, or NULL if the slab is in memory. For a slab in memory, `table` has only
      * its fields `bytes` and `end`. */
     struct slab_file *file;

@@ -313,6 +313,17 @@ void store_prefetch_further(const struct store *store, uint64_t position)
         __builtin_prefetch(slab->bytes + (uint32_t)position + KV_RECORD_USUAL_HEAD_BYTES);
 }
 
+static bool is_vacant(const struct store *store, uint32_t number)
+{
+    return number >= store->vacant_first && number < store->vacant_end;
+}
+
+/* A vacant entry counts as beginning where the next slab does, which keeps the table sorted. */
+static int64_t first_revision_at(const struct store *store, uint32_t number)
+{
+    return store->slabs[is_vacant(store, number) ? store->vacant_end : number].first_revision;
+}
+
 /* Returns the number of slabs that begin at or before the revision. */
 static uint32_t slabs_begun(const struct store *store, int64_t revision)
 {
@@ -321,7 +332,7 @@ static uint32_t slabs_begun(const struct store *store, int64_t revision)
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
 
-        if (store->slabs[middle].first_revision <= revision)
+        if (first_revision_at(store, middle) <= revision)
             low = middle + 1;
         else
             high = middle;
@@ -446,13 +457,13 @@ void store_rewrite_end(struct store *store, struct rewrite *rewrite)
 
 int64_t store_next_large(const struct store *store, int64_t first, int64_t last)
 {
-    const struct slab *slabs = store->slabs;
-
     for (uint32_t i = slabs_begun(store, first - 1); i + 1 < store->slab_count; i++) {
-        if (slabs[i].first_revision > last)
+        int64_t revision = first_revision_at(store, i);
+
+        if (revision > last)
             return 0;
-        if (slabs[i + 1].first_revision == slabs[i].first_revision)
-            return slabs[i].first_revision;
+        if (!is_vacant(store, i) && first_revision_at(store, i + 1) == revision)
+            return revision;
     }
     return 0;
 }

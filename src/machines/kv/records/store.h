@@ -11,8 +11,9 @@
  * number is usually enough, and the record need not be read.
  *
  * A record that is no longer needed at first stays in place, and counts as waste. A slab with much
- * waste is replaced by a copy without the waste, which keeps the slab's number. Only that changes
- * positions, and only those in this slab. It also invalidates the bytes borrowed from the slab.
+ * waste is replaced by a copy without the waste, which keeps the slab's number. That changes the
+ * positions in this slab, and invalidates the bytes borrowed from it. A slab may also get a lower
+ * number (store_renumber.c). Nothing else changes positions.
  *
  * A full slab may move to a file (store_files.h). Its positions then stay valid, but bytes borrowed
  * from it do not.
@@ -29,6 +30,7 @@
 #include "slab_folder.h"
 
 #define STORE_POSITION_BITS 61u
+#define STORE_NO_SLAB UINT32_MAX /* A job has this number for a slab that has lost its entry. */
 
 /* The largest size of a slab, unless it has a single record that is larger. */
 #define STORE_SLAB_BYTES_MAX (UINT32_C(1) << 20)
@@ -94,6 +96,9 @@ struct store {
     /* store_append() adds no records to the slabs before this number, because they are closed,
      * or reserved by store_add_gap(). */
     uint32_t gap_end;
+    /* The entries of `slabs` from vacant_first to before vacant_end are vacant; see
+     * store_renumber.c. Both are 0 if there are none. */
+    uint32_t vacant_first, vacant_end;
 };
 
 /* A horizon divides the records into those that existed at some moment, and later ones. If `end`
@@ -146,6 +151,23 @@ uint64_t store_fill_gap(struct store *store, uint32_t number, const struct recor
 
 /* Call this when store_fill_gap() has added the last record to a reserved slab. */
 void store_close_gap(struct store *store, uint32_t number);
+
+/* ---- lower numbers for slabs, see store_renumber.c; only while no gap waits for records ---- */
+
+/* Returns the number of empty slabs before the newest one. */
+uint32_t store_count_empty(const struct store *store);
+
+/* Returns the slab that is next to get a lower number, which is store->vacant_first. Unless entries
+ * are vacant already, store_count_empty() must not be 0. store_renumber() then gives it that number.
+ * The caller changes the positions in the index. */
+uint32_t store_next_to_renumber(struct store *store);
+void store_renumber(struct store *store);
+
+/* `bound` divides the slabs into those before it and the rest. Returns the number that divides them
+ * alike after the next store_renumber(). */
+uint32_t store_renumbered_bound(const struct store *store, uint32_t bound);
+
+/* ---- slabs and records ---- */
 
 /* These are internal to the store. store_free_slab() frees all that the slab owns.
  * store_empty_slab() does that too, and leaves an empty slab. */

@@ -45,9 +45,12 @@ static struct slab_job *store_new_write(struct store *store)
  * has left the source's file since the job began. */
 static struct slab *source_slab(const struct store *store, const struct slab_source *source)
 {
-    struct slab *slab = &store->slabs[source->number];
+    struct slab *slab;
 
+    if (source->number == STORE_NO_SLAB)
+        return NULL;
     assert(store->slabs != NULL && source->number < store->slab_count);
+    slab = &store->slabs[source->number];
     return source->file == NULL || (slab->filed != NULL && slab->filed->file == source->file)
                ? slab
                : NULL;
