@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* own_transport.c -- a transport of your own: members on one machine that talk over Unix datagram
- * sockets, one process each, in a folder:
+/* own_transport.c -- a transport of your own: processes on one machine that talk over Unix datagram sockets in a folder.
  *
  *     ./own_transport n1 n1,n2,n3 FOLDER    ./own_transport n2 n1,n2,n3 FOLDER    ...
  *
- * Each line on standard input is broadcast, and printed by all in the same order. A member keeps
- * its journal in FOLDER/NAME.
- */
+ * Each line on standard input is broadcast, and printed by all in the same order. A member keeps its journal in FOLDER/NAME. */
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -18,12 +15,11 @@
 #include <decree/broadcast.h>
 #include <decree/transport.h>
 
-#define FRAME_BYTES_MAX 60000
-
 struct wire {
     int socket;         /* one's own */
     const char *folder; /* where those of all are, by id */
     struct decree_transport *transport;
+    uint8_t frame[60000];
 };
 
 static struct sockaddr_un address_of(const struct wire *wire, decree_node_id member)
@@ -40,39 +36,39 @@ static void send_frame(void *context, decree_node_id to, const uint8_t *frame, s
     struct wire *wire = context;
     struct sockaddr_un address = address_of(wire, to);
 
-    if (sendto(wire->socket, frame, size, MSG_DONTWAIT, (struct sockaddr *)&address,
-               sizeof(address)) < 0 &&
+    if (sendto(wire->socket, frame, size, MSG_DONTWAIT, (void *)&address, sizeof(address)) < 0 &&
         (errno == ENOENT || errno == ECONNREFUSED))
         decree_transport_unreachable(wire->transport, to); /* a hint: nobody has to give it */
 }
 
-/* Gives to the node whatever comes, until an empty datagram does. */
 static void *receive_frames(void *context)
 {
-    static uint8_t frame[FRAME_BYTES_MAX];
     struct wire *wire = context;
-    ssize_t size;
 
-    while ((size = recv(wire->socket, frame, sizeof(frame), 0)) != 0)
+    for (ssize_t size; (size = recv(wire->socket, wire->frame, sizeof(wire->frame), 0)) != 0;)
         if (size > 0)
-            decree_transport_deliver(wire->transport, frame, (size_t)size);
-    return NULL;
+            decree_transport_deliver(wire->transport, wire->frame, (size_t)size);
+    return NULL; /* An empty datagram has come. */
 }
 
-static void deliver(void *context, decree_node_id origin, const uint8_t *message, uint32_t size)
+static void deliver(void *out, decree_node_id origin, const uint8_t *message, uint32_t size)
 {
-    (void)context;
-    printf("%u: %.*s\n", origin, (int)size, (const char *)message);
-    fflush(stdout);
+    fprintf(out, "%u: %.*s\n", origin, (int)size, (const char *)message);
+    fflush(out);
+}
+
+static void done(void *pending, int error)
+{
+    *(_Atomic int *)pending -= error == 0;
 }
 
 int main(int argc, char **argv)
 {
-    struct wire wire = {socket(AF_UNIX, SOCK_DGRAM, 0), argv[argc - 1], NULL};
-    struct decree_transport_options how = {send_frame, &wire, FRAME_BYTES_MAX};
-    struct decree_broadcast_options options = {.deliver = deliver};
-    struct decree_broadcast *broadcast;
-    struct sockaddr_un own;
+    struct wire wire = {.socket = socket(AF_UNIX, SOCK_DGRAM, 0), .folder = argv[argc - 1]};
+    struct decree_transport_options how = {send_frame, &wire, sizeof(wire.frame)};
+    struct decree_broadcast_options options = {.deliver = deliver, .context = stdout};
+    struct decree_broadcast *all;
+    _Atomic int pending = 0; /* the own lines that are not delivered yet */
     pthread_t thread;
     char line[1000], data_dir[200], *why = NULL;
 
@@ -81,19 +77,23 @@ int main(int argc, char **argv)
     snprintf(data_dir, sizeof(data_dir), "%s/%s", argv[3], argv[1]);
     options.node = (struct decree_node_options){
         .name = argv[1], .cluster = argv[2], .data_dir = data_dir, .transport = wire.transport};
-    if (decree_broadcast_open(&broadcast, &options, &why) != 0)
+    if (decree_broadcast_open(&all, &options, &why) != 0)
         return fprintf(stderr, "own_transport: %s\n", why), free(why), 1;
-    own = address_of(&wire, decree_transport_address(wire.transport));
+    struct sockaddr_un own = address_of(&wire, decree_transport_address(wire.transport));
     remove(own.sun_path); /* of an earlier run */
     if (bind(wire.socket, (struct sockaddr *)&own, sizeof(own)) != 0 ||
         pthread_create(&thread, NULL, receive_frames, &wire) != 0)
         return perror(own.sun_path), 1;
-    while (fgets(line, sizeof(line), stdin) != NULL)
-        if (decree_broadcast_send(broadcast, line, strcspn(line, "\n"), NULL, NULL) != 0)
-            fprintf(stderr, "own_transport: a line was refused\n");
-    decree_broadcast_close(broadcast);
+    for (; fgets(line, sizeof(line), stdin) != NULL; pending++)
+        while (decree_broadcast_send(all, line, strcspn(line, "\n"), done, &pending) == DECREE_FULL)
+            nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+    for (int ms = 0; pending > 0 && ms < 10000; ms++) /* Without a quorum, the lines never come. */
+        nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+    decree_broadcast_close(all);
     sendto(wire.socket, "", 0, 0, (struct sockaddr *)&own, sizeof(own)); /* ends the thread */
     pthread_join(thread, NULL);
     decree_transport_free(wire.transport);
-    return remove(own.sun_path);
+    if (pending > 0)
+        fprintf(stderr, "own_transport: %d lines may be lost\n", pending);
+    return remove(own.sun_path) != 0 || pending > 0;
 }

@@ -87,6 +87,18 @@ class BroadcastExamplesTest(unittest.TestCase):
             self.assertEqual(again, heard[0] + ["1: meanwhile"])
             self.stop(members)
 
+    def test_own_transport_delivers_all_of_a_piped_input(self):
+        for count in (1, 20000):
+            with tempfile.TemporaryDirectory() as folder:
+                self.assertEqual(self.run_one([OWN_TRANSPORT, "n1", "n1", folder], "line\n" * count).count("1: line\n"), count)
+
+    def test_own_transport_ends_without_a_quorum_and_reports_its_lines(self):
+        with tempfile.TemporaryDirectory() as folder:
+            done = subprocess.run([OWN_TRANSPORT, "n1", "n1,n2,n3", folder], input="a\nb\n", capture_output=True, text=True,
+                                  timeout=TIMEOUT)
+        self.assertEqual((done.returncode, done.stdout), (1, ""))
+        self.assertIn("2 lines may be lost", done.stderr)
+
     def test_a_member_that_is_killed_while_it_broadcasts(self):
         """All deliver the same, and of what the killed one broadcast a prefix."""
         names = ["n1", "n2", "n3"]
