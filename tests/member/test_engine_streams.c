@@ -433,6 +433,7 @@ static void a_lagging_leader_without_room_takes_no_proposal(void **state)
     struct decree_pvalue pvalue = {
         .command = {.origin = 1, .incarnation = 9, .sequence = 1, .value = &value}};
     struct decree_status before, after;
+    int outcome = 1;
 
     (void)state;
     n5->is_cut_off = true;
@@ -447,6 +448,10 @@ static void a_lagging_leader_without_room_takes_no_proposal(void **state)
         .type = DECREE_PROPOSE, .from = 1, .to = 5, .pvalues = &pvalue, .pvalue_count = 1});
     engine_status(n5->engine, &after);
     assert_int_equal(after.accepted, before.accepted);
+    assert_int_equal(engine_propose(n5->engine, &value, on_done, &outcome), DECREE_FULL);
+    on_letter = NULL;
+    RUN_UNTIL(has_caught_up(n5));
+    assert_int_equal(propose_at(n5), 0);
 }
 
 static void a_lagging_member_knows_that_it_is_behind(void **state)

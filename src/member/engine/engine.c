@@ -706,7 +706,8 @@ int engine_propose(struct engine *engine, struct decree_value *value, decree_don
 {
     struct decree_event event = {.type = DECREE_EVENT_PROPOSE, .u.propose = value};
 
-    if (engine_refuses_commands(engine, true) || versions_are_awaited(&engine->view) ||
+    if (engine_refuses_commands(engine, true) || engine_shuns_proposals(engine) ||
+        versions_are_awaited(&engine->view) ||
         (!engine->steward.has_begun && steward_holds_commands(&engine->steward)))
         return DECREE_FULL;
     return log_core_propose(&engine->log, &event, done, argument);

@@ -244,6 +244,10 @@ bool engine_is_paused(const struct engine *engine);
  * it. While the memory for votes is used up, the window has only the next slot. */
 bool engine_is_left_behind(const struct engine *engine);
 
+/* Returns true if this member leads but lags, and its votes for new commands would take the room
+ * that it needs to catch up. */
+bool engine_shuns_proposals(const struct engine *engine);
+
 /* Returns false if a message with commands must be dropped, for lack of disk space. */
 bool engine_has_room_for(struct engine *engine, const struct decree_message *message);
 

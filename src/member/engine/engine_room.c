@@ -123,17 +123,25 @@ static bool engine_is_needed_for_long(const struct engine *engine)
     return peers.is_needed && membership_size(peers.able) < peers.quorum;
 }
 
+static bool engine_shuns_gaps(const struct engine *engine)
+{
+    return shortage_shuns_gaps(&engine->shortage, paxos_ahead_bytes(engine->log.paxos),
+                               engine_takes_state(engine) ? engine->taker.taking.estimate : 0);
+}
+
+bool engine_shuns_proposals(const struct engine *engine)
+{
+    return paxos_leads_after_gap(engine->log.paxos) && engine_shuns_gaps(engine);
+}
+
 /* Even without room, a follower votes after a gap if the others need it. A leader has no such reason,
  * because it decides nothing before it has caught up. */
 static bool engine_shuns_vote(const struct engine *engine, const struct decree_message *message)
 {
-    if (!shortage_shuns_gaps(&engine->shortage, paxos_ahead_bytes(engine->log.paxos),
-                             engine_takes_state(engine) ? engine->taker.taking.estimate : 0))
-        return false;
     if (message->type == DECREE_PROPOSE)
-        return paxos_leads_after_gap(engine->log.paxos);
-    return message->type == DECREE_P2A && engine_has_gap_before(engine, message) &&
-           !engine_is_needed_for_long(engine);
+        return engine_shuns_proposals(engine);
+    return message->type == DECREE_P2A && engine_shuns_gaps(engine) &&
+           engine_has_gap_before(engine, message) && !engine_is_needed_for_long(engine);
 }
 
 bool engine_has_room_for(struct engine *engine, const struct decree_message *message)
