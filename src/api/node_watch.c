@@ -97,13 +97,19 @@ static void hand_over_end(struct node_watch *watch, int error, const char *text)
     ended.done(ended.argument, error, error == 0 ? watch->leader : 0, text);
 }
 
-/* Returns the voter that shall take the lead: the requested one, or else the most up to date.
- * Returns 0 if that voter cannot lead now. */
+static bool is_worse_successor(struct engine_progress progress, struct engine_progress best)
+{
+    return progress.declines_lead != best.declines_lead ? progress.declines_lead
+                                                        : progress.applied < best.applied;
+}
+
+/* Returns the voter that shall take the lead: the requested one, or else the most up to date. A
+ * voter that declines the lead comes last. Returns 0 if no such voter answers. */
 static decree_node_id hand_over_choose(const struct node_watch *watch)
 {
     const struct roster *roster = host_roster(watch->host);
     decree_node_id to = watch->hand_over.to, best = 0;
-    decree_slot furthest = 0;
+    struct engine_progress best_progress = {.declines_lead = true};
 
     for (uint32_t i = 0; i < roster->count; i++) {
         const struct roster_member *member = &roster->members[i];
@@ -111,10 +117,10 @@ static decree_node_id hand_over_choose(const struct node_watch *watch)
 
         if ((to != 0 ? member->id != to : member->id == host_self(watch->host)) ||
             (member->flags & (ROSTER_VOTER | ROSTER_LEAVING)) != ROSTER_VOTER || !progress.heard ||
-            progress.in_doubt || progress.applied < furthest)
+            progress.in_doubt || is_worse_successor(progress, best_progress))
             continue;
         best = member->id;
-        furthest = progress.applied;
+        best_progress = progress;
     }
     return best;
 }
@@ -150,6 +156,15 @@ static bool hand_over_is_complete(const struct node_watch *watch, struct engine 
            (watch->leader != 0 || watch->hand_over.again_ms == 0);
 }
 
+static const char *hand_over_timeout_text(const struct node_watch *watch)
+{
+    decree_node_id to = hand_over_choose(watch);
+
+    return to != 0 && host_progress(watch->host, to).declines_lead
+               ? "the voter declines the lead while it receives a peer's state, or has no room on its disk"
+               : "the voter has not taken over in time; it may still do so";
+}
+
 static void hand_over_turn(struct node_watch *watch)
 {
     struct engine *engine = host_engine(watch->host);
@@ -159,8 +174,7 @@ static void hand_over_turn(struct node_watch *watch)
     else if (hand_over_is_complete(watch, engine))
         hand_over_end(watch, 0, "");
     else if (watch_now_ms() >= watch->hand_over.ends_ms)
-        hand_over_end(watch, DECREE_LOST,
-                      "the voter has not taken over in time; it may still do so");
+        hand_over_end(watch, DECREE_LOST, hand_over_timeout_text(watch));
     else if (watch_now_ms() >= watch->hand_over.again_ms)
         hand_over_ask(watch, engine);
 }

@@ -173,6 +173,9 @@ struct engine_progress {
     /* The member has come back with another data directory, and must be replaced. */
     bool emptied;
     bool is_stalled; /* Commands cannot be decided (stall.h). This is set only for this node. */
+    /* The member would not take the lead now, because it receives a peer's state, or its disk has no
+     * room. This is set only for peers. */
+    bool declines_lead;
     enum engine_rank rank; /* its priority for leading, as it has last reported */
     decree_slot applied;
     /* The number of register versions that the member has not confirmed; see

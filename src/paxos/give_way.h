@@ -37,7 +37,8 @@ enum ack_flag {
     /* A command that the node has forwarded to the leader for another member is stuck. The field
      * `decided` then has the last slot that the node has applied. */
     ACK_RELAYS_IN_VAIN = 2,
-    ACK_HAS_GIVEN_WAY = 4
+    ACK_HAS_GIVEN_WAY = 4,
+    ACK_DECLINES_LEAD = 8 /* The node's host would drop a HAND_OVER. Only hosts use this flag. */
 };
 
 struct give_way_peer {

@@ -16,6 +16,8 @@
 
 #include "fake_resolver.h"
 #include "free_port.h"
+#include "node_inside.h"
+#include "node_members.h"
 #include "power_disk.h"
 
 #define PLACES 4
@@ -38,6 +40,7 @@ static struct prng prng;
 static unsigned open_requests, acknowledged;
 static int outcome;
 static decree_node_id outcome_id;
+static char outcome_text[256];
 static bool has_waited, has_warned;
 
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
@@ -146,7 +149,8 @@ static void on_done(void *argument, int error, decree_slot slot, void *result)
 
 static void on_outcome(void *argument, int error, decree_node_id id, const char *text)
 {
-    (void)argument, (void)text;
+    (void)argument;
+    snprintf(outcome_text, sizeof(outcome_text), "%s", text);
     open_requests--;
     outcome = error;
     outcome_id = id;
@@ -211,6 +215,35 @@ static void hand_over_twice(void)
     assert_true(outcome == 0 && outcome_id != first && outcome_id == places[first - 1].leader);
     await(decree_node_hand_over(places[first - 1].node, first, DECREE_FOREVER, on_outcome, NULL));
     assert_true(outcome == 0 && places[first - 1].leader == first);
+}
+
+/* Of two followers that have come equally far, the leader prefers the later one in the list. */
+static void a_hand_over_passes_a_member_that_declines(void **state)
+{
+    struct host *host;
+    decree_node_id first, full;
+
+    (void)state;
+    assert_int_equal(decree_hub_new(&hub), 0);
+    for (int i = 0; i < 3; i++)
+        open_member(i, "a,b,c", 0);
+    await(propose(0, 1));
+    RUN_UNTIL(places[0].leader != 0 && places[1].leader == places[0].leader &&
+              places[2].leader == places[0].leader);
+    first = places[0].leader;
+    full = first == 3 ? 2 : 3;
+    host = node_members_of(places[first - 1].node)->host;
+    RUN_UNTIL(host_roster(host)->identity != 0 && roster_is_at_rest(host_roster(host)) &&
+              host_progress(host, full).applied == host_progress(host, first).applied);
+    host_note_room(node_members_of(places[full - 1].node)->host,
+                   &(struct shortage_room){.is_stuck = true}, 0);
+    await(decree_node_hand_over(places[first - 1].node, 0, 30000, on_outcome, NULL));
+    assert_int_equal(outcome, 0);
+    assert_int_equal(outcome_id, 6 - first - full);
+    RUN_UNTIL(
+        (await(decree_node_hand_over(places[5 - first - full].node, full, 50, on_outcome, NULL)),
+         strstr(outcome_text, "declines the lead") != NULL));
+    assert_int_equal(outcome, DECREE_LOST);
 }
 
 static void a_cluster_lives_on_one_thread(void **state)
@@ -332,6 +365,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_cluster_lives_on_one_thread, clean_up),
+        cmocka_unit_test_teardown(a_hand_over_passes_a_member_that_declines, clean_up),
         cmocka_unit_test_teardown(no_acknowledged_command_is_lost_to_a_power_cut, clean_up),
         cmocka_unit_test_teardown(members_wait_for_their_names, clean_up),
         cmocka_unit_test_teardown(a_blocking_call_leaves_nothing_behind, clean_up),

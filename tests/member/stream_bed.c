@@ -380,6 +380,7 @@ void open_engine(struct node *node)
         .standing = &node->standing,
         .contact = &node->standing.roster.members[id - 1].contact,
         .folder = 100 + id,
+        .rank = node->leads_first ? ENGINE_RANK_FIRST : ENGINE_RANK_NORMAL,
         .machine_slot = node->machine_slot};
     struct engine_config config = {
         .core = {.heartbeat_every_ns = SECOND_NS / 10,
@@ -434,6 +435,7 @@ int start_all(void **state)
     now_ns = SECOND_NS;
     on_letter = NULL;
     n5->is_released = n5->is_cut_off = *state == &n5->is_released;
+    n5->leads_first = *state == &n5->leads_first;
     n5->machine_slot = *state == &n5->machine_slot ? 1000 : 0;
     n5->vote_bytes_max = *state == &n5->vote_bytes_max ? 1 : 0;
     for (uint32_t i = 0; i < NODES; i++) {

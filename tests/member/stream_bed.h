@@ -44,7 +44,7 @@ struct node {
     bool has_rot; /* it has damage in a record that no command needs */
     /* It sends its state only to a peer that has said that it accepts damage. */
     bool has_lost_value;
-    bool accepts_damage;
+    bool accepts_damage, leads_first;
     unsigned abstentions;
     bool has_order, has_finish, wants_checkpoint, has_local, saves_locally, is_failing;
     unsigned gives, open_gives, takes, whole_takes, checkpoints, pieces_read;
@@ -78,7 +78,8 @@ void open_engine(struct node *node);
 
 /* The setup for cmocka. If *state points to n5->is_released, n5 acts as an earlier release
  * without local checkpoints, and begins cut off. If it points to n5->machine_slot, n5's machine
- * begins at slot 1000. If it points to n5->vote_bytes_max, one vote fills n5's memory. */
+ * begins at slot 1000. If it points to n5->vote_bytes_max, one vote fills n5's memory. If it
+ * points to n5->leads_first, n5 has the highest rank. */
 int start_all(void **state);
 
 int stop_all(void **state);

@@ -487,15 +487,65 @@ static void a_member_does_not_take_the_lead_before_its_state_has_arrived(void **
     RUN_UNTIL(leader_of(&nodes[0]) == 5);
 }
 
-static void a_member_with_a_full_disk_does_not_take_the_lead(void **state)
+static void fill_disk_of_follower_n5(void)
 {
-    (void)state;
     n5->is_cut_off = true; /* so that another member leads */
     propose(1);
     n5->is_cut_off = false;
     run(2 * SECOND_NS);
     fill_disk(n5);
+}
+
+static void a_member_with_a_full_disk_does_not_take_the_lead(void **state)
+{
+    (void)state;
+    fill_disk_of_follower_n5();
     expect_n5_to_decline_the_lead();
+}
+
+static unsigned offers_to_n5;
+
+static void count_offers_to_n5(struct letter *letter)
+{
+    offers_to_n5 += letter->message.type == DECREE_HAND_OVER && letter->message.to == 5;
+}
+
+static void a_leader_that_must_leave_asks_no_member_that_declines(void **state)
+{
+    int outcome = 1;
+
+    (void)state;
+    fill_disk_of_follower_n5();
+    offers_to_n5 = 0;
+    on_letter = count_offers_to_n5;
+    for (unsigned i = 0; i < 8; i++) {
+        struct node *leader = &nodes[leader_of(&nodes[0]) - 1];
+        struct decree_value *value = decree_value_copy(&(uint8_t){(uint8_t)leader->commands}, 1);
+
+        leader->is_damaged = true;
+        leader->can_mend = false;
+        assert_int_equal(engine_propose(leader->engine, value, on_done, &outcome), 0);
+        decree_value_unref(value);
+        RUN_UNTIL(leader_of(n5) != 0 && leader_of(n5) != leader->standing.self);
+        leader->can_mend = true;
+        RUN_UNTIL(!leader->is_damaged);
+        run(SECOND_NS);
+    }
+    assert_int_equal(offers_to_n5, 0);
+}
+
+static void the_lead_returns_to_a_higher_rank_only_when_it_is_not_declined(void **state)
+{
+    const struct shortage_room ample = {.command_bytes = UINT32_MAX, .beside_bytes = UINT32_MAX};
+
+    (void)state;
+    fill_disk_of_follower_n5();
+    offers_to_n5 = 0;
+    on_letter = count_offers_to_n5;
+    run(10 * SECOND_NS);
+    assert_int_equal(offers_to_n5, 0);
+    engine_note_room(n5->engine, &ample, 0);
+    RUN_UNTIL(leader_of(&nodes[0]) == 5);
 }
 
 int main(void)
@@ -530,6 +580,10 @@ int main(void)
         CASE(a_lagging_member_knows_that_it_is_behind),
         CASE(a_member_does_not_take_the_lead_before_its_state_has_arrived),
         CASE(a_member_with_a_full_disk_does_not_take_the_lead),
+        CASE(a_leader_that_must_leave_asks_no_member_that_declines),
+        cmocka_unit_test_prestate_setup_teardown(
+            the_lead_returns_to_a_higher_rank_only_when_it_is_not_declined, start_all, stop_all,
+            &nodes[4].leads_first),
         CASE(a_full_member_does_not_count_on_one_that_lags_too_far),
         cmocka_unit_test_prestate_setup_teardown(
             a_full_member_does_not_count_on_one_without_memory_for_votes, start_all, stop_all,

@@ -145,6 +145,20 @@ static bool engine_cannot_vote(const struct engine *engine)
            engine_gets_state(engine) || engine->holder.bytes > HOLDER_BYTES_MAX;
 }
 
+/* Returns true if this member would stop the cluster by taking the lead. A leader decides nothing
+ * before it has all earlier slots, and it needs room for the commands. */
+static bool engine_cannot_lead(const struct engine *engine)
+{
+    return engine_takes_state(engine) || transfer_is_moving(&engine->transfer) ||
+           engine_is_paused(engine) || engine_is_left_behind(engine);
+}
+
+static uint32_t engine_ack_flags(const struct engine *engine)
+{
+    return (engine_cannot_vote(engine) ? ACK_CANNOT_VOTE : 0u) |
+           (engine_cannot_lead(engine) ? ACK_DECLINES_LEAD : 0u);
+}
+
 static void engine_begin_round_trip(struct engine *engine, const struct decree_message *heartbeat)
 {
     struct round_trips *trips = &engine->round_trips[roster_seat(heartbeat->to) - 1];
@@ -191,8 +205,8 @@ static void engine_send_own(struct engine *engine, struct decree_message own)
                                                       engine->view.can_load,
                                                       engine->saver.has_checkpoint},
                              &own);
-    else if (own.type == DECREE_HEARTBEAT_ACK && engine_cannot_vote(engine))
-        own.count |= ACK_CANNOT_VOTE;
+    else if (own.type == DECREE_HEARTBEAT_ACK)
+        own.count |= engine_ack_flags(engine);
     else if (own.type == DECREE_HAND_OVER)
         hand_over_pack(engine->preference.is_requested && !paxos_is_giving_way(engine->log.paxos),
                        &own);
@@ -482,6 +496,7 @@ static void engine_note_received(struct engine *engine, const struct decree_mess
         return;
     engine->counters.received[message->type]++;
     if (message->type == DECREE_HEARTBEAT_ACK) {
+        peers_on_ack(&engine->peers, message->from, (message->count & ACK_DECLINES_LEAD) != 0);
         engine->not_voting &= ~roster_seat_bit(message->from);
         if ((message->count & ACK_CANNOT_VOTE) != 0)
             engine->not_voting |= roster_seat_bit(message->from);
@@ -554,14 +569,6 @@ static void engine_on_survey(struct engine *engine, const struct decree_message 
         answer = repair_answer(&engine->repair, ask, votes);
         engine_send_now(engine, survey_answer_pack(message->from, &answer));
     }
-}
-
-/* Returns true if this member would stop the cluster by taking the lead. A leader decides nothing
- * before it has all earlier slots, and it needs room for the commands. */
-static bool engine_cannot_lead(const struct engine *engine)
-{
-    return engine_takes_state(engine) || transfer_is_moving(&engine->transfer) ||
-           engine_is_paused(engine) || engine_is_left_behind(engine);
 }
 
 /* Filters an incoming message, in an engine whose members can change. Returns true if it is for the

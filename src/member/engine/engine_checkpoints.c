@@ -428,10 +428,10 @@ void engine_leave_lead(struct engine *engine)
     for (uint32_t i = 0; i < engine->peers.count; i++) {
         const struct roster_member *member = roster_find(&engine->view.standing.roster,
                                                          engine->peers.all[i].id);
+        struct engine_progress progress = peers_progress(&engine->peers, engine->peers.all[i].id);
 
-        if (member != NULL && (member->flags & ROSTER_VOTER) != 0 &&
-            peers_progress(&engine->peers, member->id).heard &&
-            (to == 0 || prng_below(&engine->prng, 2) == 0))
+        if (member != NULL && (member->flags & ROSTER_VOTER) != 0 && progress.heard &&
+            !progress.declines_lead && (to == 0 || prng_below(&engine->prng, 2) == 0))
             to = member->id;
     }
     if (to != 0)

@@ -160,6 +160,14 @@ bool peers_on_heartbeat(struct peers *peers, const struct decree_message *heartb
     return true;
 }
 
+void peers_on_ack(struct peers *peers, decree_node_id id, bool declines_lead)
+{
+    uint32_t index = peers_index(peers, id);
+
+    if (index < peers->count)
+        peers->all[index].declines_lead = declines_lead;
+}
+
 void peers_on_unreachable(struct peers *peers, decree_node_id id)
 {
     uint32_t index = peers_index(peers, id);
@@ -189,6 +197,7 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
     progress.heard = peer->heard_ns != 0 &&
                      peers->view->now_ns - peer->heard_ns < peers->view->election_ns;
     progress.in_doubt = peer->greeting.doubt != 0;
+    progress.declines_lead = progress.heard && peer->declines_lead;
     progress.applied = peer->applied;
     progress.caught_up = progress.heard && !progress.in_doubt &&
                          peer->greeting.applied_epoch >= roster_added_in(member) &&

@@ -35,6 +35,7 @@ struct peer {
     bool is_member;
     uint64_t until_ns; /* A peer that is no member is forgotten at this time. */
     bool needs_answer;
+    bool declines_lead; /* according to its last answer to a heartbeat */
     /* The latest roster lists the peer as a founder that has never started. */
     bool is_unstarted_founder;
     uint64_t heard_ns; /* when it was last heard; 0 if its port has refused a connection since */
@@ -123,6 +124,7 @@ void peers_hear(struct peers *peers);
 /* Handles a peer's heartbeat. Returns true if it is the first to show that the peer runs a release
  * without greetings. */
 bool peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat);
+void peers_on_ack(struct peers *peers, decree_node_id id, bool declines_lead);
 void peers_on_unreachable(struct peers *peers, decree_node_id id);
 
 /* Returns the progress of a peer or of this node, without the fields about registers. */

@@ -74,8 +74,9 @@ static void preference_note_leader(struct preference *preference, decree_node_id
 static void preference_watch(const struct preference *preference, struct candidate *candidate)
 {
     const struct view *view = preference->view;
+    struct engine_progress progress = peers_progress(preference->peers, candidate->id);
 
-    if (!peers_progress(preference->peers, candidate->id).caught_up ||
+    if (!progress.caught_up || progress.declines_lead ||
         paxos_has_given_way(preference->log->paxos, candidate->id))
         candidate->steady_ns = 0;
     else if (candidate->steady_ns == 0)

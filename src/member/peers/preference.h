@@ -6,7 +6,7 @@
  *     - Without a leader, a member lets those of a higher rank run for leader first. It only waits for a while, so it
  *       still becomes the leader if they cannot.
  *     - A leader hands over to a voter of a higher rank that has been steady for three election timeouts. Steady means
- *       heard, caught up and not restarted.
+ *       heard, caught up, not restarted, and not declining the lead.
  *
  * These rules keep the lead from moving back and forth:
  *

@@ -23,7 +23,7 @@ static bool lead_may_move(const struct engine *engine, const struct route *route
 
     return !engine_lead_is_chosen(engine) && roster->identity != 0 && roster_is_at_rest(roster) &&
            member != NULL && (member->flags & ROSTER_VOTER) != 0 && route->is_up &&
-           !route->is_absent && progress.caught_up &&
+           !route->is_absent && progress.caught_up && !progress.declines_lead &&
            progress.rank == engine_progress(engine, route->tenant->self).rank &&
            !paxos_has_given_way(engine_log_core(engine), route->member);
 }
