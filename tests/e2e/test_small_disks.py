@@ -190,6 +190,32 @@ def test_a_member_that_its_peers_have_filled_returns_with_a_larger_disk(make_clu
     assert "store_given_up" not in small.text_of_log()
 
 
+def decree(*words):
+    return subprocess.run([DECREE, *words, "--command-timeout", "20s"], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                          timeout=60)
+
+
+def with_one_full_disk(make_cluster, make_disk, prepare=lambda cluster: None):
+    """Returns a member whose disk another program has nearly filled, and a member with room."""
+    cluster = make_cluster(3, STEADY)
+    small, large = cluster.nodes[:2]
+    disk = make_disk(32 << 20)
+    small.data = str(disk / "data")
+    cluster.started()
+    wait_until(lambda: decree("move-leader", large.name, "--endpoints", cluster.endpoints).returncode == 0, 60, "another leads")
+    prepare(cluster)
+    (disk / "ballast").write_bytes(bytes(shutil.disk_usage(disk).free - 2_000_000))
+    return small, large
+
+
+def test_the_lead_is_not_moved_to_a_member_without_room(make_cluster, make_disk):
+    small, large = with_one_full_disk(make_cluster, make_disk)
+    wait_until(lambda: try_put(large, b"key") and "disk_too_small" in small.text_of_log(), 60, "the member pauses", pause=0.3)
+    done = decree("move-leader", small.name, "--endpoints", large.endpoint)
+    assert done.returncode == 1 and f"{small.name} declines the lead" in done.stderr and "disk" in done.stderr, done.stderr
+    assert "may still have been performed" not in done.stderr
+
+
 def test_the_journal_keeps_its_room_on_a_disk_of_its_own(make_disk, tmp_path, request):
     journal_disk = make_disk(32 << 20)
     member = Member(tmp_path, "one")

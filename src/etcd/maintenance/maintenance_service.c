@@ -308,13 +308,16 @@ int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, siz
  * Only the leader performs it. First it writes checkpoints of all leases, since no other member
  * knows how much time they have left, and waits up to a second for these. Then it asks the other
  * member to begin phase 1, and repeats that twice a second, because the message may be lost. The
- * call is answered when this member sees the other one lead.
+ * call is answered when this member sees the other one lead. It is refused if the other one
+ * declines the lead for a second.
  */
 
 /* MoveLeader waits for at most this many steps of 10 ms until the remaining times of the leases are
  * in the log. */
 #define WRITE_STEPS_MAX 100u
 #define ASK_AGAIN_STEPS 50u
+/* A member that declines the lead gets this many steps, because the cause may be about to end. */
+#define DECLINED_STEPS_MAX 100u
 
 /* The state of a MoveLeader call. */
 struct move {
@@ -326,6 +329,7 @@ struct move {
     /* Counts the steps of the current wait: first the wait for has_checkpoints, and then, again
      * from 0, the wait for the new leader. */
     unsigned steps;
+    unsigned declined_steps; /* the steps in a row in which the target has declined the lead */
 };
 
 static uint64_t leader_of(struct backend *backend)
@@ -356,12 +360,34 @@ static void move_advance(struct move *move)
         move->backend->ops->hand_over(move->backend, move->target);
 }
 
+/* Waits for a target that declines the lead, and refuses the call if that lasts. */
+static enum deferred_state move_await_consent(struct move *move, const struct roster_member *target)
+{
+    char text[ROSTER_NAME_BYTES + 256];
+
+    if (move->declined_steps++ < DECLINED_STEPS_MAX)
+        return DEFERRED_WAITS;
+    (void)snprintf(
+        text, sizeof(text),
+        "decree: %s declines the lead while it receives a peer's state, or has no room on its disk; "
+        "choose another member, or see `decree diagnose`",
+        target->contact.name);
+    if (deferred_call_resume(&move->deferred, false))
+        grpc_fail(move->deferred.call, GRPC_FAILED_PRECONDITION, text);
+    return DEFERRED_DONE;
+}
+
 static enum deferred_state move_step(struct deferred_call *deferred, bool stop)
 {
     struct move *move = list_owner(deferred, struct move, deferred);
     bool moved = leader_of(move->backend) == move->target;
 
     if (!moved && !stop) {
+        const struct roster_member *target = backend_find_member(move->backend, move->target);
+
+        if (target != NULL && move->backend->ops->progress(move->backend, target->id).declines_lead)
+            return move_await_consent(move, target);
+        move->declined_steps = 0;
         move_advance(move);
         return DEFERRED_WAITS;
     }
