@@ -216,6 +216,24 @@ def test_the_lead_is_not_moved_to_a_member_without_room(make_cluster, make_disk)
     assert "may still have been performed" not in done.stderr
 
 
+def test_a_put_of_any_user_goes_on_to_a_member_with_room(make_cluster, make_disk):
+    def add_users(cluster):
+        for line in ("user add ann:secret", "role add writer", "role grant-permission writer readwrite key",
+                     "user grant-role ann writer", "user add root:secret", "auth enable"):
+            done = decree(*line.split(), "--endpoints", cluster.endpoints)
+            assert done.returncode == 0, done.stderr
+
+    def put(user, *nodes):
+        return decree("put", "key", "value", "--user", f"{user}:secret", "--endpoints", ",".join(node.endpoint for node in nodes))
+
+    small, large = with_one_full_disk(make_cluster, make_disk, add_users)
+    wait_until(lambda: "database space exceeded" in put("root", small).stderr, 60, "the member refuses writes", pause=0.3)
+    for user in ("root", "ann"):
+        done = put(user, small, large)
+        assert done.returncode == 0, (user, done.stderr)
+        assert ("Its store holds" in put(user, small).stderr) == (user == "root")
+
+
 def test_the_journal_keeps_its_room_on_a_disk_of_its_own(make_disk, tmp_path, request):
     journal_disk = make_disk(32 << 20)
     member = Member(tmp_path, "one")

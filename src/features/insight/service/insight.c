@@ -409,31 +409,40 @@ static void insight_on_tick(struct task *task)
 
 /* If a lack of disk space has caused the error NOSPACE, this writes a hint that says so, and
  * returns true. The hint names no prefix as the cause, because other programs may have filled
- * the disk. */
-static bool hint_at_disk(struct backend *backend, char ret_hint[GRPC_HINT_BYTES])
+ * the disk. Only root learns the size of the store. */
+static bool hint_at_disk(struct backend *backend, bool is_root, char ret_hint[GRPC_HINT_BYTES])
 {
     struct backend_status status;
+    char size[40] = "";
 
     backend->ops->status(backend, &status);
     if ((!status.is_disk_low && !status.is_disk_full) ||
         kv_has_alarm(backend->ops->kv(backend), ALARM_NOSPACE))
         return false;
-    (void)snprintf(ret_hint, GRPC_HINT_BYTES,
-                   "The disk of this member is nearly full. Its store holds %.16s. "
-                   "Members with more room may still take writes.",
-                   shown_size(status.storage_in_use_bytes).text);
+    if (is_root)
+        (void)snprintf(size, sizeof(size), " Its store holds %.16s.",
+                       shown_size(status.storage_in_use_bytes).text);
+    (void)snprintf(
+        ret_hint, GRPC_HINT_BYTES,
+        "The disk of this member is nearly full.%s Members with more room may still take writes.",
+        size);
     return true;
 }
 
-/* Supplies a hint on the cause of the error NOSPACE, if the caller is root. The cause cannot go
- * into the error's text, because clients recognize the error by that exact text. */
+/* Supplies a hint on the cause of the error NOSPACE. The cause cannot go into the error's text,
+ * because clients recognize the error by that exact text. Every caller learns of a full disk, so
+ * that it can try another member. Only root learns which prefix has grown. */
 static bool insight_hint(const struct grpc_call *call, const char *text,
                          char ret_hint[GRPC_HINT_BYTES])
 {
+    bool is_root;
+
     _Static_assert(GROWTH_TEXT_BYTES <= GRPC_HINT_BYTES, "a hint has room for the sentence");
-    return strcmp(text, etcd_error_text(ETCD_NO_SPACE)) == 0 && rights_on_root(call) == ETCD_OK &&
-           (hint_at_disk(call_services(call)->backend, ret_hint) ||
-            growth_name_culprit(&insight_of(call_services(call))->growth, ret_hint));
+    if (strcmp(text, etcd_error_text(ETCD_NO_SPACE)) != 0)
+        return false;
+    is_root = rights_on_root(call) == ETCD_OK;
+    return hint_at_disk(call_services(call)->backend, is_root, ret_hint) ||
+           (is_root && growth_name_culprit(&insight_of(call_services(call))->growth, ret_hint));
 }
 
 /* Creates the service's state. Returns NULL when out of memory. */
