@@ -431,16 +431,16 @@ static void attempt(struct client *client, struct grpc_client_call *call, uint64
 /* Returns true if a server sends this text of UNAVAILABLE only for a call that has had no effect. */
 static bool is_refusal(const char *text)
 {
-    static const char *const parts[] = {LEARNER,
-                                        "etcdserver: no leader",
-                                        "there is no connection available",
-                                        "and cannot serve now",
-                                        "decree: cannot ask etcd for the rights",
-                                        "decree: this member has not caught up",
-                                        "decree: this member hears no quorum"};
+    static const char *const refusals[] = {LEARNER,
+                                           "etcdserver: no leader",
+                                           "there is no connection available",
+                                           "and cannot serve now",
+                                           "decree: cannot ask etcd for the rights",
+                                           "decree: this member has not caught up",
+                                           "decree: this member hears no quorum"};
 
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-        if (strstr(text, parts[i]) != NULL)
+    for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+        if (strstr(text, refusals[i]) != NULL)
             return true;
     return false;
 }

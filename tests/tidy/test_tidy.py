@@ -138,6 +138,15 @@ class TidyTest(unittest.TestCase):
         self.assert_finds("findings", {**page, path: source + 'struct finding a = {"full"};'}, "no remedy for the finding full")
         self.assert_finds("findings", {**page, path: ""}, "no source has the finding slow")
 
+    def test_errors(self):
+        client = {"src/client/client.c": 'refusals[] = {"is away", "is full"};',
+                  "src/cmd/options/client_hints.c": 'answer_hints[] = {\n{"is old", "Renew it."},\n};'}
+        server = 'fail("it is away"); fail("it is full"); fail("it is old");'
+        self.assertEqual(self.offences("errors", {**client, "src/etcd/a.c": server}), [])
+        for words in ("is full", "is old"):
+            self.assert_finds("errors", {**client, "src/etcd/a.c": server.replace(words, "differs") + f"/* {words} */"}, words)
+        self.assert_finds("errors", {**client, "src/client/client.c": "", "src/etcd/a.c": server}, "are missing")
+
     def test_tables(self):
         setting = '    X(size, NUMBER, 7, .own = "size", .word = "N", .group = GROUP_DAILY, \\\n      .help = "A " "size") \\\n'
         metric = 'family(out, "decree_up", "gauge", "Runs.");'

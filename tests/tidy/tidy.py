@@ -20,6 +20,9 @@ EVENTS_PAGE = "docs/reference/events.md"
 FLAGS_PAGE = "docs/reference/flags.md"
 METRICS_PAGE = "docs/reference/metrics.md"
 FINDINGS_PAGE = "docs/running/troubleshooting.md"
+# In these files, the client searches the texts of a server's errors. Each pattern matches a table of the words that it seeks.
+SOUGHT_WORDS = {"src/client/client.c": r"refusals\[\] = \{.*?\};|#define (?:LEARNER|FULL_DISK_HINT) [^\n]*",
+                "src/cmd/options/client_hints.c": r"(?:grant|answer)_hints\[\] = \{.*?\n\};"}
 
 # Who may include whom besides itself: the picture in ROOMS_PAGE. Layers have their path without src/. A folder that is not
 # named here may include every folder. 'include' stands for the public headers, <decree/...>, which all but proto/ may include.
@@ -501,6 +504,20 @@ def check_findings(root):
         yield f"{kinds[kind]}: {FINDINGS_PAGE} has no remedy for the finding {kind}"
     for kind in sorted(listed - kinds.keys()):
         yield f"{FINDINGS_PAGE}: no source has the finding {kind}"
+
+
+def check_errors(root):
+    """A server still says all words by which the client recognizes an error."""
+    server = "".join(re.sub(r"/\*.*?\*/", "", read(root, path), flags=re.DOTALL) for path in sources(root, ".c", ".h")
+                     if not path.startswith(("src/client/", "src/cmd/", "src/sim/")) and path.startswith("src/"))
+    for path, pattern in SOUGHT_WORDS.items():
+        tables = re.findall(pattern, read(root, path), re.DOTALL)
+        if not tables:
+            yield f"{path}: the tables of SOUGHT_WORDS are missing"
+        for table in tables:
+            for words in re.findall(r'\{"([^"]*)",' if "_hints[]" in table else r'"([^"]*)"', table):
+                if words not in server:
+                    yield f'{path}: no server says "{words}"'
 
 
 def check_tables(root, option=""):
