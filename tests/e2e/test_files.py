@@ -119,6 +119,22 @@ def test_keys_and_passwords(servers, save):
     decree("put", "k", "v", "--user", "root:sésame")
 
 
+SERVE = ["serve", "--listen=127.0.0.1:7401", "--cluster=n1=127.0.0.1:7402", "--bcrypt-cost=4"]
+SERVED = "--endpoints=127.0.0.1:7401"
+JWT = "--auth-token=jwt,sign-method=ES256,"
+
+
+def test_secrets_from_pipes(servers):
+    servers.start(DECREE, *SERVE)
+    decree("user", "add", "root:forgotten", SERVED)
+    decree("auth", "enable", SERVED)
+    servers.stop()
+    servers.start("bash", "-c", f'exec "$@" {JWT}priv-key=<(cat certs/n1/server-key.pem),pub-key=<(cat certs/n1/server.pem) '
+                  "--reset-root-password <(echo sesame)", "bash", DECREE, *SERVE)
+    wait_until(lambda: "root_password_reset" in Path("1.log").read_text(), 60, "the password is reset")
+    decree("put", "k", "v", "--user", "root:sesame", SERVED)
+
+
 def test_mistakes_name_their_cause():
     for old, new, words in [('"d"', "“d”", "typographic quote"), ('"d"', "'d'", "single quotes"),
                             ('"d"', r'".\new"', "backslash"),

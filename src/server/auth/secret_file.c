@@ -3,20 +3,40 @@
 #include "secret_file.h"
 
 #include <errno.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <decree/error.h>
 
 #include "sentence.h"
 #include "text_decoder.h"
 
-int secret_file_read(struct secret_file *file, const char *path, const char *flag, char *error_text)
+#define PIPES_MAX 3u /* for the two keys of tokens, and the password of root */
+
+/* A member reads its secrets when it checks its settings, when it starts, and at each restart
+ * within the process. A pipe gives its bytes only once, so they stay here. */
+static struct kept_pipe {
+    char *path;
+    struct secret_file file;
+} kept_pipes[PIPES_MAX];
+
+/* Returns the entry of this path, or else a free one, or else NULL. */
+static struct kept_pipe *kept_pipe_find(const char *path)
+{
+    for (size_t i = 0; i < PIPES_MAX; i++)
+        if (kept_pipes[i].path == NULL || strcmp(kept_pipes[i].path, path) == 0)
+            return &kept_pipes[i];
+    return NULL;
+}
+
+static int secret_file_load(struct secret_file *file, const char *path, const char *flag,
+                            char *error_text)
 {
     FILE *stream = fopen(path, "re");
     int reason;
 
-    file->size = 0;
     if (stream == NULL)
         return sentence_fail(error_text, DECREE_IO, "%s: cannot open %s: %s", flag, path,
                              strerror(errno));
@@ -30,6 +50,28 @@ int secret_file_read(struct secret_file *file, const char *path, const char *fla
     if (file->size == 0 || file->size == sizeof(file->bytes))
         return sentence_fail(error_text, DECREE_INVALID, "%s: %s is %s", flag, path,
                              file->size == 0 ? "empty" : "too large");
+    return 0;
+}
+
+int secret_file_read(struct secret_file *file, const char *path, const char *flag, char *error_text)
+{
+    struct kept_pipe *kept = kept_pipe_find(path);
+    struct stat status;
+    bool is_pipe = stat(path, &status) == 0 && !S_ISREG(status.st_mode);
+    int error;
+
+    file->size = 0;
+    if (kept != NULL && kept->path != NULL) {
+        *file = kept->file;
+        return 0;
+    }
+    error = secret_file_load(file, path, flag, error_text);
+    if (error != 0 || !is_pipe || kept == NULL)
+        return error;
+    kept->path = strdup(path);
+    if (kept->path == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    kept->file = *file;
     return 0;
 }
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* secret_file.h -- reads a small file with a key or a password, and leaves no copy in memory. */
+/* secret_file.h -- reads a small file with a key or a password. It leaves no copy of a
+ * regular file in memory. The bytes of a pipe or a terminal stay until the process ends, and answer
+ * later reads of the same path. Only one thread may call these functions. */
 #ifndef DECREE_SERVER_SECRET_FILE_H
 #define DECREE_SERVER_SECRET_FILE_H
 
