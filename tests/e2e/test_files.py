@@ -135,6 +135,12 @@ def test_secrets_from_pipes(servers):
     decree("put", "k", "v", "--user", "root:sesame", SERVED)
 
 
+def test_a_key_in_place_of_its_path_is_not_printed():
+    key = Path("certs/n1/server-key.pem").read_text()
+    text = decree(*SERVE, f"{JWT}priv-key={key}", status=64)
+    assert "give the file's path" in text and key.splitlines()[1] not in text
+
+
 def test_mistakes_name_their_cause():
     for old, new, words in [('"d"', "“d”", "typographic quote"), ('"d"', "'d'", "single quotes"),
                             ('"d"', r'".\new"', "backslash"),

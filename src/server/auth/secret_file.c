@@ -34,9 +34,14 @@ static struct kept_pipe *kept_pipe_find(const char *path)
 static int secret_file_load(struct secret_file *file, const char *path, const char *flag,
                             char *error_text)
 {
-    FILE *stream = fopen(path, "re");
+    FILE *stream;
     int reason;
 
+    /* The text in place of the path may be a private key, so the error must not show it. */
+    if (strstr(path, "-----BEGIN") != NULL)
+        return sentence_fail(error_text, DECREE_INVALID,
+                             "%s holds PEM text: save the text, and give the file's path", flag);
+    stream = fopen(path, "re");
     if (stream == NULL)
         return sentence_fail(error_text, DECREE_IO, "%s: cannot open %s: %s", flag, path,
                              strerror(errno));
