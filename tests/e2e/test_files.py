@@ -3,6 +3,7 @@
 
 etcd 3.5 starts with each file in configurations/. These have fixed ports, so the tests run in sandbox.py.
 """
+import base64
 import os
 import re
 import shlex
@@ -139,6 +140,13 @@ def test_a_key_in_place_of_its_path_is_not_printed():
     key = Path("certs/n1/server-key.pem").read_text()
     text = decree(*SERVE, f"{JWT}priv-key={key}", status=64)
     assert "give the file's path" in text and key.splitlines()[1] not in text
+
+
+def test_mistakes_with_keys_of_tokens_name_their_cause():
+    Path("key.der").write_bytes(base64.b64decode("".join(Path("certs/n1/server-key.pem").read_text().splitlines()[1:-1])))
+    assert "key.der is DER" in decree(*SERVE, JWT + "priv-key=key.der", status=64)
+    for options in "jwt, sign-method=ES256,priv-key=key", "jwt,sign-method=ES256, priv-key=key":
+        assert "remove the blank" in decree(*SERVE, "--auth-token", options, status=64)
 
 
 def test_mistakes_name_their_cause():

@@ -20,6 +20,7 @@
 #define LIFE_SECONDS_DEFAULT 300u
 #define LIFE_SECONDS_MAX UINT64_C(4000000000)
 #define RSA_BITS_MIN 2048
+#define DER_SEQUENCE 0x30
 
 static const struct jwt_method METHODS[] = {
     {"HS256", "SHA256", "HMAC", JWT_HMAC, 0},
@@ -39,6 +40,7 @@ static const struct jwt_method METHODS[] = {
 
 struct jwt_options { /* NULL stands for an option that is not given */
     const char *method, *private_file, *public_file, *life, *audience, *short_key;
+    const char *hint; /* ends the error about a missing option; may be empty */
 };
 
 /* ---- options ---- */
@@ -69,6 +71,8 @@ static int jwt_options_split(struct jwt_options *options, char *text, const stru
         if (value == NULL || (place != NULL && *place != NULL))
             return sentence_fail(error_text, DECREE_INVALID,
                                  INVALID_OPTIONS "give \"%s\" once, as NAME=VALUE", name);
+        if (name[0] == ' ')
+            options->hint = "; remove the blank behind a comma";
         if (place == NULL)
             log_warn(logger, "jwt_option_unknown", "name=\"%s\"", name);
         else if (*value != '\0')
@@ -104,6 +108,12 @@ static int jwt_read_pem(struct secret_file *file, const char *path, char *error_
     int error = secret_file_read_text(file, path, FLAG, error_text);
     size_t size = 0;
 
+    if (error == DECREE_INVALID && file->size > 0 && file->bytes[0] == DER_SEQUENCE)
+        return sentence_fail(
+            error_text, error,
+            INVALID_OPTIONS
+            "%s is DER, but must be PEM; `openssl pkey -inform DER -in FILE -out NEW` converts a private key",
+            path);
     for (size_t i = 0; i < file->size; i++)
         if ((file->bytes[i] > ' ' && file->bytes[i] < 0x80) ||
             (size > 0 && file->bytes[size - 1] != '\n'))
@@ -186,7 +196,8 @@ static int jwt_keys_load(struct jwt_keys *keys, const struct jwt_options *option
 
     keys->can_sign = options->private_file != NULL;
     if (!keys->can_sign && !has_public)
-        return sentence_fail(error_text, DECREE_INVALID, INVALID_OPTIONS "add priv-key=FILE");
+        return sentence_fail(error_text, DECREE_INVALID, INVALID_OPTIONS "add priv-key=FILE%s",
+                             options->hint);
     error = jwt_key_load(keys->method,
                          keys->can_sign ? options->private_file : options->public_file,
                          keys->can_sign, &keys->key, error_text);
@@ -230,7 +241,8 @@ static int jwt_keys_take_options(struct jwt_keys *keys, const struct jwt_options
         return sentence_fail(
             error_text, DECREE_INVALID,
             INVALID_OPTIONS
-            "sign-method must be EdDSA, or one of ES, RS, PS and HS with 256, 384 or 512, such as sign-method=ES256");
+            "sign-method must be EdDSA, or one of ES, RS, PS and HS with 256, 384 or 512, such as sign-method=ES256%s",
+            options->hint);
     keys->life_seconds = options->life != NULL ? jwt_life_seconds(options->life)
                                                : LIFE_SECONDS_DEFAULT;
     if (keys->life_seconds == 0)
@@ -250,7 +262,7 @@ static int jwt_keys_take_options(struct jwt_keys *keys, const struct jwt_options
 int jwt_keys_init(struct jwt_keys *keys, const char *options, const struct logger *logger,
                   char *error_text)
 {
-    struct jwt_options given = {0};
+    struct jwt_options given = {.hint = ""};
     char *copy = strdup(options);
     int error;
 
