@@ -145,7 +145,8 @@ static int hash_root_password(struct kv_bytes password, uint32_t cost, char *ret
 
 /* Reads root's password from the first line of a file, and hashes it. It does so on this thread,
  * because the loop does not run yet. */
-static int read_root_password(const char *path, uint32_t cost, char *ret_hash, char *error_text)
+static int read_root_password(const char *path, uint32_t cost, const struct logger *logger,
+                              char *ret_hash, char *error_text)
 {
     struct secret_file file;
     struct kv_bytes line = {file.bytes, 0};
@@ -159,6 +160,10 @@ static int read_root_password(const char *path, uint32_t cost, char *ret_hash, c
         error = sentence_fail(error_text, DECREE_INVALID,
                               FLAG ": the first line of %s must be a password of 1 to 72 bytes",
                               path);
+    if (error == 0 && (line.data[line.size - 1] == ' ' || line.data[line.size - 1] == '\t'))
+        log_warn(logger, "value_doubtful",
+                 "flag=" FLAG
+                 " reason=\"the line ends with a blank, which is part of the password\"");
     if (error == 0)
         error = sentence_explain(error_text, hash_root_password(line, cost, ret_hash));
     explicit_bzero(&file, sizeof(file));
@@ -182,7 +187,8 @@ int system_ports_check(const struct settings *settings, bool is_founding, char *
     jwt_keys_release(&keys);
     if (error != 0 || settings->root_password_file == NULL)
         return error;
-    return read_root_password(settings->root_password_file, PASSWORD_COST_MIN, hash, error_text);
+    return read_root_password(settings->root_password_file, PASSWORD_COST_MIN, NULL, hash,
+                              error_text);
 }
 
 /* ---- opening and closing ---- */
@@ -208,7 +214,7 @@ int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_
     if (error == 0 && settings->root_password_file != NULL) {
         options->root_hash = system->root_hash;
         error = read_root_password(settings->root_password_file, settings->bcrypt_cost,
-                                   system->root_hash, error_text);
+                                   options->logger, system->root_hash, error_text);
     }
     if (error != 0)
         return error;

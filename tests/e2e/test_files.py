@@ -149,6 +149,11 @@ def test_mistakes_with_keys_of_tokens_name_their_cause():
         assert "remove the blank" in decree(*SERVE, "--auth-token", options, status=64)
 
 
+def test_a_blank_behind_the_password_of_root_causes_a_warning(servers):
+    Path("password").write_bytes(b"sesame \r\n")  # as `echo sesame > password` writes it on Windows
+    assert "ends with a blank" in servers.start(DECREE, *SERVE, "--reset-root-password=password")
+
+
 def test_mistakes_name_their_cause():
     for old, new, words in [('"d"', "“d”", "typographic quote"), ('"d"', "'d'", "single quotes"),
                             ('"d"', r'".\new"', "backslash"),
