@@ -154,6 +154,12 @@ def test_a_blank_behind_the_password_of_root_causes_a_warning(servers):
     assert "ends with a blank" in servers.start(DECREE, *SERVE, "--reset-root-password=password")
 
 
+@pytest.mark.parametrize("command", ["put k", "user add u"])
+def test_a_folder_as_input_is_named(command):
+    done = subprocess.run(["sh", "-c", f'"$0" {command} {SERVED} <.', DECREE], capture_output=True, timeout=60, env=ENVIRONMENT)
+    assert done.returncode != 0 and b"Is a directory" in done.stderr
+
+
 def test_mistakes_name_their_cause():
     for old, new, words in [('"d"', "“d”", "typographic quote"), ('"d"', "'d'", "single quotes"),
                             ('"d"', r'".\new"', "backslash"),

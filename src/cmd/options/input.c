@@ -43,8 +43,10 @@ static int read_input(uint8_t **ret_data, size_t *ret_size)
     if (data == NULL)
         return -ENOMEM;
     if (ferror(stdin)) {
+        int reason = errno;
+
         free(data);
-        return -EIO;
+        return reason != 0 ? -reason : -EIO;
     }
     *ret_data = data;
     *ret_size = size;

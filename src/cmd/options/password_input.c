@@ -28,6 +28,14 @@ static struct {
     const char *prompt;
 } terminal;
 
+static const char *password_explain_errno(void)
+{
+    static char text[160];
+
+    (void)snprintf(text, sizeof(text), "the password cannot be read: %s", strerror(errno));
+    return text;
+}
+
 /* Reads one line into `password`. It also reads the LF of a CR LF, so that the next reader of the
  * descriptor begins at the next line. */
 static const char *password_decode_line(int descriptor, struct text_decoder *decoder,
@@ -42,7 +50,7 @@ static const char *password_decode_line(int descriptor, struct text_decoder *dec
         if (got < 0 && errno == EINTR)
             continue;
         if (got < 0)
-            return "the password cannot be read";
+            return password_explain_errno();
         text_decoder_push(decoder, got == 0 ? TEXT_END : byte);
         if (size + decoder->output_size > PASSWORD_INPUT_BYTES)
             return TOO_LONG;
