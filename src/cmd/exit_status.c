@@ -4,11 +4,14 @@
 
 #include <signal.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sysexits.h>
 
 #include <decree/error.h>
+
+#include "sentence.h"
 
 static const char *error_prefix = "";
 
@@ -47,10 +50,37 @@ void command_set_error_prefix(const char *prefix)
     error_prefix = prefix;
 }
 
+/* Replaces each control character by a question mark, except LF and tab. */
+static void replace_controls(char *text)
+{
+    char *to = text;
+
+    for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
+        bool is_c1 = at[0] == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0; /* U+0080 to U+009F */
+        bool is_control = is_c1 || *at == 0x7f || (*at < ' ' && *at != '\n' && *at != '\t');
+
+        *to++ = is_control ? '?' : (char)*at;
+        at += is_c1;
+    }
+    *to = '\0';
+}
+
 static void command_print_error(const char *format, va_list arguments)
 {
-    fputs(error_prefix, stderr);
-    vfprintf(stderr, format, arguments);
+    char line[SENTENCE_BYTES] = "", *whole;
+    va_list again;
+    int size;
+
+    va_copy(again, arguments);
+    size = vsnprintf(line, sizeof(line), format, arguments);
+    /* Without memory, a long text is cut. */
+    whole = size >= (int)sizeof(line) ? malloc((size_t)size + 1) : NULL;
+    if (whole != NULL)
+        (void)vsnprintf(whole, (size_t)size + 1, format, again);
+    va_end(again);
+    replace_controls(whole != NULL ? whole : line);
+    fprintf(stderr, "%s%s", error_prefix, whole != NULL ? whole : line);
+    free(whole);
 }
 
 void command_error(const char *format, ...)

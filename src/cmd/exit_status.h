@@ -18,7 +18,8 @@ int exit_status(int error);
  */
 void command_set_error_prefix(const char *prefix);
 
-/* Prints the text of an error to stderr, after the prefix from command_set_error_prefix(). */
+/* Prints the text of an error to stderr, after the prefix from command_set_error_prefix(). The
+ * text may quote a file, so control characters other than LF and tab become question marks. */
 __attribute__((format(printf, 1, 2))) void command_error(const char *format, ...);
 
 /* Works like command_error(), and returns `status`. */

@@ -160,6 +160,13 @@ def test_a_folder_as_input_is_named(command):
     assert done.returncode != 0 and b"Is a directory" in done.stderr
 
 
+def test_errors_do_not_pass_control_characters_to_the_terminal():
+    Path("c").write_text(r'{"é\u001b[2J\u009b\r": 1}', "utf-8")
+    assert "é?[2J?? is unknown" in decree("log", "c", "127.0.0.1:0", status=64)
+    assert "not 'é?[2J?'" in decree("master", stdin="0 é\x1b[2J\x9b".encode(), status=1)
+    assert "cannot read é?[2J?: " in decree("sim", "--replay", "é\x1b[2J\x9b", status=66)
+
+
 def test_mistakes_name_their_cause():
     for old, new, words in [('"d"', "“d”", "typographic quote"), ('"d"', "'d'", "single quotes"),
                             ('"d"', r'".\new"', "backslash"),

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 simulate_main = static_library('simulate_main', 'simulate.c', cmd_sim_sources, '../../src/io/system/go_values.c',
-  '../../src/cmd/options/number.c', '../../src/cmd/text/text_file.c', include_directories: [cmd_rooms, host_rooms],
+  '../../src/cmd/exit_status.c', '../../src/cmd/options/number.c', '../../src/cmd/text/text_file.c',
+  include_directories: [cmd_rooms, host_rooms],
   dependencies: [sim_etcd_dep, jansson_dep, uv_dep, argp_dep])
 simulate = executable('simulate', link_whole: simulate_main, dependencies: [sim_etcd_dep, jansson_dep, uv_dep, argp_dep])
 

@@ -411,7 +411,7 @@ static int sim_replay(struct sim_arguments *arguments)
     int status, error = finding_read(arguments->replay, error_text, &finding, &arguments->choice);
 
     if (error != 0) {
-        (void)fprintf(stderr, "decree sim: %s\n", error_text);
+        command_error("decree sim: %s\n", error_text);
         return error == DECREE_INVALID ? EX_DATAERR : EX_NOINPUT;
     }
     (void)fprintf(stderr, "Replaying %s\nThe file describes: %s: %s\n", finding.options,

@@ -77,19 +77,19 @@ static void master_conclude(struct master *master);
 __attribute__((format(printf, 2, 3))) static bool master_fail(struct master *master,
                                                               const char *format, ...)
 {
+    char text[2 * SENTENCE_BYTES];
     va_list arguments;
 
     if (master->interrupted)
         return false; /* A wait that a signal has ended is no failure of the line. */
     master->failed = true;
-    if (master->line > 0)
-        fprintf(stderr, "decree master: line %u: ", master->line);
-    else
-        fprintf(stderr, "decree master: ");
     va_start(arguments, format);
-    vfprintf(stderr, format, arguments);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
-    fprintf(stderr, "\n");
+    if (master->line > 0)
+        command_error("decree master: line %u: %s\n", master->line, text);
+    else
+        command_error("decree master: %s\n", text);
     return false;
 }
 

@@ -145,7 +145,7 @@ static const struct argp argp = {
 static int log_complain(int error, const char *sentence)
 {
     assert(sentence[0] != '\0');
-    fprintf(stderr, "decree log: %s\n", sentence);
+    command_error("decree log: %s\n", sentence);
     return error == DECREE_INVALID ? EXIT_USAGE : exit_status(error);
 }
 
