@@ -8,7 +8,7 @@ features_services += files(
   'mover/alarm_fence.c', 'mover/etcd_lock.c', 'mover/etcd_rescue.c', 'mover/pace.c', 'mover/snapshot_hash.c', 'mover/fence.c', 'relay/relay_fence.c',
   'mover/first_copy.c', 'mover/metrics_page.c', 'mover/migration_check.c', 'mover/move_back.c', 'mover/move_in.c',
   'mover/mover.c', 'mover/mover_base.c', 'mover/mover_leases.c', 'mover/other_clients.c', 'mover/remote.c',
-  'mover/remote_users.c', 'mover/replay.c', 'mover/return_users.c', 'mover/tell_users.c',
+  'mover/remote_users.c', 'mover/replay.c', 'mover/replay_leases.c', 'mover/return_users.c', 'mover/tell_users.c',
   'relay/passage_answer.c', 'relay/passage_queue.c', 'relay/passage_request.c', 'relay/passage_state.c',
   'relay/migration_service.c', 'relay/relay.c', 'relay/relay_hearing.c', 'relay/relay_passage.c',
   'relay/relay_rights.c', 'relay/relay_spools.c')

@@ -7,6 +7,7 @@
  *       move_back.c        returns to etcd
  *         first_copy.c     copies a snapshot of etcd
  *         replay.c         sends decree's changes to etcd as txns
+ *         replay_leases.c  gives etcd the leases of these changes
  *         return_users.c   locks etcd for the way back, and gives it decree's users
  *         snapshot_hash.c  computes etcd's hash from a snapshot
  *         other_clients.c  finds out whether clients still call etcd directly

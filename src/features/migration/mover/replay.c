@@ -28,12 +28,10 @@
  */
 #include <inttypes.h>
 
-#include "arena.h"
 #include "array.h"
 #include "index_leaf.h"
 #include "kv_mend.h"
-#include "kv_walk.h"
-#include "mover_inside.h"
+#include "replay_inside.h"
 
 /* The mover reads the store's changes in portions of at most this many revisions. */
 #define REVISIONS_MAX 1024u
@@ -69,9 +67,6 @@
 #define WINDOW_BYTES ((size_t)48 << 10)
 #define COMPARES_MAX 3u
 #define RUN_MIN 64u
-/* If a key that is sent to etcd has a lease that has already ended in decree, etcd gets the lease
- * with this TTL. */
-#define STAND_IN_SECONDS 60
 /* Members of the release 0.3.0 delay each write by at most this time. */
 #define DELAY_MS_MAX 512u
 /* decree's writers stay slowed through errors for this long after etcd's last progress. An error
@@ -88,31 +83,6 @@
 #define AHEAD_KEPT_MS 300000u
 
 /* ---- the changes of some revisions ---- */
-
-struct portion {
-    /* A portion holds the changes of the revisions from `first` to `last`. `last` is lowered if the
-     * portion ends early. */
-    int64_t first, last;
-    /* The changes are encoded as in change_bytes.h. The first one may belong to the revision before
-     * `first`. add_guards() compares its key to check that etcd has reached that revision, so its
-     * value is left out. */
-    struct byte_buffer bytes;
-    struct kv_walk walk;
-    int64_t main;
-    /* main_at is the offset in `bytes` at which the revision `main` starts. key_at and key_size
-     * locate the key of its last deletion. */
-    size_t main_at, key_at, key_size;
-    /* This counts the deletions of the last revision that did not fit into `bytes`. */
-    uint64_t skipped;
-    /* This is the key of the last skipped deletion. */
-    struct byte_buffer last_key;
-    bool is_pinned, has_place, is_over, is_abandoned, is_spoiled, is_lost, is_too_large;
-
-    struct kv_change *changes;
-    size_t count, room;
-    struct lease_rows leases; /* the leases of the changes, with the TTLs that etcd is to have */
-    struct arena arena;
-};
 
 static void portion_append(struct portion *portion, const struct kv_change *change)
 {
@@ -222,92 +192,6 @@ static bool portion_read(struct mover *mover, struct portion *portion)
             !kv_change_read(&reader, &portion->changes[portion->count++]))
             return mover_fail_memory(mover);
     return true;
-}
-
-/* ---- leases ---- */
-
-static void look_at_times(void *argument, const struct member_view *view)
-{
-    struct lease_rows *rows = argument;
-    struct kv_lease lease;
-
-    for (size_t i = 0; i < rows->count; i++)
-        if (kv_lease(view->kv, rows->all[i].id, &lease))
-            rows->all[i].number = lease.granted;
-}
-
-static bool list_leases(struct mover *mover, struct portion *portion)
-{
-    for (size_t i = 0; i < portion->count; i++) {
-        const struct kv_pair *pair = &portion->changes[i].pair;
-        const struct lease_row *there;
-
-        if (pair->lease == 0 || pair->mod_revision < portion->first)
-            continue;
-        there = lease_rows_find(&mover->leases, pair->lease);
-        if (!lease_rows_add(&portion->leases, pair->lease,
-                            there != NULL ? there->number : STAND_IN_SECONDS))
-            return mover_fail_memory(mover);
-    }
-    lease_rows_sort(&portion->leases);
-    return portion->leases.count == 0 || mover_visit(mover, look_at_times, &portion->leases);
-}
-
-static bool grant_leases(struct mover *mover, struct portion *portion)
-{
-    struct lease_rows rows = {0};
-    bool is_done = list_leases(mover, portion);
-
-    for (size_t i = 0; is_done && i < portion->leases.count; i++) {
-        const struct lease_row *row = &portion->leases.all[i];
-
-        if (lease_rows_find(&mover->leases, row->id) == NULL)
-            is_done = lease_rows_add(&rows, row->id, row->number) || mover_fail_memory(mover);
-    }
-    is_done = is_done && mover_call_for_leases(mover, LEASES_GRANT, &rows);
-    for (size_t i = 0; is_done && i < rows.count; i++)
-        is_done = lease_rows_add(&mover->leases, rows.all[i].id, rows.all[i].number) ||
-                  mover_fail_memory(mover);
-    if (rows.count > 0)
-        lease_rows_sort(&mover->leases);
-    lease_rows_release(&rows);
-    return is_done;
-}
-
-/* Returns true if one of the changes from `at` to `end` has a lease with a shorter TTL in etcd. */
-static bool has_short_lease(const struct mover *mover, const struct portion *portion, size_t at,
-                            size_t end)
-{
-    for (; at < end; at++) {
-        const struct lease_row *row = lease_rows_find(&portion->leases,
-                                                      portion->changes[at].pair.lease);
-
-        if (row != NULL && mover_lease_is_short(mover, row))
-            return true;
-    }
-    return false;
-}
-
-/* Corrects the TTLs of these changes' leases. The history does not show when an id was granted
- * again, so each revision with that lease may be the last before which it has no keys. etcd must be
- * at the previous revision. */
-static bool correct_leases(struct mover *mover, const struct portion *portion, size_t at,
-                           size_t end)
-{
-    struct lease_rows rows = {0};
-    bool is_done = true;
-
-    for (; is_done && at < end; at++) {
-        const struct lease_row *row = lease_rows_find(&portion->leases,
-                                                      portion->changes[at].pair.lease);
-
-        if (row != NULL)
-            is_done = lease_rows_add(&rows, row->id, row->number) || mover_fail_memory(mover);
-    }
-    lease_rows_sort(&rows);
-    is_done = is_done && mover_correct_leases(mover, &rows);
-    lease_rows_release(&rows);
-    return is_done;
 }
 
 /* ---- txns ---- */
@@ -728,9 +612,9 @@ static size_t make_window(struct mover *mover, struct portion *portion, size_t a
                 : count > 0 && (load.ops > FLAT_OPS_MAX || load.bytes > WINDOW_BYTES ||
                                 !shows_its_revision(start, first - 1)))
             break;
-        if (count > 0 && has_short_lease(mover, portion, at, end))
+        if (count > 0 && replay_has_short_lease(mover, portion, at, end))
             break;
-        if (count == 0 && !correct_leases(mover, portion, at, end))
+        if (count == 0 && !replay_correct_leases(mover, portion, at, end))
             return 0;
         txns[count] = (struct revision_txn){.changes = first,
                                             .count = end - at,
@@ -877,7 +761,7 @@ bool replay_up_to(struct mover *mover, int64_t revision)
         struct portion portion = {.first = mover->work.position + 1, .last = revision};
 
         arena_init(&portion.arena, SIZE_MAX / 2);
-        is_fine = portion_read(mover, &portion) && grant_leases(mover, &portion) &&
+        is_fine = portion_read(mover, &portion) && replay_grant_leases(mover, &portion) &&
                   send_portion(mover, &portion);
         arena_release(&portion.arena);
         byte_buffer_release(&portion.bytes);
