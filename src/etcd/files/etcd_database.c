@@ -291,10 +291,8 @@ static int change_auth(struct reading *reading, struct command_auth change)
     return DECREE_TOO_LARGE;
 }
 
-/* Returns the permission's access, joined with that of an earlier entry for the same range. etcd
- * may list a range twice, and then allows what either entry allows. Its list is sorted by key, so
- * the earlier entry is among the last ones of the role. */
-static enum auth_access joined_access(const struct kv *kv, const struct command_auth *change)
+/* etcd's list is sorted by key, so the earlier entry is among the last ones of the role. */
+enum auth_access etcd_database_joined_access(const struct kv *kv, const struct command_auth *change)
 {
     const struct auth_permission *wanted = &change->permission;
     struct kv_role role;
@@ -326,7 +324,7 @@ static int take_permission(struct reading *reading, struct kv_bytes role, struct
         return 0;
     change.permission = (struct auth_permission){(enum auth_access)(read.type + 1), read.key,
                                                  read.end};
-    change.permission.access = joined_access(reading->kv, &change);
+    change.permission.access = etcd_database_joined_access(reading->kv, &change);
     return change_auth(reading, change);
 }
 

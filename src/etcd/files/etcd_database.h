@@ -95,4 +95,10 @@ struct etcd_database_options { /* all may be zero */
 int etcd_database_read(struct bolt_file file, const struct etcd_database_options *options,
                        struct etcd_database *database, struct kv *kv);
 
+/* Returns the access of a permission that etcd lists for a role, joined with that of an earlier
+ * entry for the same range. etcd may list a range twice, and then allows what either entry allows.
+ * The store must have got the role's earlier entries in etcd's order, or be NULL. */
+enum auth_access etcd_database_joined_access(const struct kv *kv,
+                                             const struct command_auth *change);
+
 #endif

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base64.h"
-#include "index_leaf.h"
+#include "etcd_database.h"
 #include "kv_auth.h"
 #include "kv_build.h"
 
@@ -47,25 +47,6 @@ bool remote_users_is_lock(const char *role, uint64_t *ret_identity)
     return true;
 }
 
-/* Returns the access that a role has to the range of its entry `at`. etcd may list a range twice,
- * and then allows what either entry allows. Its list is sorted by key. */
-static enum auth_access access_at(const Etcdserverpb__AuthRoleGetResponse *role, size_t at)
-{
-    const Authpb__Permission *entry = role->perm[at];
-
-    while (at-- > 0) {
-        const Authpb__Permission *earlier = role->perm[at];
-
-        if (key_compare(remote_kv_bytes(earlier->key), remote_kv_bytes(entry->key)) != 0)
-            break;
-        if (earlier->permtype != entry->permtype &&
-            key_compare(remote_kv_bytes(earlier->range_end), remote_kv_bytes(entry->range_end)) ==
-                0)
-            return AUTH_READ_WRITE;
-    }
-    return (enum auth_access)((unsigned)entry->permtype % 3 + 1);
-}
-
 static bool take_role(struct remote *remote, struct kv *kv, const char *name,
                       const Etcdserverpb__AuthRoleGetResponse *role)
 {
@@ -82,9 +63,10 @@ static bool take_role(struct remote *remote, struct kv *kv, const char *name,
     for (size_t i = 0; is_taken && i < role->n_perm && strcmp(name, "root") != 0; i++) {
         const Authpb__Permission *permission = role->perm[i];
 
-        change.permission = (struct auth_permission){access_at(role, i),
-                                                     remote_kv_bytes(permission->key),
-                                                     remote_kv_bytes(permission->range_end)};
+        change.permission = (struct auth_permission){
+            (enum auth_access)((unsigned)permission->permtype % 3 + 1),
+            remote_kv_bytes(permission->key), remote_kv_bytes(permission->range_end)};
+        change.permission.access = etcd_database_joined_access(kv, &change);
         is_taken = build(remote, kv, change);
     }
     return is_taken;
