@@ -808,37 +808,75 @@ static void a_lease_that_was_granted_again_returns_with_its_new_time(void **stat
     }
 }
 
+/* Lets decree serve beside an etcd that has made a revision of its own, and that may count as
+ * replaced. */
+static void open_world_with_stray_revision(bool is_replaced)
+{
+    struct command step = {
+        .op = COMMAND_EXTENSION, .caller.kind = CALLER_SERVER, .u.extension.kind = MIGRATION_NOTE};
+    Decree__V1__MigrationProgress *note;
+    uint8_t bytes[256];
+
+    open_world_with_old_etcd();
+    move_run_until(&world, true);
+    end_a_lease_in_etcd();
+    note = note_of_a_new_leader();
+    /* An etcd with a shorter log than the noted one counts as another etcd. */
+    note->fenced_index += is_replaced ? 100000 : 0;
+    step.u.extension.attempt = kv_migration(world.decree)->attempt;
+    step.u.extension.data = (struct kv_bytes){bytes, protobuf_c_message_pack(&note->base, bytes)};
+    remote_free(note);
+    assert_int_equal(move_apply(&world, world.decree, &step), KV_OK);
+}
+
+static void step_as_leader(struct move_actor *actor, bool is_new)
+{
+    if (is_new) {
+        move_actor_release(actor);
+        move_restart(&world);
+        move_actor_init(&world, actor);
+    }
+    assert_true(mover_step(actor->mover));
+}
+
+static Decree__V1__MigrationProgress *present_note(void)
+{
+    struct kv_bytes note = kv_migration(world.decree)->note;
+
+    return decree__v1__migration_progress__unpack(NULL, note.size, note.data);
+}
+
 static void a_cancelled_return_forgets_nothing_about_etcd(void **state)
 {
     (void)state;
-    for (unsigned is_replaced = 0; is_replaced < 2; is_replaced++) {
+    for (unsigned i = 0; i < 8; i++) {
+        bool is_replaced = (i & 1) != 0, changes_leader = (i & 2) != 0, is_repeated = (i & 4) != 0;
         Decree__V1__MigrationProgress *note;
-        struct command step = {.op = COMMAND_EXTENSION,
-                               .caller.kind = CALLER_SERVER,
-                               .u.extension.kind = MIGRATION_NOTE};
         struct move_actor actor;
-        uint8_t bytes[256];
 
-        open_world_with_old_etcd();
-        move_run_until(&world, true);
-        end_a_lease_in_etcd();
-        note = note_of_a_new_leader();
-        /* An etcd with a shorter log than the noted one counts as another etcd. */
-        note->fenced_index += is_replaced * 100000;
-        step.u.extension.attempt = kv_migration(world.decree)->attempt;
-        step.u.extension.data = (struct kv_bytes){bytes,
-                                                  protobuf_c_message_pack(&note->base, bytes)};
-        remote_free(note);
-        assert_int_equal(move_apply(&world, world.decree, &step), KV_OK);
+        open_world_with_stray_revision(is_replaced);
         move_actor_init(&world, &actor);
         assert_true(mover_step(actor.mover));
-        world.has_new_access = true;
-        assert_true(move_order(&world, MIGRATION_BACK) == KV_OK && mover_step(actor.mover));
-        assert_true(move_order(&world, MIGRATION_CANCEL) == KV_OK && mover_step(actor.mover));
+        world.is_etcd_lost = true;
+        for (unsigned orders = 0; orders <= is_repeated; orders++) {
+            world.has_new_access = orders == is_repeated;
+            assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+            step_as_leader(&actor, changes_leader);
+            step_as_leader(&actor, false);
+        }
+        /* Meanwhile the status is that of the way back, which may lead to another etcd. */
+        note = present_note();
+        assert_true(note->trouble[0] != '\0' && note->stray_revisions == 0 &&
+                    note->equal_revision == 0 && !note->etcd_is_replaced);
+        remote_free(note);
+        world.is_etcd_lost = false;
+        assert_int_equal(move_order(&world, MIGRATION_CANCEL), KV_OK);
+        step_as_leader(&actor, changes_leader);
         move_actor_release(&actor);
         note = note_of_a_new_leader();
         assert_int_equal(note->stray_revisions, 1);
         assert_int_equal(note->etcd_is_replaced, is_replaced);
+        assert_string_equal(note->trouble, "");
         remote_free(note);
         close_world();
     }

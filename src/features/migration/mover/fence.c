@@ -276,33 +276,15 @@ static bool guard(struct mover *mover)
     return holds || mover_fail(mover, MOVER_TRIES_AGAIN, "etcd does not obey its fence; stop etcd");
 }
 
-/* Loads what is known about etcd from the store's note, or writes that note again if a way back has
- * erased it. */
-static bool resume_guard(struct mover *mover)
-{
-    if (!mover_visit(mover, look_at_note, &mover->progress))
-        return false;
-    if (mover->progress.fenced_revision != 0 || mover->guarded.fenced_revision == 0) {
-        mover->guarded = mover->progress;
-        return true;
-    }
-    mover->progress = mover->guarded;
-    mover->noted_ms = mover->noted_sum = 0;
-    return mover_note(mover, "");
-}
-
 bool fence_guard(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
-    bool is_fine;
 
-    if (work->guarded_ms == 0 && !resume_guard(mover))
+    if (work->guarded_ms == 0 && !mover_visit(mover, look_at_note, &mover->progress))
         return false;
     if (mover->progress.etcd_is_replaced ||
         (work->guarded_ms != 0 && mover_now_ms(mover) < work->guarded_ms + GUARD_MS))
         return true;
     work->guarded_ms = mover_now_ms(mover);
-    is_fine = guard(mover);
-    mover->guarded = mover->progress;
-    return is_fine && mover_note(mover, "");
+    return guard(mover) && mover_note(mover, "");
 }

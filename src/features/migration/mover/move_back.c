@@ -190,10 +190,8 @@ static bool touch(struct mover *mover, bool is_fenced)
         return mover_fail_remote(mover);
     if (!is_fenced)
         passwords_revision = mover->remote.minor >= 5 ? 0 : mark - 1;
-    if (!return_users_can_travel(mover, passwords_revision))
-        return false;
-    mover->guarded.fenced_revision = 0;
-    return mover_propose(mover, MIGRATION_TOUCH,
+    return return_users_can_travel(mover, passwords_revision) &&
+           mover_propose(mover, MIGRATION_TOUCH,
                          is_enabled ? MIGRATION_HAD_USERS : MIGRATION_WAS_OPEN, passwords_revision,
                          mover->remote.cluster_id, (struct kv_bytes){0});
 }

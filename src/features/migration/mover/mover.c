@@ -188,22 +188,12 @@ static void report_trouble(struct mover *mover)
     }
 }
 
-/* Returns true while mover->guarded can be trusted. Another leader, or another phase of the
- * migration, may change etcd without updating that copy. */
-static bool guard_stays_valid(const struct mover *mover)
-{
-    return (mover->view.leads || !mover->view.has_leader) &&
-           (mover->state.phase == MIGRATION_SERVING || mover->state.phase == MIGRATION_RETURNING);
-}
-
 bool mover_step(struct mover *mover)
 {
     if (!mover_look(mover))
         return false;
     if (mover->state.attempt != mover->attempt || (mover->view.has_leader && !mover->view.leads))
         forget_work(mover);
-    if (!guard_stays_valid(mover))
-        mover->guarded.fenced_revision = 0;
     mover->attempt = mover->state.attempt;
     mover->verdict = MOVER_TRIES_AGAIN;
     mover->trouble[0] = '\0';

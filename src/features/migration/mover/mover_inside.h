@@ -179,10 +179,6 @@ struct mover {
     enum mover_verdict verdict;
     char trouble[MOVER_TEXT_BYTES];
     Decree__V1__MigrationProgress progress;
-    /* This is `progress` as fence_guard() has last left it. The order BACK erases the store's note,
-     * and the guard needs it again if that order ends before it has changed any etcd. The copy is
-     * void if its fenced_revision is 0. */
-    Decree__V1__MigrationProgress guarded;
     uint64_t noted_ms, noted_sum, logged_sum;
 };
 

@@ -15,6 +15,8 @@
 
 /* This is the protobuf tag of the field fenced_revision in a MigrationProgress. */
 #define FENCED_REVISION_TAG (11u << 3)
+/* This is the protobuf tag of the field that holds a former note; see migration.h. */
+#define FORMER_NOTE_TAG (21u << 3 | 2u)
 
 /* For each phase, this lists the phases from which MIGRATION_ENTER may lead to it. Some phases list
  * themselves, because a new mover first enters the present phase again. */
@@ -102,6 +104,43 @@ static void begin_attempt(struct kv *kv, enum migration_phase phase)
     state_of(kv)->delay_ms = 0;
     if (!is_in(kv, TAKES_COPIES))
         state_of(kv)->wants_cut_over = false;
+}
+
+/* ---- the note ---- */
+
+/* Returns true while calling off the way back leads to the former etcd, in its former state. */
+static bool keeps_former_note(const struct kv *kv)
+{
+    return is_in(kv, PHASE(RETURNING)) && kv_migration(kv)->touch == MIGRATION_UNTOUCHED;
+}
+
+static struct kv_bytes former_note(const struct kv *kv)
+{
+    struct kv_bytes note = kv_migration(kv)->note, former;
+    struct reader reader;
+
+    reader_init(&reader, note.data, note.size);
+    if (!keeps_former_note(kv) || note.size == 0 || read_varint(&reader) != FORMER_NOTE_TAG)
+        return (struct kv_bytes){0};
+    former = read_sized_bytes(&reader);
+    return reader.failed ? (struct kv_bytes){0} : former;
+}
+
+/* Both arguments may be parts of the present note. */
+static void set_note(struct kv *kv, struct kv_bytes former, struct kv_bytes progress)
+{
+    size_t room = 2 * VARINT_BYTES_MAX + former.size + progress.size;
+    uint8_t *note = allocator_new(&kv->allocator, room);
+    struct writer writer;
+
+    writer_init(&writer, note, room);
+    if (former.size > 0) {
+        write_varint(&writer, FORMER_NOTE_TAG);
+        write_sized_bytes(&writer, former);
+    }
+    write_bytes(&writer, progress.data, progress.size);
+    set_bytes(kv, &state_of(kv)->note, (struct kv_bytes){note, (size_t)(writer.at - note)});
+    allocator_free(&kv->allocator, note, room);
 }
 
 /* ---- orders ---- */
@@ -192,7 +231,8 @@ static enum kv_error order_back(struct kv *kv, const struct command_extension *o
         set_bytes(kv, &migration->source, order->data);
     if (migration->holds == 0)
         hold_history(kv, kv->forgotten);
-    set_bytes(kv, &migration->note, (struct kv_bytes){0});
+    set_note(kv, is_in(kv, PHASE(SERVING)) ? migration->note : former_note(kv),
+             (struct kv_bytes){0});
     begin_attempt(kv, MIGRATION_RETURNING);
     return KV_OK;
 }
@@ -200,7 +240,7 @@ static enum kv_error order_back(struct kv *kv, const struct command_extension *o
 /* Calls off the migration back to etcd. If etcd may have been changed, the phase RECALLING makes it
  * refuse writes again. Otherwise the store simply goes on serving, and forgets any new addresses
  * that the operator has given with the order BACK. They may belong to an unrelated cluster, whose
- * writes must not be blocked. */
+ * writes must not be blocked. The note is again what it was before that order. */
 static void begin_recall(struct kv *kv)
 {
     struct migration *migration = state_of(kv);
@@ -214,7 +254,7 @@ static void begin_recall(struct kv *kv)
         migration->source_id = migration->former_id;
         end_trial(kv);
     }
-    set_bytes(kv, &migration->note, (struct kv_bytes){0});
+    set_bytes(kv, &migration->note, former_note(kv));
     if (migration->source.size == 0)
         release_history(kv);
     begin_attempt(kv, migration->source.size > 0 ? MIGRATION_SERVING : MIGRATION_NONE);
@@ -430,7 +470,7 @@ static enum kv_error apply_step(struct kv *kv, const struct command_extension *s
         state_of(kv)->delay_ms = step->numbers[0] != 0;
         return KV_OK;
     case MIGRATION_NOTE:
-        set_bytes(kv, &state_of(kv)->note, step->data);
+        set_note(kv, former_note(kv), step->data);
         return KV_OK;
     case MIGRATION_FOLLOW:
     case MIGRATION_CUT_OVER:
