@@ -780,8 +780,9 @@ static void write_before_the_move(struct command command)
 static void a_lease_that_was_granted_again_returns_with_its_new_time(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < 8; i++) {
+    for (unsigned i = 0; i < 16; i++) {
         bool had_key = (i & 1) != 0, has_key = (i & 2) != 0, is_under_way = (i & 4) != 0;
+        uint64_t seconds = (i & 8) != 0 ? 50 : 600;
         struct move_actor actor;
         struct kv_lease lease;
 
@@ -797,15 +798,62 @@ static void a_lease_that_was_granted_again_returns_with_its_new_time(void **stat
             write_to_decree(
                 (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("more"), .lease = 99}});
         write_to_decree((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
-        grant_with_key(write_to_decree, 600, has_key);
+        grant_with_key(write_to_decree, seconds, has_key);
         for (unsigned steps = 0; move_phase(&world) != MIGRATION_PASSING; steps++)
             assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
         move_actor_release(&actor);
         assert_true(kv_lease(world.backend.kv, 99, &lease));
-        assert_int_equal(lease.granted, 600);
+        assert_int_equal(lease.granted, seconds);
         move_check_one_side_has_all(&world);
         close_world();
     }
+}
+
+/* Returns the calls that the way back needs for a queue of keys under one lease. Afterwards the
+ * lease's id is granted again, for this time. */
+static unsigned calls_for_a_queue(uint64_t seconds)
+{
+    enum { LENGTH = 500 };
+    struct kv_lease lease;
+    unsigned calls;
+    char key[8];
+
+    open_world(MOVE_FAULT_NONE, 0);
+    world.is_quiet = true;
+    grant_with_key(write_before_the_move, 100, false);
+    write_before_the_move(
+        (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("q0000"), .lease = 99}});
+    move_run_until(&world, true);
+    for (unsigned i = 1; i < 3 * LENGTH; i++) {
+        (void)snprintf(key, sizeof(key), "q%04u", i);
+        write_to_decree(
+            (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT(key), .lease = 99}});
+        if (i < LENGTH)
+            continue;
+        (void)snprintf(key, sizeof(key), "q%04u", i - LENGTH);
+        write_to_decree(
+            (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = TEXT(key)});
+    }
+    write_to_decree((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+    grant_with_key(write_to_decree, seconds, true);
+    calls = world.calls;
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_run_until(&world, false);
+    calls = world.calls - calls;
+    assert_true(kv_lease(world.backend.kv, 99, &lease));
+    assert_int_equal(lease.granted, seconds);
+    move_check_one_side_has_all(&world);
+    close_world();
+    return calls;
+}
+
+static void a_lease_with_many_keys_and_another_time_costs_few_calls(void **state)
+{
+    unsigned usual = calls_for_a_queue(100);
+
+    (void)state;
+    assert_in_range(calls_for_a_queue(600), 0, usual + 40);
+    assert_in_range(calls_for_a_queue(50), 0, usual + 40);
 }
 
 /* Lets decree serve beside an etcd that has made a revision of its own, and that may count as
@@ -887,6 +935,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lease_that_was_granted_again_returns_with_its_new_time),
+        cmocka_unit_test(a_lease_with_many_keys_and_another_time_costs_few_calls),
         cmocka_unit_test(a_cancelled_return_forgets_nothing_about_etcd),
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
         cmocka_unit_test(a_change_that_passes_the_lock_is_copied_or_reported),

@@ -10,7 +10,7 @@
 
 #include "move_world.h"
 
-enum { LONG_LEASE = 100, SHORT_LEASE };
+enum { LONG_LEASE = 100, SHORT_LEASE, OTHER_LEASE };
 
 static struct move_world world;
 static struct move_actor actor;
@@ -65,6 +65,98 @@ static void a_lease_in_a_fenced_etcd_is_renewed_after_a_quarter_of_its_time(void
     assert_int_equal(count_renewals(SHORT_LEASE, 35), 4);
     assert_int_equal(count_renewals(LONG_LEASE, 60), 0);
     assert_int_equal(count_renewals(LONG_LEASE, 10), 1);
+}
+
+static void apply_to_decree(struct command command)
+{
+    assert_int_equal(move_apply(&world, world.decree, &command), KV_OK);
+}
+
+static int64_t time_in_etcd(int64_t id)
+{
+    struct kv_lease lease;
+
+    return kv_lease(world.backend.kv, id, &lease) ? lease.granted : 0;
+}
+
+/* Deleting these keys is too much for a txn, so the way back does that by revoking their lease. */
+static void put_long_keys(void)
+{
+    static uint8_t key[10000];
+
+    for (unsigned i = 0; i < 130; i++) {
+        key[0] = (uint8_t)(1 + i);
+        apply_to_decree((struct command){
+            .op = COMMAND_PUT, .u.put = {.key = {key, sizeof(key)}, .lease = LONG_LEASE}});
+    }
+}
+
+/* Lets the way back give etcd the long lease again, with a tenth of its time. The tending member
+ * has planned by the old time, and does not look meanwhile. With is_missed, etcd lacks the lease
+ * for one round. The leader dies in the pause, and the lease ends in decree. */
+static void shorten_unnoticed(bool is_missed, bool has_long_keys)
+{
+    const struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = LONG_LEASE};
+    struct move_actor leader;
+
+    grant_in_etcd(LONG_LEASE, 400);
+    grant_in_etcd(OTHER_LEASE, 400);
+    move_run_until(&world, true);
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    assert_int_equal(count_renewals(LONG_LEASE, 1), 1);
+    move_actor_init(&world, &leader);
+    if (has_long_keys)
+        put_long_keys();
+    apply_to_decree(revoke);
+    for (unsigned steps = 0; is_missed && time_in_etcd(LONG_LEASE) != 0; steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(leader.mover));
+    apply_to_decree((struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {LONG_LEASE, 40}});
+    apply_to_decree(
+        (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("held"), .lease = LONG_LEASE}});
+    world.fault = MOVE_FAULT_KILL;
+    world.fault_phase = MIGRATION_CLOSED;
+    world.fault_at = world.calls + 1;
+    for (unsigned steps = 0; mover_step(leader.mover); steps++)
+        assert_in_range(steps, 0, MOVE_STEPS_MAX);
+    move_actor_release(&leader);
+    move_actor_init(&world, &leader);
+    assert_true(mover_step(leader.mover) && move_phase(&world) == MIGRATION_RETURNING);
+    move_actor_release(&leader);
+    apply_to_decree(revoke);
+    assert_int_equal(time_in_etcd(LONG_LEASE), 40);
+    world.is_renewed[OTHER_LEASE] = false;
+}
+
+static void a_lease_that_the_way_back_shortens_is_renewed_sooner(void **state)
+{
+    (void)state;
+    shorten_unnoticed(false, false);
+    assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
+    assert_false(world.is_renewed[OTHER_LEASE]);
+}
+
+static void a_lease_that_comes_back_between_two_lists_is_renewed_sooner(void **state)
+{
+    (void)state;
+    shorten_unnoticed(true, false);
+    assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
+    assert_false(world.is_renewed[OTHER_LEASE]);
+}
+
+static void a_lease_that_comes_back_after_a_large_deletion_is_renewed_sooner(void **state)
+{
+    (void)state;
+    shorten_unnoticed(true, true);
+    assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
+}
+
+static void a_new_access_hides_no_shortened_lease(void **state)
+{
+    (void)state;
+    shorten_unnoticed(false, false);
+    world.has_new_access = true;
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
 }
 
 /* An etcd without the fence may be a new one at the same addresses. */
@@ -186,6 +278,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_lease_in_a_fenced_etcd_is_renewed_after_a_quarter_of_its_time),
+        TEST(a_lease_that_the_way_back_shortens_is_renewed_sooner),
+        TEST(a_lease_that_comes_back_between_two_lists_is_renewed_sooner),
+        TEST(a_lease_that_comes_back_after_a_large_deletion_is_renewed_sooner),
+        TEST(a_new_access_hides_no_shortened_lease),
         TEST(leases_are_left_alone_in_an_etcd_without_the_fence),
         TEST(leases_are_left_to_their_clients_while_etcd_serves),
         TEST(a_hand_over_that_is_taken_back_owes_no_renewals),

@@ -123,8 +123,7 @@ static bool find_position(struct mover *mover)
     /* Somebody else may have written etcd's last revisions, so the hashes must be compared again. */
     work->is_proven = false;
     work->knows_position = true;
-    return mover_list_leases_of_etcd(mover, &mover->leases) &&
-           mover_call_for_leases(mover, LEASES_ASK, &mover->leases);
+    return replay_find_leases(mover);
 }
 
 /* ---- unfencing ---- */
@@ -240,24 +239,7 @@ static bool compact_etcd(struct mover *mover, int64_t revision)
     return true;
 }
 
-static bool call_for_missing(struct mover *mover, enum lease_action action,
-                             const struct lease_rows *one, const struct lease_rows *other)
-{
-    struct lease_rows rows = {0};
-    bool is_done = true;
-
-    for (size_t i = 0; is_done && i < one->count; i++)
-        if (lease_rows_find(other, one->all[i].id) == NULL)
-            is_done = lease_rows_add(&rows, one->all[i].id, one->all[i].number) ||
-                      mover_fail_memory(mover);
-    is_done = is_done && mover_call_for_leases(mover, action, &rows);
-    lease_rows_release(&rows);
-    return is_done;
-}
-
-/* Brings etcd up to the store's present revision, and makes its leases match the store's.
- * Revoking a lease that the store lacks deletes no keys in etcd, because at this revision etcd
- * has the same keys as the store. */
+/* Brings etcd up to the store's present revision, and makes its leases match the store's. */
 static bool run_round(struct mover *mover)
 {
     struct lease_rows here = {0};
@@ -267,19 +249,9 @@ static bool run_round(struct mover *mover)
                    (remote_revision(&mover->remote, &reached) || mover_fail_remote(mover)) &&
                    (reached == revision ||
                     mover_fail(mover, MOVER_TRIES_AGAIN, "etcd is further than expected")) &&
-                   mover_relist_leases(mover) && mover_correct_leases(mover, &here) &&
-                   call_for_missing(mover, LEASES_REVOKE, &mover->leases, &here) &&
-                   call_for_missing(mover, LEASES_GRANT, &here, &mover->leases) &&
-                   compact_etcd(mover, mover->compacted);
+                   replay_match_leases(mover, &here) && compact_etcd(mover, mover->compacted);
 
-    for (size_t i = 0; i < here.count; i++) {
-        const struct lease_row *there = lease_rows_find(&mover->leases, here.all[i].id);
-
-        if (there != NULL)
-            here.all[i] = *there;
-    }
-    lease_rows_release(&mover->leases);
-    mover->leases = here;
+    lease_rows_release(&here);
     mover->progress.etcd_revision = mover->work.position;
     return is_done;
 }

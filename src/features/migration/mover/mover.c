@@ -58,6 +58,8 @@ void mover_free(struct mover *mover)
     byte_buffer_release(&mover->batch);
     lease_rows_release(&mover->leases);
     lease_rows_release(&mover->named_leases);
+    lease_rows_release(&mover->busy_leases);
+    lease_rows_release(&mover->revoked_leases);
     free(mover);
 }
 
@@ -208,6 +210,30 @@ bool mover_step(struct mover *mover)
 
 /* ---- keeping etcd's leases alive, and lifting obsolete fences ---- */
 
+/* Makes those leases due at once that the way back may have granted again with another TTL; see
+ * announce_grants(). Their next renewal shows the new TTL. If an order has erased the note, that
+ * may be any lease. */
+static void look_at_regrants(void *argument, const struct member_view *view)
+{
+    const struct migration *state = kv_migration(view->kv);
+    Decree__V1__MigrationProgress *note = decree__v1__migration_progress__unpack(
+        NULL, state->note.size, state->note.data);
+    Decree__V1__MigrationProgress erased = {
+        .regrant_mark = UINT64_MAX, .lowest_regranted = INT64_MIN, .highest_regranted = INT64_MAX};
+    const Decree__V1__MigrationProgress *news =
+        state->note.size == 0 && state->touch != MIGRATION_UNTOUCHED ? &erased : note;
+    struct mover *mover = argument;
+
+    if (news != NULL && news->regrant_mark != mover->regrant_mark) {
+        mover->regrant_mark = news->regrant_mark;
+        for (size_t i = 0; i < mover->leases.count; i++)
+            if (mover->leases.all[i].id >= news->lowest_regranted &&
+                mover->leases.all[i].id <= news->highest_regranted)
+                mover->leases.all[i].number = 0;
+    }
+    remote_free(note);
+}
+
 /* Renews those of etcd's leases for which a quarter of the TTL has passed since the last
  * renewal. */
 static void renew_due_leases(struct mover *mover)
@@ -253,7 +279,8 @@ static void keep_leases(struct mover *mover, bool needs_fence)
         }
         mover->listed_ms = mover_now_ms(mover);
     }
-    renew_due_leases(mover);
+    if (mover_visit(mover, look_at_regrants, mover))
+        renew_due_leases(mover);
     if (!mover->remote.is_connected)
         mover->listed_ms = 0;
     mover_rest(mover, TEND_MS);

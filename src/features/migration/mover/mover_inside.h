@@ -50,7 +50,8 @@ enum mover_verdict {
 
 struct lease_row {
     int64_t id;
-    /* This is the lease's TTL in seconds, or in mover_tend() the time of its next renewal. */
+    /* This is the lease's TTL in seconds, unless the owner of the list says otherwise. In
+     * mover_tend() it is the time of the next renewal. */
     int64_t number;
 };
 
@@ -171,6 +172,12 @@ struct mover {
      * the TTL in etcd, or 0 if that is unknown. */
     struct lease_rows leases;
     struct lease_rows named_leases; /* the leases that the changes in `batch` refer to */
+    /* On the way back, these leases have a wrong TTL in etcd, but cannot be granted again yet. Each
+     * row has the mover_key_sum() of a key that the lease still has there. */
+    struct lease_rows busy_leases;
+    /* The way back has recently revoked these leases in etcd. Each row has the time of that. */
+    struct lease_rows revoked_leases;
+    uint64_t regrant_mark; /* mover_tend() has last seen this value in the leader's note. */
     /* These are the times when mover_tend() last listed etcd's leases, last saw that decree has a
      * leader, and first saw the present value of state.attempt, which rises with each change of
      * phase. */
@@ -281,18 +288,15 @@ enum lease_action {
     LEASES_ASK,   /* Stores each lease's TTL in its row, without renewing the lease. */
     /* Stores each lease's remaining seconds in its row, or INT64_MAX if etcd has no such lease. */
     LEASES_ASK_LEFT,
-    LEASES_COUNT_KEYS /* Stores the number of each lease's keys in its row. */
+    LEASES_COUNT_KEYS, /* Stores the number of each lease's keys in its row. */
+    /* Stores the mover_key_sum() of one of each lease's keys in its row, or 0 if it has none. The
+     * key is from the middle of etcd's list, so a queue or a stack does not delete it soon. */
+    LEASES_PICK_KEY
 };
 
-bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows);
+int64_t mover_key_sum(struct kv_bytes key); /* never 0 */
 
-/* Returns true if mover->leases has the row's lease with a shorter TTL. A client can cause that by
- * granting an id again. A longer TTL stays: it may be etcd's minimum, and a shortened lease could
- * end before the renewal that another member has planned. */
-bool mover_lease_is_short(const struct mover *mover, const struct lease_row *row);
-/* Gives such leases in etcd the TTLs of `wanted`. Only a revocation and a new grant can do that, so
- * a lease stays as it is while it has keys. */
-bool mover_correct_leases(struct mover *mover, const struct lease_rows *wanted);
+bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows);
 
 /* ---- fence.c ---- */
 
@@ -355,6 +359,12 @@ bool move_back_renew_the_rest(struct mover *mover);
  * etcd's own speed is known. */
 bool replay_limit_ahead(struct mover *mover);
 bool replay_up_to(struct mover *mover, int64_t revision);
+
+/* Reads etcd's leases and their TTLs into mover->leases, and forgets what was known of their keys. */
+bool replay_find_leases(struct mover *mover);
+/* Gives etcd exactly the leases of `here`, with their TTLs. etcd must be at the revision at which
+ * the store had these leases. Revoking another lease then deletes no keys. */
+bool replay_match_leases(struct mover *mover, const struct lease_rows *here);
 
 enum users_goal { USERS_LOCKED = 1, USERS_OPEN, USERS_AS_BEFORE };
 

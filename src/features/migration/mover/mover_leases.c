@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "array.h"
+#include "checksum.h"
 #include "mover_inside.h"
 
 static int row_order(const void *one, const void *other)
@@ -134,8 +135,13 @@ static void make_request(enum lease_action action, const struct lease_row *row,
     } else {
         etcdserverpb__lease_time_to_live_request__init(&request->question);
         request->question.id = row->id;
-        request->question.keys = action == LEASES_COUNT_KEYS;
+        request->question.keys = action == LEASES_COUNT_KEYS || action == LEASES_PICK_KEY;
     }
+}
+
+int64_t mover_key_sum(struct kv_bytes key)
+{
+    return (int64_t)(checksum(key.data, key.size, 0) >> 1 | 1);
 }
 
 static bool take_answer(enum lease_action action, const struct remote_call *call,
@@ -155,6 +161,10 @@ static bool take_answer(enum lease_action action, const struct remote_call *call
         row->number = time->grantedttl > 0 ? time->ttl : INT64_MAX;
     else if (action == LEASES_COUNT_KEYS)
         row->number = (int64_t)time->n_keys;
+    else if (action == LEASES_PICK_KEY)
+        row->number = time->n_keys > 0
+                          ? mover_key_sum(remote_kv_bytes(time->keys[time->n_keys / 2]))
+                          : 0;
     return true;
 }
 
@@ -191,33 +201,4 @@ bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct
         remote_release(calls, count);
     }
     return is_done || mover_fail_remote(mover);
-}
-
-bool mover_lease_is_short(const struct mover *mover, const struct lease_row *row)
-{
-    const struct lease_row *there = lease_rows_find(&mover->leases, row->id);
-
-    return there != NULL && there->number < row->number;
-}
-
-bool mover_correct_leases(struct mover *mover, const struct lease_rows *wanted)
-{
-    struct lease_rows rows = {0};
-    bool is_done = true;
-    size_t count = 0;
-
-    for (size_t i = 0; is_done && i < wanted->count; i++)
-        if (mover_lease_is_short(mover, &wanted->all[i]))
-            is_done = lease_rows_add(&rows, wanted->all[i].id, 0) || mover_fail_memory(mover);
-    is_done = is_done && mover_call_for_leases(mover, LEASES_COUNT_KEYS, &rows);
-    for (size_t i = 0; i < rows.count; i++)
-        if (rows.all[i].number == 0)
-            rows.all[count++] = *lease_rows_find(wanted, rows.all[i].id);
-    rows.count = count;
-    is_done = is_done && mover_call_for_leases(mover, LEASES_REVOKE, &rows) &&
-              mover_call_for_leases(mover, LEASES_GRANT, &rows);
-    for (size_t i = 0; is_done && i < rows.count; i++)
-        *lease_rows_find(&mover->leases, rows.all[i].id) = rows.all[i];
-    lease_rows_release(&rows);
-    return is_done;
 }

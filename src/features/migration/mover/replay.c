@@ -397,10 +397,12 @@ static bool make_revocation(struct mover *mover, struct revision_txn *txn)
         if ((uint64_t)row.number != txn->count)
             txn->revoke.id = 0;
     }
-    if (txn->revoke.id != 0)
+    if (txn->revoke.id != 0) {
         txn->request = &txn->revoke.base;
-    mover->work.is_proven = mover->work.is_proven && txn->revoke.id == 0;
-    return txn->revoke.id != 0 || txn->skipped == 0 ||
+        mover->work.is_proven = false;
+        return replay_note_revocation(mover, txn->revoke.id);
+    }
+    return txn->skipped == 0 ||
            mover_fail(mover, MOVER_GIVES_UP,
                       "the revision %" PRId64 " is too large for a txn of etcd" MOVER_RESTORE,
                       txn->changes[0].pair.mod_revision);
@@ -612,10 +614,11 @@ static size_t make_window(struct mover *mover, struct portion *portion, size_t a
                 : count > 0 && (load.ops > FLAT_OPS_MAX || load.bytes > WINDOW_BYTES ||
                                 !shows_its_revision(start, first - 1)))
             break;
-        if (count > 0 && replay_has_short_lease(mover, portion, at, end))
+        if (count > 0 && replay_may_correct_leases(mover, portion, at, end))
             break;
         if (count == 0 && !replay_correct_leases(mover, portion, at, end))
             return 0;
+        replay_note_changes(mover, portion, at, end);
         txns[count] = (struct revision_txn){.changes = first,
                                             .count = end - at,
                                             .before = at > 0 ? first - 1 : NULL,

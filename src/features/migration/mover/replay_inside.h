@@ -36,14 +36,22 @@ struct portion {
 /* Fills portion->leases, and grants those that etcd lacks. */
 bool replay_grant_leases(struct mover *mover, struct portion *portion);
 
-/* Returns true if one of the changes from `at` to `end` has a lease with a shorter TTL in etcd. */
-bool replay_has_short_lease(const struct mover *mover, const struct portion *portion, size_t at,
-                            size_t end);
+/* Notes that the next revision is made by revoking this lease in etcd. */
+bool replay_note_revocation(struct mover *mover, int64_t id);
 
-/* Corrects the TTLs of these changes' leases. The history does not show when an id was granted
- * again, so each revision with that lease may be the last before which it has no keys. etcd must be
- * at the previous revision. */
+/* The next three functions take the changes of one revision, from the index `at` to `end`. */
+
+/* Returns true if one of the changes has a lease with another TTL in etcd, and that lease may have
+ * no keys there. replay_correct_leases() must then run before the revision is sent. */
+bool replay_may_correct_leases(const struct mover *mover, const struct portion *portion, size_t at,
+                               size_t end);
+
+/* Corrects the TTLs of those of the changes' leases that have no keys in etcd. etcd must be at the
+ * previous revision. */
 bool replay_correct_leases(struct mover *mover, const struct portion *portion, size_t at,
                            size_t end);
+
+/* Notes that the changes may take keys from leases. Call it before each revision is sent. */
+void replay_note_changes(struct mover *mover, const struct portion *portion, size_t at, size_t end);
 
 #endif
