@@ -674,6 +674,7 @@ static void the_pause_of_the_way_back_counts_a_new_login(void **state)
     open_world(MOVE_FAULT_NONE, 0);
     move_add_users(&world);
     move_run_until(&world, true);
+    world.is_quiet = true; /* A login of the client would advance the clock too. */
     world.hash_ms = 300;
     world.longest_pause_ms = 0;
     move_run_until(&world, false);
@@ -809,6 +810,47 @@ static void a_lease_that_was_granted_again_returns_with_its_new_time(void **stat
     }
 }
 
+static void grant_again_in_etcd(void *owner)
+{
+    (void)owner;
+    write_before_the_move((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+    grant_with_key(write_before_the_move, 600, true);
+}
+
+/* etcd has too many leases to ask for all their times in the pause. One is granted again long
+ * before the cut-over, and another at its last moment. */
+static void a_lease_that_was_granted_again_arrives_with_its_new_time(void **state)
+{
+    struct move_actor actor;
+
+    (void)state;
+    open_world(MOVE_FAULT_OF_TEST, 1);
+    world.fault_phase = MIGRATION_FENCED;
+    world.after_fault = grant_again_in_etcd;
+    world.is_quiet = true;
+    for (int64_t id = 99; id < 500; id++)
+        write_before_the_move(
+            (struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, 100}});
+    assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+    move_actor_init(&world, &actor);
+    for (unsigned steps = 0; move_phase(&world) != MIGRATION_FOLLOWING; steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+    move_actor_release(&actor);
+    write_before_the_move((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 100});
+    write_before_the_move((struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {100, 600}});
+    assert_int_equal(move_order(&world, MIGRATION_CUT_OVER), KV_OK);
+    move_run_until(&world, true);
+    assert_int_equal(world.faults, 1);
+    for (int64_t id = 99; id <= 100; id++) {
+        struct kv_lease lease;
+
+        assert_true(kv_lease(world.decree, id, &lease));
+        assert_int_equal(lease.granted, 600);
+    }
+    move_check_one_side_has_all(&world);
+    close_world();
+}
+
 /* Returns the calls that the way back needs for a queue of keys under one lease. Afterwards the
  * lease's id is granted again, for this time. */
 static unsigned calls_for_a_queue(uint64_t seconds)
@@ -935,6 +977,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lease_that_was_granted_again_returns_with_its_new_time),
+        cmocka_unit_test(a_lease_that_was_granted_again_arrives_with_its_new_time),
         cmocka_unit_test(a_lease_with_many_keys_and_another_time_costs_few_calls),
         cmocka_unit_test(a_cancelled_return_forgets_nothing_about_etcd),
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),

@@ -43,7 +43,8 @@ static void drop_known_leases(void *argument, const struct member_view *view)
 /* Asks etcd for the TTLs of the leases that the changes in the batch refer to, and copies them
  * to the store. The watch does not deliver TTLs. Each TTL must reach the store before its
  * lease's first key. Otherwise, if etcd were lost in between, a client's lock could be left with
- * a lease that never expires. */
+ * a lease that never expires. During a cut-over this also asks for the leases that the store has,
+ * because a client may have granted an id again since refresh_leases(). */
 static bool copy_named_leases(struct mover *mover)
 {
     struct lease_rows *rows = &mover->named_leases;
@@ -53,7 +54,7 @@ static bool copy_named_leases(struct mover *mover)
     if (rows->count == 0)
         return true;
     lease_rows_sort(rows);
-    is_done = mover_visit(mover, drop_known_leases, rows) &&
+    is_done = (mover->work.is_cutting_over || mover_visit(mover, drop_known_leases, rows)) &&
               mover_call_for_leases(mover, LEASES_ASK, rows);
     for (size_t i = 0; i < rows->count; i++)
         if (rows->all[i].number <= 0)

@@ -192,7 +192,7 @@ static bool catch_up_with_ended_leases(struct mover *mover, const struct lease_r
 /* Copies etcd's new and ended leases to the store. Comparing the ids misses a lease that was
  * revoked and granted again with another TTL. So during the cut-over (is_last), this asks etcd
  * for the TTL of every lease. It skips that if there are so many leases that it would lengthen
- * the clients' pause. */
+ * the clients' pause, and relies on refresh_leases(). */
 static bool follow_leases(struct mover *mover, bool is_last)
 {
     struct lease_rows here = {0}, changed = {0}, *there = &mover->leases;
@@ -213,6 +213,27 @@ static bool follow_leases(struct mover *mover, bool is_last)
     for (size_t i = 0; is_done && i < here.count; i++)
         if (lease_rows_find(there, here.all[i].id) == NULL)
             is_done = lease_rows_add(&changed, here.all[i].id, 0) || mover_fail_memory(mover);
+    is_done = is_done && first_copy_leases(mover, &changed);
+    lease_rows_release(&here);
+    lease_rows_release(&changed);
+    return is_done;
+}
+
+/* Asks etcd for the TTLs of all leases before a cut-over, and copies those that have changed. */
+static bool refresh_leases(struct mover *mover)
+{
+    struct lease_rows here = {0}, changed = {0}, *there = &mover->leases;
+    int64_t revision;
+    bool is_done = mover_list_leases_of_etcd(mover, there) &&
+                   mover_call_for_leases(mover, LEASES_ASK, there) &&
+                   mover_list_leases_here(mover, &here, &revision);
+
+    for (size_t i = 0; is_done && i < here.count; i++) {
+        const struct lease_row *row = lease_rows_find(there, here.all[i].id);
+
+        if (row != NULL && row->number > 0 && row->number != here.all[i].number)
+            is_done = lease_rows_add(&changed, row->id, row->number) || mover_fail_memory(mover);
+    }
     is_done = is_done && first_copy_leases(mover, &changed);
     lease_rows_release(&here);
     lease_rows_release(&changed);
@@ -478,7 +499,7 @@ static bool prepare_cut(struct mover *mover, struct cut *cut)
 {
     if (!mover_note(mover, "cutting over") || !fence_lift_alarms(mover) ||
         !check_alarms(mover, false) || !fence_finds_old_etcd(mover, &cut->is_old_etcd) ||
-        !close_the_gap(mover))
+        !refresh_leases(mover) || !close_the_gap(mover))
         return false;
     cut->locks = cut->is_old_etcd && mover->is_auth_enabled;
     if ((cut->locks && !prepare_lock(mover, cut)) || !other_clients_have_no_streams(mover))
@@ -588,7 +609,7 @@ static bool follow(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
     uint64_t began_ms;
-    bool is_alone;
+    bool is_alone, is_done;
 
     if ((!work->has_own_attempt && !begin_own_attempt(mover)) || !release_streams(mover))
         return false;
@@ -617,9 +638,12 @@ static bool follow(struct mover *mover)
     }
     if (!other_clients_are_gone(mover, &is_alone))
         return false;
-    if (is_alone && !may_meet_late_calls(mover))
-        return cut_over(mover);
-    return mover_note(mover, "checking that etcd has no clients of its own");
+    if (!is_alone || may_meet_late_calls(mover))
+        return mover_note(mover, "checking that etcd has no clients of its own");
+    work->is_cutting_over = true;
+    is_done = cut_over(mover);
+    work->is_cutting_over = false;
+    return is_done;
 }
 
 static bool await_unlocked(struct mover *mover)
