@@ -316,6 +316,42 @@ static void a_copied_key_never_has_a_lease_without_an_end(void **state)
     }
 }
 
+static void hand_the_lock_on(void *owner)
+{
+    (void)owner;
+    assert_the_lock_can_end();
+    if (--calls_to_the_end == 0)
+        end_a_lease_in_etcd();
+    if (calls_to_the_end == -2)
+        take_a_lock_in_etcd();
+}
+
+/* The lease ends, and its id is granted again just after the mover has found it missing. */
+static void a_lease_that_comes_back_at_once_has_an_end(void **state)
+{
+    (void)state;
+    for (unsigned calls = 1; calls < 40; calls++) {
+        struct move_actor actor;
+
+        open_world(MOVE_FAULT_NONE, 0);
+        world.is_quiet = true;
+        take_a_lock_in_etcd();
+        assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+        move_actor_init(&world, &actor);
+        for (unsigned steps = 0; steps < 2; steps++)
+            assert_true(mover_step(actor.mover));
+        calls_to_the_end = (int)calls;
+        world.fault = MOVE_FAULT_OF_TEST;
+        world.fault_at = world.calls + 1;
+        world.after_fault = hand_the_lock_on;
+        for (unsigned steps = 0; steps < 60; steps++)
+            assert_true(mover_step(actor.mover));
+        assert_int_equal(kv_revision(world.decree), stray_revision + 1);
+        move_actor_release(&actor);
+        close_world();
+    }
+}
+
 static void a_guard_that_etcd_does_not_let_in_says_so(void **state)
 {
     Decree__V1__MigrationProgress *note;
@@ -985,6 +1021,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_count_that_passes_is_no_client),
         cmocka_unit_test(a_count_that_was_too_low_is_no_client),
         cmocka_unit_test(a_copied_key_never_has_a_lease_without_an_end),
+        cmocka_unit_test(a_lease_that_comes_back_at_once_has_an_end),
         cmocka_unit_test(a_guard_that_etcd_does_not_let_in_says_so),
         cmocka_unit_test(a_late_call_changes_nothing),
         cmocka_unit_test(no_limited_write_waits_two_seconds),

@@ -175,18 +175,18 @@ static bool compact_to(struct mover *mover, int64_t revision)
            mover_propose(mover, MIGRATION_COMPACT, (uint64_t)revision, 0, 0, (struct kv_bytes){0});
 }
 
-/* If etcd no longer has one of the store's leases, this first copies etcd's latest changes,
- * which include the deletion of the lease's keys. Without that, the lease would still have keys
- * in the store. The store would then keep it, without a TTL, until they are gone. */
-static bool catch_up_with_ended_leases(struct mover *mover, const struct lease_rows *here)
+/* Drops the rows of ended leases that still have keys in the store. The deletions of these keys are
+ * yet to be copied, and the store would keep such a lease without a TTL until then. If etcd were
+ * lost meanwhile, the keys would stay for ever. */
+static void postpone_ends(void *argument, const struct member_view *view)
 {
-    int64_t revision;
+    struct lease_rows *rows = argument;
+    size_t count = 0;
 
-    for (size_t i = 0; i < here->count; i++)
-        if (lease_rows_find(&mover->leases, here->all[i].id) == NULL)
-            return remote_revision(&mover->remote, &revision) ? catch_up(mover, revision)
-                                                              : mover_fail_remote(mover);
-    return true;
+    for (size_t i = 0; i < rows->count; i++)
+        if (rows->all[i].number > 0 || !kv_lease_has_keys(view->kv, rows->all[i].id))
+            rows->all[count++] = rows->all[i];
+    rows->count = count;
 }
 
 /* Copies etcd's new and ended leases to the store. Comparing the ids misses a lease that was
@@ -198,8 +198,7 @@ static bool follow_leases(struct mover *mover, bool is_last)
     struct lease_rows here = {0}, changed = {0}, *there = &mover->leases;
     int64_t revision;
     bool is_done = mover_list_leases_of_etcd(mover, there) &&
-                   mover_list_leases_here(mover, &here, &revision) &&
-                   (is_last || catch_up_with_ended_leases(mover, &here));
+                   mover_list_leases_here(mover, &here, &revision);
 
     for (size_t i = 0; is_done && i < there->count; i++) {
         const struct lease_row *row = lease_rows_find(&here, there->all[i].id);
@@ -213,7 +212,8 @@ static bool follow_leases(struct mover *mover, bool is_last)
     for (size_t i = 0; is_done && i < here.count; i++)
         if (lease_rows_find(there, here.all[i].id) == NULL)
             is_done = lease_rows_add(&changed, here.all[i].id, 0) || mover_fail_memory(mover);
-    is_done = is_done && first_copy_leases(mover, &changed);
+    is_done = is_done && mover_visit(mover, postpone_ends, &changed) &&
+              first_copy_leases(mover, &changed);
     lease_rows_release(&here);
     lease_rows_release(&changed);
     return is_done;
