@@ -141,8 +141,11 @@ void move_write(struct move_world *world)
     command.u.put = (struct command_put){.key = TEXT(key),
                                          .value = {(const uint8_t *)&draw, sizeof(draw)}};
     if (!kv_lease(world->truth, lease, &found))
-        command = (struct command){.op = COMMAND_LEASE_GRANT,
-                                   .u.lease_grant = {lease, (uint64_t)(600 + lease)}};
+        command = (struct command){
+            .op = COMMAND_LEASE_GRANT,
+            .u.lease_grant = {lease, (uint64_t)(600 + lease) - (draw >> 16) % 3 * 100}};
+    else if (draw % 16 == 4) /* The next write grants the id again, often with another TTL. */
+        command = (struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = lease};
     else if (draw % 8 == 0 && kv_lease(world->truth, lease - 1, &found))
         command = (struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = lease - 1};
     else if (draw % 8 == 1)
