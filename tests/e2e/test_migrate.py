@@ -300,18 +300,19 @@ def test_the_way_back_takes_a_deletion_of_long_keys(sides, way, count, size):
     sides.assert_equal()
 
 
-def test_the_way_back_takes_a_lease_that_was_granted_again(sides):
+@pytest.mark.parametrize("seconds", [3000, 100])
+def test_the_way_back_takes_a_lease_that_was_granted_again(sides, seconds):
     sides.start().start_etcd()
     call(sides.etcd_client, "Lease", "LeaseGrant", ID=6, TTL=300)
     sides.etcd_client.put(b"city", b"Rome", lease=6)
     sides.migrate("--from", sides.url, "--cut-over")
     sides.client.put(b"town", b"Bath", lease=6)
     call(sides.client, "Lease", "LeaseRevoke", ID=6)
-    call(sides.client, "Lease", "LeaseGrant", ID=6, TTL=3000)
+    call(sides.client, "Lease", "LeaseGrant", ID=6, TTL=seconds)
     sides.client.put(b"city", b"Oslo", lease=6)
     sides.migrate("--back")
     sides.assert_equal()
-    assert call(sides.etcd_client, "Lease", "LeaseTimeToLive", ID=6).grantedTTL == 3000
+    assert call(sides.etcd_client, "Lease", "LeaseTimeToLive", ID=6).grantedTTL == seconds
 
 
 def test_back_to_a_restored_etcd(sides):
