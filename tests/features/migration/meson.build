@@ -7,6 +7,8 @@ test_relay_rights = executable('test_relay_rights', 'test_relay_rights.c', depen
 test('etcd-relay_rights', test_relay_rights, suite: 'etcd')
 
 test('server-mover_tend', executable('test_mover_tend', 'test_mover_tend.c', dependencies: [sim_etcd_dep, cmocka_dep]), suite: 'server')
+test('server-mover_leases', executable('test_mover_leases', 'test_mover_leases.c', dependencies: [sim_etcd_dep, cmocka_dep]),
+  suite: 'server')
 test('etcd-relay_answers', executable('test_relay_answers', 'test_relay_answers.c', dependencies: [sim_etcd_dep, cmocka_dep]),
   suite: 'etcd')
 test('migrate_print', executable('test_migrate_print', 'test_migrate_print.c', dependencies: [cmd_dep, cmocka_dep]), suite: 'cmd')

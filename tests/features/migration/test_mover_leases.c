@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: MIT */
+/* test_mover_leases.c -- tests that both directions of a migration keep the TTL of a lease whose id
+ * a client has revoked and granted again. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "move_world.h"
+
+static struct move_world world;
+
+static void open_world(enum move_fault fault, unsigned fault_at)
+{
+    move_world_init(&world);
+    world.fault = fault;
+    world.fault_at = fault_at;
+}
+
+/* The test fails here if a checker of the world has failed. */
+static void close_world(void)
+{
+    move_world_release(&world);
+    if (world.verdict.failed)
+        fail_msg("fault %d at %u: %s: %s", world.fault, world.fault_at, world.verdict.checker,
+                 world.verdict.text);
+}
+
+static void write_to_decree(struct command command)
+{
+    command.caller.kind = CALLER_SERVER;
+    assert_true(move_apply(&world, world.decree, &command) == KV_OK &&
+                move_apply(&world, world.truth, &command) == KV_OK);
+}
+
+static void write_to_model(struct command command)
+{
+    command.caller.kind = CALLER_SERVER;
+    assert_int_equal(move_apply(&world, world.backend.kv, &command), KV_OK);
+}
+
+static void grant_with_key(void (*apply)(struct command command), uint64_t seconds, bool has_key)
+{
+    apply((struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {99, seconds}});
+    if (has_key)
+        apply((struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("held"), .lease = 99}});
+}
+
+static void write_before_the_move(struct command command)
+{
+    write_to_model(command);
+    assert_int_equal(move_apply(&world, world.truth, &command), KV_OK);
+}
+
+static void a_lease_that_was_granted_again_returns_with_its_new_time(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 16; i++) {
+        bool had_key = (i & 1) != 0, has_key = (i & 2) != 0, is_under_way = (i & 4) != 0;
+        uint64_t seconds = (i & 8) != 0 ? 50 : 600;
+        struct move_actor actor;
+        struct kv_lease lease;
+
+        open_world(MOVE_FAULT_NONE, 0);
+        world.is_quiet = true;
+        grant_with_key(write_before_the_move, 100, had_key);
+        move_run_until(&world, true);
+        assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+        move_actor_init(&world, &actor);
+        for (unsigned steps = 0; is_under_way && !kv_auth_is_enabled(world.backend.kv); steps++)
+            assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+        if (had_key)
+            write_to_decree(
+                (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("more"), .lease = 99}});
+        write_to_decree((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+        grant_with_key(write_to_decree, seconds, has_key);
+        for (unsigned steps = 0; move_phase(&world) != MIGRATION_PASSING; steps++)
+            assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+        move_actor_release(&actor);
+        assert_true(kv_lease(world.backend.kv, 99, &lease));
+        assert_int_equal(lease.granted, seconds);
+        move_check_one_side_has_all(&world);
+        close_world();
+    }
+}
+
+static void grant_again_in_etcd(void *owner)
+{
+    (void)owner;
+    write_before_the_move((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+    grant_with_key(write_before_the_move, 600, true);
+}
+
+/* etcd has too many leases to ask for all their times in the pause. One is granted again long
+ * before the cut-over, and another at its last moment. */
+static void a_lease_that_was_granted_again_arrives_with_its_new_time(void **state)
+{
+    struct move_actor actor;
+
+    (void)state;
+    open_world(MOVE_FAULT_OF_TEST, 1);
+    world.fault_phase = MIGRATION_FENCED;
+    world.after_fault = grant_again_in_etcd;
+    world.is_quiet = true;
+    for (int64_t id = 99; id < 500; id++)
+        write_before_the_move(
+            (struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, 100}});
+    assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+    move_actor_init(&world, &actor);
+    for (unsigned steps = 0; move_phase(&world) != MIGRATION_FOLLOWING; steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+    move_actor_release(&actor);
+    write_before_the_move((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 100});
+    write_before_the_move((struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {100, 600}});
+    assert_int_equal(move_order(&world, MIGRATION_CUT_OVER), KV_OK);
+    move_run_until(&world, true);
+    assert_int_equal(world.faults, 1);
+    for (int64_t id = 99; id <= 100; id++) {
+        struct kv_lease lease;
+
+        assert_true(kv_lease(world.decree, id, &lease));
+        assert_int_equal(lease.granted, 600);
+    }
+    move_check_one_side_has_all(&world);
+    close_world();
+}
+
+/* Returns the calls that the way back needs for a queue of keys under one lease. Afterwards the
+ * lease's id is granted again, for this time. */
+static unsigned calls_for_a_queue(uint64_t seconds)
+{
+    enum { LENGTH = 500 };
+    struct kv_lease lease;
+    unsigned calls;
+    char key[8];
+
+    open_world(MOVE_FAULT_NONE, 0);
+    world.is_quiet = true;
+    grant_with_key(write_before_the_move, 100, false);
+    write_before_the_move(
+        (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("q0000"), .lease = 99}});
+    move_run_until(&world, true);
+    for (unsigned i = 1; i < 3 * LENGTH; i++) {
+        (void)snprintf(key, sizeof(key), "q%04u", i);
+        write_to_decree(
+            (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT(key), .lease = 99}});
+        if (i < LENGTH)
+            continue;
+        (void)snprintf(key, sizeof(key), "q%04u", i - LENGTH);
+        write_to_decree(
+            (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = TEXT(key)});
+    }
+    write_to_decree((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+    grant_with_key(write_to_decree, seconds, true);
+    calls = world.calls;
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_run_until(&world, false);
+    calls = world.calls - calls;
+    assert_true(kv_lease(world.backend.kv, 99, &lease));
+    assert_int_equal(lease.granted, seconds);
+    move_check_one_side_has_all(&world);
+    close_world();
+    return calls;
+}
+
+static void a_lease_with_many_keys_and_another_time_costs_few_calls(void **state)
+{
+    unsigned usual = calls_for_a_queue(100);
+
+    (void)state;
+    assert_in_range(calls_for_a_queue(600), 0, usual + 40);
+    assert_in_range(calls_for_a_queue(50), 0, usual + 40);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_lease_that_was_granted_again_returns_with_its_new_time),
+        cmocka_unit_test(a_lease_that_was_granted_again_arrives_with_its_new_time),
+        cmocka_unit_test(a_lease_with_many_keys_and_another_time_costs_few_calls)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
