@@ -275,6 +275,17 @@ static void note_limit(struct move_world *world, const struct migration *state)
     }
 }
 
+/* Checks the leases at the commit of the way back, because most runs lose a side before their end. */
+static void check_returned_leases(struct move_world *world)
+{
+    struct kv_lease lease, twin;
+
+    for (size_t at = 0; kv_next_lease(world->decree, &at, &lease);)
+        move_expect(world,
+                    kv_lease(world->backend.kv, lease.id, &twin) && twin.granted == lease.granted,
+                    MOVE_DATA, "etcd takes over without a lease, or with another time");
+}
+
 static int member_propose(void *context, const struct command *command, enum kv_error *ret_error)
 {
     struct move_actor *actor = context;
@@ -301,6 +312,8 @@ static int member_propose(void *context, const struct command *command, enum kv_
         kv_extension_pass_on(old, world->decree);
         kv_free(old);
     }
+    if (before == MIGRATION_CLOSED && move_phase(world) == MIGRATION_OPENING)
+        check_returned_leases(world);
     if (move_phase(world) != before)
         move_trace(world, SIM_TRACE_EVENTS, "the phase begins");
     return is_lost ? DECREE_LOST : 0;
