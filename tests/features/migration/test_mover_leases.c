@@ -127,6 +127,38 @@ static void a_lease_that_was_granted_again_arrives_with_its_new_time(void **stat
     close_world();
 }
 
+static void lose_etcd_once_the_key_is_copied(void *owner)
+{
+    (void)owner;
+    world.is_etcd_lost |= kv_lease_has_keys(world.decree, 99);
+    world.fault_at = world.calls + 1;
+}
+
+/* The history in etcd's snapshot names a lease that has ended, so the copy has it without a TTL. */
+static void a_lease_of_the_history_gets_its_time_before_a_new_key(void **state)
+{
+    struct move_actor actor;
+    struct kv_lease lease;
+
+    (void)state;
+    open_world(MOVE_FAULT_OF_TEST, 0);
+    world.is_quiet = true;
+    grant_with_key(write_before_the_move, 100, true);
+    write_before_the_move((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+    assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+    move_actor_init(&world, &actor);
+    assert_true(mover_step(actor.mover) && move_phase(&world) == MIGRATION_FOLLOWING);
+    grant_with_key(write_before_the_move, 600, true);
+    world.after_fault = lose_etcd_once_the_key_is_copied;
+    world.fault_at = world.calls + 1;
+    for (unsigned steps = 0; !world.is_etcd_lost; steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+    move_actor_release(&actor);
+    assert_true(kv_lease(world.decree, 99, &lease));
+    assert_int_equal(lease.granted, 600);
+    close_world();
+}
+
 /* Returns the calls that the way back needs for a queue of keys under one lease. Afterwards the
  * lease's id is granted again, for this time. */
 static unsigned calls_for_a_queue(uint64_t seconds)
@@ -179,6 +211,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lease_that_was_granted_again_returns_with_its_new_time),
         cmocka_unit_test(a_lease_that_was_granted_again_arrives_with_its_new_time),
+        cmocka_unit_test(a_lease_of_the_history_gets_its_time_before_a_new_key),
         cmocka_unit_test(a_lease_with_many_keys_and_another_time_costs_few_calls)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

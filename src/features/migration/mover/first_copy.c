@@ -35,7 +35,7 @@ static void drop_known_leases(void *argument, const struct member_view *view)
     size_t count = 0;
 
     for (size_t i = 0; i < rows->count; i++)
-        if (!kv_lease(view->kv, rows->all[i].id, &lease))
+        if (!kv_lease(view->kv, rows->all[i].id, &lease) || mover_lacks_time(lease.granted))
             rows->all[count++] = rows->all[i];
     rows->count = count;
 }

@@ -203,8 +203,7 @@ static bool follow_leases(struct mover *mover, bool is_last)
     for (size_t i = 0; is_done && i < there->count; i++) {
         const struct lease_row *row = lease_rows_find(&here, there->all[i].id);
 
-        if (row == NULL || row->number == MIGRATION_ENDLESS_SECONDS ||
-            row->number == MOVER_ENDED_LEASE_SECONDS ||
+        if (row == NULL || mover_lacks_time(row->number) ||
             (is_last && there->count <= LEASES_ASKED_AGAIN_MAX))
             is_done = lease_rows_add(&changed, there->all[i].id, 0) || mover_fail_memory(mover);
     }

@@ -39,6 +39,12 @@
  * copied refers to it. */
 #define MOVER_ENDED_LEASE_SECONDS 1
 
+/* Returns true if this TTL of a copied lease only stands in for one that etcd has not told. */
+static inline bool mover_lacks_time(int64_t seconds)
+{
+    return seconds == MIGRATION_ENDLESS_SECONDS || seconds == MOVER_ENDED_LEASE_SECONDS;
+}
+
 enum mover_verdict {
     MOVER_TRIES_AGAIN = 0,
     /* The store cannot follow etcd from its present state, and needs a new copy. */
