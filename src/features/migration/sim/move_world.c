@@ -144,7 +144,7 @@ void move_write(struct move_world *world)
         command = (struct command){
             .op = COMMAND_LEASE_GRANT,
             .u.lease_grant = {lease, (uint64_t)(600 + lease) - (draw >> 16) % 3 * 100}};
-    else if (draw % 16 == 4) /* The next write grants the id again, often with another TTL. */
+    else if (draw % 8 == 4) /* The next write grants the id again, often with another TTL. */
         command = (struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = lease};
     else if (draw % 8 == 0 && kv_lease(world->truth, lease - 1, &found))
         command = (struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = lease - 1};
@@ -153,7 +153,7 @@ void move_write(struct move_world *world)
     else if (draw % 16 == 2 && kv_compacted(world->truth) < kv_revision(world->truth) - 2)
         command = (struct command){.op = COMMAND_COMPACT,
                                    .u.compact = (uint64_t)kv_revision(world->truth) - 1};
-    else if (draw % 8 == 3)
+    else if (draw % 4 == 3)
         command.u.put.lease = lease;
     error = write_to_etcd(world, command, (draw >> 32) % 2 == 0);
     world->tried_writes++;
