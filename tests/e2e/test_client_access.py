@@ -266,10 +266,20 @@ class SlowLogins(Mock):
 
 
 def test_logins_and_repeats_of_a_stream_share_one_deadline(tmp_path):
-    mock = SlowLogins(["invalid auth token", "permission denied"])
+    """The first login is that of the check before the snapshot, so the stream makes the other two."""
+    mock = SlowLogins(["invalid auth token", "invalid auth token", "permission denied"])
     with mock.serving() as decree:
         decree("snapshot", "save", f"{tmp_path}/s", "--command-timeout=60s", expect=1)
-    assert mock.logins == 2 and mock.seconds_left < 59.9
+    assert mock.logins == 3 and 3 < mock.seconds_left < 59.9
+
+
+def test_a_save_tries_a_wrong_password_once(secure, tmp_path):
+    node = secure.wait_for_leader()
+    stranger = Commands("--endpoints", node.endpoint, "--certs", secure.guest, "--user", "once:wrong")
+    assert "authentication failed" in stranger("snapshot", "save", f"{tmp_path}/s", expect=1)
+    stranger("get", "k", "--user", "later:wrong", expect=1)
+    wait_until(lambda: "later" in node.text_of_log(), 60, "the refusals are logged")
+    assert len(re.findall(r" audit .*\bonce\b", node.text_of_log())) == 1
 
 
 class NoQuorum(Mock):

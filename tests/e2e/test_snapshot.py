@@ -270,10 +270,15 @@ def test_as_etcd_calls_it(single, tmp_path, closing):
 def test_one_that_has_lost_the_others_can_be_saved(cluster, tmp_path):
     cluster.nodes[0].client.put(b"a", b"1")
     assert cluster.nodes[1].client.range(b"a", timeout=20).count == 1
+
+    def warnings():
+        words = [DECREE, "snapshot", "save", tmp_path / "file", "--endpoints", cluster.nodes[1].endpoint]
+        return subprocess.run(words, timeout=120, capture_output=True, text=True, check=True).stderr
+    wait_until(lambda: warnings() == "", 60, "a member with a quorum is saved without a warning")
     for node in cluster.nodes:
         if node is not cluster.nodes[1]:
             node.kill()
-    save(cluster.nodes[1], tmp_path / "file")
+    assert "may lack the latest writes" in warnings()
     assert json.loads(decree("snapshot", "status", tmp_path / "file", "--json"))["revision"] == 2
 
 

@@ -24,6 +24,7 @@
 #include "snapshot_target.h"
 
 #define SILENCE_MS 60000u
+#define CONFIRM_MS 3000u
 
 enum { KEY_ROTATE = 0x300, KEY_KEEP, KEY_FALLBACK };
 
@@ -41,7 +42,7 @@ static const struct argp_option options[] = {
 
 static const char doc[] =
     "Saves the store of one server to FILE. The server continues to serve clients, and the snapshot has the state "
-    "at the time of the request. This also works for a server without a leader. The file is called FILE.part until "
+    "at the time of the request. A server without a quorum is saved too, with a warning. The file is called FILE.part until "
     "it is complete and synced. A link stays, and its target is replaced. A pipe, a character device and standard "
     "output are written through.\n"
     "\n"
@@ -70,6 +71,7 @@ struct saving {
     struct sha256 *sha256;
     uint8_t sum[SHA256_BYTES];
     bool all_came, sum_came, sum_is_right;
+    bool is_unconfirmed; /* The server may lack writes that the cluster has acknowledged. */
     int write_status;
     /* A failed attempt has left its pipe open for the fallback, because the reader of a named pipe
      * takes a close for the end of the data. */
@@ -157,6 +159,29 @@ static enum client_snapshot_form form_of(const struct save_arguments *arguments)
     return arguments->pattern != NULL ? CLIENT_SNAPSHOT_NAMED : CLIENT_SNAPSHOT_ETCD;
 }
 
+/* Waits until the server has all acknowledged writes, and notes if no quorum confirms that in time.
+ * The snapshot itself needs no quorum, so it would not show that the server is behind. Only a
+ * refused login is a failure, because the snapshot would repeat it. */
+static int await_latest_writes(struct saving *saving, const struct client *client,
+                               uint64_t silence_ms)
+{
+    Decree__V1__MembersReport *members;
+    struct client *probe;
+    enum grpc_status code;
+    int status;
+
+    if (client_new_probe(&probe, client, silence_ms < CONFIRM_MS ? silence_ms : CONFIRM_MS) != 0)
+        return command_fail(EXIT_FAILED, "decree snapshot save: out of memory\n");
+    code = client_members_status(probe, true, &members);
+    if (code == GRPC_OK)
+        decree__v1__members_report__free_unpacked(members, NULL);
+    saving->is_unconfirmed = code != GRPC_OK &&
+                             code != GRPC_UNIMPLEMENTED; /* etcd lacks the call */
+    status = code == GRPC_INVALID_ARGUMENT ? client_failure(probe, code) : EXIT_OK;
+    client_free(probe);
+    return status;
+}
+
 static int receive(struct saving *saving, const struct save_arguments *arguments)
 {
     uint64_t silence_ms = arguments->settings.timeout_ms;
@@ -166,8 +191,10 @@ static int receive(struct saving *saving, const struct save_arguments *arguments
     if (status != EXIT_OK)
         return status;
     silence_ms = silence_ms > 0 ? silence_ms : SILENCE_MS;
-    status = judge(saving, client,
-                   client_snapshot(client, form_of(arguments), silence_ms, take_blob, saving));
+    status = await_latest_writes(saving, client, silence_ms);
+    if (status == EXIT_OK)
+        status = judge(saving, client,
+                       client_snapshot(client, form_of(arguments), silence_ms, take_blob, saving));
     client_free(client);
     return status;
 }
@@ -340,6 +367,11 @@ int snapshot_save(int argc, char **argv)
             etcdctl_status(EXIT_USAGE, ETCDCTL_EXIT_INTERRUPTED),
             "decree snapshot save: a snapshot comes from one server; name one endpoint only\n");
     status = save(&saving, &arguments);
+    if (status == EXIT_OK && saving.is_unconfirmed)
+        fprintf(
+            stderr,
+            "warning: no quorum has confirmed that %s is up to date, so the snapshot may lack the latest writes\n",
+            endpoints.items[0].url);
     /* Fall back only if no bytes have gone to a pipe, because they cannot be taken back. */
     if (status == EXIT_UNAVAILABLE && arguments.fallback != NULL &&
         (saving.size == 0 || saving.target.part[0] != '\0'))
