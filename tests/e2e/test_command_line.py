@@ -232,6 +232,19 @@ def test_words_of_etcdctl(cluster):
     assert told.count(" is unhealthy: failed to commit proposal: ") == 3
 
 
+def test_a_voter_that_has_never_run_fails_a_command_for_all_members(make_cluster, tmp_path):
+    cluster = make_cluster()
+    cluster.start(*cluster.nodes[:2])
+    one = dict(endpoints=cluster.nodes[0].endpoint)
+    (tmp_path / "etcdctl").symlink_to(DECREE)
+    as_etcdctl = [tmp_path / "etcdctl", "endpoint", "health", "--cluster", "--endpoints", cluster.nodes[0].endpoint]
+    wait_until(lambda: subprocess.run(as_etcdctl, capture_output=True, timeout=60).stdout.count(b"is healthy") == 2, 60,
+               "two members serve")
+    assert subprocess.run(as_etcdctl, capture_output=True, timeout=60).returncode == 0, "etcdctl leaves such a member out"
+    for line in "endpoint health", "status", "status --names", "hash", "defrag":
+        assert b"n3 has not published" in decree(*line.split(), "--cluster", **one, expect=69)
+
+
 def test_help_tells_of_every_command():
     text = decree("help").decode()
     words = [line.split()[0] for line in text.splitlines() if line.startswith("  ") and not line.startswith("  decree")]

@@ -58,20 +58,24 @@ static void collect_member(const struct client_settings *settings,
 }
 
 /* Writes the client URLs of all members to `list`, separated by commas. It warns of each member
- * that has published none. */
-static void collect(const struct client_settings *settings,
+ * that has published none, and returns false if such a member is a voter. */
+static bool collect(const struct client_settings *settings,
                     const Etcdserverpb__MemberListResponse *response, char *list)
 {
+    bool has_all_voters = true;
+
     list[0] = '\0';
     for (size_t i = 0; i < response->n_members; i++) {
         const Etcdserverpb__Member *member = response->members[i];
 
+        has_all_voters = has_all_voters && (member->n_clienturls > 0 || member->islearner);
         if (member->n_clienturls == 0)
             fprintf(stderr, "decree: member %s has not published an address for clients\n",
                     member->name[0] != '\0' ? member->name : "without a name");
         else
             collect_member(settings, member, list);
     }
+    return has_all_voters;
 }
 
 /* Returns true if the cluster may not have formed yet, because at most one member has published its
@@ -86,7 +90,8 @@ static bool may_be_unformed(const Etcdserverpb__MemberListResponse *response)
     return response->n_members > 1 && published <= 1;
 }
 
-static int list_members(const struct client_settings *settings, char *list)
+static int list_members(const struct client_settings *settings, char *list,
+                        bool *ret_has_all_voters)
 {
     Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
     Etcdserverpb__MemberListResponse *response;
@@ -103,7 +108,7 @@ static int list_members(const struct client_settings *settings, char *list)
         code = client_member_list(client, &request, &response);
     }
     if (code == GRPC_OK) {
-        collect(settings, response, list);
+        *ret_has_all_voters = collect(settings, response, list);
         etcdserverpb__member_list_response__free_unpacked(response, NULL);
     } else {
         status = client_failure(client, code);
@@ -112,33 +117,40 @@ static int list_members(const struct client_settings *settings, char *list)
     return status;
 }
 
+/* The servers that a command asks. */
+struct targets {
+    struct endpoints endpoints;
+    bool has_all_voters; /* This is false if --cluster has found a voter without an address. */
+};
+
 /* Finds the endpoints to ask. Returns 0, or prints an error and returns an exit status. */
-static int list_endpoints(const struct each_endpoint_settings *settings,
-                          struct endpoints *ret_endpoints)
+static int list_endpoints(const struct each_endpoint_settings *settings, struct targets *targets)
 {
     static char list[LIST_BYTES];
     struct client_settings of_members = settings->client;
     int status;
 
+    targets->has_all_voters = true;
     if (!settings->cluster)
-        return client_endpoints(&settings->client, ret_endpoints);
-    status = list_members(&settings->client, list);
+        return client_endpoints(&settings->client, &targets->endpoints);
+    status = list_members(&settings->client, list, &targets->has_all_voters);
     if (status != EXIT_OK)
         return status;
     if (list[0] == '\0')
         return EXIT_UNAVAILABLE; /* collect() has printed a warning for each member */
     of_members.chosen = list;
-    return client_endpoints(&of_members, ret_endpoints);
+    return client_endpoints(&of_members, &targets->endpoints);
 }
 
-static int ask_all(const struct each_endpoint_settings *settings, const struct endpoints *endpoints,
+static int ask_all(const struct each_endpoint_settings *settings, const struct targets *targets,
                    each_endpoint_ask *ask, void *context)
 {
     struct client_settings of_one = settings->client;
-    int worst = EXIT_OK;
+    /* A voter without an address cannot answer. etcdctl leaves it out, and succeeds. */
+    int worst = targets->has_all_voters ? EXIT_OK : etcdctl_status(EXIT_UNAVAILABLE, EXIT_OK);
 
-    for (size_t i = 0; i < endpoints->count; i++) {
-        const struct endpoint *endpoint = &endpoints->items[i];
+    for (size_t i = 0; i < targets->endpoints.count; i++) {
+        const struct endpoint *endpoint = &targets->endpoints.items[i];
         struct client *client = NULL;
         int status;
 
@@ -155,10 +167,10 @@ static int ask_all(const struct each_endpoint_settings *settings, const struct e
 int each_endpoint_run(const struct each_endpoint_settings *settings, each_endpoint_ask *ask,
                       void *context)
 {
-    static struct endpoints endpoints;
-    int status = list_endpoints(settings, &endpoints);
+    static struct targets targets;
+    int status = list_endpoints(settings, &targets);
 
-    return status == EXIT_OK ? ask_all(settings, &endpoints, ask, context) : status;
+    return status == EXIT_OK ? ask_all(settings, &targets, ask, context) : status;
 }
 
 struct showing {
@@ -223,17 +235,17 @@ int each_endpoint_show(const struct each_endpoint_settings *settings,
                               .format = format == OUTPUT_DEFAULT ? view->without_format : format,
                               .native = settings->client.native,
                               .before = "["};
-    static struct endpoints endpoints;
+    static struct targets targets;
     int status, worst;
 
     if (format == OUTPUT_PROTOBUF)
         return client_options_refuse_protobuf();
-    status = list_endpoints(settings, &endpoints);
+    status = list_endpoints(settings, &targets);
     if (status != EXIT_OK)
         return status;
     if (showing.format == OUTPUT_TABLE || showing.format == OUTPUT_SIMPLE)
         table_init(&showing.table, view->heads, view->columns);
-    worst = ask_all(settings, &endpoints, show, &showing);
+    worst = ask_all(settings, &targets, show, &showing);
     status = finish(&showing);
     return status > worst ? status : worst;
 }

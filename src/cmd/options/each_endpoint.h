@@ -24,7 +24,8 @@ extern const struct argp_child each_endpoint_options[];
 typedef int each_endpoint_ask(void *context, struct client *client, const char *endpoint);
 
 /* Calls `ask` for each endpoint in turn, and returns the worst exit status. If no client can be
- * made for an endpoint, it prints an error and continues. */
+ * made for an endpoint, it prints an error and continues. With --cluster, a voter that has
+ * published no address counts as one that does not answer, except under the name etcdctl. */
 int each_endpoint_run(const struct each_endpoint_settings *settings, each_endpoint_ask *ask,
                       void *context);
 
