@@ -14,7 +14,7 @@ from load import Load
 from nodes import DECREE
 from registers import Registers
 from test_checkpoint import compact
-from test_lost_links import check
+from test_lost_links import check, endpoint_health
 from wait import wait_until
 
 DISK_BYTES = 96 * 1024 * 1024
@@ -68,7 +68,7 @@ def test_a_disk_that_is_nearly_full_is_named_before_a_write_fails(make_cluster, 
     wait_until(lambda: diagnosis(node)[1].keys() & {"disk_near", "disk_low"}, 60, "the disk is named", pause=0.3)
 
 
-def test_a_member_that_refuses_puts_for_its_disk_is_checked_as_under_the_alarm(make_cluster, small_disk):
+def test_a_member_that_refuses_puts_for_its_disk_is_checked_as_under_the_alarm(make_cluster, small_disk, tmp_path):
     cluster = make_cluster(1)
     node = cluster.nodes[0]
     node.data = str(small_disk / "n1")
@@ -80,6 +80,10 @@ def test_a_member_that_refuses_puts_for_its_disk_is_checked_as_under_the_alarm(m
     assert check(node, "/health") == (503, '{"health":"false","reason":"NOSPACE: the disk of this member is full"}')
     for path in "/readyz", "/livez", "/health?exclude=NOSPACE", "/health?serializable=true":
         assert check(node, path)[0] == 200, path
+    status, text = endpoint_health(node)
+    assert status == 1 and "is unhealthy" in text and "the disk of this member is full" in text
+    (tmp_path / "etcdctl").symlink_to(DECREE)
+    assert endpoint_health(node, tmp_path / "etcdctl")[0] == 0, "charts use etcdctl as the probe that restarts a member"
     refused = subprocess.run([DECREE, "put", "k", "v", "--endpoints", node.endpoint], capture_output=True, text=True, timeout=60)
     assert refused.stderr.splitlines()[1].startswith("The disk of this member") and "prefix" not in refused.stderr
 

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
 """test_lost_links.py -- members behind proxies that acknowledge bytes and lose them: writes resume, or the health checks fail."""
+import subprocess
 import urllib.error
 import urllib.request
 
 import rpc
+from nodes import DECREE
 from test_slow_links import make_slow  # noqa: F401, a fixture
 from wait import wait_until
 
@@ -27,6 +29,12 @@ def check(node, path):
         return error.code, error.read().decode()
 
 
+def endpoint_health(node, program=DECREE):
+    """Returns the exit status and the standard error of `endpoint health`."""
+    done = subprocess.run([program, "endpoint", "health", "--endpoints", node.endpoint], capture_output=True, text=True, timeout=60)
+    return done.returncode, done.stderr
+
+
 def test_writes_resume_when_all_connections_are_forgotten(make_slow):  # noqa: F811
     cluster = make_slow("tcp", FAST)
     cluster.lines.forget()
@@ -47,6 +55,7 @@ def test_no_member_is_ready_while_a_command_cannot_be_decided(make_slow):  # noq
         for path in "/readyz", "/health":
             wait_until(lambda: check(node, path)[0] == 503, 60, f"{path} of {node.name} fails", pause=0.2)
         assert check(node, "/livez")[0] == check(node, "/health?serializable=true")[0] == 200
+        assert endpoint_health(node)[0] != 0
     cluster.lines.lose_pieces_above()
     for node in leader, follower:
         wait_until(lambda: check(node, "/readyz")[0] == 200 and takes(node), 60, f"{node.name} serves again", pause=0.2)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* endpoint_health.c -- decree endpoint health: makes a linearizable read through each endpoint, and
- * checks the alarms. It prints the results in etcdctl's words. */
+ * checks the alarms and the member's /health. It prints the results in etcdctl's words. */
 #include <assert.h>
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 #include <uv.h>
@@ -13,11 +14,14 @@
 #include "each_endpoint.h"
 #include "endpoint_commands.h"
 #include "endpoints.h"
+#include "etcdctl_name.h"
+#include "http_get.h"
 #include "message_json.h"
 #include "output_finish.h"
 
 #define ERROR_BYTES 600u
 #define TOOK_BYTES 24u
+#define VERDICT_MS_DEFAULT 5000u
 #define KEY "health" /* The check reads the same key as etcdctl. The key need not exist. */
 
 struct health {
@@ -31,19 +35,20 @@ struct healths {
     struct health items[ENDPOINTS_MAX];
     size_t count;
     bool native;
-    const char *hint; /* the advice for the first failure that has any */
+    uint64_t timeout_ms; /* 0: the default */
+    const char *hint;    /* the advice for the first failure that has any */
     char hint_buffer[CLIENT_HINT_BYTES];
 };
 
 static const char doc[] =
-    "Checks whether each endpoint is healthy: it serves a read that needs a leader and a quorum, and no alarm is "
-    "active. Without --endpoints or --cluster it checks one server only.\v"
+    "Checks whether each endpoint is healthy: it serves a read that needs a leader and a quorum, no alarm is "
+    "active, and its /health does not fail, as it does with a full disk. Without --endpoints or --cluster it checks one server only.\v"
     "Examples:\n"
     "  decree endpoint health\n"
     "  decree endpoint health --cluster --timeout 1s\n"
     "  decree endpoint health --cluster --json\n"
     "\n"
-    "Exit status: 0 all are healthy; 1 an alarm is active, or a server refused; 64 wrong command line; 69 a server "
+    "Exit status: 0 all are healthy; 1 an alarm is active, /health fails, or a server refused; 64 wrong command line; 69 a server "
     "did not answer.";
 
 static void list_alarms(struct health *health, const Etcdserverpb__AlarmResponse *response)
@@ -96,6 +101,25 @@ static enum grpc_status probe(struct client *client, struct health *ret_health)
     return GRPC_OK;
 }
 
+/* Notes the reason if the server's /health fails. Reads also succeed while the member has no room
+ * for writes, or while no write is decided. Any other answer counts for nothing, because a proxy
+ * may pass only gRPC. */
+static void ask_own_verdict(const struct client *client, uint64_t timeout_ms, struct health *health)
+{
+    struct http_answer answer;
+    const char *reason;
+    json_t *body;
+
+    http_get(client_first_endpoint(client), "/health",
+             timeout_ms > 0 ? timeout_ms : VERDICT_MS_DEFAULT, &answer);
+    body = answer.status == 503 ? json_loadb(answer.body, answer.size, 0, NULL) : NULL;
+    reason = json_string_value(json_object_get(body, "reason"));
+    if (reason != NULL)
+        snprintf(health->error, ERROR_BYTES, "/health fails: %s", reason);
+    json_decref(body);
+    http_answer_release(&answer);
+}
+
 static int endpoint_health_ask(void *context, struct client *client, const char *endpoint)
 {
     struct healths *healths = context;
@@ -105,6 +129,9 @@ static int endpoint_health_ask(void *context, struct client *client, const char 
     assert(healths->count <= ENDPOINTS_MAX);
     *health = (struct health){.endpoint = endpoint, .native = healths->native};
     code = probe(client, health);
+    /* Charts restart a member whose `etcdctl endpoint health` fails, and a restart frees no room. */
+    if (code == GRPC_OK && health->error[0] == '\0' && !etcdctl_is_name())
+        ask_own_verdict(client, healths->timeout_ms, health);
     if (code != GRPC_OK)
         snprintf(health->error, ERROR_BYTES, "%s: %s", grpc_status_name(code),
                  client_error_text(client));
@@ -187,6 +214,7 @@ int endpoint_health(int argc, char **argv)
     if (settings.client.format == OUTPUT_PROTOBUF)
         return client_options_refuse_protobuf();
     all.native = settings.client.native;
+    all.timeout_ms = settings.client.timeout_ms;
     worst = each_endpoint_run(&settings, endpoint_health_ask, &all);
     if (all.count == 0)
         return worst;
