@@ -59,8 +59,8 @@ static const char doc[] =
     "  decree lease list --json\n"
     "  decree lease revoke 0123456789abcdef             delete its keys now\n"
     "\n"
-    "Exit status: 0 success, or keep-alive was ended by Ctrl-C; 1 the server refused the request, or the lease does "
-    "not exist or has ended; 64 wrong command line; 69 no server answered.";
+    "Exit status: 0 success, or keep-alive was ended by Ctrl-C; 1 the server refused the request, or the lease of "
+    "revoke or keep-alive does not exist or has ended; 64 wrong command line; 69 no server answered.";
 
 /* ---- printing ---- */
 

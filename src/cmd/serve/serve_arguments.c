@@ -62,7 +62,7 @@ static const char doc[] =
     "\n"
     "Exit status: 0 stopped by a signal, or removed from the cluster; "
     "64 wrong command line; 71 neither memory nor the disk has room for the store; 74 a port or the disk failed; 75 another process "
-    "uses the data directory; 78 the quorums are unsafe, or the data directory was emptied, cannot be repaired, or belongs to another "
+    "uses the data directory, or memory is short; 78 the quorums are unsafe, or the data directory was emptied, cannot be repaired, or belongs to another "
     "cluster or member.";
 
 /* ---- options and their help ---- */
