@@ -393,6 +393,18 @@ def test_senseless_queries(web, query):
 
 # ---- without memory ----
 
+def status_of(server, path, body):
+    """Sends the request in one piece. In two, the server's allocations would depend on whether it reads them together."""
+    data = b"" if body is None else json.dumps(body).encode()
+    head = f"{'GET' if body is None else 'POST'} {path} HTTP/1.1\r\nHost: test\r\nContent-Length: {len(data)}\r\n\r\n"
+    with socket.create_connection(("127.0.0.1", server.port), timeout=30) as connection:
+        connection.sendall(head.encode() + data)
+        with http.client.HTTPResponse(connection) as response:
+            response.begin()
+            response.read()
+            return response.status
+
+
 def use(server):
     """A bit of everything that allocates. Returns the statuses; 0: the connection broke."""
     statuses = []
@@ -400,8 +412,7 @@ def use(server):
                        ("/v3/kv/txn", {"success": [{"request_range": {"key": "YQ=="}}]}), ("/v3/kv/put", {}),
                        ("/health", None), ("/readyz", None), ("/metrics", None)):
         try:
-            web = Web(server)
-            statuses.append(web.get(path)[0] if body is None else web.ask("POST", path, json.dumps(body))[0])
+            statuses.append(status_of(server, path, body))
         except (OSError, http.client.HTTPException):
             statuses.append(0)
     return statuses
@@ -415,7 +426,7 @@ def test_each_allocation_fails_once(start):
         server = start(f"fail={number}")
         statuses = use(server)
         lost = [status for status, wanted in zip(statuses, well_done) if status != wanted]
-        assert len(lost) <= 1 and set(lost) <= {0, 400, 429, 500, 503}, (number, statuses)
+        assert len(lost) <= 1 and set(lost) <= {0, 429, 500, 503}, (number, statuses)
         assert 500 not in statuses[1:], "only the put can have an unknown outcome"
         seen |= set(lost)
         well = 0 if lost else well + 1

@@ -226,7 +226,8 @@ static uint8_t *read_body(struct gateway *gateway, struct http_call *call,
                                empty ? 2 : request->body_size, &limits, input, &gateway->arena,
                                sentence);
     if (error != 0) {
-        gateway_fail(call, GRPC_INVALID_ARGUMENT, sentence);
+        gateway_fail(call, error == DECREE_NOMEM ? GRPC_RESOURCE_EXHAUSTED : GRPC_INVALID_ARGUMENT,
+                     sentence);
         return NULL;
     }
     *ret_size = protobuf_c_message_get_packed_size(message);
