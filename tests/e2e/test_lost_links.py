@@ -31,7 +31,8 @@ def check(node, path):
 
 def endpoint_health(node, program=DECREE):
     """Returns the exit status and the standard error of `endpoint health`."""
-    done = subprocess.run([program, "endpoint", "health", "--endpoints", node.endpoint], capture_output=True, text=True, timeout=60)
+    words = [program, "endpoint", "health", "--endpoints", node.endpoint]
+    done = subprocess.run(words, capture_output=True, text=True, timeout=60)
     return done.returncode, done.stderr
 
 

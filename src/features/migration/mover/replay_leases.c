@@ -87,13 +87,13 @@ static bool grant_leases(struct mover *mover, struct lease_rows *rows)
     return announce_grants(mover, rows) && mover_call_for_leases(mover, LEASES_GRANT, rows);
 }
 
-/* Adds those rows of `one` to `rows` that `other` lacks. */
-static bool list_missing(struct mover *mover, const struct lease_rows *one,
-                         const struct lease_rows *other, struct lease_rows *rows)
+/* Adds those rows of `list` to `rows` that `known` lacks. */
+static bool list_missing(struct mover *mover, const struct lease_rows *list,
+                         const struct lease_rows *known, struct lease_rows *rows)
 {
-    for (size_t i = 0; i < one->count; i++)
-        if (lease_rows_find(other, one->all[i].id) == NULL &&
-            !lease_rows_add(rows, one->all[i].id, one->all[i].number))
+    for (size_t i = 0; i < list->count; i++)
+        if (lease_rows_find(known, list->all[i].id) == NULL &&
+            !lease_rows_add(rows, list->all[i].id, list->all[i].number))
             return mover_fail_memory(mover);
     return true;
 }
