@@ -179,8 +179,9 @@ static struct engine_numbers node_numbers(const struct sim_node *node,
  */
 static void node_on_decision(void *context, decree_slot slot, const struct decree_command *command)
 {
-    const struct sim_node *node = context;
+    struct sim_node *node = context;
 
+    node->tally.delivered = slot;
     if (node->cluster->options->slab_rot == 0)
         sim_witness_decision(context, slot, command);
     else if (slot > node->replayed || slot > node->history.count)

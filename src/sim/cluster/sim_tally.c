@@ -66,7 +66,9 @@ static bool tally_is_wrong(const struct sim_tally *tally)
 
 void sim_tally_load(struct sim_node *node, struct reader *reader)
 {
-    node->tally = (struct sim_tally){.error = read_u64(reader)};
+    node->tally = (struct sim_tally){.error = read_u64(reader),
+                                     .other_before_load = node->tally.other,
+                                     .delivered = node->tally.delivered};
     node->tally.other = read_u64(reader) ^ node->member.edited_bits;
     node->member.edited_bits = 0;
     if (!tally_is_wrong(&node->tally))
@@ -128,8 +130,17 @@ int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size
 
 void sim_tally_on_loaded(struct sim_node *node)
 {
+    node->tally.other_before_load = node->tally.other;
     if (engine_comparison(node->engine).base != 0)
         node->cluster->has_lacked_sum = true;
+}
+
+/* A member with a damaged machine may take a state that its core has passed already. Only the machine
+ * is replaced then, and the engine keeps its own checksum over the commands. */
+void sim_tally_on_taken(struct sim_node *node, decree_slot slot)
+{
+    if (node->tally.delivered >= slot)
+        node->tally.other = node->tally.other_before_load;
 }
 
 /* ---- the checker ---- */

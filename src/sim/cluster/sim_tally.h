@@ -41,7 +41,9 @@ struct sim_tally {
     /* The engine has a checksum over the decided commands, which is separate from `sum`. These are
      * the bits that faults have flipped in that checksum, in a checkpoint. 0 means none. */
     uint64_t other;
-    enum tally_fault next; /* This fault happens at the next command, unless it is 0. */
+    uint64_t other_before_load; /* differs from `other` only while a state is being taken */
+    decree_slot delivered;      /* the last slot that the core has delivered since the start */
+    enum tally_fault next;      /* This fault happens at the next command, unless it is 0. */
     bool is_rotten;
 };
 
@@ -71,6 +73,9 @@ int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size
 
 /* Call this when the engine has loaded a checkpoint. */
 void sim_tally_on_loaded(struct sim_node *node);
+
+/* Call this when the node has taken a peer's state of this slot, before sim_tally_on_loaded(). */
+void sim_tally_on_taken(struct sim_node *node, decree_slot slot);
 
 /* Returns true if the node is right to end with this fate, which is ENGINE_FATE_DIVERGED or
  * ENGINE_FATE_ROTTEN. */

@@ -127,6 +127,8 @@ void sim_witness_transfer(void *context, decree_node_id from, decree_slot slot, 
     struct sim_cluster *cluster = node->cluster;
 
     cluster->transfers += error == 0;
+    if (error == 0)
+        sim_tally_on_taken(node, slot);
     sim_tally_on_loaded(node);
     if (error == 0 && cluster->watch.on_transfer != NULL)
         cluster->watch.on_transfer(cluster->watch.context, node);
