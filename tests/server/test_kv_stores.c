@@ -304,6 +304,29 @@ static void a_state_that_is_being_saved_survives_a_load(void **state)
 
 /* ---- what is refused ---- */
 
+/* Nobody writes the slab files of a replaced store, so a checkpoint must not wait for them. */
+static void a_checkpoint_that_waits_for_slab_files_ends_with_its_store(void **state)
+{
+    struct fixture *fixture = *state;
+    struct member *member = &fixture->behind;
+    uint8_t data[PORTION];
+    void *writer;
+    int more = 1;
+    size_t size;
+
+    put_mib(&fixture->ahead, 8);
+    put_mib(member, 8);
+    assert_true(image_should_be_list(kv_of(member)));
+    writer = kv_backend_local_begin(member->machine.context);
+    assert_non_null(writer);
+    copy_state(fixture);
+    for (unsigned turn = 0; turn < 1000 && more == 1; turn++)
+        more = member->machine.save_next(member->machine.context, writer, data, PORTION, &size);
+    member->machine.save_end(member->machine.context, writer);
+    assert_true(more < 0);
+    free(save(member).data);
+}
+
 static void the_present_store_stays_if_the_new_one_is_refused(void **state)
 {
     struct fixture *fixture = *state;
@@ -601,6 +624,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_state_that_is_being_saved_survives_a_load, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(a_checkpoint_that_waits_for_slab_files_ends_with_its_store,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(the_present_store_stays_if_the_new_one_is_refused, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_watch_gets_each_event_once, setup, teardown),

@@ -124,6 +124,8 @@ foreach seed : [
     '1013113', # A member saves its state while commands wait for a repair, and later reports that state.
     '1018641', # The votes of a member with a full disk use up their memory.
     '1018821', # The store reaches the revision of a RangeStream between the request and its first slice.
+    '1123034', # The store is replaced while a checkpoint waits for its slab files.
+    '1125599', # A member with a wrong checksum of its commands takes a state that its core has passed.
 ]
   test('sim-etcd-seed-' + seed, simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seed', seed])
 endforeach

@@ -10,6 +10,7 @@
 
 #include "image.h"
 #include "kv_extension.h"
+#include "kv_files.h"
 
 struct kv_old_store {
     struct kv_old_store *next;
@@ -60,6 +61,14 @@ static void retire(struct kv_stores *stores, struct kv_old_store *old, struct kv
     stores->old = old;
 }
 
+static void replace(struct kv_stores *stores, struct kv_old_store *old, struct kv *fresh)
+{
+    kv_continue_counters(fresh, stores->kv);
+    kv_files_abandon(stores->kv);
+    retire(stores, old, stores->kv);
+    stores->kv = fresh;
+}
+
 bool kv_stores_free_some(struct kv_stores *stores)
 {
     for (struct kv_old_store **at = &stores->old; *at != NULL; at = &(*at)->next) {
@@ -86,9 +95,7 @@ int kv_stores_renew(struct kv_stores *stores)
         return DECREE_NOMEM;
     }
     kv_extension_pass_on(stores->kv, fresh);
-    kv_continue_counters(fresh, stores->kv);
-    retire(stores, old, stores->kv);
-    stores->kv = fresh;
+    replace(stores, old, fresh);
     return 0;
 }
 
@@ -166,13 +173,10 @@ int kv_stores_load_end(struct kv_stores *stores, struct kv_loading *loading, boo
     loading->loader = NULL;
     if (kv != NULL && error == 0)
         error = check_revision(stores, kv);
-    if (kv != NULL && error == 0) {
-        kv_continue_counters(kv, stores->kv);
-        retire(stores, loading->old, stores->kv);
-        stores->kv = kv;
-    } else {
+    if (kv != NULL && error == 0)
+        replace(stores, loading->old, kv);
+    else
         retire(stores, loading->old, kv != NULL ? kv : rest);
-    }
     loading->old = NULL;
     loading_free(loading);
     return error;

@@ -89,6 +89,11 @@ bool kv_files_lag(struct kv *kv)
     return false;
 }
 
+void kv_files_abandon(struct kv *kv)
+{
+    kv->store.needed_end = 0;
+}
+
 uint64_t kv_files_write_rate(const struct kv *kv)
 {
     return kv->store.folder == NULL

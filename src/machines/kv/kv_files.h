@@ -29,6 +29,10 @@ uint64_t kv_files_sample_tombstone_bytes(const struct kv *kv);
  * needs could not be written. The store then retries these files. */
 bool kv_files_lag(struct kv *kv);
 
+/* Lets a checkpoint fail if it still waits for this store's slab files. Call it when the store is
+ * replaced, because nobody writes these files then. */
+void kv_files_abandon(struct kv *kv);
+
 /* Returns true if the command's effect may depend on a damaged value (kv_mend.h). The command is
  * not encoded yet.
  *

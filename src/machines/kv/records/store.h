@@ -83,7 +83,7 @@ struct store {
     /* Slabs before this one are in files, are being written, or are empty. */
     uint32_t next_to_write;
     /* A checkpoint waits until the slabs before this number are in files. A failed write resets it
-     * to 0. */
+     * to 0, and so does kv_files_abandon(). */
     uint32_t needed_end;
     uint32_t damaged_slabs;
     struct slab_job *flush, *rewrite, *warming, *check; /* the running jobs, or NULL */
