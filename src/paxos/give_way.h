@@ -38,7 +38,9 @@ enum ack_flag {
      * `decided` then has the last slot that the node has applied. */
     ACK_RELAYS_IN_VAIN = 2,
     ACK_HAS_GIVEN_WAY = 4,
-    ACK_DECLINES_LEAD = 8 /* The node's host would drop a HAND_OVER. Only hosts use this flag. */
+    /* The node's host would drop a HAND_OVER. Only hosts use this flag. Commit cdccaaa5 is the first
+     * that sends it. */
+    ACK_DECLINES_LEAD = 8
 };
 
 struct give_way_peer {

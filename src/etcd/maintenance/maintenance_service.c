@@ -360,7 +360,8 @@ static void move_advance(struct move *move)
         move->backend->ops->hand_over(move->backend, move->target);
 }
 
-/* Waits for a target that declines the lead, and refuses the call if that lasts. */
+/* Does a step while the requested member declines the lead. After DECLINED_STEPS_MAX such steps, the
+ * call is refused. */
 static enum deferred_state move_await_consent(struct move *move, const struct roster_member *target)
 {
     char text[ROSTER_NAME_BYTES + 256];

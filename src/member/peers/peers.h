@@ -35,7 +35,8 @@ struct peer {
     bool is_member;
     uint64_t until_ns; /* A peer that is no member is forgotten at this time. */
     bool needs_answer;
-    bool declines_lead; /* according to its last answer to a heartbeat */
+    /* The peer's last answer to a heartbeat said that it would not take the lead now. */
+    bool declines_lead;
     /* The latest roster lists the peer as a founder that has never started. */
     bool is_unstarted_founder;
     uint64_t heard_ns; /* when it was last heard; 0 if its port has refused a connection since */

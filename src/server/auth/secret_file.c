@@ -13,7 +13,9 @@
 #include "sentence.h"
 #include "text_decoder.h"
 
-#define PIPES_MAX 3u /* for the two keys of tokens, and the password of root */
+/* A member has three secrets that may come from pipes: the private and the public key for JWTs, and
+ * the password of root. */
+#define PIPES_MAX 3u
 
 /* A member reads its secrets when it checks its settings, when it starts, and at each restart
  * within the process. A pipe gives its bytes only once, so they stay here. */
@@ -37,7 +39,8 @@ static int secret_file_load(struct secret_file *file, const char *path, const ch
     FILE *stream;
     int reason;
 
-    /* The text in place of the path may be a private key, so the error must not show it. */
+    /* A user may give a private key itself instead of its file's path. The error must not show that
+     * key. */
     if (strstr(path, "-----BEGIN") != NULL)
         return sentence_fail(error_text, DECREE_INVALID,
                              "%s holds PEM text: save the text, and give the file's path", flag);

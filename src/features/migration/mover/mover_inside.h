@@ -367,7 +367,7 @@ bool move_back_renew_the_rest(struct mover *mover);
 bool replay_limit_ahead(struct mover *mover);
 bool replay_up_to(struct mover *mover, int64_t revision);
 
-/* Reads etcd's leases and their TTLs into mover->leases, and forgets what was known of their keys. */
+/* Reads etcd's leases and their TTLs into mover->leases, and empties mover->busy_leases. */
 bool replay_find_leases(struct mover *mover);
 /* Gives etcd exactly the leases of `here`, with their TTLs. etcd must be at the revision at which
  * the store had these leases. Revoking another lease then deletes no keys. */

@@ -15,7 +15,8 @@
 
 /* This is the protobuf tag of the field fenced_revision in a MigrationProgress. */
 #define FENCED_REVISION_TAG (11u << 3)
-/* This is the protobuf tag of the field that holds a former note; see migration.h. */
+/* During the way back, the protobuf field with this tag keeps the note from before it began; see
+ * migration.h. */
 #define FORMER_NOTE_TAG (21u << 3 | 2u)
 
 /* For each phase, this lists the phases from which MIGRATION_ENTER may lead to it. Some phases list

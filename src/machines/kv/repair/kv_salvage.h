@@ -40,8 +40,9 @@ struct kv_salvage {
 
     /* ---- results ---- */
     bool is_exact;
-    bool lacks_users;  /* Users and roles may be lost, and authentication may have been on. */
-    bool lacks_alarms; /* An alarm may have been raised. A store from a damaged image has none. */
+    bool lacks_users; /* Users and roles may be lost, and authentication may have been on. */
+    /* The original store may have had an alarm, which the salvaged store lacks. */
+    bool lacks_alarms;
     bool lacks_list; /* The list of slab files is lost, so nothing shows whether one is missing. */
     uint64_t lost_leases;
     /* Says why no store was made. It is an errno, SLAB_NO_MEMORY, or SLAB_BAD_SOURCE if the disk
