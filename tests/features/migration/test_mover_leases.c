@@ -1,45 +1,99 @@
 /* SPDX-License-Identifier: MIT */
-/* test_mover_leases.c -- tests that both directions of a migration keep the TTL of a lease whose id
- * a client has revoked and granted again. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+/* test_mover_leases.c -- tests that both directions of a migration keep the TTL of each lease, also
+ * if a client revokes the lease and grants its id again. */
+#include "mover_tests.h"
 
-#include <cmocka.h>
+/* ---- leases that end while they are copied ---- */
 
-#include "move_world.h"
+static int calls_to_the_end;
 
-static struct move_world world;
-
-static void open_world(enum move_fault fault, unsigned fault_at)
+static void assert_the_lock_can_end(void)
 {
-    move_world_init(&world);
-    world.fault = fault;
-    world.fault_at = fault_at;
+    struct kv_range_result result;
+    struct kv_lease lease;
+
+    assert_int_equal(kv_range(world.decree,
+                              &(struct kv_range_request){.key = TEXT("held"), .count_only = true},
+                              NULL, NULL, &result),
+                     KV_OK);
+    if (result.count > 0 && kv_lease(world.decree, 99, &lease))
+        assert_int_not_equal(lease.granted, MIGRATION_ENDLESS_SECONDS);
+    world.fault_at = world.calls + 1;
 }
 
-/* The test fails here if a checker of the world has failed. */
-static void close_world(void)
+static void end_the_lock(void *owner)
 {
-    move_world_release(&world);
-    if (world.verdict.failed)
-        fail_msg("fault %d at %u: %s: %s", world.fault, world.fault_at, world.verdict.checker,
-                 world.verdict.text);
+    (void)owner;
+    assert_the_lock_can_end();
+    if (--calls_to_the_end == 0)
+        end_a_lease_in_etcd();
 }
 
-static void write_to_decree(struct command command)
+/* A client's lock in etcd ends while the mover copies it. Its key must never have an endless
+ * lease in decree, not even briefly. If etcd were lost at that moment, decree would keep the
+ * lock for ever. */
+static void a_copied_key_never_has_a_lease_without_an_end(void **state)
 {
-    command.caller.kind = CALLER_SERVER;
-    assert_true(move_apply(&world, world.decree, &command) == KV_OK &&
-                move_apply(&world, world.truth, &command) == KV_OK);
+    (void)state;
+    for (unsigned calls = 1; calls < 40; calls++) {
+        struct move_actor actor;
+
+        open_world(MOVE_FAULT_NONE, 0);
+        world.is_quiet = true;
+        assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+        move_actor_init(&world, &actor);
+        for (unsigned steps = 0; steps < 2; steps++)
+            assert_true(mover_step(actor.mover));
+        take_a_lock_in_etcd();
+        calls_to_the_end = (int)calls;
+        world.fault = MOVE_FAULT_OF_TEST;
+        world.fault_at = world.calls + 1;
+        world.after_fault = end_the_lock;
+        for (unsigned steps = 0; steps < 40; steps++)
+            assert_true(mover_step(actor.mover));
+        assert_int_equal(kv_revision(world.decree), stray_revision);
+        move_actor_release(&actor);
+        close_world();
+    }
 }
 
-static void write_to_model(struct command command)
+static void hand_the_lock_on(void *owner)
 {
-    command.caller.kind = CALLER_SERVER;
-    assert_int_equal(move_apply(&world, world.backend.kv, &command), KV_OK);
+    (void)owner;
+    assert_the_lock_can_end();
+    if (--calls_to_the_end == 0)
+        end_a_lease_in_etcd();
+    if (calls_to_the_end == -2)
+        take_a_lock_in_etcd();
 }
+
+/* The lease ends, and its id is granted again just after the mover has found it missing. */
+static void a_lease_that_comes_back_at_once_has_an_end(void **state)
+{
+    (void)state;
+    for (unsigned calls = 1; calls < 40; calls++) {
+        struct move_actor actor;
+
+        open_world(MOVE_FAULT_NONE, 0);
+        world.is_quiet = true;
+        take_a_lock_in_etcd();
+        assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+        move_actor_init(&world, &actor);
+        for (unsigned steps = 0; steps < 2; steps++)
+            assert_true(mover_step(actor.mover));
+        calls_to_the_end = (int)calls;
+        world.fault = MOVE_FAULT_OF_TEST;
+        world.fault_at = world.calls + 1;
+        world.after_fault = hand_the_lock_on;
+        for (unsigned steps = 0; steps < 60; steps++)
+            assert_true(mover_step(actor.mover));
+        assert_int_equal(kv_revision(world.decree), stray_revision + 1);
+        move_actor_release(&actor);
+        close_world();
+    }
+}
+
+/* ---- ids that are granted again ---- */
 
 static void grant_with_key(void (*apply)(struct command command), uint64_t seconds, bool has_key)
 {
@@ -206,13 +260,15 @@ static void a_lease_with_many_keys_and_another_time_costs_few_calls(void **state
     assert_in_range(calls_for_a_queue(50), 0, usual + 40);
 }
 
-int main(void)
+int run_leases_tests(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_copied_key_never_has_a_lease_without_an_end),
+        cmocka_unit_test(a_lease_that_comes_back_at_once_has_an_end),
         cmocka_unit_test(a_lease_that_was_granted_again_returns_with_its_new_time),
         cmocka_unit_test(a_lease_that_was_granted_again_arrives_with_its_new_time),
         cmocka_unit_test(a_lease_of_the_history_gets_its_time_before_a_new_key),
         cmocka_unit_test(a_lease_with_many_keys_and_another_time_costs_few_calls)};
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests_name("leases", tests, NULL, NULL);
 }

@@ -1,24 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* test_mover_tend.c -- tests how decree looks after etcd between the steps of a migration: which
  * leases it renews, how often it asks, and which member it calls. All times are simulated. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
-#include "move_world.h"
+#include "mover_tests.h"
 
 enum { LONG_LEASE = 100, SHORT_LEASE, OTHER_LEASE };
 
-static struct move_world world;
 static struct move_actor actor;
 
 static int set_up(void **state)
 {
     (void)state;
-    move_world_init(&world);
+    open_world(MOVE_FAULT_NONE, 0);
     world.is_quiet = true;
     move_actor_init(&world, &actor);
     return 0;
@@ -28,9 +20,7 @@ static int tear_down(void **state)
 {
     (void)state;
     move_actor_release(&actor);
-    move_world_release(&world);
-    if (world.verdict.failed)
-        fail_msg("%s: %s", world.verdict.checker, world.verdict.text);
+    close_world();
     return 0;
 }
 
@@ -274,7 +264,7 @@ static void the_call_after_a_lost_answer_goes_to_the_next_member(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void)
+int run_tend_tests(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_lease_in_a_fenced_etcd_is_renewed_after_a_quarter_of_its_time),
@@ -288,5 +278,5 @@ int main(void)
         TEST(an_absent_etcd_is_asked_again_soon_and_a_refusing_one_seldom),
         TEST(the_call_after_a_lost_answer_goes_to_the_next_member)};
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests_name("tend", tests, NULL, NULL);
 }

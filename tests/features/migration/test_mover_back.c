@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: MIT */
+/* test_mover_back.c -- tests the way back to etcd: the order of its changes, a new access, its hash,
+ * and the renewals that it owes. */
+#include "mover_tests.h"
+
+static void renewals_that_are_owed_outlast_the_leader(void **state)
+{
+    struct move_actor actor;
+
+    (void)state;
+    open_world_serving();
+    grant_many_leases(600);
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_actor_init(&world, &actor);
+    for (unsigned steps = 0; move_phase(&world) != MIGRATION_PASSING; steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+    move_actor_release(&actor);
+    assert_false(world.is_renewed[100]);
+    move_restart(&world);
+    assert_leases_were_renewed();
+    close_world();
+}
+
+static void renewals_can_be_owed_with_users(void **state)
+{
+    (void)state;
+    open_world(MOVE_FAULT_NONE, 0);
+    move_add_users(&world);
+    move_run_until(&world, true);
+    world.is_quiet = true;
+    grant_many_leases(30);
+    world.round_ms = 400;
+    move_run_until(&world, false);
+    assert_leases_were_renewed();
+    move_check_users(&world);
+    close_world();
+}
+
+/* One call of each batch reaches etcd late. It must not repeat a revision that etcd already has. */
+static void a_long_tail_arrives_in_order(void **state)
+{
+    char key[8];
+
+    (void)state;
+    open_world_serving();
+    for (unsigned i = 0; i < 1500; i++) {
+        (void)snprintf(key, sizeof(key), "t%u", (unsigned)prng_below(&world.prng, 300));
+        write_to_decree(i % 5 == 0 ? (struct command){.op = COMMAND_DELETE_RANGE,
+                                                      .u.delete_range.key = TEXT(key)}
+                                   : (struct command){.op = COMMAND_PUT, .u.put.key = TEXT(key)});
+    }
+    world.delays_one = true;
+    world.round_ms = 30; /* The replay then lasts long enough for an estimate. */
+    move_run_until(&world, false);
+    move_check_one_side_has_all(&world);
+    close_world();
+}
+
+static void a_new_access_remembers_that_etcd_was_changed(void **state)
+{
+    struct move_actor actor;
+
+    (void)state;
+    for (unsigned cancels_at_once = 0; cancels_at_once < 2; cancels_at_once++) {
+        open_world_serving();
+        assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+        move_actor_init(&world, &actor);
+        for (unsigned steps = 0; !kv_auth_is_enabled(world.backend.kv); steps++)
+            assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+        world.has_new_access = true;
+        assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+        assert_int_equal(kv_migration(world.decree)->source_id, world.backend.base.cluster_id);
+        for (unsigned steps = 0; cancels_at_once == 0 && steps < 3; steps++)
+            assert_true(mover_step(actor.mover));
+        assert_int_equal(move_order(&world, MIGRATION_CANCEL), KV_OK);
+        for (unsigned steps = 0; move_phase(&world) != MIGRATION_SERVING; steps++)
+            assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+        move_actor_release(&actor);
+        assert_false(kv_auth_is_enabled(world.backend.kv));
+        move_check_one_side_has_all(&world);
+        close_world();
+    }
+}
+
+/* The operator cancels the migration back, but the mover now reaches a wrong etcd, which refuses
+ * it. The cancellation must not complete, because the right etcd is still locked and has no
+ * fence yet. */
+static void a_refusal_of_another_etcd_ends_no_recall(void **state)
+{
+    struct move_actor actor;
+
+    (void)state;
+    open_world_serving();
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_actor_init(&world, &actor);
+    for (unsigned steps = 0; !kv_auth_is_enabled(world.backend.kv); steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+    world.has_new_access = world.is_stranger = true;
+    assert_true(move_order(&world, MIGRATION_BACK) == KV_OK &&
+                move_order(&world, MIGRATION_CANCEL) == KV_OK);
+    for (unsigned steps = 0; steps < 20; steps++)
+        assert_true(mover_step(actor.mover));
+    assert_int_equal(move_phase(&world), MIGRATION_RECALLING);
+    move_actor_release(&actor);
+    close_world();
+}
+
+static unsigned renamed_roots;
+
+static void rename_root(struct byte_buffer *snapshot)
+{
+    for (size_t at = 0; at + 4 <= snapshot->size; at++)
+        if (memcmp(snapshot->data + at, "root", 4) == 0) {
+            snapshot->data[at + 3] = 'z';
+            renamed_roots++;
+        }
+}
+
+/* While etcd is locked, its users and roles may be in a state that decree's store would refuse
+ * to load. In this test, root is missing. */
+static void the_hash_of_a_snapshot_ignores_its_users(void **state)
+{
+    (void)state;
+    open_world_serving();
+    world.on_snapshot = rename_root;
+    move_run_until(&world, false);
+    close_world();
+    assert_int_not_equal(renamed_roots, 0);
+}
+
+int run_back_tests(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(renewals_that_are_owed_outlast_the_leader),
+        cmocka_unit_test(renewals_can_be_owed_with_users),
+        cmocka_unit_test(a_long_tail_arrives_in_order),
+        cmocka_unit_test(a_new_access_remembers_that_etcd_was_changed),
+        cmocka_unit_test(a_refusal_of_another_etcd_ends_no_recall),
+        cmocka_unit_test(the_hash_of_a_snapshot_ignores_its_users)};
+
+    return cmocka_run_group_tests_name("back", tests, NULL, NULL);
+}
