@@ -147,8 +147,8 @@ static void grant_again_in_etcd(void *owner)
     grant_with_key(write_before_the_move, 600, true);
 }
 
-/* etcd has too many leases to ask for all their times in the pause. One is granted again long
- * before the cut-over, and another at its last moment. */
+/* Among many leases, one is granted again long before the cut-over, and another at its last
+ * moment. */
 static void a_lease_that_was_granted_again_arrives_with_its_new_time(void **state)
 {
     struct move_actor actor;
@@ -178,6 +178,86 @@ static void a_lease_that_was_granted_again_arrives_with_its_new_time(void **stat
         assert_int_equal(lease.granted, 600);
     }
     move_check_one_side_has_all(&world);
+    close_world();
+}
+
+static void grant_many_in_etcd(int64_t count, bool have_keys)
+{
+    char key[16];
+
+    for (int64_t id = 100; id < 100 + count; id++) {
+        (void)snprintf(key, sizeof(key), "m%u", (unsigned)id);
+        write_before_the_move(
+            (struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, 3000}});
+        if (have_keys)
+            write_before_the_move(
+                (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT(key), .lease = id}});
+    }
+}
+
+static bool gets_key, is_granted_again;
+
+static void grant_again_unless_fenced(void *owner)
+{
+    size_t alarm_count;
+
+    (void)owner;
+    (void)kv_alarms(world.backend.kv, &alarm_count);
+    is_granted_again = alarm_count == 0;
+    if (!is_granted_again)
+        return;
+    write_before_the_move((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+    grant_with_key(write_before_the_move, 600, gets_key);
+}
+
+/* Cuts over with the fault at this call, and returns the lease's TTL in decree. */
+static int64_t time_after_the_cut_over(unsigned fault_at, enum migration_phase fault_phase)
+{
+    struct kv_lease lease;
+
+    world.is_quiet = true;
+    world.fault_at = fault_at;
+    world.fault_phase = fault_phase;
+    world.after_fault = grant_again_unless_fenced;
+    assert_true(move_order(&world, MIGRATION_FOLLOW) == KV_OK &&
+                move_order(&world, MIGRATION_CUT_OVER) == KV_OK);
+    move_run_until(&world, true);
+    assert_int_equal(world.faults, 1);
+    assert_true(kv_lease(world.decree, 99, &lease));
+    return lease.granted;
+}
+
+static void a_lease_may_be_granted_again_at_any_call_before_the_fence(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 4; i++) {
+        gets_key = (i & 1) != 0;
+        is_granted_again = true;
+        for (unsigned at = 1; is_granted_again; at++) {
+            int64_t seconds;
+
+            open_world(MOVE_FAULT_OF_TEST, 0);
+            grant_with_key(write_before_the_move, 100, (i & 2) != 0);
+            grant_many_in_etcd(300, false);
+            seconds = time_after_the_cut_over(at, MIGRATION_NONE);
+            assert_int_equal(seconds, is_granted_again ? 600 : 100);
+            move_check_one_side_has_all(&world);
+            close_world();
+        }
+    }
+}
+
+/* Asking for all of these leases would take 785 ms. */
+static void leases_with_keys_do_not_lengthen_the_pause(void **state)
+{
+    (void)state;
+    open_world(MOVE_FAULT_OF_TEST, 0);
+    world.round_ms = 4;
+    gets_key = false;
+    grant_with_key(write_before_the_move, 100, false);
+    grant_many_in_etcd(10000, true);
+    assert_int_equal(time_after_the_cut_over(1, MIGRATION_FENCED), 600);
+    assert_in_range(world.longest_pause_ms, 1, 50);
     close_world();
 }
 
@@ -267,6 +347,8 @@ int run_leases_tests(void)
         cmocka_unit_test(a_lease_that_comes_back_at_once_has_an_end),
         cmocka_unit_test(a_lease_that_was_granted_again_returns_with_its_new_time),
         cmocka_unit_test(a_lease_that_was_granted_again_arrives_with_its_new_time),
+        cmocka_unit_test(a_lease_may_be_granted_again_at_any_call_before_the_fence),
+        cmocka_unit_test(leases_with_keys_do_not_lengthen_the_pause),
         cmocka_unit_test(a_lease_of_the_history_gets_its_time_before_a_new_key),
         cmocka_unit_test(a_lease_with_many_keys_and_another_time_costs_few_calls)};
 

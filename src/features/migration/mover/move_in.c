@@ -21,7 +21,6 @@
  * etcd's. */
 #define COPIES_MAX 3u
 #define MISMATCHES_MAX 3u
-#define LEASES_ASKED_AGAIN_MAX 256u
 
 /* ---- the watch ---- */
 
@@ -189,22 +188,32 @@ static void postpone_ends(void *argument, const struct member_view *view)
     rows->count = count;
 }
 
+/* Marks the TTL of each lease without keys as unknown. */
+static void doubt_keyless(void *argument, const struct member_view *view)
+{
+    struct lease_rows *rows = argument;
+
+    for (size_t i = 0; i < rows->count; i++)
+        if (!kv_lease_has_keys(view->kv, rows->all[i].id))
+            rows->all[i].number = MIGRATION_ENDLESS_SECONDS;
+}
+
 /* Copies etcd's new and ended leases to the store. Comparing the ids misses a lease that was
- * revoked and granted again with another TTL. So during the cut-over (is_last), this asks etcd
- * for the TTL of every lease. It skips that if there are so many leases that it would lengthen
- * the clients' pause, and relies on refresh_leases(). */
+ * revoked and granted again with another TTL. So under the fence (is_last), this also asks for each
+ * lease without keys. A lease with a key has not been revoked since that key was put, and
+ * refresh_leases() or copy_named_leases() has asked for it after the put. */
 static bool follow_leases(struct mover *mover, bool is_last)
 {
     struct lease_rows here = {0}, changed = {0}, *there = &mover->leases;
     int64_t revision;
     bool is_done = mover_list_leases_of_etcd(mover, there) &&
-                   mover_list_leases_here(mover, &here, &revision);
+                   mover_list_leases_here(mover, &here, &revision) &&
+                   (!is_last || mover_visit(mover, doubt_keyless, &here));
 
     for (size_t i = 0; is_done && i < there->count; i++) {
         const struct lease_row *row = lease_rows_find(&here, there->all[i].id);
 
-        if (row == NULL || mover_lacks_time(row->number) ||
-            (is_last && there->count <= LEASES_ASKED_AGAIN_MAX))
+        if (row == NULL || mover_lacks_time(row->number))
             is_done = lease_rows_add(&changed, there->all[i].id, 0) || mover_fail_memory(mover);
     }
     is_done = is_done && mover_call_for_leases(mover, LEASES_ASK, &changed);
