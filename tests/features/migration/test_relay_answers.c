@@ -18,13 +18,13 @@
 
 /* ---- answers that meet a cut-over ---- */
 
-enum { COPIED_LEASE = 100, ABSENT_LEASE };
+enum { COPIED_LEASE = 100, ABSENT_LEASE, FORMER_LEASE };
 
 static struct move_world world;
 
 static int open_world(void **state)
 {
-    const struct command grant = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {COPIED_LEASE, 600}};
+    const struct command grant = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {COPIED_LEASE, 100}};
 
     (void)state;
     move_world_init(&world);
@@ -42,14 +42,15 @@ static int close_world(void **state)
 }
 
 /* Judges a write that etcd has accepted. `number` is both the first field of the request and the
- * second of the response, where the calls name a lease or the revision of a compaction. */
+ * second of the response, where the calls name a lease or the revision of a compaction. The third
+ * field of the response is the TTL of a grant. */
 static enum relayed_verdict judge_write(const char *path, int64_t number, int64_t revision)
 {
     const struct relayed_answer answer = {
         .path = path,
         .is_write = true,
         .request = BYTES(0x08, (uint8_t)number),
-        .response = BYTES(0x0a, 2, 0x18, (uint8_t)revision, 0x10, (uint8_t)number)};
+        .response = BYTES(0x0a, 2, 0x18, (uint8_t)revision, 0x10, (uint8_t)number, 0x18, 100)};
 
     assert_true(number < 128 && revision < 128); /* Each is encoded in one byte. */
     return relayed_answer_judge(&answer, world.decree);
@@ -79,6 +80,18 @@ static void an_accepted_write_is_repeated_unless_decree_has_copied_it(void **sta
     assert_int_equal(judge_write(compact, kv_compacted(world.decree) + 1, last), RELAYED_REPEATS);
     assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
     assert_int_equal(judge_write(put, 0, last), RELAYED_UNKNOWN);
+}
+
+/* Under a lock, the copied lease can end in etcd, and a client can grant its id again. */
+static void a_grant_is_repeated_if_decree_has_its_id_with_another_time(void **state)
+{
+    const struct command grant = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {FORMER_LEASE, 600}};
+
+    (void)state;
+    assert_int_equal(move_apply(&world, world.backend.kv, &grant), KV_OK);
+    move_run_until(&world, true);
+    assert_int_equal(judge_write("/etcdserverpb.Lease/LeaseGrant", FORMER_LEASE, 1),
+                     RELAYED_REPEATS);
 }
 
 static void enter(enum migration_phase phase)
@@ -236,6 +249,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_WORLD(an_accepted_write_is_repeated_unless_decree_has_copied_it),
+        WITH_WORLD(a_grant_is_repeated_if_decree_has_its_id_with_another_time),
         WITH_WORLD(in_a_pause_a_refusal_is_repeated_and_a_success_waits),
         WITH_WATCH(a_watch_ends_when_too_many_events_wait),
         WITH_WATCH(a_write_without_room_for_its_answer_is_not_to_be_repeated),

@@ -35,7 +35,7 @@ bool relayed_answer_is_doubtful(const struct relayed_answer *answer, const struc
 
 /* Returns true if the store contains the effect of a write that etcd has accepted. A write of
  * keys is in the store if its revision is below migration->floor, which is the first revision
- * that was not copied from etcd. */
+ * that was not copied from etcd. A lease with the granted id but another TTL is an earlier one. */
 static bool has_effect(const struct relayed_answer *answer, const struct kv *kv)
 {
     const struct migration *migration = kv_migration(kv);
@@ -43,7 +43,8 @@ static bool has_effect(const struct relayed_answer *answer, const struct kv *kv)
     struct kv_lease lease;
 
     if (strstr(answer->path, "/LeaseGrant") != NULL)
-        return kv_lease(kv, (int64_t)field_of(answer->response, 2).number, &lease);
+        return kv_lease(kv, (int64_t)field_of(answer->response, 2).number, &lease) &&
+               lease.granted == (int64_t)field_of(answer->response, 3).number;
     if (strstr(answer->path, "/LeaseRevoke") != NULL)
         return !kv_lease(kv, asked, &lease);
     if (strstr(answer->path, "/Compact") != NULL)
