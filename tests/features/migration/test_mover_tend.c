@@ -28,9 +28,7 @@ static int tear_down(void **state)
 
 static void grant_in_etcd(int64_t id, uint64_t seconds)
 {
-    const struct command grant = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, seconds}};
-
-    assert_int_equal(move_apply(&world, world.backend.kv, &grant), KV_OK);
+    write_to_model((struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, seconds}});
 }
 
 /* Lets the member tend etcd for this time, and returns how often it has renewed the lease. */
@@ -81,39 +79,82 @@ static void put_long_keys(void)
     }
 }
 
+static void revoke_in_decree(int64_t id)
+{
+    apply_to_decree((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = id});
+}
+
+static void tend_once_etcd_is_locked(void *owner)
+{
+    (void)owner;
+    if (kv_auth_is_enabled(world.backend.kv))
+        assert_int_equal(count_renewals(LONG_LEASE, 1), 1);
+    else
+        world.fault_at = world.calls + 1;
+}
+
+/* Orders the way back. The tending member plans its renewals just before the leader's first round,
+ * and then does not look until the test lets it. */
+static void begin_way_back(struct move_actor *leader)
+{
+    grant_in_etcd(LONG_LEASE, 400);
+    grant_in_etcd(OTHER_LEASE, 400);
+    move_run_until(&world, true);
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    world.fault = MOVE_FAULT_OF_TEST;
+    world.after_fault = tend_once_etcd_is_locked;
+    world.fault_at = world.calls + 1;
+    move_actor_init(&world, leader);
+}
+
+static void step_until_etcd_has(struct move_actor *leader, int64_t seconds)
+{
+    for (unsigned steps = 0; time_in_etcd(LONG_LEASE) != seconds; steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(leader->mover));
+}
+
+static void grant_shorter_in_decree(void)
+{
+    apply_to_decree((struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {LONG_LEASE, 40}});
+    apply_to_decree(
+        (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("held"), .lease = LONG_LEASE}});
+}
+
+/* Lets the leader work until it dies in the pause, and releases it. Its successor only takes the
+ * hand-over back. */
+static void die_in_the_pause(struct move_actor *leader)
+{
+    world.fault = MOVE_FAULT_KILL;
+    world.after_fault = NULL;
+    world.fault_phase = MIGRATION_CLOSED;
+    world.fault_at = world.calls + 1;
+    for (unsigned steps = 0; mover_step(leader->mover); steps++)
+        assert_in_range(steps, 0, MOVE_STEPS_MAX);
+    move_actor_release(leader);
+    move_actor_init(&world, leader);
+    assert_true(mover_step(leader->mover) && move_phase(&world) == MIGRATION_RETURNING);
+    move_actor_release(leader);
+    assert_int_equal(time_in_etcd(LONG_LEASE), 40);
+}
+
 /* Lets the way back give etcd the long lease again, with a tenth of its time. The tending member
  * has planned by the old time, and does not look meanwhile. With is_missed, etcd lacks the lease
  * for one round. The leader dies in the pause, and the lease ends in decree. */
 static void shorten_unnoticed(bool is_missed, bool has_long_keys)
 {
-    const struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = LONG_LEASE};
     struct move_actor leader;
 
-    grant_in_etcd(LONG_LEASE, 400);
-    grant_in_etcd(OTHER_LEASE, 400);
-    move_run_until(&world, true);
-    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
-    assert_int_equal(count_renewals(LONG_LEASE, 1), 1);
-    move_actor_init(&world, &leader);
+    begin_way_back(&leader);
     if (has_long_keys)
         put_long_keys();
-    apply_to_decree(revoke);
-    for (unsigned steps = 0; is_missed && time_in_etcd(LONG_LEASE) != 0; steps++)
-        assert_true(steps < MOVE_STEPS_MAX && mover_step(leader.mover));
-    apply_to_decree((struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {LONG_LEASE, 40}});
-    apply_to_decree(
-        (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("held"), .lease = LONG_LEASE}});
-    world.fault = MOVE_FAULT_KILL;
-    world.fault_phase = MIGRATION_CLOSED;
-    world.fault_at = world.calls + 1;
-    for (unsigned steps = 0; mover_step(leader.mover); steps++)
-        assert_in_range(steps, 0, MOVE_STEPS_MAX);
-    move_actor_release(&leader);
-    move_actor_init(&world, &leader);
-    assert_true(mover_step(leader.mover) && move_phase(&world) == MIGRATION_RETURNING);
-    move_actor_release(&leader);
-    apply_to_decree(revoke);
-    assert_int_equal(time_in_etcd(LONG_LEASE), 40);
+    revoke_in_decree(LONG_LEASE);
+    if (!is_missed)
+        grant_shorter_in_decree();
+    step_until_etcd_has(&leader, is_missed ? 0 : 40);
+    if (is_missed)
+        grant_shorter_in_decree();
+    die_in_the_pause(&leader);
+    revoke_in_decree(LONG_LEASE);
     world.is_renewed[OTHER_LEASE] = false;
 }
 
@@ -146,6 +187,75 @@ static void a_new_access_hides_no_shortened_lease(void **state)
     shorten_unnoticed(false, false);
     world.has_new_access = true;
     assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
+}
+
+static void the_note_of_a_new_leader_hides_no_shortened_lease(void **state)
+{
+    struct move_actor leader;
+
+    (void)state;
+    shorten_unnoticed(false, false);
+    grant_shorter_in_decree();
+    move_actor_init(&world, &leader);
+    die_in_the_pause(&leader);
+    assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
+}
+
+static void a_member_may_miss_a_whole_way_back(void **state)
+{
+    struct move_actor leader;
+
+    (void)state;
+    grant_in_etcd(LONG_LEASE, 400);
+    move_run_until(&world, true);
+    assert_int_equal(count_renewals(LONG_LEASE, 1), 1);
+    revoke_in_decree(LONG_LEASE);
+    grant_shorter_in_decree();
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_actor_init(&world, &leader);
+    die_in_the_pause(&leader);
+    assert_int_equal(move_order(&world, MIGRATION_CANCEL), KV_OK);
+    move_actor_init(&world, &leader);
+    for (unsigned steps = 0; move_phase(&world) != MIGRATION_SERVING; steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(leader.mover));
+    move_actor_release(&leader);
+    assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
+}
+
+static void a_lease_that_the_next_leader_grants_again_is_renewed_sooner(void **state)
+{
+    struct move_actor leader;
+
+    (void)state;
+    begin_way_back(&leader);
+    revoke_in_decree(LONG_LEASE);
+    step_until_etcd_has(&leader, 0);
+    move_actor_release(&leader);
+    grant_shorter_in_decree();
+    move_actor_init(&world, &leader);
+    die_in_the_pause(&leader);
+    assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
+}
+
+/* The mover cannot remember each lease that it has revoked. */
+static void a_lease_that_comes_back_after_many_others_is_renewed_sooner(void **state)
+{
+    struct move_actor leader;
+
+    (void)state;
+    begin_way_back(&leader);
+    revoke_in_decree(LONG_LEASE);
+    step_until_etcd_has(&leader, 0);
+    world.round_ms = 1000; /* The next rounds are too slow for a hand-over. */
+    for (int64_t first = 1000; first < 4000; first += 100) {
+        for (int64_t id = first; id < first + 100; id++)
+            grant_in_etcd(id, 400);
+        assert_true(mover_step(leader.mover) && time_in_etcd(first) == 0);
+    }
+    world.round_ms = 0;
+    grant_shorter_in_decree();
+    die_in_the_pause(&leader);
     assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
 }
 
@@ -272,6 +382,10 @@ int run_tend_tests(void)
         TEST(a_lease_that_comes_back_between_two_lists_is_renewed_sooner),
         TEST(a_lease_that_comes_back_after_a_large_deletion_is_renewed_sooner),
         TEST(a_new_access_hides_no_shortened_lease),
+        TEST(the_note_of_a_new_leader_hides_no_shortened_lease),
+        TEST(a_member_may_miss_a_whole_way_back),
+        TEST(a_lease_that_the_next_leader_grants_again_is_renewed_sooner),
+        TEST(a_lease_that_comes_back_after_many_others_is_renewed_sooner),
         TEST(leases_are_left_alone_in_an_etcd_without_the_fence),
         TEST(leases_are_left_to_their_clients_while_etcd_serves),
         TEST(a_hand_over_that_is_taken_back_owes_no_renewals),

@@ -210,27 +210,34 @@ bool mover_step(struct mover *mover)
 
 /* ---- keeping etcd's leases alive, and lifting obsolete fences ---- */
 
+static void make_due(struct lease_rows *rows, int64_t lowest, int64_t highest)
+{
+    for (size_t i = 0; i < rows->count; i++)
+        if (rows->all[i].id >= lowest && rows->all[i].id <= highest)
+            rows->all[i].number = 0;
+}
+
 /* Makes those leases due at once that the way back may have granted again with another TTL; see
- * announce_grants(). Their next renewal shows the new TTL. If an order has erased the note, that
- * may be any lease. */
+ * announce_grants(). Their next renewal shows the new TTL. A note says nothing about earlier eras,
+ * so all leases are due when the era changes. While the note names no era, the attempt stands in
+ * for it, because a whole way back may lie between two such notes. */
 static void look_at_regrants(void *argument, const struct member_view *view)
 {
     const struct migration *state = kv_migration(view->kv);
     Decree__V1__MigrationProgress *note = decree__v1__migration_progress__unpack(
         NULL, state->note.size, state->note.data);
-    Decree__V1__MigrationProgress erased = {
-        .regrant_mark = UINT64_MAX, .lowest_regranted = INT64_MIN, .highest_regranted = INT64_MAX};
-    const Decree__V1__MigrationProgress *news =
-        state->note.size == 0 && state->touch != MIGRATION_UNTOUCHED ? &erased : note;
     struct mover *mover = argument;
+    uint64_t era;
 
-    if (news != NULL && news->regrant_mark != mover->regrant_mark) {
-        mover->regrant_mark = news->regrant_mark;
-        for (size_t i = 0; i < mover->leases.count; i++)
-            if (mover->leases.all[i].id >= news->lowest_regranted &&
-                mover->leases.all[i].id <= news->highest_regranted)
-                mover->leases.all[i].number = 0;
-    }
+    if (note == NULL)
+        return;
+    era = note->regrant_era != 0 ? note->regrant_era : state->attempt;
+    if (era != mover->regrant_era)
+        make_due(&mover->leases, INT64_MIN, INT64_MAX);
+    else if (note->regrant_mark != mover->regrant_mark)
+        make_due(&mover->leases, note->lowest_regranted, note->highest_regranted);
+    mover->regrant_era = era;
+    mover->regrant_mark = note->regrant_mark;
     remote_free(note);
 }
 

@@ -125,6 +125,7 @@ struct mover_work {
 
     /* The following fields are for the way back to etcd. */
     bool is_prepared, knows_position;
+    bool has_era; /* The log has progress.regrant_era; see begin_era(). */
     int64_t position, etcd_compacted;
     size_t rounds;
     /* This was decree's auth revision when etcd was locked. 0 means that etcd has to be locked
@@ -182,9 +183,10 @@ struct mover {
     /* On the way back, these leases have a wrong TTL in etcd, but cannot be granted again yet. Each
      * row has the mover_key_sum() of a key that the lease still has there. */
     struct lease_rows busy_leases;
-    /* The way back has recently revoked these leases in etcd. Each row has the time of that. */
+    /* The way back has revoked these leases in etcd since progress.regrant_era last changed. */
     struct lease_rows revoked_leases;
-    uint64_t regrant_mark; /* mover_tend() has last seen this value in the leader's note. */
+    /* mover_tend() has last seen these values; see look_at_regrants(). */
+    uint64_t regrant_era, regrant_mark;
     /* These are the times when mover_tend() last listed etcd's leases, last saw that decree has a
      * leader, and first saw the present value of state.attempt, which rises with each change of
      * phase. */

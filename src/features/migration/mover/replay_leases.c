@@ -17,27 +17,53 @@
 /* If a key that is sent to etcd has a lease that has already ended in decree, etcd gets the lease
  * with this TTL. */
 #define STAND_IN_SECONDS 60
-/* After this time, each member has seen that a revoked lease is missing from etcd's list. */
-#define REVOKED_KEPT_MS 30000u
+/* An era ends after this many revocations, and this many more for each of etcd's leases. So its end
+ * costs each member fewer renewals than it had revocations. */
+#define ERA_REVOCATIONS 1024u
+#define ERA_REVOCATIONS_PER_LEASE 4u
 
 /* ---- revoking and granting ---- */
+
+/* The result has the attempt in its upper half, so no other mover uses it, and it is no attempt. */
+static uint64_t next_number(const struct mover *mover, uint64_t last)
+{
+    return mover->attempt << 32 | (uint32_t)(last + 1);
+}
+
+/* Begins an era, which is a time in which one mover remembers all leases that it revokes. A member
+ * that sees a new era renews all leases, however late it looks. So earlier revocations and their
+ * announcements may be forgotten. No revocation may be under way. */
+static bool begin_era(struct mover *mover)
+{
+    Decree__V1__MigrationProgress *progress = &mover->progress;
+
+    progress->regrant_era = next_number(mover, progress->regrant_era);
+    progress->regrant_mark = 0;
+    lease_rows_release(&mover->revoked_leases);
+    mover->noted_ms = 0;
+    mover->work.has_era = mover_note(mover, progress->activity);
+    return mover->work.has_era;
+}
+
+/* An era does not end in the pause, because the members' renewals would lengthen that. */
+static bool keep_era(struct mover *mover)
+{
+    size_t most = ERA_REVOCATIONS + ERA_REVOCATIONS_PER_LEASE * mover->leases.count;
+
+    return (mover->work.has_era &&
+            (mover->revoked_leases.count < most || mover->state.phase == MIGRATION_CLOSED)) ||
+           begin_era(mover);
+}
 
 static bool note_revoked(struct mover *mover, const struct lease_rows *rows)
 {
     struct lease_rows *revoked = &mover->revoked_leases;
-    uint64_t now_ms = mover_now_ms(mover);
     bool is_noted = true;
-    size_t count = 0;
 
     if (rows->count == 0)
         return true;
-    for (size_t i = 0; i < revoked->count; i++)
-        if ((uint64_t)revoked->all[i].number + REVOKED_KEPT_MS > now_ms &&
-            lease_rows_find(rows, revoked->all[i].id) == NULL)
-            revoked->all[count++] = revoked->all[i];
-    revoked->count = count;
     for (size_t i = 0; is_noted && i < rows->count; i++)
-        is_noted = lease_rows_add(revoked, rows->all[i].id, (int64_t)now_ms);
+        is_noted = lease_rows_add(revoked, rows->all[i].id, 0);
     lease_rows_sort(revoked);
     return is_noted || mover_fail_memory(mover);
 }
@@ -57,9 +83,9 @@ bool replay_note_revocation(struct mover *mover, int64_t id)
     return note_revoked(mover, &(struct lease_rows){.all = &row, .count = 1});
 }
 
-/* Tells all members which of these leases etcd has had until just now. A member that has missed
+/* Tells all members which of these leases were revoked in this era. A member that has missed
  * the gap would renew such a lease by its former TTL, and the lease could end in etcd. The range of
- * ids only grows, so a member may miss a note. The mark has the attempt, so it never repeats. */
+ * ids only grows within an era, so a member may miss a note. */
 static bool announce_grants(struct mover *mover, const struct lease_rows *rows)
 {
     Decree__V1__MigrationProgress *progress = &mover->progress;
@@ -74,7 +100,7 @@ static bool announce_grants(struct mover *mover, const struct lease_rows *rows)
             progress->lowest_regranted = id;
         if (progress->regrant_mark == 0 || id > progress->highest_regranted)
             progress->highest_regranted = id;
-        progress->regrant_mark = mover->attempt << 32 | (uint32_t)(mark + 1);
+        progress->regrant_mark = next_number(mover, mark);
     }
     if (progress->regrant_mark == mark)
         return true;
@@ -177,13 +203,13 @@ static bool correct_leases(struct mover *mover, const struct lease_rows *wanted)
 bool replay_find_leases(struct mover *mover)
 {
     lease_rows_release(&mover->busy_leases);
-    return mover_list_leases_of_etcd(mover, &mover->leases) &&
+    return keep_era(mover) && mover_list_leases_of_etcd(mover, &mover->leases) &&
            mover_call_for_leases(mover, LEASES_ASK, &mover->leases);
 }
 
 bool replay_match_leases(struct mover *mover, const struct lease_rows *here)
 {
-    return mover_relist_leases(mover) && correct_leases(mover, here) &&
+    return mover_relist_leases(mover) && keep_era(mover) && correct_leases(mover, here) &&
            revoke_others(mover, here) && grant_missing(mover, here);
 }
 
