@@ -15,6 +15,7 @@
  *     - A process loses its disk.
  *     - After such a loss, it has to wait for the only other process that has its groups.
  *     - The links of a leader lose large messages.
+ *     - The members of a process decline the lead for a while.
  *
  * sim_process.c checks meanwhile that members apply the same commands, and lose no record that was reported as durable.
  */
@@ -24,6 +25,7 @@
 #include "arithmetic.h"
 #include "disk_file.h"
 #include "disk_names.h"
+#include "engine_room.h"
 #include "sim_process.h"
 
 #define SEEDS 40u
@@ -471,6 +473,41 @@ static void lose_large_messages(void)
     EXPECT(!member_leads(member_at(leader * GROUPS)));
 }
 
+/* ---- a member that declines the lead ---- */
+
+/* Reports this room to all members of n3. A command first wakes each group, so that its leader
+ * hears the news. A later command would leave a member without room behind. */
+static void give_room_to_third(struct shortage_room room)
+{
+    for (unsigned group = 0; group < GROUPS; group++) {
+        propose_until_done(member_at(group));
+        run_for(ELECTION_NS / 5);
+        engine_note_room(member_at(2 * GROUPS + group)->engine, &room, 0);
+    }
+}
+
+/* A group that is asked in vain to hand over is not asked again for 60 election timeouts. So n3
+ * gets a lead soon only if the groups have passed over its members while those declined. */
+static void decline_the_lead(void)
+{
+    const struct shared_links *third = &world.processes[2].sharing.links;
+
+    for (unsigned i = 0; i < 2 * GROUPS; i++)
+        start_and_open(i / GROUPS, i % GROUPS);
+    for (unsigned group = 0; group < GROUPS; group++)
+        propose_until_done(member_at(group));
+    for (unsigned group = 0; group < GROUPS; group++)
+        start_and_open(2, group);
+    run_for(ELECTION_NS);
+    give_room_to_third((struct shortage_room){.is_stuck = true});
+    run_for(20 * ELECTION_NS);
+    EXPECT(third->leads == 0);
+    give_room_to_third(
+        (struct shortage_room){.command_bytes = UINT32_MAX, .beside_bytes = UINT32_MAX});
+    run_for(10 * ELECTION_NS);
+    EXPECT(third->leads > 0);
+}
+
 /* ---- the seeds ---- */
 
 static void suffer_and_calm_down(void)
@@ -513,6 +550,8 @@ int main(int argc, char **argv)
             run_story(seed, wait_for_the_only_witness);
         if (seed % 10 == 1)
             run_story(seed, lose_large_messages);
+        if (seed % 10 == 3)
+            run_story(seed, decline_the_lead);
         run_story(seed, suffer_and_calm_down);
         for (unsigned i = 0; i < GROUPS * LIVES; i++)
             commands += world.histories[i / LIVES][i % LIVES].count;
