@@ -65,8 +65,9 @@ struct etcd_jwt {
     /* Returns the token, which the caller wipes and frees; NULL if out of memory. Any thread may call it. */
     char *(*make)(const struct jwt_keys *keys, const struct jwt_claims *claims);
     bool (*has_form)(struct kv_bytes text);
-    bool (*verify)(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
-                   struct jwt_claims *ret_claims);
+    /* Returns 0 for a valid token. Errors: INVALID, NOMEM. */
+    int (*verify)(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
+                  struct jwt_claims *ret_claims);
 };
 
 /* ---- work for other threads ---- */

@@ -19,6 +19,8 @@
  *
  * SIGUSR2 switches memory_backend.lags, and prints its new value.
  */
+#include <errno.h>
+#include <jansson.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -42,7 +44,10 @@ void *__wrap_realloc(void *memory, size_t size);
 
 static bool fails(void)
 {
-    return allocations_until_failure > 0 && --allocations_until_failure == 0;
+    if (allocations_until_failure == 0 || --allocations_until_failure > 0)
+        return false;
+    errno = ENOMEM;
+    return true;
 }
 
 void *__wrap_malloc(size_t size)
@@ -258,6 +263,7 @@ int main(int argc, char **argv)
     handle_signal(program, &program->terminate, on_terminate, SIGTERM);
     handle_signal(program, &program->depose, on_depose, SIGUSR1);
     handle_signal(program, &program->lag, on_lag, SIGUSR2);
+    json_set_alloc_funcs(__wrap_malloc, free); /* The linker wraps no call in a shared library. */
     allocations_until_failure = option(argv, "fail");
     printf("listening on %u\n", port);
     fflush(stdout);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-foreach name : ['gateway_large', 'kv_stores', 'line_server', 'method_table', 'ports']
+foreach name : ['gateway_large', 'jwt_token', 'kv_stores', 'line_server', 'method_table', 'ports']
   test('server-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [server_dep, cmocka_dep]),
     suite: 'server', timeout: 60)
 endforeach

@@ -127,20 +127,22 @@ static enum etcd_error tokens_learn_jwt(struct auth_tokens *tokens, struct kv_by
 {
     uint64_t second = tokens_uptime_ms(tokens) / 1000, began_ns = etcd_now_ns(tokens->ports);
     struct jwt_claims claims;
+    int error;
 
     if (tokens->wasted_second != second)
         tokens->wasted_ns = 0;
     tokens->wasted_second = second;
     if (tokens->wasted_ns > WASTED_NS_MAX)
         return ETCD_NO_MEMORY;
-    if (!tokens->ports->jwt.verify(tokens->ports->jwt.keys, text,
-                                   etcd_wall_ms(tokens->ports) / 1000, &claims)) {
+    error = tokens->ports->jwt.verify(tokens->ports->jwt.keys, text,
+                                      etcd_wall_ms(tokens->ports) / 1000, &claims);
+    if (error != 0) {
         uint64_t spent_ns = etcd_now_ns(tokens->ports) - began_ns;
 
         /* Cap the time that is charged for one check. A check only takes longer if the process
          * was not running meanwhile. */
         tokens->wasted_ns += spent_ns < WASTED_NS_MAX / 20 ? spent_ns : WASTED_NS_MAX / 20;
-        return ETCD_INVALID_AUTH_TOKEN;
+        return error == DECREE_NOMEM ? ETCD_NO_MEMORY : ETCD_INVALID_AUTH_TOKEN;
     }
     *ret_token = auth_tokens_note_jwt(tokens, text, &claims);
     return *ret_token != NULL ? ETCD_OK : ETCD_NO_MEMORY;

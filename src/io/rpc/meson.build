@@ -16,7 +16,7 @@ rpc_call_sources = files(
   'http2/http2_flow.c', 'http2/http2_limits.c', 'http2/http2_pings.c', 'http2/http2_turn.c',
   'http2/http2_web_answer.c', 'http2/http2_web_call.c', 'http2/http2_web_client.c',
   'http2/http2_web_head.c', 'http2/http2_reader.c', 'http2/http2_receive.c', 'http2/http2_send.c', 'http2/http2_writer.c',
-  'json/json_number.c', 'json/protobuf_json_read.c', 'json/protobuf_json_write.c',
+  'json/json_number.c', 'json/json_parse.c', 'json/protobuf_json_read.c', 'json/protobuf_json_write.c',
 )
 rpc_needs = [base_dep, loop_dep, tls_dep]
 if with_calls

@@ -11,7 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <decree/error.h>
+
 #include "base64.h"
+#include "json_parse.h"
 #include "jwt_keys.h"
 
 /* ---- signatures ----
@@ -225,25 +228,31 @@ static size_t jwt_decode(struct kv_bytes part, uint8_t *ret_data)
     return base64_decode(ret_data, &size, (const char *)part.data, part.size) ? size : 0;
 }
 
-/* Decodes a part of a token as JSON. Returns NULL if it is malformed, which is safe to pass to
- * jansson's getters. */
-static json_t *jwt_decode_object(struct kv_bytes part)
+/* Decodes a part of a token as JSON. Errors: INVALID, NOMEM. */
+static int jwt_decode_object(struct kv_bytes part, json_t **ret_object)
 {
     uint8_t text[JWT_TOKEN_BYTES];
     size_t size = jwt_decode(part, text);
 
-    return size == 0 ? NULL : json_loadb((const char *)text, size, JSON_REJECT_DUPLICATES, NULL);
+    if (size == 0)
+        return DECREE_INVALID;
+    return json_parse_text((const char *)text, size, JSON_REJECT_DUPLICATES, NULL, ret_object);
 }
 
-static bool jwt_header_fits(const struct jwt_keys *keys, struct kv_bytes part)
+static int jwt_check_header(const struct jwt_keys *keys, struct kv_bytes part)
 {
-    json_t *header = jwt_decode_object(part);
-    const char *method = json_string_value(json_object_get(header, "alg"));
-    bool fits = method != NULL && strcmp(method, keys->method->name) == 0 &&
-                json_object_get(header, "crit") == NULL;
+    json_t *header;
+    int error = jwt_decode_object(part, &header);
+    const char *method;
+    bool fits;
 
+    if (error != 0)
+        return error;
+    method = json_string_value(json_object_get(header, "alg"));
+    fits = method != NULL && strcmp(method, keys->method->name) == 0 &&
+           json_object_get(header, "crit") == NULL;
     json_decref(header);
-    return fits;
+    return fits ? 0 : DECREE_INVALID;
 }
 
 static bool jwt_claim_number(const json_t *claims, const char *name, uint64_t *ret_number)
@@ -307,18 +316,23 @@ static bool jwt_is_meant_for_us(const struct jwt_keys *keys, const json_t *objec
 }
 
 /* The signature is checked last, so an expired token costs little. */
-bool jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
-                      struct jwt_claims *ret_claims)
+int jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
+                     struct jwt_claims *ret_claims)
 {
     uint8_t signature[JWT_TOKEN_BYTES];
     struct jwt_claims claims;
     struct jwt_parts parts;
     json_t *object;
     bool is_valid;
+    int error;
 
-    if (!jwt_split(text, &parts) || !jwt_header_fits(keys, parts.header))
-        return false;
-    object = jwt_decode_object(parts.claims);
+    if (!jwt_split(text, &parts))
+        return DECREE_INVALID;
+    error = jwt_check_header(keys, parts.header);
+    if (error == 0)
+        error = jwt_decode_object(parts.claims, &object);
+    if (error != 0)
+        return error;
     is_valid = jwt_claims_read(object, now_seconds, &claims) &&
                jwt_signature_is_valid(
                    keys, (struct kv_bytes){text.data, text.size - parts.signature.size - 1},
@@ -327,5 +341,5 @@ bool jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_
     json_decref(object);
     if (is_valid)
         *ret_claims = claims;
-    return is_valid;
+    return is_valid ? 0 : DECREE_INVALID;
 }

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include <decree/error.h>
+
 #include "checksum.h"
 #include "prng.h"
 
@@ -77,20 +79,20 @@ static bool fake_jwt_has_form(struct kv_bytes text)
     return text.size > 4 && text.size < JWT_BYTES && memcmp(text.data, "jwt.", 4) == 0;
 }
 
-static bool fake_jwt_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
-                            struct jwt_claims *ret_claims)
+static int fake_jwt_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
+                           struct jwt_claims *ret_claims)
 {
     char token[JWT_BYTES] = "", *at = token + 4;
 
     assert(keys != NULL);
     if (!fake_jwt_has_form(text))
-        return false;
+        return DECREE_INVALID;
     memcpy(token, text.data, text.size);
     ret_claims->expires_seconds = strtoull(at, &at, 10);
     ret_claims->revision = strtoull(at + 1, &at, 10);
     ret_claims->name_size = strlen(at + 1);
     memcpy(ret_claims->name, at + 1, ret_claims->name_size);
-    return now_seconds < ret_claims->expires_seconds;
+    return now_seconds < ret_claims->expires_seconds ? 0 : DECREE_INVALID;
 }
 
 /* The field `keys` is a dummy, because the services only pass it on. */

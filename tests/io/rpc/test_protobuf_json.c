@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* test_protobuf_json.c -- the JSON form of messages: what is written, what is taken in, what is
  * refused with which words, and that noise does no harm. */
+#include <errno.h>
+#include <jansson.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -487,6 +489,48 @@ static void changed_texts_do_no_harm(void **state)
     assert_true(refused > 1000);
 }
 
+static unsigned allocations_until_failure;
+
+static void *failing_malloc(size_t size)
+{
+    if (allocations_until_failure == 0 || --allocations_until_failure > 0)
+        return malloc(size);
+    errno = ENOMEM;
+    return NULL;
+}
+
+/* Lets each allocation of jansson fail once. */
+static void assert_lacks_memory(const ProtobufCMessageDescriptor *descriptor, const char *text)
+{
+    ProtobufCMessage *message;
+    unsigned number = 0;
+    int error;
+
+    do {
+        allocations_until_failure = ++number;
+        json_set_alloc_funcs(failing_malloc, free);
+        error = protobuf_json_read(&message, text, strlen(text), NULL, descriptor, &arena,
+                                   sentence);
+        json_set_alloc_funcs(malloc, free);
+        assert_int_equal(error, allocations_until_failure == 0 ? DECREE_NOMEM : 0);
+    } while (error != 0);
+    assert_true(number > 1);
+    arena_reset(&arena);
+}
+
+/* The buffer in which jansson collects a token grows at the token's 16th byte. */
+static void a_lack_of_memory_neither_blames_nor_changes_the_text(void **state)
+{
+    (void)state;
+    assert_lacks_memory(&etcdserverpb__put_request__descriptor,
+                        "{\"key\": \"YSBrZXkgb2YgMTggYnl0ZXMu\", \"lease\": 1}");
+    assert_lacks_memory(&etcdserverpb__put_request__descriptor, "{\"lease\": 123456789012345678}");
+    assert_lacks_memory(&etcdserverpb__member_remove_request__descriptor,
+                        "{\"ID\": 18446744073709551615, \"other\": [1.5, {}]}");
+    errno = ENOMEM;
+    assert_becomes(&etcdserverpb__put_request__descriptor, "{}", "{}");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -505,6 +549,7 @@ int main(void)
         cmocka_unit_test(what_is_wrong_is_named_by_its_path),
         cmocka_unit_test(a_list_is_read_message_by_message),
         cmocka_unit_test(what_costs_too_much_is_refused),
+        cmocka_unit_test(a_lack_of_memory_neither_blames_nor_changes_the_text),
         cmocka_unit_test(random_messages_come_back),
         cmocka_unit_test(changed_texts_do_no_harm),
     };

@@ -17,6 +17,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <decree/error.h>
+
+#include "json_parse.h"
 #include "wipe.h"
 
 #define LONG_DIGITS_MIN 19u
@@ -81,22 +84,23 @@ static size_t quote_long_integers(const char *text, size_t size, char *ret_copy)
     return (size_t)(end - ret_copy);
 }
 
-json_t *json_number_load(const char *text, size_t size, size_t flags, json_error_t *ret_error)
+int json_number_load(const char *text, size_t size, size_t flags, json_error_t *fault,
+                     json_t **ret_root)
 {
-    json_t *root = json_loadb(text, size, flags, ret_error);
+    int error = json_parse_text(text, size, flags, fault, ret_root);
     char *copy;
 
     assert((flags & JSON_ALLOW_NUL) != 0);
-    if (root != NULL || json_error_code(ret_error) != json_error_numeric_overflow)
-        return root;
+    if (error != DECREE_INVALID || json_error_code(fault) != json_error_numeric_overflow)
+        return error;
     copy = calloc(2, size);
     if (copy == NULL)
-        return NULL;
+        return DECREE_NOMEM;
     size = quote_long_integers(text, size, copy);
-    root = json_loadb(copy, size, flags, ret_error);
+    error = json_parse_text(copy, size, flags, fault, ret_root);
     wipe(copy, size); /* the copy may hold a password */
     free(copy);
-    return root;
+    return error;
 }
 
 /* Returns the text of a JSON string, without the zero byte that marks a long integer. Returns NULL

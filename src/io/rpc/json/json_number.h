@@ -11,8 +11,9 @@
  * an error text without writing anything. */
 const char *json_number_read(const json_t *json, ProtobufCType type, void *ret_number);
 
-/* Works like json_loadb(), but accepts integers of any size. Only json_number_read() can read the
- * integers that are too large for jansson. */
-json_t *json_number_load(const char *text, size_t size, size_t flags, json_error_t *ret_error);
+/* Works like json_parse_text(), but accepts integers of any size. Only json_number_read() can read
+ * the integers that are too large for jansson. */
+int json_number_load(const char *text, size_t size, size_t flags, json_error_t *fault,
+                     json_t **ret_root);
 
 #endif

@@ -64,7 +64,7 @@ struct protobuf_json_limits {
 struct protobuf_json_document;
 
 /* Parses a text that is one object, or an array of objects. `limits` may be NULL. On failure,
- * `sentence` says what is wrong, and where. Errors: INVALID; TOO_LARGE: the nesting or the
+ * `sentence` says what is wrong, and where. Errors: INVALID; NOMEM; TOO_LARGE: the nesting or the
  * memory exceeds `limits`. */
 int protobuf_json_open(struct protobuf_json_document **ret_document, const char *text, size_t size,
                        const struct protobuf_json_limits *limits, char *sentence);

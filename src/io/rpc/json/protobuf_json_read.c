@@ -342,6 +342,12 @@ static int refuse_text(const json_error_t *error, char *sentence)
     return DECREE_INVALID;
 }
 
+static int refuse_for_memory(char *sentence)
+{
+    (void)snprintf(sentence, PROTOBUF_JSON_SENTENCE_BYTES, "out of memory");
+    return DECREE_NOMEM;
+}
+
 int protobuf_json_open(struct protobuf_json_document **ret_document, const char *text, size_t size,
                        const struct protobuf_json_limits *limits, char *sentence)
 {
@@ -358,15 +364,14 @@ int protobuf_json_open(struct protobuf_json_document **ret_document, const char 
     if (error != 0)
         return error;
     document = calloc(1, sizeof(*document));
-    if (document == NULL) {
-        (void)snprintf(sentence, PROTOBUF_JSON_SENTENCE_BYTES, "out of memory");
-        return DECREE_NOMEM;
-    }
-    document->root = json_number_load(text, size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL,
-                                      &json_error);
-    if (document->root == NULL) {
+    if (document == NULL)
+        return refuse_for_memory(sentence);
+    error = json_number_load(text, size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &json_error,
+                             &document->root);
+    if (error != 0) {
         free(document);
-        return refuse_text(&json_error, sentence);
+        return error == DECREE_NOMEM ? refuse_for_memory(sentence)
+                                     : refuse_text(&json_error, sentence);
     }
     *ret_document = document;
     return 0;
