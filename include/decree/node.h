@@ -152,7 +152,7 @@ enum decree_role {
 /* Of a member, as this node sees it. */
 enum decree_progress {
     DECREE_PROGRESS_CURRENT = 1,
-    DECREE_PROGRESS_BEHIND,
+    DECREE_PROGRESS_BEHIND,    /* it lags, or it may lag because this node knows no leader */
     DECREE_PROGRESS_SILENT,    /* not heard within an election timeout */
     DECREE_PROGRESS_REPAIRING, /* its directory was damaged; it does not vote meanwhile */
     DECREE_PROGRESS_EMPTIED,   /* it has lost its directory, and must be replaced */

@@ -246,6 +246,27 @@ static void a_hand_over_passes_a_member_that_declines(void **state)
     assert_int_equal(outcome, DECREE_LOST);
 }
 
+static enum decree_progress progress_of_first(void)
+{
+    struct decree_member_list list;
+
+    decree_node_members(places[0].node, &list);
+    return list.members[0].progress;
+}
+
+static void a_member_without_a_leader_is_not_current(void **state)
+{
+    (void)state;
+    assert_int_equal(decree_hub_new(&hub), 0);
+    for (int i = 0; i < 2; i++)
+        open_member(i, "a,b", 0);
+    await(propose(0, 1));
+    RUN_UNTIL(progress_of_first() == DECREE_PROGRESS_CURRENT);
+    cut_power(1);
+    RUN_UNTIL(progress_of_first() == DECREE_PROGRESS_BEHIND);
+    assert_int_equal(places[0].leader, 0);
+}
+
 static void a_cluster_lives_on_one_thread(void **state)
 {
     struct decree_change add = {.kind = DECREE_CHANGE_ADD, .to = "d"};
@@ -366,6 +387,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_cluster_lives_on_one_thread, clean_up),
         cmocka_unit_test_teardown(a_hand_over_passes_a_member_that_declines, clean_up),
+        cmocka_unit_test_teardown(a_member_without_a_leader_is_not_current, clean_up),
         cmocka_unit_test_teardown(no_acknowledged_command_is_lost_to_a_power_cut, clean_up),
         cmocka_unit_test_teardown(members_wait_for_their_names, clean_up),
         cmocka_unit_test_teardown(a_blocking_call_leaves_nothing_behind, clean_up),

@@ -181,6 +181,25 @@ def test_a_name_of_hexadecimal_digits_is_looked_up_in_the_latest_list(stale):
         server.stop(None)
 
 
+@pytest.mark.parametrize("size", [3, 5])
+def test_no_member_of_a_minority_is_listed_as_ready(make_cluster, size):
+    cluster = make_cluster(size).started()
+    n1, majority = cluster.nodes[0], cluster.nodes[size // 2:]
+
+    def states():
+        return [each["state"] for each in report(n1)["members"]]
+
+    wait_until(lambda: states() == ["ready"] * size, 60, "all run")
+    for node in majority:
+        node.kill()
+    wait_until(lambda: "leader_id" not in report(n1), 60, "n1 knows no leader")
+    assert "ready" not in states()
+    assert re.search(r" n1 .* behind +\| (-|[1-9])", member(n1, "status"))
+    for node in majority:
+        cluster.start(node)
+    wait_until(lambda: states() == ["ready"] * size, 60, "all run again")
+
+
 def test_a_lost_disk_and_then_a_lost_majority(make_cluster, spawn, tmp_path):
     cluster = make_cluster(arguments=STEADY).started()
     n1, n2, _ = cluster.nodes

@@ -104,7 +104,7 @@ const char *host_name_of(const struct host *host, decree_node_id id)
 /* Returns how a member is doing. That normally comes from the members' greetings. If the members
  * cannot change, they exchange none, so the result only says whether the link to the peer is
  * connected. */
-struct engine_progress host_progress(const struct host *host, decree_node_id member)
+static struct engine_progress host_observed_progress(const struct host *host, decree_node_id member)
 {
     struct peer_traffic traffic = {0};
 
@@ -116,6 +116,16 @@ struct engine_progress host_progress(const struct host *host, decree_node_id mem
     if (host->peers != NULL)
         peer_links_traffic(host->peers, member, &traffic);
     return (struct engine_progress){.heard = traffic.connected};
+}
+
+/* A member without a leader may be cut off from a quorum that still decides. So it cannot know that
+ * any member has caught up. */
+struct engine_progress host_progress(const struct host *host, decree_node_id member)
+{
+    struct engine_progress progress = host_observed_progress(host, member);
+
+    progress.caught_up = progress.caught_up && host->status.leader != 0;
+    return progress;
 }
 
 /* ---- notifying the owner ---- */

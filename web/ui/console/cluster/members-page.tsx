@@ -7,7 +7,7 @@ import { api } from "../api";
 import { count } from "../format";
 import { monitor } from "../live";
 import { clusterAdvice, memberAdvice, routineAdvice, type Step } from "../model/advice";
-import { type ClusterView, CONDITIONS, isHeard, type Member } from "../model/view";
+import { type ClusterView, CONDITIONS, isHeard, isLagUnknown, type Member } from "../model/view";
 import { query } from "../route";
 import { say } from "../say";
 import { MemberCard } from "./member-card";
@@ -58,7 +58,7 @@ function Members({ view }: { view: ClusterView }) {
 }
 
 function Identity({ member: { id, row, condition } }: { member: Member }) {
-  const slots = (number = "0") => count(isHeard(row) && CONDITIONS[condition].runs ? Number(number) : undefined);
+  const knowsLag = isHeard(row) && CONDITIONS[condition].runs && !isLagUnknown(row, monitor.view.value?.witness.report);
   return (
     <dl class="member-identity">
       <Fact label="fact.id">
@@ -70,7 +70,7 @@ function Identity({ member: { id, row, condition } }: { member: Member }) {
       <Fact label="fact.clients">
         <code>{row.client_urls?.join(" ") ?? say("value.none")}</code>
       </Fact>
-      <Fact label="fact.behind">{slots(row.behind)}</Fact>
+      <Fact label="fact.behind">{count(knowsLag ? Number(row.behind ?? 0) : undefined)}</Fact>
     </dl>
   );
 }

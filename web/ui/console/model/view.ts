@@ -79,6 +79,8 @@ export const currentReading = ({ reach, reading }: Contact) => (reach === "ok" ?
 const isPunctual = ({ reach, isLate }: Contact) => reach === "ok" && !isLate;
 export const isVoter = ({ row }: Member) => row.role === "voter" || row.role === "leaving";
 export const isHeard = ({ state }: MemberReport) => state === "ready" || state === "behind" || state === "repairing";
+/** A member without a leader reports all that it hears as "behind", even if it knows of no lag. */
+export const isLagUnknown = ({ behind }: MemberReport, report?: MembersReport) => !report?.leader_id && !behind;
 export const rowOf = (report: MembersReport | undefined, id: string) =>
   report?.members?.find((row) => hex(row.id) === id);
 
@@ -173,7 +175,8 @@ function conditionOf(
   if (own?.metrics.get("etcd_server_snapshot_apply_in_progress_total")) return "receiving";
   if (own?.metrics.get("decree_trouble")) return "troubled";
   if (verdict?.has_failed_disk) return "stalled";
-  return row.state === "ready" || !isHeard(row) ? "ready" : "behind";
+  // The lack of a leader is a trouble of the cluster, so the page does not also blame each member for it.
+  return row.state === "ready" || !isHeard(row) || isLagUnknown(row, witnesses[0]?.report) ? "ready" : "behind";
 }
 
 function quorumOf(report: MembersReport, members: readonly Member[], verdict?: Verdict): ClusterView["quorum"] {

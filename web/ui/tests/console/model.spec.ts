@@ -348,3 +348,12 @@ test("a shell and a command take each word as it is meant", async () => {
   const view = see(answering(1, "ready", { report: { members } }));
   expect(view.members.map((member) => argumentFor(member, view))).toEqual(["1", "2", "3", "n4"]);
 });
+
+test("a member is not blamed for a lag that nobody can measure without a leader", () => {
+  const conditionWith = (report: Partial<MembersReport>) =>
+    see(answering(1, "behind", { report })).members[0]?.condition;
+  const members: MemberReport[] = [{ id: "1", role: "voter", state: "behind", behind: "7" }];
+  expect(conditionWith({})).toBe("behind");
+  expect(conditionWith({ leader_id: undefined })).toBe("ready");
+  expect(conditionWith({ leader_id: undefined, members })).toBe("behind");
+});
