@@ -226,7 +226,7 @@ def test_a_recovery_names_the_writes_that_a_gap_in_the_journal_takes_with_it(mak
     segment = pathlib.Path(node.data, "0000000001.journal")
     segment.write_bytes(segment.read_bytes().replace(b"in the gap", b"IN THE GAP"))
     report = subprocess.run([DECREE, "recover", "--data", node.data], check=True, capture_output=True, text=True, timeout=120)
-    assert re.findall('write_in_doubt key="(.*?)"', report.stderr) == ["account"] and "write_in_doubt" in report.stdout
+    assert re.findall('write_in_doubt key="(.*?)"', report.stderr) == ["account", "plain"] and "write_in_doubt" in report.stdout
     cluster.started()
     assert [node.client.range(key).kvs[0].value for key in (b"before", b"account", b"plain")] == [b"1", b"0", b"1"]
 
@@ -241,16 +241,19 @@ def refuse_a_put_by_an_alarm(node):
     return b"a member"
 
 
-# The offsets count from the alarm's member. Two bytes before it is the kind of the command, and 1 is that of a put.
-@pytest.mark.parametrize("offset, byte", [(0, 0), (-2, 1), (-3, 0)], ids=["readable", "as a put", "unreadable"])
-def test_a_write_that_a_lost_alarm_has_refused_is_named(make_cluster, tmp_path, offset, byte):
+# The offsets count from the alarm's member. Two bytes before it is the kind of the command, and its flags follow.
+# The kind 1 makes a malformed put, and the kind 6 without flags makes a well-formed grant of a lease.
+@pytest.mark.parametrize("offset, damage", [(0, b"\0"), (-2, b"\1"), (-2, b"\6\0"), (-3, b"\0")],
+                         ids=["readable", "as a put", "as a grant", "unreadable"])
+def test_a_write_that_a_lost_alarm_has_refused_is_named(make_cluster, tmp_path, offset, damage):
     cluster = make_cluster(1).started()
     node = cluster.nodes[0]
     mark = refuse_a_put_by_an_alarm(node)
     assert node.terminate() == 0
     segment = pathlib.Path(node.data, "0000000001.journal")
     data = bytearray(segment.read_bytes())
-    data[data.index(mark) + offset] = byte
+    at = data.index(mark) + offset
+    data[at:at + len(damage)] = damage
     segment.write_bytes(data)
     for report in (run("snapshot", "restore", node.data, "--accept-damaged-values", "--data", str(tmp_path / "new")),
                    run("recover", "--data", node.data)):

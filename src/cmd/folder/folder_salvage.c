@@ -164,7 +164,7 @@ static void repeat_commands(const struct folder_remains *remains, struct kv_back
         if (vote->slot < lost.next)
             continue;
         if (lost_commands_log_before(&lost, vote->slot, kv_revision(backend->stores.kv)))
-            begin_doubts(backend, lost.may_have_refused);
+            begin_doubts(backend, true);
         repeat_command(backend, vote);
     }
     lost_commands_log_rest(&lost, kv_revision(backend->stores.kv));

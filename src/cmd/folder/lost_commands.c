@@ -136,16 +136,6 @@ static void log_damaged(const struct place *place, const struct decree_value *va
         log_command(place, name, field_of_lease(&command).text, "");
 }
 
-/* Returns false only if the damaged bytes are a complete command of a kind that refuses no later
- * write. */
-static bool may_refuse_writes(const struct decree_value *value)
-{
-    struct command command;
-
-    return !command_decode(value->data, value->size, &command) || command.op == COMMAND_ALARM ||
-           command.op == COMMAND_AUTH || command.op == COMMAND_EXTENSION;
-}
-
 /* ---- gaps ---- */
 
 /* Returns the index of the first vote whose slot is not below this one. */
@@ -175,7 +165,7 @@ static void log_unreadable(const struct place *place, decree_slot end)
             end - place->slot, place->slot, place->revision);
 }
 
-static void log_gap(struct lost_commands *lost, decree_slot end, int64_t revision)
+static void log_gap(const struct lost_commands *lost, decree_slot end, int64_t revision)
 {
     const struct folder_remains *remains = lost->remains;
     struct place place = {lost->logger, lost->next, revision};
@@ -186,13 +176,11 @@ static void log_gap(struct lost_commands *lost, decree_slot end, int64_t revisio
 
         if (vote->slot < place.slot || name_of(vote->command.value) == NULL)
             continue;
-        lost->may_have_refused |= place.slot < vote->slot || may_refuse_writes(vote->command.value);
         log_unreadable(&place, vote->slot);
         place.slot = vote->slot;
         log_damaged(&place, vote->command.value);
         place.slot++;
     }
-    lost->may_have_refused |= place.slot < end;
     log_unreadable(&place, end);
 }
 

@@ -2,7 +2,8 @@
 /* lost_commands.h -- logs the event write_lost for each command that a damaged journal lacks.
  *
  * Each log line has the revision that the store had before the command. If the damaged bytes of
- * the command can still be read, the line also has its keys or its kind.
+ * the command can still be read, the line also has its keys or its kind. The damage may have
+ * changed the kind too, so any lost command may have been an alarm or a change of rights.
  */
 #ifndef DECREE_CMD_LOST_COMMANDS_H
 #define DECREE_CMD_LOST_COMMANDS_H
@@ -14,9 +15,6 @@ struct lost_commands { /* both pointers are borrowed */
     const struct folder_remains *remains;
     const struct logger *logger;
     decree_slot next; /* the next slot to check; the caller sets the first */
-    /* A command that was logged may have been an alarm or a change of rights, so it may have refused
-     * later writes. */
-    bool may_have_refused;
 };
 
 /* Logs a lost command for each slot before `end` that has no undamaged vote. Returns true if there

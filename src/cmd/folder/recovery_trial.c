@@ -99,11 +99,11 @@ static void *trial_apply(void *context, decree_slot slot, const uint8_t *data, u
         return NULL;
     if (trial->first_missing != 0)
         (void)lost_commands_log_before(&trial->lost, slot, kv_revision(backend->stores.kv));
-    if (trial->first_missing != 0 && slot > trial->first_missing &&
-        !kv_losses_cover(&backend->losses, slot))
-        kv_losses_begin_at_gap(&backend->losses, &backend->stores);
-    if (trial->lost.may_have_refused)
+    if (trial->first_missing != 0 && slot > trial->first_missing) {
+        if (!kv_losses_cover(&backend->losses, slot))
+            kv_losses_begin_at_gap(&backend->losses, &backend->stores);
         kv_losses_doubt_all(&backend->losses);
+    }
     if (trial->server.apply(trial->server.context, slot, data, size) == EXCHANGE_HELD)
         trial->damage = (struct kv_damage){.file = spoiled->slab->file->number,
                                            .read_error = spoiled->read_error};
