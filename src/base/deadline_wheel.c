@@ -10,7 +10,7 @@ void deadline_wheel_init(struct deadline_wheel *wheel, uint64_t now_ms)
     wheel->count = 0;
 }
 
-void deadline_arm(struct deadline_wheel *wheel, struct deadline *deadline, uint64_t at_ms)
+uint64_t deadline_arm(struct deadline_wheel *wheel, struct deadline *deadline, uint64_t at_ms)
 {
     uint64_t tick = at_ms / DEADLINE_TICK_MS + 1;
 
@@ -20,6 +20,7 @@ void deadline_arm(struct deadline_wheel *wheel, struct deadline *deadline, uint6
     deadline->at_ms = at_ms;
     list_append(&wheel->slots[tick % DEADLINE_SLOTS], &deadline->link);
     wheel->count++;
+    return tick * DEADLINE_TICK_MS;
 }
 
 void deadline_disarm(struct deadline_wheel *wheel, struct deadline *deadline)
@@ -66,4 +67,14 @@ void deadline_wheel_turn(struct deadline_wheel *wheel, uint64_t now_ms,
         wheel->tick = tick;
         turn_slot(wheel, &wheel->slots[tick % DEADLINE_SLOTS], now_ms, expired, context);
     }
+}
+
+uint64_t deadline_wheel_next_ms(const struct deadline_wheel *wheel)
+{
+    uint64_t tick = wheel->tick + 1;
+
+    assert(wheel->count > 0);
+    while (tick < wheel->tick + DEADLINE_SLOTS && list_alone(&wheel->slots[tick % DEADLINE_SLOTS]))
+        tick++;
+    return tick * DEADLINE_TICK_MS;
 }

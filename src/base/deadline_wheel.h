@@ -30,8 +30,9 @@ struct deadline_wheel {
 
 void deadline_wheel_init(struct deadline_wheel *wheel, uint64_t now_ms);
 
-/* Arms the deadline, or moves it if it is armed already. */
-void deadline_arm(struct deadline_wheel *wheel, struct deadline *deadline, uint64_t at_ms);
+/* Arms the deadline, or moves it if it is armed already. Returns the time from which
+ * deadline_wheel_turn() reports it. */
+uint64_t deadline_arm(struct deadline_wheel *wheel, struct deadline *deadline, uint64_t at_ms);
 /* Does nothing if the deadline is not armed. */
 void deadline_disarm(struct deadline_wheel *wheel, struct deadline *deadline);
 
@@ -39,5 +40,9 @@ void deadline_disarm(struct deadline_wheel *wheel, struct deadline *deadline);
  * arm and disarm any deadline. */
 void deadline_wheel_turn(struct deadline_wheel *wheel, uint64_t now_ms,
                          void (*expired)(void *context, struct deadline *deadline), void *context);
+
+/* Returns a time before which deadline_wheel_turn() reports nothing, so the owner may sleep until
+ * then. At least one deadline must be armed. */
+uint64_t deadline_wheel_next_ms(const struct deadline_wheel *wheel);
 
 #endif

@@ -132,16 +132,26 @@ void *grpc_decode(struct grpc_call *call, const ProtobufCMessageDescriptor *desc
  * run out of time while it waits in a queue that moves, and its time begins again when its handler takes it.
  */
 
+/* Makes sure that the deadlines are checked at at_ms, or earlier. A check at each tick of the wheel
+ * would wake a lightly loaded member thirty times a second. */
+static void grpc_deadlines_check_by(struct grpc_server *server, uint64_t at_ms)
+{
+    uint64_t now_ms;
+
+    if (task_is_queued(&server->tick) && server->tick.at_ms <= at_ms)
+        return;
+    now_ms = tasks_now_ms(server->tasks);
+    tasks_add_in(server->tasks, &server->tick, at_ms > now_ms ? at_ms - now_ms : 1);
+}
+
 static void grpc_deadline_arm(struct grpc_call *call, uint64_t at_ms, bool own)
 {
     struct grpc_server *server = call->server;
 
     if (!list_alone(&call->deadline.link) && call->deadline.at_ms <= at_ms)
         return;
-    if (!task_is_queued(&server->tick))
-        tasks_add_in(server->tasks, &server->tick, DEADLINE_TICK_MS);
     call->own_deadline = own;
-    deadline_arm(&server->wheel, &call->deadline, at_ms);
+    grpc_deadlines_check_by(server, deadline_arm(&server->wheel, &call->deadline, at_ms));
 }
 
 void grpc_deadline_arm_own(struct grpc_call *call)
@@ -219,7 +229,7 @@ static void grpc_deadlines_check(struct task *task)
 
     deadline_wheel_turn(&server->wheel, tasks_now_ms(server->tasks), grpc_deadline_expired, server);
     if (server->wheel.count > 0)
-        tasks_add_in(server->tasks, task, DEADLINE_TICK_MS);
+        grpc_deadlines_check_by(server, deadline_wheel_next_ms(&server->wheel));
 }
 
 int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t size)

@@ -56,6 +56,28 @@ static void test_all_come_in_time(void **state)
     assert_int_equal(wheel.count, 0);
 }
 
+static void test_the_owner_sleeps_between_deadlines(void **state)
+{
+    static const uint64_t times_ms[] = {10, 5000, (uint64_t)DEADLINE_SLOTS * DEADLINE_TICK_MS + 10,
+                                        20000};
+    struct deadline deadlines[4];
+    struct deadline_wheel wheel;
+    unsigned wake_ups = 0;
+
+    (void)state;
+    deadline_wheel_init(&wheel, 0);
+    for (unsigned i = 0; i < 4; i++) {
+        list_init(&deadlines[i].link);
+        assert_in_range(deadline_arm(&wheel, &deadlines[i], times_ms[i]) - times_ms[i], 1,
+                        DEADLINE_TICK_MS);
+    }
+    for (; wheel.count > 0; wake_ups++) {
+        now_ms = deadline_wheel_next_ms(&wheel);
+        deadline_wheel_turn(&wheel, now_ms, on_expired, NULL);
+    }
+    assert_int_equal(wake_ups, 6); /* The wheel passes the last deadline twice before its time. */
+}
+
 static void note(void *context, struct deadline *deadline)
 {
     (void)deadline;
@@ -86,6 +108,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_come_in_time),
+        cmocka_unit_test(test_the_owner_sleeps_between_deadlines),
         cmocka_unit_test(test_after_standing_still),
     };
 

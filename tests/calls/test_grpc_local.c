@@ -166,6 +166,24 @@ static void test_the_earlier_deadline_ends_a_call(void **state)
     assert_ends_after(3000, GRPC_DEADLINE_EXCEEDED);
 }
 
+static void test_only_the_earliest_deadline_wakes_the_server(void **state)
+{
+    struct grpc_call *patient;
+    uint64_t began_ms = world.now_ms;
+
+    (void)state;
+    (void)begin_put(0);
+    pass(0);
+    patient = world.call;
+    assert_in_range(tasks_next_ms(&world.tasks) - began_ms, 1000, 1100);
+    (void)begin_put(300);
+    assert_ends_after(300, GRPC_DEADLINE_EXCEEDED);
+    assert_in_range(tasks_next_ms(&world.tasks) - began_ms, 1000, 1100);
+    world.call = patient;
+    world.has_ended = false;
+    assert_ends_after(599, GRPC_UNAVAILABLE);
+}
+
 static void test_the_time_in_a_moving_queue_does_not_count(void **state)
 {
     static struct fair_queue queue;
@@ -275,6 +293,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_the_earlier_deadline_ends_a_call),
+        TEST(test_only_the_earliest_deadline_wakes_the_server),
         TEST(test_the_time_in_a_moving_queue_does_not_count),
         TEST(test_a_call_that_never_gets_room_times_out),
         TEST(test_a_cancelled_call_lives_while_it_is_kept),
