@@ -71,7 +71,7 @@ void host_lose_requests(struct host *host)
  * times. */
 static void set_timer(struct host *host, uint64_t journal_at_ns)
 {
-    uint64_t wake_at_ns = engine_wake_at(host->engine);
+    uint64_t wake_at_ns = engine_sleep_until(host->engine);
 
     if (journal_at_ns < wake_at_ns)
         wake_at_ns = journal_at_ns;

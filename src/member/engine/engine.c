@@ -451,7 +451,7 @@ static void engine_take(struct engine *engine)
         members_turn(engine);
 }
 
-uint64_t engine_wake_at(const struct engine *engine)
+static uint64_t engine_due_at(const struct engine *engine, uint64_t marks_ns)
 {
     uint64_t wake_ns = engine->log.wake_at_ns;
 
@@ -459,7 +459,7 @@ uint64_t engine_wake_at(const struct engine *engine)
         return engine->view.now_ns;
     if (engine->applier != NULL && applier_is_due(engine->applier))
         return engine->view.now_ns;
-    wake_ns = min_u64(wake_ns, members_wake_at(engine));
+    wake_ns = min_u64(wake_ns, members_due_at(engine, marks_ns));
     wake_ns = min_u64(wake_ns, register_core_wake_at(&engine->registers));
     if (engine->saver.saving.state != SAVER_NONE)
         wake_ns = min_u64(wake_ns, saver_wake_at(&engine->saver));
@@ -472,6 +472,16 @@ uint64_t engine_wake_at(const struct engine *engine)
     if (engine->view.held_slot != 0)
         wake_ns = min_u64(wake_ns, engine_holder_wake_at(engine));
     return wake_ns;
+}
+
+uint64_t engine_wake_at(const struct engine *engine)
+{
+    return engine_due_at(engine, engine->marks.wake_ns);
+}
+
+uint64_t engine_sleep_until(const struct engine *engine)
+{
+    return engine_due_at(engine, engine->marks.latest_ns);
 }
 
 bool engine_turn(struct engine *engine)

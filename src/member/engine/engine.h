@@ -208,6 +208,10 @@ bool engine_turn(struct engine *engine);
  * there is no deadline. */
 uint64_t engine_wake_at(const struct engine *engine);
 
+/* Works like engine_wake_at(), but lets work that nobody awaits be a little late. Under a light load,
+ * that work then shares the wake-up of the next command. */
+uint64_t engine_sleep_until(const struct engine *engine);
+
 /* Returns the number of proposals, reads and operations on registers that are not complete. */
 uint32_t engine_open_count(const struct engine *engine);
 

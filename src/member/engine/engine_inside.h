@@ -288,12 +288,18 @@ bool members_know_sums(struct engine *engine);
  * nothing to do before members_wake_at(), unless one of them waits for something. */
 void members_turn(struct engine *engine);
 
-static inline uint64_t members_wake_at(const struct engine *engine)
+/* Returns when members_turn() is due, if the marks are due at marks_ns. */
+static inline uint64_t members_due_at(const struct engine *engine, uint64_t marks_ns)
 {
     if (engine->view.fate != ENGINE_FATE_NONE)
         return UINT64_MAX;
     return (engine->out.wants & WANT_TURN) != 0 ? engine->view.now_ns
-                                                : min_u64(engine->tick_ns, engine->marks.wake_ns);
+                                                : min_u64(engine->tick_ns, marks_ns);
+}
+
+static inline uint64_t members_wake_at(const struct engine *engine)
+{
+    return members_due_at(engine, engine->marks.wake_ns);
 }
 
 static inline bool members_await(const struct engine *engine)

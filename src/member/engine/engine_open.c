@@ -127,7 +127,8 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     engine->peers_poll = config->peers_poll;
     engine->log.vote_bytes_max = config->vote_bytes_max;
     engine->view.level = FEATURES_OWN;
-    engine->tick_ns = engine->marks.wake_ns = engine->registers.wake_at_ns = UINT64_MAX;
+    engine->tick_ns = engine->registers.wake_at_ns = UINT64_MAX;
+    engine->marks.wake_ns = engine->marks.latest_ns = UINT64_MAX;
     histogram_init(&engine->no_round_trips, ROUND_TRIP_FIRST_NS, 2, ROUND_TRIP_BOUNDS);
     error = engine_open_cores(engine, config);
     if (error != 0) {

@@ -2,12 +2,16 @@
 /* marks.c -- detects a member that runs on an old copy of its data directory; see marks.h. */
 #include "marks.h"
 
+#include "arithmetic.h"
 #include "numbers.h"
 #include "register_numbers.h"
 
 /* This node writes to its own journal how far its peers' journals have come (marks.h). It does so
  * at most this many times in a heartbeat interval. */
 #define MEMOS_PER_HEARTBEAT 10u
+/* Such a write may be late by this many of its intervals. At 100 commands a second, the next command
+ * nearly always wakes the node within that time. */
+#define LATE_MEMOS 2u
 #define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX + 1))
 
 enum memo_kind { MEMO_LINEAGE = 1, MEMO_PEERS };
@@ -26,9 +30,13 @@ static uint64_t marks_wait_ends_ns(const struct marks *marks)
 /* Computes when marks_turn() must run next. Call this after each change that gives it work. */
 static void marks_plan(struct marks *marks)
 {
-    marks->wake_ns = marks->lineage_due ? 0 : marks_wait_ends_ns(marks);
-    if (marks->peers_due && marks->peers_at_ns < marks->wake_ns)
-        marks->wake_ns = marks->peers_at_ns;
+    uint64_t late_ns = LATE_MEMOS * marks->view->heartbeat_ns / MEMOS_PER_HEARTBEAT;
+
+    marks->wake_ns = marks->latest_ns = marks->lineage_due ? 0 : marks_wait_ends_ns(marks);
+    if (marks->peers_due) {
+        marks->wake_ns = min_u64(marks->wake_ns, marks->peers_at_ns);
+        marks->latest_ns = min_u64(marks->latest_ns, marks->peers_at_ns + late_ns);
+    }
     marks->is_waiting = marks->read_due || (marks->listed_lsn != 0 && !marks->gives_marks);
 }
 

@@ -39,7 +39,7 @@
  * like a cluster whose other members have failed. If they are a quorum, they continue without the writes that
  * only the twin and the witnesses had. The same happens with a copy from a time when the member had no peers,
  * until a member that was added later greets it. A witness that crashes forgets the marks of its last
- * 60 ms or so.
+ * 80 ms or so.
  *
  * BYTES, as commit 56c9e1cc first writes them. The lineage and the peers' marks are each stored as a "memo".
  * That is the value of a BOOT record, which earlier releases ignore. A later memo replaces an earlier one of
@@ -75,7 +75,8 @@ struct marks {
 
     /* marks_turn() has nothing to do before this time, unless is_waiting is set. */
     uint64_t wake_ns;
-    bool is_waiting; /* marks_turn() waits for the journal, or for room in the core. */
+    uint64_t latest_ns; /* marks_turn() must run by this time. It is not before wake_ns. */
+    bool is_waiting;    /* marks_turn() waits for the journal, or for room in the core. */
     struct lineage lineage;
     struct peer_mark peers[ROSTER_SEATS]; /* indexed by seat */
     /* Used while the journal is restored. It is true if the latest start so far has written a

@@ -142,7 +142,8 @@ static void node_turn(void *context, uint64_t life, void *memory)
     engine_turn(node->engine);
     if (guest != NULL && guest->turn != NULL)
         guest_ns = guest->turn(guest->context, node);
-    wake_ns = engine_wake_at(node->engine);
+    wake_ns = node->cluster->options->timer_slack != 0 ? engine_sleep_until(node->engine)
+                                                       : engine_wake_at(node->engine);
     wake_ns = guest_ns < wake_ns ? guest_ns : wake_ns;
     node_check_rest(node, wake_ns > node_clock(node));
     if (wake_ns == UINT64_MAX)
