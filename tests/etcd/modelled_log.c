@@ -55,6 +55,8 @@ static int propose(struct backend *backend, struct decree_value *command, decree
     shared.carried_us = max_u64(shared.carried_us, shared.now_us);
     if (command != NULL)
         shared.carried_us += (uint64_t)command->size * US_PER_MS / shared.options.bytes_per_ms;
+    if (command != NULL && command->data[1] == COMMAND_TXN)
+        shared.carried_us += shared.options.txn_ms * US_PER_MS;
     shared.operations[shared.end++ % OPERATIONS_MAX] = (struct operation){
         decree_value_ref(command), backend, done, argument,
         shared.carried_us + shared.options.delay_ms * US_PER_MS};
@@ -83,6 +85,14 @@ static void complete_first(int error)
             operation.done(operation.argument, error, shared.first, &result);
     }
     decree_value_unref(command);
+}
+
+void modelled_log_apply(const struct command *command)
+{
+    assert(shared.first == shared.end);
+    shared.operations[shared.end++ % OPERATIONS_MAX] = (struct operation){
+        .command = command_value(command)};
+    complete_first(0);
 }
 
 /* ---- the members ---- */
@@ -235,6 +245,11 @@ static void begin_call(struct seat *seat)
             &writer, 2,
             (struct kv_bytes){(const uint8_t *)crowd->range_end, strlen(crowd->range_end)});
     request.size = (size_t)(writer.at - message);
+    if (crowd->path != NULL) {
+        request.path = crowd->path;
+        request.message = crowd->request.data;
+        request.size = crowd->request.size;
+    }
     seat->begins_us = shared.now_us;
     error = grpc_local_begin(&seat->local, etcd_calls(shared.members[crowd->member].etcd),
                              &request);

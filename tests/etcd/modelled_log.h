@@ -18,6 +18,9 @@ struct crowd {
     uint32_t value_bytes;                /* the size of a put's value; 0: the crowd reads */
     const char *key;                     /* NULL: the key is the connection's address */
     const char *range_end;               /* NULL unless the crowd reads a range */
+    /* If `path` is set, the crowd sends `request` to that method instead. */
+    const char *path;
+    struct kv_bytes request;
     /* The time between an answer and the next call. The first calls are spread over this time. */
     uint32_t pause_ms;
     /* The results of the last modelled_log_run(). */
@@ -26,6 +29,7 @@ struct crowd {
 
 struct modelled_log_options {
     uint64_t bytes_per_ms, delay_ms;
+    uint64_t txn_ms; /* A txn holds up the log for this time, beside that of its bytes. */
     unsigned room;   /* The log refuses a command while so many are under way. */
     bool is_stalled; /* The log takes commands, but applies none. */
 };
@@ -34,6 +38,9 @@ struct modelled_log_options {
 struct modelled_log_options *modelled_log_open(uint64_t bytes_per_ms, uint64_t delay_ms,
                                                uint32_t light_bytes);
 void modelled_log_close(void);
+
+/* Applies a command at once. No other may be under way. */
+void modelled_log_apply(const struct command *command);
 
 /* The crowd is borrowed until modelled_log_close(). Leaving cancels its open calls. */
 void modelled_log_join(struct crowd *crowd);

@@ -10,6 +10,8 @@
 #include "modelled_log.h"
 #include "prng.h"
 
+#define BYTES(text) ((struct kv_bytes){(const uint8_t *)(text), sizeof(text) - 1})
+
 #define LIGHT 4096u
 #define LARGE 8000u
 #define VAST 16000u
@@ -307,6 +309,63 @@ static void a_large_list_does_not_wait_for_all_lists_of_another_client(void **st
     modelled_log_close();
 }
 
+static void a_small_txn_that_reads_many_keys_is_heavy(void **state)
+{
+    /* Both txns put the key g. One compares the keys from k to l, and the other reads them. */
+    const struct kv_bytes txns[] = {
+        BYTES("\x0a\x07\x1a\x01k\x82\x04\x01l\x12\x05\x12\x03\x0a\x01g"),
+        BYTES("\x12\x08\x0a\x06\x0a\x01k\x12\x01l\x12\x05\x12\x03\x0a\x01g")};
+
+    (void)state;
+    for (unsigned i = 0; i < 2; i++) {
+        struct crowd greedy = {.host = "a",
+                               .connections = 4,
+                               .calls = 8,
+                               .path = "/etcdserverpb.KV/Txn",
+                               .request = txns[i]};
+        struct crowd modest = modest_at("b", 1, 100);
+
+        modelled_log_open(SPEED, 1, LIGHT)->txn_ms = 10;
+        for (uint8_t key[] = {'k', 0}; key[1] < 200; key[1]++)
+            modelled_log_apply(
+                &(struct command){.op = COMMAND_PUT, .u.put.key = {key, sizeof(key)}});
+        (void)meet(&greedy, &modest);
+        assert_in_range(modest.longest_ms, 1, 35); /* The greedy client's calls take 80 ms. */
+        assert_in_range(greedy.answers, 90, 100);
+        modelled_log_close();
+    }
+}
+
+static void long_lists_of_leases_take_turns(void **state)
+{
+    struct crowd many = {.host = "a",
+                         .connections = 4,
+                         .calls = 100,
+                         .path = "/etcdserverpb.Lease/LeaseLeases",
+                         .request = BYTES("")};
+    struct crowd one = many, modest = modest_at("c", 0, 0);
+
+    (void)state;
+    one.host = "b";
+    one.connections = one.calls = 1;
+    modelled_log_open(SPEED, 1, LIGHT);
+    for (int64_t id = 1; id <= 2000; id++)
+        modelled_log_apply(
+            &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, 600}});
+    modelled_log_join(&many);
+    modelled_log_join(&one);
+    modelled_log_join(&modest);
+    (void)modelled_log_run(200);
+    assert_in_range(many.answers, 1, 800); /* That is at most one in each turn. */
+    assert_in_range(3 * one.longest_ms, 1, many.longest_ms);
+    assert_in_range(modest.longest_ms, 1, 3);
+    assert_int_equal(many.failures + one.failures, 0);
+    modelled_log_leave(&many);
+    (void)modelled_log_run(50);
+    assert_true(one.answers > 1);
+    modelled_log_close();
+}
+
 static struct crowd draw_crowd(struct prng *prng)
 {
     static const char *const hosts[] = {"a", "b", "c"};
@@ -364,6 +423,8 @@ int main(void)
         cmocka_unit_test(readers_share_the_loop_by_the_size_of_their_answers),
         cmocka_unit_test(the_room_of_a_full_log_is_shared_too),
         cmocka_unit_test(a_large_list_does_not_wait_for_all_lists_of_another_client),
+        cmocka_unit_test(a_small_txn_that_reads_many_keys_is_heavy),
+        cmocka_unit_test(long_lists_of_leases_take_turns),
         cmocka_unit_test(nobody_starves_in_random_crowds),
     };
 

@@ -209,3 +209,14 @@ def test_leases_are_listed_by_their_end(client):
         grant(client, seconds, lease_id)
     response = call(client, "LeaseLeases", messages.LeaseLeasesRequest(), messages.LeaseLeasesResponse)
     assert [lease.ID for lease in response.leases] == [3, 7, 1, 5, 9]
+
+
+def test_a_list_of_several_slices_has_the_same_order(client):
+    seconds = {lease_id: 1000 * (1 + lease_id * 37 % 101) for lease_id in range(1, 601)}
+    for lease_id in seconds:
+        grant(client, seconds[lease_id], lease_id)
+    for _ in range(5):  # That is more than the large answers that a member writes at a time.
+        listed = [lease.ID for lease in call(client, "LeaseLeases", messages.LeaseLeasesRequest(),
+                                             messages.LeaseLeasesResponse).leases]
+        assert sorted(listed) == sorted(seconds)
+        assert [seconds[lease_id] for lease_id in listed] == sorted(seconds.values())

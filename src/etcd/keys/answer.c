@@ -583,7 +583,7 @@ static enum deferred_state large_answer_step(struct deferred_call *deferred, boo
 
     if (!stop && read_some(large))
         return DEFERRED_WORKS;
-    call_services(call)->large_answers->count--;
+    large_answers_leave(call);
     if (!stop && !large->whole.failed &&
         (large->is_measured || needs_spool(call, large->whole.size))) {
         begin_sending(large);
@@ -703,14 +703,11 @@ static void serve_late_answer(struct task *task)
     tasks_add(tasks, task);
 }
 
-static void answer_again(struct answer *answer, void (*again)(struct grpc_call *call))
+static void wait_for_room(struct grpc_call *call, void (*again)(struct grpc_call *call))
 {
-    struct grpc_call *call = answer->call;
     struct large_answers *answers = call_services(call)->large_answers;
     struct fair_share *share = call_share(call, &answers->late);
 
-    release(answer, call_kv(call));
-    byte_buffer_reset(answer->out, 0);
     if (share == NULL) {
         etcd_fail(call, ETCD_NO_MEMORY);
         return;
@@ -720,6 +717,25 @@ static void answer_again(struct answer *answer, void (*again)(struct grpc_call *
     fair_ticket_open(&call->turn.ticket, share, 1);
     fair_ticket_wait(&call->turn.ticket, &answers->late);
     tasks_add(call_tasks(call), &answers->serving);
+}
+
+bool large_answers_enter(struct grpc_call *call, void (*again)(struct grpc_call *call))
+{
+    if (!has_room(call, true)) {
+        wait_for_room(call, again);
+        return false;
+    }
+    call_services(call)->large_answers->count++;
+    grpc_lift_own_deadline(call);
+    return true;
+}
+
+void large_answers_leave(const struct grpc_call *call)
+{
+    struct large_answers *answers = call_services(call)->large_answers;
+
+    assert(answers->count > 0);
+    answers->count--;
 }
 
 void large_answers_init(struct large_answers *answers, const struct services *services)
@@ -741,7 +757,9 @@ void answer_end(struct answer *answer, void (*again)(struct grpc_call *call))
         release(answer, call_kv(answer->call));
         grpc_reply_end(answer->call);
     } else if (again != NULL && !has_room(answer->call, answer->part_count > 0)) {
-        answer_again(answer, again);
+        release(answer, call_kv(answer->call));
+        byte_buffer_reset(answer->out, 0);
+        wait_for_room(answer->call, again);
     } else {
         answer_later(answer);
     }

@@ -44,6 +44,12 @@ struct large_answers { /* one for each member */
 void large_answers_init(struct large_answers *answers, const struct services *services);
 void large_answers_release(struct large_answers *answers);
 
+/* These are for a large answer that its handler writes by itself. If large_answers_enter() returns
+ * true, the answer counts as being written until large_answers_leave(). Otherwise the call waits for
+ * its turn, and `again` then answers it from the beginning. */
+bool large_answers_enter(struct grpc_call *call, void (*again)(struct grpc_call *call));
+void large_answers_leave(const struct grpc_call *call);
+
 /* The length prefix of a nested message that contains ranges which are written later. It has five
  * bytes, which are filled in at the end. */
 struct answer_length {

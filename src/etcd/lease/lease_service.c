@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lease_service.c -- the handlers of etcdserverpb.Lease: grant, revoke, time to live, listing and
- * keep-alive. */
+/* lease_service.c -- the handlers of etcdserverpb.Lease: grant, revoke, time to live and keep-alive.
+ * lease_list.c has the list of all leases. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -9,6 +9,7 @@
 #include "lease_id.h"
 #include "lessor.h"
 #include "method_table.h"
+#include "read_shares.h"
 #include "rights.h"
 #include "rpc.pb-c.h"
 #include "write_shares.h"
@@ -79,6 +80,8 @@ int lease_revoke_call(struct grpc_call *call, const uint8_t *message, size_t siz
 /* The state of a LeaseTimeToLive call. */
 struct question {
     int64_t id;
+    int64_t
+        seconds; /* the remaining time that the lessor has reported, or -1 without such a lease */
     bool with_keys;
 };
 
@@ -97,23 +100,6 @@ static void write_key(void *context, struct kv_bytes key)
     message_end(context, begun);
 }
 
-static void reply_time_to_live(struct grpc_call *call, int64_t seconds)
-{
-    const struct question *question = question_of(call);
-    const struct kv *kv = call_kv(call);
-    struct byte_buffer *out = kv_reply_begin(call, kv_revision(kv));
-    struct kv_lease lease;
-    bool found = seconds >= 0 && kv_lease(kv, question->id, &lease);
-
-    number_write(out, 2, (uint64_t)question->id);
-    number_write(out, 3, (uint64_t)(found ? seconds : -1));
-    if (found)
-        number_write(out, 4, (uint64_t)lease.granted);
-    if (found && question->with_keys)
-        kv_lease_keys(kv, question->id, write_key, out);
-    grpc_reply_end(call);
-}
-
 /* Checks the caller's rights for LeaseTimeToLive. Returns false if the call was refused. */
 static bool question_is_permitted(struct grpc_call *call)
 {
@@ -121,6 +107,26 @@ static bool question_is_permitted(struct grpc_call *call)
 
     return rights_enforce(call, question->with_keys ? rights_on_lease(call, AUTH_READ, question->id)
                                                     : rights_on_user(call));
+}
+
+static void reply_time_to_live(struct grpc_call *call)
+{
+    const struct question *question = question_of(call);
+    const struct kv *kv = call_kv(call);
+    struct byte_buffer *out;
+    struct kv_lease lease;
+    bool found = question->seconds >= 0 && kv_lease(kv, question->id, &lease);
+
+    if (!question_is_permitted(call))
+        return;
+    out = kv_reply_begin(call, kv_revision(kv));
+    number_write(out, 2, (uint64_t)question->id);
+    number_write(out, 3, (uint64_t)(found ? question->seconds : -1));
+    if (found)
+        number_write(out, 4, (uint64_t)lease.granted);
+    if (found && question->with_keys)
+        kv_lease_keys(kv, question->id, write_key, out);
+    grpc_reply_end(call);
 }
 
 struct asked { /* a call that waits for a lease's remaining time */
@@ -135,8 +141,12 @@ static void on_told(struct lease_question *question, int error, int64_t seconds)
     if (error == LESSOR_LATE) {
         if (grpc_resume(asked->call))
             etcd_fail(asked->call, ETCD_TIMEOUT);
-    } else if (kept_call_resume(asked->call, error) && question_is_permitted(asked->call)) {
-        reply_time_to_live(asked->call, seconds);
+    } else if (kept_call_resume(asked->call, error)) {
+        question_of(asked->call)->seconds = seconds;
+        if (question_of(asked->call)->with_keys) /* The keys may be many. */
+            read_shares_answer(asked->call, reply_time_to_live);
+        else
+            reply_time_to_live(asked->call);
     }
     free(asked);
 }
@@ -167,142 +177,8 @@ int lease_time_to_live_call(struct grpc_call *call, const uint8_t *message, size
 
     if (request == NULL)
         return 0;
-    *question_of(call) = (struct question){request->id, request->keys};
+    *question_of(call) = (struct question){.id = request->id, .with_keys = request->keys};
     return kept_call_read(call, time_to_live_done);
-}
-
-/* ---- LeaseLeases ----
- *
- * The caller needs READ on every key of every lease. Unless it may read all keys, the leases are judged
- * in slices.
- */
-
-struct listed {
-    int64_t id;
-    uint64_t ends_ms, stamp;
-};
-
-/* Orders leases by their end, as etcd lists them. Of two that end together, the older one comes
- * first. */
-static int compare_listed(const void *a, const void *b)
-{
-    const struct listed *one = a, *other = b;
-
-    if (one->ends_ms != other->ends_ms)
-        return one->ends_ms < other->ends_ms ? -1 : 1;
-    return (one->stamp > other->stamp) - (one->stamp < other->stamp);
-}
-
-/* Returns the store's leases in a new array, or NULL when out of memory. */
-static struct listed *list_leases(struct grpc_call *call, size_t *ret_count)
-{
-    const struct kv *kv = call_kv(call);
-    struct kv_stats stats;
-    struct listed *list;
-    struct kv_lease lease;
-    size_t at = 0, count = 0;
-
-    kv_stats(kv, &stats);
-    list = malloc((size_t)(stats.leases + 1) * sizeof(*list));
-    if (list == NULL)
-        return NULL;
-    while (kv_next_lease(kv, &at, &lease))
-        list[count++] = (struct listed){
-            lease.id, lessor_ends_ms(call_services(call)->lessor, lease.id), lease.stamp};
-    assert(count == stats.leases);
-    qsort(list, count, sizeof(*list), compare_listed);
-    *ret_count = count;
-    return list;
-}
-
-static void reply_leases(struct grpc_call *call, const struct listed *list, size_t count)
-{
-    struct byte_buffer *out = kv_reply_begin(call, kv_revision(call_kv(call)));
-
-    for (size_t i = 0; i < count; i++) {
-        size_t begun = message_begin(out, 2);
-
-        number_write(out, 1, (uint64_t)list[i].id);
-        message_end(out, begun);
-    }
-    grpc_reply_end(call);
-}
-
-/* The state of a LeaseLeases call while its rights are checked. */
-struct listing {
-    struct deferred_call deferred;
-    /* The leases that pass the check of rights are moved to the front of this array. */
-    struct listed *list;
-    size_t count, judged, permitted;
-};
-
-/* Checks the caller's rights on the next lease. A lease that has ended meanwhile is left out,
- * because its keys cannot be checked. */
-static enum etcd_error listing_judge_next(struct listing *listing)
-{
-    const struct grpc_call *call = listing->deferred.call;
-    struct listed next = listing->list[listing->judged++];
-    struct kv_lease lease;
-
-    if (kv_lease(call_kv(call), next.id, &lease))
-        listing->list[listing->permitted++] = next;
-    return rights_on_lease(call, AUTH_READ, next.id);
-}
-
-static enum deferred_state listing_step(struct deferred_call *deferred, bool stop)
-{
-    struct listing *listing = list_owner(deferred, struct listing, deferred);
-    struct listed *list = listing->list; /* the call may be gone when it is resumed */
-    enum etcd_error verdict = ETCD_OK;
-
-    while (!stop && verdict == ETCD_OK && listing->judged < listing->count) {
-        verdict = listing_judge_next(listing);
-        if (verdict == ETCD_OK && !tasks_spend(call_tasks(deferred->call)))
-            return DEFERRED_WORKS;
-    }
-    if (deferred_call_resume(deferred, stop) && rights_enforce(deferred->call, verdict))
-        reply_leases(deferred->call, list, listing->permitted);
-    free(list);
-    return DEFERRED_DONE;
-}
-
-/* Begins to check the leases in slices. Takes ownership of `list`. */
-static void listing_begin(struct grpc_call *call, struct listed *list, size_t count)
-{
-    struct listing *listing = (struct listing *)(void *)call->state;
-
-    _Static_assert(sizeof(*listing) <= GRPC_STATE_BYTES, "a call has room for it");
-    *listing = (struct listing){
-        .deferred = {.call = call, .step = listing_step}, .list = list, .count = count};
-    grpc_keep(call);
-    deferred_call_add(&listing->deferred);
-}
-
-static void leases_done(struct grpc_call *call)
-{
-    /* A range whose key and end are both a zero byte means all keys. */
-    const struct kv_bytes zero = {(const uint8_t *)"", 1};
-    struct listed *list;
-    size_t count;
-
-    if (!rights_remain(call))
-        return;
-    list = list_leases(call, &count);
-    if (list == NULL) {
-        etcd_fail(call, ETCD_NO_MEMORY);
-    } else if (rights_on_keys(call, AUTH_READ, zero, zero) != ETCD_OK) {
-        listing_begin(call, list, count);
-    } else {
-        reply_leases(call, list, count);
-        free(list);
-    }
-}
-
-int lease_leases_call(struct grpc_call *call, const uint8_t *message, size_t size)
-{
-    if (grpc_decode(call, &etcdserverpb__lease_leases_request__descriptor, message, size) == NULL)
-        return 0;
-    return kept_call_read(call, leases_done);
 }
 
 /* ---- LeaseKeepAlive ----

@@ -7,10 +7,8 @@
 #include "call_share.h"
 #include "memory_budget.h"
 #include "time_units.h"
+#include "write_cost.h"
 
-/* A write's cost is its size, plus this many bytes for each operation. The members need about as
- * long for one operation as for this many bytes of a value. */
-#define OPERATION_BYTES 512u
 /* The default of light_bytes. A connection counts as heavy when its unfinished writes cost more
  * than light_bytes. Writes of this cost delay other writes by less than one sync of a fast disk. */
 #define LIGHT_BYTES (UINT64_C(64) << 10)
@@ -154,22 +152,6 @@ static bool judge_heavy(const struct write_shares *shares, struct fair_share *sh
     return now_ms < share->heavy_until_ms || !list_alone(&share->waiting);
 }
 
-/* Returns the most operations that these commands can perform. The recursion is as deep as txns are
- * nested, which is COMMAND_DEPTH_MAX at most. */
-static uint64_t count_operations(const struct command *commands, size_t count)
-{
-    uint64_t operations = count;
-
-    for (size_t i = 0; i < count; i++) {
-        const struct command_txn *txn = &commands[i].u.txn;
-
-        if (commands[i].op == COMMAND_TXN)
-            operations += max_u64(count_operations(txn->success, txn->success_count),
-                                  count_operations(txn->failure, txn->failure_count));
-    }
-    return operations;
-}
-
 /* Returns true for the commands with which a client can flood the log. All other commands skip the
  * queue, because they include probes and the commands that stop a flood. */
 static bool takes_turns(enum command_op op)
@@ -200,7 +182,7 @@ bool write_shares_admit(struct grpc_call *call, const struct command *command, b
     if (share == NULL)
         return true;
     fair_ticket_open(&turn->ticket, share,
-                     call->in->size + count_operations(command, 1) * OPERATION_BYTES);
+                     call->in->size + write_cost_of_work(call_kv(call), command));
     note_burst(shares, &turn->ticket, now_ms);
     turn->is_heavy = judge_heavy(shares, share, now_ms);
     if (!turn->is_heavy ||
@@ -345,7 +327,7 @@ static void follow_plea(struct write_shares *shares, uint64_t now_ms)
 static void measure_log(struct write_shares *shares, uint64_t now_ms)
 {
     const struct backend *backend = shares->services->backend;
-    uint64_t cost = backend->command_bytes + backend->commands * OPERATION_BYTES;
+    uint64_t cost = backend->command_bytes + backend->commands * WRITE_COST_OF_OPERATION;
 
     if (cost - shares->measured_cost >= BUSY_LIGHTS * shares->light_bytes)
         shares->busy_until_ms = now_ms + BUSY_MS;

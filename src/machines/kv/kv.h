@@ -269,6 +269,10 @@ void kv_query(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
 enum kv_error kv_range(const struct kv *kv, const struct kv_range_request *request, kv_visit *visit,
                        void *context, struct kv_range_result *ret_result);
 
+/* Returns the number of present keys in a range, always in logarithmic time. The number may be wrong
+ * while the store changes in slices, so it is not for clients. */
+uint64_t kv_estimate_keys(const struct kv *kv, struct kv_bytes key, struct kv_bytes range_end);
+
 /* A reader does what kv_range() does, but in slices, so a range may have any size. It sees the
  * store as it was at its first step. If commands or kv_tidy() may run between two steps, the
  * caller must call kv_pin() after the first step. Errors: as kv_range(). */

@@ -232,3 +232,10 @@ enum kv_error kv_range(const struct kv *kv, const struct kv_range_request *reque
     *ret_result = kv_reader_result(&reader);
     return KV_OK;
 }
+
+uint64_t kv_estimate_keys(const struct kv *kv, struct kv_bytes key, struct kv_bytes range_end)
+{
+    struct span span;
+
+    return span_find(kv, key, range_end, &span) ? span_count(kv, &span) : 0;
+}
