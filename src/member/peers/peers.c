@@ -176,8 +176,8 @@ void peers_on_unreachable(struct peers *peers, decree_node_id id)
         peers->all[index].heard_ns = 0;
 }
 
-/* A member counts as caught up if it has applied all slots that this node had applied a short
- * while ago, at most an election timeout. */
+/* A member counts as caught up if it has applied all slots that any running member had applied a
+ * short while ago, at most an election timeout. */
 struct engine_progress peers_progress(const struct peers *peers, decree_node_id member)
 {
     const struct peer *peer = peers_find(peers, member);
