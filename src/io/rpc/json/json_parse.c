@@ -5,6 +5,9 @@
  * and continues. Its allocator is global, and belongs to the program that embeds the library. So
  * only errno shows the failure. jansson clears errno at each number, so it gets the text byte by
  * byte, and errno is checked before each byte.
+ *
+ * One case is out of reach. If the dropped byte is the one that ends a string or number, jansson
+ * 2.14 overruns its buffer or fails an assert, before it asks for another byte.
  */
 #include "json_parse.h"
 
