@@ -17,6 +17,7 @@
 #include "etcdctl_name.h"
 #include "etcdutl.h"
 #include "output_finish.h"
+#include "tls_file.h"
 #include "version.h"
 
 static void main_print_help(FILE *stream)
@@ -195,6 +196,7 @@ int main(int argc, char **argv)
     fill_standard_descriptors();
     take_signals_as_init();
     survive_file_size_limit();
+    tls_file_keep_pipes();
     if (etcdctl_is_name()) /* scripts look for "Error: " */
         command_set_error_prefix("Error: ");
     if (etcdutl_is_name())

@@ -136,6 +136,17 @@ def test_secrets_from_pipes(servers):
     decree("put", "k", "v", "--user", "root:sesame", SERVED)
 
 
+def test_a_member_needs_the_ca_from_a_pipe_twice(servers):
+    servers.start("bash", "-c", 'exec "$@" --trusted-ca-file <(cat certs/n1/ca.pem)', "bash", DECREE, *SERVE, "--auto-tls")
+
+
+@pytest.mark.parametrize("line", ["endpoint health --cluster", "lock name true"])
+def test_several_clients_of_a_command_share_a_key_from_a_pipe(servers, line):
+    servers.start(DECREE, *SERVE, "--certs=certs/n1")
+    flags = f"{SERVED} --cacert certs/n1/ca.pem --cert certs/root/client.pem --key <(cat certs/root/client-key.pem)"
+    subprocess.run(["bash", "-c", f'exec "$0" {flags} {line}', DECREE], env=ENVIRONMENT, timeout=60, check=True)
+
+
 def test_a_key_in_place_of_its_path_is_not_printed():
     key = Path("certs/n1/server-key.pem").read_text()
     text = decree(*SERVE, f"{JWT}priv-key={key}", status=64)

@@ -125,6 +125,16 @@ def test_checks_name_each_obstacle_and_change_nothing(sides):
     assert sides.state()["serves"] == "etcd"
 
 
+def test_certificates_from_pipes(sides):
+    sides.start(tls=True).start_etcd()
+    root, ca = sides.cluster.ca.issue("root", hosts=[], usage=["client"]), f"{sides.cluster.nodes[0].certs}/ca.pem"
+    for prefix, flags in ("--etcd-", sides.flags), ("--", []):
+        pipes = f'{prefix}cacert <(cat "{ca}") {prefix}cert <(cat "{root.cert}") {prefix}key <(cat "{root.key}")'
+        done = run("bash", "-c", f'exec "$@" {pipes}', "bash", DECREE, "migrate", "--check", "--from", sides.url,
+                   "--endpoints", sides.cluster.endpoints, *flags)
+        assert "etcd fits into decree" in done.stderr
+
+
 def test_tls_and_users(sides):
     sides.start(tls=True).start_etcd()
     for line in ("user add root:secret", "user grant-role root root", "user add alice:first", "role add staff",

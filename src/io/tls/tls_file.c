@@ -5,7 +5,9 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,6 +17,15 @@
 #include "sentence.h"
 
 #define READ_BYTES 8192u
+#define PIPES_MAX 12u /* A member has two contexts with six files each. */
+
+/* These are the pipes that the process has read since tls_file_keep_pipes(). */
+static struct {
+    bool is_on;
+    pthread_mutex_t mutex;
+    struct tls_file files[PIPES_MAX];
+    size_t count;
+} kept_pipes = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
 int tls_file_refuse(const struct tls_file *file, char *error_text, const char *format, ...)
 {
@@ -67,7 +78,7 @@ static int file_read_all(struct tls_file *file, int descriptor, char *error_text
     return tls_file_refuse(file, error_text, "is larger than %u MiB", TLS_FILE_BYTES_MAX >> 20);
 }
 
-int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text)
+static int file_load(struct tls_file *file, bool allows_pipe, char *error_text)
 {
     int descriptor, error;
 
@@ -89,6 +100,51 @@ int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text)
     if (error == 0 && file->contents->length == 0)
         return tls_file_refuse(file, error_text, "is empty%s",
                                file->is_pipe ? ": it is a pipe, which can be read only once" : "");
+    return error;
+}
+
+static int file_keep(const struct tls_file *file, char *error_text)
+{
+    char *path = strdup(file->path);
+    struct tls_file copy = {.path = path};
+
+    if (path == NULL || tls_file_copy(&copy, file, error_text) != 0) {
+        tls_file_release(&copy);
+        free(path);
+        return sentence_explain(error_text, DECREE_NOMEM);
+    }
+    kept_pipes.files[kept_pipes.count++] = copy;
+    return 0;
+}
+
+static int file_recall_or_load(struct tls_file *file, char *error_text)
+{
+    int error;
+
+    for (size_t i = 0; i < kept_pipes.count; i++)
+        if (strcmp(kept_pipes.files[i].path, file->path) == 0)
+            return tls_file_copy(file, &kept_pipes.files[i], error_text);
+    error = file_load(file, true, error_text);
+    if (error != 0 || !file->is_pipe || kept_pipes.count == PIPES_MAX)
+        return error;
+    return file_keep(file, error_text);
+}
+
+void tls_file_keep_pipes(void)
+{
+    kept_pipes.is_on = true;
+}
+
+int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text)
+{
+    int error;
+
+    if (!allows_pipe || !kept_pipes.is_on)
+        return file_load(file, allows_pipe, error_text);
+    /* The lock covers the read, so that two threads do not each get a part of one pipe. */
+    (void)pthread_mutex_lock(&kept_pipes.mutex);
+    error = file_recall_or_load(file, error_text);
+    (void)pthread_mutex_unlock(&kept_pipes.mutex);
     return error;
 }
 

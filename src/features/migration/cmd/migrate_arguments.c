@@ -11,6 +11,7 @@
 #include "environment.h"
 #include "exit_status.h"
 #include "sentence.h"
+#include "tls_file.h"
 
 #define QUIET_MS_DEFAULT 10000u
 #define FILE_BYTES_MAX ((size_t)320 << 10)
@@ -173,25 +174,33 @@ void migrate_arguments_parse(int argc, char **argv, struct migrate_arguments *ar
 
 /* ---- the source ---- */
 
+static int copy_pem(const struct tls_file *file, ProtobufCBinaryData *ret_contents)
+{
+    size_t size = file->contents->length;
+    uint8_t *data = size <= FILE_BYTES_MAX ? malloc(size) : NULL;
+
+    if (data == NULL)
+        return command_fail(EXIT_USAGE, "decree migrate: cannot read %s: %s\n", file->path,
+                            strerror(size > FILE_BYTES_MAX ? EFBIG : ENOMEM));
+    memcpy(data, file->contents->data, size);
+    *ret_contents = (ProtobufCBinaryData){.len = size, .data = data};
+    return EXIT_OK;
+}
+
 static int read_pem(const char *path, ProtobufCBinaryData *ret_contents)
 {
-    FILE *file = path != NULL ? fopen(path, "rbe") : NULL;
-    int error = 0;
+    struct tls_file file = {.role = "file", .path = path};
+    char error_text[SENTENCE_BYTES];
+    int status;
 
     if (path == NULL)
         return EXIT_OK;
-    ret_contents->data = file != NULL ? malloc(FILE_BYTES_MAX + 1) : NULL;
-    if (ret_contents->data != NULL)
-        ret_contents->len = fread(ret_contents->data, 1, FILE_BYTES_MAX + 1, file);
-    if (ret_contents->data == NULL || ferror(file))
-        error = errno;
-    else if (ret_contents->len > FILE_BYTES_MAX || ret_contents->len == 0)
-        error = ret_contents->len > 0 ? EFBIG : ENODATA;
-    if (file != NULL)
-        (void)fclose(file);
-    return error == 0 ? EXIT_OK
-                      : command_fail(EXIT_USAGE, "decree migrate: cannot read %s: %s\n", path,
-                                     strerror(error));
+    if (tls_file_read(&file, true, error_text) == 0)
+        status = copy_pem(&file, ret_contents);
+    else
+        status = command_fail(EXIT_USAGE, "decree migrate: %s\n", error_text);
+    tls_file_release(&file);
+    return status;
 }
 
 /* Copies the endpoints into the source as URLs. Returns true if any of them uses TLS. */
