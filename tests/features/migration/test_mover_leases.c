@@ -293,6 +293,74 @@ static void a_lease_of_the_history_gets_its_time_before_a_new_key(void **state)
     close_world();
 }
 
+static void take_steps(struct move_actor *actor, unsigned count)
+{
+    while (count-- > 0)
+        assert_true(mover_step(actor->mover));
+}
+
+static void follow_a_lease(struct move_actor *actor, bool has_key)
+{
+    open_world(MOVE_FAULT_NONE, 0);
+    world.is_quiet = true;
+    grant_with_key(write_before_the_move, 100, has_key);
+    assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+    move_actor_init(&world, actor);
+    take_steps(actor, 2);
+    assert_int_equal(move_phase(&world), MIGRATION_FOLLOWING);
+}
+
+/* No cut-over is ordered, and no poll finds the id missing. If etcd is lost, decree serves what it
+ * has. */
+static void a_key_of_a_followed_etcd_never_has_the_time_of_an_earlier_lease(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 8; i++) {
+        bool had_key = (i & 1) != 0, key_leaves = (i & 2) != 0, is_one_batch = (i & 4) != 0;
+        struct move_actor actor;
+        struct kv_lease lease;
+
+        follow_a_lease(&actor, had_key);
+        if (key_leaves)
+            write_before_the_move((struct command){.op = COMMAND_PUT, .u.put.key = TEXT("held")});
+        write_before_the_move((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+        grant_with_key(write_before_the_move, 600, false);
+        take_steps(&actor, is_one_batch ? 0 : 2);
+        write_before_the_move(
+            (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("held"), .lease = 99}});
+        for (unsigned steps = 0; kv_revision(world.decree) < kv_revision(world.truth); steps++)
+            assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+        move_actor_release(&actor);
+        assert_true(kv_lease(world.decree, 99, &lease));
+        assert_int_equal(lease.granted, 600);
+        close_world();
+    }
+}
+
+static unsigned calls_to_follow_puts(int64_t lease)
+{
+    struct move_actor actor;
+    unsigned calls;
+
+    follow_a_lease(&actor, true);
+    calls = world.calls;
+    for (unsigned i = 0; i < 20; i++) {
+        write_before_the_move(
+            (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("more"), .lease = lease}});
+        take_steps(&actor, 1);
+    }
+    calls = world.calls - calls;
+    move_actor_release(&actor);
+    close_world();
+    return calls;
+}
+
+static void a_lease_that_keeps_its_keys_costs_etcd_no_calls(void **state)
+{
+    (void)state;
+    assert_int_equal(calls_to_follow_puts(99), calls_to_follow_puts(0));
+}
+
 /* Returns the calls that the way back needs for a queue of keys under one lease. Afterwards the
  * lease's id is granted again, for this time. */
 static unsigned calls_for_a_queue(uint64_t seconds)
@@ -350,6 +418,8 @@ int run_leases_tests(void)
         cmocka_unit_test(a_lease_may_be_granted_again_at_any_call_before_the_fence),
         cmocka_unit_test(leases_with_keys_do_not_lengthen_the_pause),
         cmocka_unit_test(a_lease_of_the_history_gets_its_time_before_a_new_key),
+        cmocka_unit_test(a_key_of_a_followed_etcd_never_has_the_time_of_an_earlier_lease),
+        cmocka_unit_test(a_lease_that_keeps_its_keys_costs_etcd_no_calls),
         cmocka_unit_test(a_lease_with_many_keys_and_another_time_costs_few_calls)};
 
     return cmocka_run_group_tests_name("leases", tests, NULL, NULL);

@@ -28,14 +28,43 @@ static bool send_batch(struct mover *mover, enum migration_kind kind, uint64_t f
     return is_sent;
 }
 
+static void note_lease(void *id, const struct kv_pair *pair)
+{
+    *(int64_t *)id = pair->lease;
+}
+
+/* Counts in the row of each named lease how many changes of the batch take a key from it. */
+static void count_leaving_keys(struct mover *mover, const struct kv *kv)
+{
+    struct kv_change change;
+    struct reader reader;
+
+    reader_init(&reader, mover->batch.data, mover->batch.size);
+    while (reader_left(&reader) > 0 && kv_change_read(&reader, &change)) {
+        struct kv_range_request request = {.key = change.pair.key, .keys_only = true};
+        struct kv_range_result result;
+        struct lease_row *row;
+        int64_t id = 0;
+
+        (void)kv_range(kv, &request, note_lease, &id, &result);
+        if (id != change.pair.lease && (row = lease_rows_find(&mover->named_leases, id)) != NULL)
+            row->number++;
+    }
+}
+
+/* Drops the named leases whose TTLs in the store are certain. A client may revoke a lease and grant
+ * its id again with another TTL, but that has not happened to a lease that keeps its keys. */
 static void drop_known_leases(void *argument, const struct member_view *view)
 {
-    struct lease_rows *rows = argument;
+    struct mover *mover = argument;
+    struct lease_rows *rows = &mover->named_leases;
     struct kv_lease lease;
     size_t count = 0;
 
+    count_leaving_keys(mover, view->kv);
     for (size_t i = 0; i < rows->count; i++)
-        if (!kv_lease(view->kv, rows->all[i].id, &lease) || mover_lacks_time(lease.granted))
+        if (rows->all[i].number > 0 || !kv_lease_has_keys(view->kv, rows->all[i].id) ||
+            !kv_lease(view->kv, rows->all[i].id, &lease) || mover_lacks_time(lease.granted))
             rows->all[count++] = rows->all[i];
     rows->count = count;
 }
@@ -43,8 +72,7 @@ static void drop_known_leases(void *argument, const struct member_view *view)
 /* Asks etcd for the TTLs of the leases that the changes in the batch refer to, and copies them
  * to the store. The watch does not deliver TTLs. Each TTL must reach the store before its
  * lease's first key. Otherwise, if etcd were lost in between, a client's lock could be left with
- * a lease that never expires. During a cut-over this also asks for the leases that the store has,
- * because a client may have granted an id again since refresh_leases(). */
+ * a lease that never expires. */
 static bool copy_named_leases(struct mover *mover)
 {
     struct lease_rows *rows = &mover->named_leases;
@@ -54,7 +82,7 @@ static bool copy_named_leases(struct mover *mover)
     if (rows->count == 0)
         return true;
     lease_rows_sort(rows);
-    is_done = (mover->work.is_cutting_over || mover_visit(mover, drop_known_leases, rows)) &&
+    is_done = mover_visit(mover, drop_known_leases, mover) &&
               mover_call_for_leases(mover, LEASES_ASK, rows);
     for (size_t i = 0; i < rows->count; i++)
         if (rows->all[i].number <= 0)

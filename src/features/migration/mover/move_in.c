@@ -200,8 +200,8 @@ static void doubt_keyless(void *argument, const struct member_view *view)
 
 /* Copies etcd's new and ended leases to the store. Comparing the ids misses a lease that was
  * revoked and granted again with another TTL. So under the fence (is_last), this also asks for each
- * lease without keys. A lease with a key has not been revoked since that key was put, and
- * refresh_leases() or copy_named_leases() has asked for it after the put. */
+ * lease without keys. A lease with keys has not been revoked since it last had none, and
+ * refresh_leases() or copy_named_leases() has asked for it since then. */
 static bool follow_leases(struct mover *mover, bool is_last)
 {
     struct lease_rows here = {0}, changed = {0}, *there = &mover->leases;
@@ -617,7 +617,7 @@ static bool follow(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
     uint64_t began_ms;
-    bool is_alone, is_done;
+    bool is_alone;
 
     if ((!work->has_own_attempt && !begin_own_attempt(mover)) || !release_streams(mover))
         return false;
@@ -648,10 +648,7 @@ static bool follow(struct mover *mover)
         return false;
     if (!is_alone || may_meet_late_calls(mover))
         return mover_note(mover, "checking that etcd has no clients of its own");
-    work->is_cutting_over = true;
-    is_done = cut_over(mover);
-    work->is_cutting_over = false;
-    return is_done;
+    return cut_over(mover);
 }
 
 static bool await_unlocked(struct mover *mover)

@@ -112,7 +112,6 @@ struct mover_work {
      * wish_identity) into mover.progress; see keep_wish(). */
     bool knows_wish;
     bool is_watching;
-    bool is_cutting_over; /* A try of the cut-over is being prepared or made. */
     uint64_t watched_member;
     /* These are the revision and sub revision of the watch's last event. */
     int64_t watch_main, watch_sub;
