@@ -29,9 +29,9 @@ unsanitized = ['sim', 'unsanitized']
 further_seeds = unsanitized + 'thorough'
 
 test('sim-seeds-1..250', simulate, args: ['--seeds', '1..250'], suite: 'sim', timeout: 180, priority: 1)
-# In this run, the next decision needs peers that lack the slots of the leader's last DECIDE record.
+# This run once failed when the next decision needed peers that lacked the slots of the leader's last DECIDE record.
 test('sim-seed-50063847', simulate, args: ['--seed', '50063847'], suite: unsanitized, timeout: 180)
-# In this run, the sender of a checkpoint is cut off, and the other peers have an equal one.
+# This run once failed when the sender of a checkpoint was cut off, and the other peers had an equal one.
 test('sim-seed-70149215', simulate, args: ['--seed', '70149215'], suite: unsanitized, timeout: 180)
 foreach range : ['251..500', '501..750', '751..1000']
   test('sim-seeds-' + range, simulate, args: ['--seeds', range], suite: further_seeds, timeout: 180)
@@ -103,7 +103,9 @@ test('sim-etcd-many-leases', simulate, suite: unsanitized, timeout: 180, args: [
 test('sim-migration-seeds-1..320', simulate, args: ['--migration', '--seeds', '1..320'], suite: 'sim', timeout: 180)
 test('sim-migration', import('python').find_installation(), suite: further_seeds, timeout: 180, args: [files('test_migration.py'), simulate])
 
-# Single runs that once failed. These options take away what their seeds have come to draw since.
+# Each of these single runs once reached a rare case, which its comment tells. A change of timing gives a run another course, so
+# direct tests and mutants guard the mends in the shipped code.
+# These options take away what the seeds have come to draw since.
 even_pace = ['--timer-slack', '0', '--hasty-records', '0']
 etcd_alone = even_pace + ['--etcd', '--leaf-keys', '0', '--key-bytes', '0', '--odd-values', '0', '--dead-link', '0', '--snapshot', '0', '--inspect', '0',
   '--outage', '0', '--auto-join', '0', '--recover', '0', '--drill', '0']
@@ -111,25 +113,25 @@ without_files = etcd_alone + ['--exchange', '0', '--slab-bytes', '0', '--spare-b
 other_faults_off = ['--change', '0', '--wipe', '0', '--damage', '0', '--old-copy', '0', '--diverge', '0', '--founders', '0',
   '--late-founder', '0', '--reload', '0']
 rot_alone = etcd_alone + other_faults_off + ['--slab-bytes', '40k', '--value-bytes', '4k']
-# In this run, the last synced watch leaves its group during the search through a large revision, and later revisions wait.
+# The last synced watch left its group during the search through a large revision, and later events came twice.
 test('sim-etcd-seed-8091114', simulate, suite: 'sim', timeout: 180, args: [without_files, '--seed', '8091114', '--keys', '6',
   '--checkpoint-bytes', '10484'])
-# In this run, a compaction takes values that a slow observer has got already.
+# A compaction took values that a slow observer had got already, and the observer missed later ones.
 test('sim-etcd-seed-8104064', simulate, suite: 'sim', timeout: 180, args: [without_files, '--seed', '8104064', '--keys', '8',
   '--checkpoint-bytes', '0'])
 foreach seed : [
-    '1005610', # The store forgets a former member during the drill.
-    '1005819', # A leader with a full disk gives up its store.
-    '1009775', # Damage turns the revision of a record into that of the key's write before.
-    '1013113', # A member saves its state while commands wait for a repair, and later reports that state.
-    '1018641', # The votes of a member with a full disk use up their memory.
-    '1018821', # The store reaches the revision of a RangeStream between the request and its first slice.
-    '1123034', # The store is replaced while a checkpoint waits for its slab files.
-    '1125599', # A member with a wrong checksum of its commands takes a state that its core has passed.
+    '1005610', # The store forgot a former member during the drill.
+    '1005819', # A leader with a full disk gave up its store.
+    '1009775', # Damage turned the revision of a record into that of the key's write before.
+    '1013113', # A member saved its state while commands waited for a repair, and later reported that state.
+    '1018641', # The votes of a member with a full disk used up their memory.
+    '1018821', # The store reached the revision of a RangeStream between the request and its first slice.
+    '1123034', # The store was replaced while a checkpoint waited for its slab files.
+    '1125599', # A member with a wrong checksum of its commands took a state that its core had passed.
 ]
   test('sim-etcd-seed-' + seed, simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seed', seed])
 endforeach
-# In this run, slab files rot at most starts, during long partitions.
+# A member took a state with a damaged value. The options let slab files rot at most starts, during long partitions.
 test('sim-etcd-damaged-state-seed-287', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '287', '--keys', '10', '--nodes', '3',
   '--slab-rot', '90%', '--spare-bytes', '0', '--checkpoint-bytes', '1k', '--crash', '1500ms', '--partition', '3s', '--partition-time', '6s',
   '--election', '100ms', '--seconds', '20s'])
@@ -137,24 +139,24 @@ damaged_states = ['--etcd', '--calm', '--drill', '0', '--roster', '1', '--nodes'
   '--compact', '0', '--exchange', '100%', '--slab-rot', '100%', '--slab-bytes', '40k', '--value-bytes', '4k', '--odd-values', '100%',
   '--checkpoint-bytes', '1k', '--tail-bytes', '0', '--segment-bytes', '16k', '--log-slots-max', '16', '--crash', '400ms',
   '--partition', '1s', '--partition-time', '4s', '--election', '100ms', '--seconds', '20s', '--write-fails', '10%']
-# In the first run, a member takes a state with a damaged value. In the second it refuses one, because the write of its file fails.
-# In the third, the only good copy of the value is in a vote of the member that takes the state.
+# In the first run, a member took a state with a damaged value. In the second it refused one, because the write of its file failed.
+# In the third, the only good copy of the value was in a vote of the member that took the state.
 foreach seed : ['3', '181', '21']
   test('sim-etcd-damaged-state-seed-' + seed, simulate, suite: 'sim', timeout: 180, args: [damaged_states, '--seed', seed])
 endforeach
-# In this run, only a damaged member knows the first decisions, and its journal no longer has them.
+# Only a damaged member knew the first decisions, and its journal no longer had them.
 test('sim-etcd-slab-rot-seed-23', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '23', '--nodes', '3', '--slab-rot', '90%',
   '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--power', '150ms', '--partition', '200ms', '--value-bytes', '4k', other_faults_off,
   even_pace])
-# In this run, two members are damaged beyond mending, and each first asks the other for its state.
+# Two members were damaged beyond mending, and each first asked the other for its state.
 test('sim-etcd-seed-290004280', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '290003908', '--keys', '6',
   '--slab-rot', '80%', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--crash', '300ms', '--partition', '700ms',
   '--compact', '150ms', '--spare-bytes', '64k'])
-# In this run, a start finds damage in its journal while commands wait for a damaged slab file.
+# A start found damage in its journal while commands waited for a damaged slab file.
 test('sim-etcd-seed-429', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '429', even_pace])
-# In this run, a leader that needs no other vote is cut off, and only its own diagnosis still names it.
+# A leader that needed no other vote was cut off, and only its own diagnosis still named it.
 test('sim-etcd-seed-1544', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '1544', even_pace])
-# In this run, accepted damage brings back a lease, and the journal has a put that had failed for lack of it.
+# Accepted damage brought back a lease, and the journal had a put that had failed for lack of it.
 test('sim-etcd-seed-40033', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '40033', '--drill', '8', even_pace])
 
 test('register-seeds-1..170', simulate, args: ['--registers', '--seeds', '1..170'], suite: 'sim', timeout: 180, priority: 1)
