@@ -11,6 +11,8 @@ test('etcd-lessor_pair', lessor_pair, suite: 'etcd', timeout: 60)
 
 test_shares = executable('test_shares', 'test_shares.c', 'modelled_log.c', dependencies: [sim_etcd_dep, cmocka_dep])
 test('etcd-shares', test_shares, suite: 'etcd', timeout: 60)
+test('etcd-observe', executable('test_observe', 'test_observe.c', 'modelled_log.c', dependencies: [sim_etcd_dep, cmocka_dep]),
+  suite: 'etcd', timeout: 60)
 
 etcd_writer = executable('test_etcd_writer', 'test_etcd_writer.c', 'bolt_checker.c', include_directories: '../machines/kv',
   dependencies: [sim_etcd_dep, cmocka_dep])

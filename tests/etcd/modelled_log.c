@@ -202,6 +202,11 @@ void modelled_log_close(void)
     }
 }
 
+struct grpc_server *modelled_log_calls(unsigned member)
+{
+    return etcd_calls(shared.members[member].etcd);
+}
+
 /* ---- the crowds ---- */
 
 static void note_wait(const struct seat *seat)

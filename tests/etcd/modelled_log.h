@@ -39,6 +39,9 @@ struct modelled_log_options *modelled_log_open(uint64_t bytes_per_ms, uint64_t d
                                                uint32_t light_bytes);
 void modelled_log_close(void);
 
+/* Returns the server of a member, for a test that makes its own calls. */
+struct grpc_server *modelled_log_calls(unsigned member);
+
 /* Applies a command at once. No other may be under way. */
 void modelled_log_apply(const struct command *command);
 

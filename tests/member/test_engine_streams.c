@@ -191,6 +191,31 @@ static void the_machine_sees_the_waiting_commands_that_a_state_replaces(void **s
     assert_int_equal(n5->spares, 3);
 }
 
+static void cut_n5_off_after_its_vote(struct letter *letter)
+{
+    letter->is_lost = letter->message.type == DECREE_CATCH_UP;
+    n5->is_cut_off |= letter->message.type == DECREE_P2B && letter->message.from == 5;
+}
+
+/* n5 votes behind a gap, so it cannot apply that command. The vote may have the last good copy of a
+ * value that is damaged in the state. */
+static void the_machine_sees_the_votes_that_a_state_replaces(void **state)
+{
+    (void)state;
+    engine_campaign(nodes[0].engine);
+    RUN_UNTIL(leader_of(n5) == 1);
+    run(SECOND_NS);
+    n5->is_cut_off = true;
+    propose(1);
+    n5->is_cut_off = false;
+    on_letter = cut_n5_off_after_its_vote;
+    propose(1);
+    on_letter = NULL;
+    assert_true(n5->is_cut_off && n5->commands == 0);
+    (void)begin_stream();
+    assert_int_equal(n5->spares, 1);
+}
+
 static void a_leader_whose_commands_wait_passes_the_lead_on(void **state)
 {
     (void)state;
@@ -568,6 +593,7 @@ int main(void)
         CASE(a_leader_whose_commands_wait_passes_the_lead_on),
         CASE(a_whole_state_replaces_what_cannot_be_mended_while_commands_come),
         CASE(the_machine_sees_the_waiting_commands_that_a_state_replaces),
+        CASE(the_machine_sees_the_votes_that_a_state_replaces),
         CASE(a_damaged_member_votes_while_a_minority_is_stuck),
         CASE(a_damaged_member_votes_however_many_learners_are_stuck),
         CASE(a_member_without_a_checkpoint_keeps_its_state),

@@ -40,17 +40,23 @@ static int take_response(struct watch_stream *stream, const uint8_t *response, s
     return 0;
 }
 
-static unsigned turns_to_catch_up(int64_t first, uint64_t events)
+static void open_watch(struct watch_stream *stream, const char *key, int64_t first)
 {
     static const struct watch_sink SINK = {.send = take_response};
     const struct watch_request request = {
-        .kind = WATCH_CREATE, .key = text("k"), .start_revision = first};
+        .kind = WATCH_CREATE, .key = text(key), .start_revision = first};
+
+    watch_stream_open(stream, hub, &SINK);
+    assert_int_equal(watch_stream_request(stream, &request), 0);
+}
+
+static unsigned turns_to_catch_up(int64_t first, uint64_t events)
+{
     struct watch_stats before, stats;
     struct watch_stream stream;
     unsigned turns = 0;
 
-    watch_stream_open(&stream, hub, &SINK);
-    assert_int_equal(watch_stream_request(&stream, &request), 0);
+    open_watch(&stream, "k", first);
     watch_hub_stats(hub, &before);
     for (stats = before; stats.behind > 0; turns++) {
         tasks_turn(&tasks);
@@ -95,6 +101,33 @@ static void test_an_imported_revision_may_change_a_key_after_its_deletion(void *
     assert_true(turns_to_catch_up(3, 3) < 10);
 }
 
+/* The only watch ends while the hub searches the large revision 2 for it. If the hub then skipped
+ * ahead, the end of the search would set it back, and it would send revision 3 again. The idle
+ * watch keeps that search going. */
+static void test_an_event_behind_a_large_revision_comes_once(void **state)
+{
+    struct watch_stream leaving, idle, late;
+    struct watch_stats stats;
+
+    (void)state;
+    open_watch(&leaving, "other", 0);
+    kv_build_begin(backend.kv, 3, -1);
+    for (int64_t sub = 0; sub < 30000; sub++)
+        import((struct kv_bytes){(const uint8_t *)&sub, sizeof(sub)}, 2, sub, false);
+    import(text("k"), 3, 0, false);
+    assert_int_equal(kv_next_large(backend.kv, 2, 3), 2);
+    watch_hub_turn(hub);
+    watch_stream_close(&leaving);
+    open_watch(&idle, "other", 0);
+    open_watch(&late, "k", 3);
+    for (unsigned turn = 0; turn < 1000; turn++)
+        tasks_turn(&tasks);
+    watch_hub_stats(hub, &stats);
+    watch_stream_close(&idle);
+    watch_stream_close(&late);
+    assert_int_equal(stats.events, 1);
+}
+
 static int setup(void **state)
 {
     (void)state;
@@ -124,6 +157,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_a_watch_of_recent_changes_does_not_wait_for_old_ones),
         TEST(test_an_imported_revision_may_change_a_key_after_its_deletion),
+        TEST(test_an_event_behind_a_large_revision_comes_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -336,6 +336,20 @@ static void a_leader_may_go_on_where_no_election_could_succeed(void **state)
     assert_string_equal(judgement.stop, "no_quorum");
 }
 
+/* n1 needs no other vote, and is cut off. Its peers hear more members, but know no leader. */
+static void a_leader_counts_although_only_its_own_diagnosis_names_it(void **state)
+{
+    (void)state;
+    begin(3, "12 13 21 31");
+    for (uint32_t i = 0; i < world.count; i++)
+        world.told[i].quorum.needed = 3;
+    world.told[0].diagnosis.leader_id = 1;
+    world.told[0].quorum.needed_by_leader = 1;
+    judge(7);
+    assert_string_equal(judgement.stop, "");
+    assert_non_null(strstr(judgement.text, "n1 still decides writes"));
+}
+
 static void lead(uint32_t leader)
 {
     for (uint32_t i = 0; i < world.count; i++) {
@@ -501,6 +515,7 @@ int main(void)
         cmocka_unit_test(a_voter_that_is_heard_but_does_not_work_counts_as_failed),
         cmocka_unit_test(the_verdict_has_the_state_of_each_member_and_the_cause_of_a_stop),
         cmocka_unit_test(a_leader_may_go_on_where_no_election_could_succeed),
+        cmocka_unit_test(a_leader_counts_although_only_its_own_diagnosis_names_it),
         cmocka_unit_test(a_follower_whose_own_writes_stall_still_votes),
         cmocka_unit_test(a_decision_after_the_trouble_proves_that_writes_work),
         cmocka_unit_test(a_leader_behind_a_stuck_link_may_decide_now_and_then),

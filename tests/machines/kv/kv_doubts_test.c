@@ -192,6 +192,18 @@ static void harm(struct story *story, bool is_one_byte)
         memset(file->cache + at, 0, (size_t)prng_below(&story->prng, file->size - at));
 }
 
+/* Damages the last record of this key. */
+static void harm_last(struct story *story, struct kv_bytes key)
+{
+    const struct disk_names *names = disk_flush(story->bed.disk);
+    struct disk_file *file = names->names[names->names[0].file->is_directory].file;
+    uint64_t at = file->size - key.size;
+
+    while (memcmp(file->cache + at, key.data, key.size) != 0)
+        assert_true(at-- > 0);
+    file->cache[at] ^= 1;
+}
+
 /* ---- afterwards ---- */
 
 /* Notes the keys that a reported loss names. A report names keys both by their revisions and by
@@ -477,6 +489,33 @@ static void a_damaged_offset_does_not_pass_one_key_off_as_another(void **state)
     slab_bed_release(&story.bed);
 }
 
+/* The lost record is the deletion of a revoked lease's key, so the key and its lease come back. The
+ * journal has a put that had failed for lack of that lease. */
+static void a_put_whose_lease_a_loss_has_revived_is_named(void **state)
+{
+    static struct story story;
+    struct command leased = {.op = COMMAND_PUT, .u.put = {.key = text("leased"), .lease = 1}};
+
+    (void)state;
+    story.kv = kv_new(&(struct kv_options){.folder = slab_bed_start(&story.bed, LIMITS)});
+    OK(apply(story.kv, &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {1, 60}})
+           .error);
+    OK(apply(story.kv, &leased).error);
+    OK(apply(story.kv, &(struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 1}).error);
+    leased.u.put.key = key_at(1);
+    assert_int_equal(apply(story.kv, &leased).error, KV_LEASE_NOT_FOUND);
+    story.journal[0].size = command_size(&leased);
+    command_encode(&leased, story.journal[story.journal_count++].data, command_size(&leased));
+    save_and_stop(&story);
+    harm_last(&story, text("leased"));
+    start(&story);
+    assert_int_equal(give_up_and_replay(&story), 1);
+    assert_int_equal(pair_of(story.kv, key_at(1)).lease, 1);
+    assert_true(story.is_named[1]);
+    kv_free(story.kv);
+    slab_bed_release(&story.bed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -487,6 +526,7 @@ int main(void)
         cmocka_unit_test(the_keys_of_a_lease_whose_revocation_fails_after_a_gap_are_named),
         cmocka_unit_test(the_keys_of_a_lease_that_a_lost_key_has_protected_are_named),
         cmocka_unit_test(a_damaged_offset_does_not_pass_one_key_off_as_another),
+        cmocka_unit_test(a_put_whose_lease_a_loss_has_revived_is_named),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
