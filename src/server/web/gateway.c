@@ -9,15 +9,11 @@
 
 #include <decree/error.h>
 
-#include "command.h"
 #include "grpc_meter.h"
 #include "method_table.h"
 #include "protobuf_json.h"
 
 #define JSON_TYPE "application/json"
-/* The limit for the nesting of a JSON request. Each txn within a txn takes three levels: the list,
- * the operation and the txn. */
-#define JSON_DEPTH_MAX (3 * COMMAND_DEPTH_MAX + 1)
 
 /* The state of an HTTP request while its gRPC method runs. */
 struct gateway_question {
@@ -192,54 +188,6 @@ static void on_done(void *context, enum grpc_status status, const char *text,
 
 /* ---- requests ---- */
 
-static const ProtobufCFieldDescriptor *password_field(const ProtobufCMessageDescriptor *input)
-{
-    return protobuf_c_message_descriptor_get_field_by_name(input, "password");
-}
-
-static void wipe_password(const struct http_request *request, ProtobufCMessage *message)
-{
-    const ProtobufCFieldDescriptor *field = password_field(message->descriptor);
-    char *password;
-
-    if (field == NULL || field->type != PROTOBUF_C_TYPE_STRING || request->body_size == 0)
-        return;
-    memcpy(&password, (char *)message + field->offset, sizeof(password));
-    explicit_bzero(password, strlen(password));
-    explicit_bzero((void *)(uintptr_t)request->body, request->body_size);
-}
-
-/* Converts the JSON body to an encoded message, which the caller frees. Returns NULL if the call
- * has been answered with an error. */
-static uint8_t *read_body(struct gateway *gateway, struct http_call *call,
-                          const ProtobufCMessageDescriptor *input, size_t *ret_size)
-{
-    static const struct protobuf_json_limits limits = {.depth_max = JSON_DEPTH_MAX};
-    const struct http_request *request = http_call_request(call);
-    bool empty = request->body_size == 0;
-    char sentence[PROTOBUF_JSON_SENTENCE_BYTES];
-    ProtobufCMessage *message;
-    uint8_t *packed;
-    int error;
-
-    error = protobuf_json_read(&message, empty ? "{}" : (const char *)request->body,
-                               empty ? 2 : request->body_size, &limits, input, &gateway->arena,
-                               sentence);
-    if (error != 0) {
-        gateway_fail(call, error == DECREE_NOMEM ? GRPC_RESOURCE_EXHAUSTED : GRPC_INVALID_ARGUMENT,
-                     sentence);
-        return NULL;
-    }
-    *ret_size = protobuf_c_message_get_packed_size(message);
-    packed = malloc(*ret_size > 0 ? *ret_size : 1);
-    if (packed != NULL)
-        protobuf_c_message_pack(message, packed);
-    wipe_password(request, message);
-    if (packed == NULL)
-        gateway_fail(call, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for a request of this size");
-    return packed;
-}
-
 /* Returns the request's token, or NULL. Like etcd's gateway, it also accepts the token as gRPC
  * metadata. */
 static const char *gateway_token(const struct http_call *call)
@@ -308,9 +256,7 @@ void gateway_handle(struct gateway *gateway, struct http_call *call)
 {
     const struct http_request *request = http_call_request(call);
     const struct method *route = find_route(request->path);
-    const ProtobufCMethodDescriptor *descriptor;
-    uint8_t *message;
-    size_t size;
+    struct gateway_target target = {.ask = ask};
 
     if (route == NULL) {
         gateway_fail(call, GRPC_NOT_FOUND, "Not Found");
@@ -321,16 +267,10 @@ void gateway_handle(struct gateway *gateway, struct http_call *call)
         fail_as(call, 405, GRPC_UNIMPLEMENTED, "Method Not Allowed", "");
         return;
     }
-    descriptor = grpc_method_descriptor(gateway->grpc, route->path);
-    message = read_body(gateway, call, descriptor->input, &size);
-    arena_reset(&gateway->arena);
-    if (message == NULL)
-        return;
-    http_call_drop_body(call);
-    ask(gateway, call, route->path, descriptor, message, size);
-    if (password_field(descriptor->input) != NULL)
-        explicit_bzero(message, size);
-    free(message);
+    target.path = route->path;
+    target.descriptor = grpc_method_descriptor(gateway->grpc, route->path);
+    target.is_lasting = route->stream != NULL;
+    gateway_body_read(gateway, call, &target);
 }
 
 void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *grpc,
@@ -341,10 +281,14 @@ void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *
     gateway->grpc = grpc;
     gateway->large_converting = 0;
     list_init(&gateway->large_waiting);
+    gateway_bodies_init(gateway);
     arena_init(&gateway->arena, GATEWAY_MESSAGE_BYTES_MAX);
 }
 
 void gateway_release(struct gateway *gateway)
 {
+    if (gateway->loop == NULL) /* The port has failed to open before gateway_init(). */
+        return;
+    fair_queue_release(&gateway->body_queue);
     arena_release(&gateway->arena);
 }

@@ -18,6 +18,7 @@
 
 #include "arena.h"
 #include "backend.h"
+#include "fair_queue.h"
 #include "grpc_local.h"
 #include "http_call.h"
 
@@ -29,6 +30,12 @@ struct gateway {
     /* Large answers that wait to be converted to JSON, oldest first. */
     struct list_link large_waiting;
     uint32_t large_converting;
+    /* Each body of a request that waits to be converted is in both the queue and the list. */
+    struct fair_queue body_queue;
+    struct list_link bodies_waiting;
+    size_t unswept_bytes;
+    struct list_link body_batch; /* the bodies that `body_work` converts */
+    uv_work_t body_work;
 };
 
 void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *grpc,

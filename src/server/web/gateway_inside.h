@@ -2,6 +2,7 @@
 /* gateway_inside.h -- declares what only the files of the gateway share.
  *
  *     gateway.c         paths; methods that answer once
+ *     gateway_body.c    the bodies of requests
  *     gateway_large.c   large answers of such methods
  *     gateway_pieces.c  messages that come in pieces
  *     gateway_stream.c  methods that answer with a stream
@@ -14,6 +15,23 @@
 
 /* etcd's gateway sends this header with its answers. */
 #define GATEWAY_HEADER ((struct http_field){"Grpc-Metadata-Content-Type", "application/grpc"})
+
+/* The method that a request's body is meant for. */
+struct gateway_target {
+    const char *path;
+    const ProtobufCMethodDescriptor *descriptor;
+    bool is_lasting; /* The method streams, or waits as long as its client does. */
+    /* Takes over the call. The encoded message is only borrowed. */
+    void (*ask)(struct gateway *gateway, struct http_call *call, const char *path,
+                const ProtobufCMethodDescriptor *descriptor, const uint8_t *message, size_t size);
+};
+
+void gateway_bodies_init(struct gateway *gateway);
+
+/* Converts the call's body, and then calls target->ask() or answers with an error. For a large body
+ * that happens in a later turn, and only if the client is still there. */
+void gateway_body_read(struct gateway *gateway, struct http_call *call,
+                       const struct gateway_target *target);
 
 /* Calls a streaming method for an HTTP request, and begins the answer. It sets the request's
  * callbacks itself. After an error the caller must still answer the call. Errors: NOMEM; INVALID:

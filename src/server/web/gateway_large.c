@@ -17,8 +17,8 @@
 
 #define CHUNK_BYTES ((size_t)64 * 1024)
 #define CHUNKS_PER_TURN 16u
-/* At most this many answers are converted at a time. That is half of libuv's pool, so that the
- * members' handshakes do not queue behind them. */
+/* At most this many answers are converted at a time. With the thread for requests, that leaves a
+ * thread of libuv's pool free for other work. */
 #define CONVERSIONS_MAX 2u
 
 struct gateway_large {
