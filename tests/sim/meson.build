@@ -149,7 +149,7 @@ test('sim-etcd-slab-rot-seed-23', simulate, suite: 'sim', timeout: 180, args: ['
   '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--power', '150ms', '--partition', '200ms', '--value-bytes', '4k', other_faults_off,
   even_pace])
 # Two members were damaged beyond mending, and each first asked the other for its state.
-test('sim-etcd-seed-290004280', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '290003908', '--keys', '6',
+test('sim-etcd-seed-290003908', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '290003908', '--keys', '6',
   '--slab-rot', '80%', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--crash', '300ms', '--partition', '700ms',
   '--compact', '150ms', '--spare-bytes', '64k'])
 # A start found damage in its journal while commands waited for a damaged slab file.
