@@ -28,7 +28,7 @@ memory_server = executable('memory_server', 'memory_server.c', 'memory_backend.c
 # These take long, and `make test` has another test of the same service.
 server_thorough = ['flow', 'gateway', 'lock', 'snapshot', 'watch_like_etcd']
 server_python = import('python').find_installation()
-foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_field', 'flow', 'gateway', 'gateway_requests', 'gateway_streams', 'hostile', 'jwt', 'lease', 'leaderless', 'like_etcd', 'lock', 'lock_like_etcd', 'maintenance', 'metrics', 'no_memory', 'range_stream', 'slices', 'snapshot', 'reflection', 'rights', 'watch', 'watch_large', 'watch_like_etcd', 'web_access']
+foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_field', 'flow', 'gateway', 'gateway_requests', 'gateway_streams', 'hostile', 'jwt', 'lease', 'leaderless', 'like_etcd', 'lock', 'lock_like_etcd', 'maintenance', 'metrics', 'no_memory', 'range_stream', 'slices', 'snapshot', 'reflection', 'rights', 'turns', 'watch', 'watch_large', 'watch_like_etcd', 'web_access']
   test('server-' + name, server_python, suite: ['server', 'processes'] + (name in server_thorough ? ['thorough'] : []),
     timeout: 120, depends: memory_server,
     priority: name in ['lease', 'lock'] ? 1 : 0, # what takes long begins first

@@ -11,7 +11,7 @@ rpc_call_sources = files(
   'grpc/grpc_client.c', 'grpc/grpc_port.c', 'grpc/reply.c',
   'http/http_call.c',
   'http1/http1_answer.c', 'http1/http1_connection.c', 'http1/http1_parse.c',
-  'http1/http1_server.c',
+  'http1/http1_server.c', 'http1/http1_turn.c',
   'http2/http2_answer.c', 'http2/http2_connection.c', 'http2/http2_server.c', 'http2/http2_stream.c',
   'http2/http2_flow.c', 'http2/http2_limits.c', 'http2/http2_pings.c', 'http2/http2_turn.c',
   'http2/http2_web_answer.c', 'http2/http2_web_call.c', 'http2/http2_web_client.c',

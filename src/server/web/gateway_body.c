@@ -21,11 +21,14 @@
 /* The limit for the nesting of a JSON request. Each txn within a txn takes three levels: the list,
  * the operation and the txn. */
 #define JSON_DEPTH_MAX (3 * COMMAND_DEPTH_MAX + 1)
+/* A body of this size takes about 0.2 ms, which is a short piece of work for the loop. */
 #define SMALL_BODY_BYTES_MAX 4096u
+/* A client may have this many bytes converted in each round of the fair queue. */
 #define BODY_QUANTUM_BYTES (16u << 10)
 /* The thread takes several bodies at once, up to this size. With one body in each turn of the loop,
  * each write would pay for a round of the log alone. */
 #define BODY_BATCH_BYTES (512u << 10)
+/* The queue is searched for abandoned bodies after this many bytes; see bodies_sweep(). */
 #define SWEEP_BYTES ((size_t)1 << 20)
 #define NO_MEMORY_TEXT "decree: no memory for a request of this size"
 

@@ -12,6 +12,10 @@
 #include "utf8.h"
 #include "wipe.h"
 
+/* Each message of a stream counts as this much work, so a connection passes 512 of them at a time.
+ * A stream's window alone would allow a hundred thousand small ones. */
+#define MESSAGE_CHARGE_BYTES 512u
+
 static const struct http2_field REPLY_HEADERS[] = {
     HTTP2_FIELD(":status", "200"),
     HTTP2_FIELD("content-type", "application/grpc"),
@@ -521,6 +525,7 @@ static void hand_on_messages(struct grpc_call *call)
             http2_offer(stream);
             break;
         }
+        http2_charge(stream, MESSAGE_CHARGE_BYTES);
         full = hand_on_message(call, at) == DECREE_FULL;
         if (!full)
             grpc_count_received(call, size);

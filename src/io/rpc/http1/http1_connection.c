@@ -325,6 +325,7 @@ void http1_connection_close(struct http1_connection *connection)
     if (connection->closing)
         return;
     connection->closing = true;
+    list_remove(&connection->waiting_link);
     channel_close(connection->channel, on_closed);
 }
 
@@ -359,6 +360,7 @@ void http1_adopt(struct http1_server *server, struct channel *channel, const uin
     budget_account_init(&connection->account, server->budget);
     budget_claim_init(&connection->claim, &connection->account);
     list_init(&connection->link);
+    list_init(&connection->waiting_link);
     list_append(&server->connections, &connection->link);
     http1_parse_init(connection);
     take_bytes(connection, bytes, size);

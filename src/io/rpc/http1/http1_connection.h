@@ -3,7 +3,8 @@
  *
  *     http1_server.c      opens, checks time limits, closes
  *     http1_connection.c  bytes between socket and buffers
- *     http1_parse.c       the reader's callbacks: bytes to requests; the hand-over to handlers
+ *     http1_parse.c       the reader's callbacks: bytes to requests
+ *     http1_turn.c        the hand-over to handlers, within the time of a turn
  *     http1_answer.c      answers, in one piece and in many
  *
  * A connection is in one of these phases:
@@ -40,6 +41,8 @@ struct http1_server {
     struct loop_part part; /* its timer checks the time limits while there are connections */
     struct list_link connections;
     uint32_t connection_count;
+    struct list_link waiting; /* the connections whose whole requests wait for a later turn */
+    uint64_t spent_ns;        /* the time that the handlers have taken in this turn */
     /* Counts the connections that were closed because of a faulty request. */
     uint64_t broken_count;
     struct request_budget own_budget, *budget;
@@ -58,6 +61,7 @@ struct http1_connection {
     uv_shutdown_t shutdown;
     struct http1_server *server;
     struct list_link link;
+    struct list_link waiting_link; /* in server->waiting */
     struct http1_reader reader;
     enum http1_phase phase;
     struct byte_buffer head; /* the URL and the headers; see http1_parse.c */
@@ -113,7 +117,11 @@ void http1_connection_forget_body(struct http1_connection *connection);
 /* These functions are in http1_parse.c. */
 void http1_parse_init(struct http1_connection *connection);
 size_t http1_parse(struct http1_connection *connection, const uint8_t *bytes, size_t size);
+
+/* These functions are in http1_turn.c. http1_dispatch() gives a whole request to its handler, at once
+ * or in a later http1_turn(). */
 void http1_dispatch(struct http1_connection *connection);
+void http1_turn(struct http1_server *server);
 
 /* These functions are in http1_answer.c. */
 void http1_answer_wrong(struct http1_connection *connection);

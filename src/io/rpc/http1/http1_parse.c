@@ -211,14 +211,3 @@ size_t http1_parse(struct http1_connection *connection, const uint8_t *bytes, si
     }
     return taken;
 }
-
-/* Gives a whole request to its handler. */
-void http1_dispatch(struct http1_connection *connection)
-{
-    assert(connection->phase == HTTP1_READING);
-    connection->phase = HTTP1_ASKED;
-    budget_claim_end_body(&connection->claim, &connection->body);
-    http_call_dispatch(&connection->call, connection->body.data, connection->body.size);
-    assert(connection->phase != HTTP1_ASKED || connection->call.kept > 0 ||
-           connection->call.events != NULL);
-}

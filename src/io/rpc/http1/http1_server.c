@@ -97,7 +97,10 @@ static bool is_after_grace(struct http1_connection *connection)
 
 static void http1_server_on_turn(void *context)
 {
-    request_budget_turn(((struct http1_server *)context)->budget);
+    struct http1_server *server = context;
+
+    http1_turn(server);
+    request_budget_turn(server->budget);
 }
 
 static void http1_server_on_timer(void *context)
@@ -157,6 +160,7 @@ int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
     request_budget_init(&server->own_budget, server->limits.request_bytes_max);
     server->budget = &server->own_budget;
     list_init(&server->connections);
+    list_init(&server->waiting);
     http_port_init(&server->port, loop, &sink, options->logger, server->limits.connections_max,
                    GREETING_MS);
     loop_part_start(&server->part, loop, &calls, server);
