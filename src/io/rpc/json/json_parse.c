@@ -3,47 +3,59 @@
  *
  * After a failed allocation, jansson reports wrong syntax, or it drops a byte of a string or number
  * and continues. Its allocator is global, and belongs to the program that embeds the library. So
- * only errno shows the failure. jansson clears errno at each number, so it gets the text byte by
- * byte, and errno is checked before each byte.
+ * only errno shows the failure. jansson clears errno at each number, so it gets the text in
+ * pieces, within which no token of a valid text ends. errno is checked before each piece.
  *
  * One case is out of reach. If the dropped byte is the one that ends a string or number, jansson
- * 2.14 overruns its buffer or fails an assert, before it asks for another byte.
+ * 2.14 overruns its buffer or fails an assert, before it asks for another piece.
  */
 #include "json_parse.h"
 
 #include <errno.h>
 #include <stdbool.h>
+#include <string.h>
 
 #include <decree/error.h>
 
 struct feed {
     const char *text;
     size_t size, at;
-    const int *error_number; /* This points to errno, whose address costs a call to find. */
     bool lacks_memory;
 };
 
-static size_t feed_byte(void *buffer, size_t capacity, void *context)
+/* Each of these bytes can end a token, so it is a piece of its own. */
+static const bool ENDS_TOKEN[256] = {['"'] = true, [','] = true,  [']'] = true,  ['}'] = true,
+                                     [' '] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true};
+
+static size_t feed_piece(void *buffer, size_t capacity, void *context)
 {
     struct feed *feed = context;
+    const unsigned char *rest;
+    size_t size = 0;
 
-    (void)capacity;
-    if (*feed->error_number == ENOMEM)
+    if (errno == ENOMEM)
         feed->lacks_memory = true;
     if (feed->lacks_memory || feed->at == feed->size)
         return 0;
-    *(char *)buffer = feed->text[feed->at++];
-    return 1;
+    rest = (const unsigned char *)feed->text + feed->at;
+    if (capacity > feed->size - feed->at)
+        capacity = feed->size - feed->at;
+    while (size < capacity && !ENDS_TOKEN[rest[size]])
+        size++;
+    size = size > 0 ? size : 1;
+    memcpy(buffer, rest, size);
+    feed->at += size;
+    return size;
 }
 
 int json_parse_text(const char *text, size_t size, size_t flags, json_error_t *fault,
                     json_t **ret_root)
 {
-    struct feed feed = {.text = text, .size = size, .error_number = &errno};
+    struct feed feed = {.text = text, .size = size};
     json_t *root;
 
     errno = 0;
-    root = json_load_callback(feed_byte, &feed, flags, fault);
+    root = json_load_callback(feed_piece, &feed, flags, fault);
     if (feed.lacks_memory || errno == ENOMEM) {
         json_decref(root);
         return DECREE_NOMEM;
