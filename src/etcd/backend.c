@@ -10,6 +10,7 @@
 #include "bytes.h"
 #include "checksum.h"
 #include "value.h"
+#include "write_cost.h"
 
 static uint64_t not_zero(uint64_t hash)
 {
@@ -83,8 +84,7 @@ void backend_report_leases(struct backend *backend, const uint8_t *data, size_t 
 {
     struct command command;
 
-    backend->commands++;
-    backend->command_bytes += size;
+    backend->applied_cost += size + write_cost_of_result(result);
     if (result->error != KV_OK && command_decode(data, size, &command) &&
         command.op == COMMAND_LEASE_REVOKE && command.u.lease_revoke == 0)
         backend->pleas++;

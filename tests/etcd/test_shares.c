@@ -309,29 +309,48 @@ static void a_large_list_does_not_wait_for_all_lists_of_another_client(void **st
     modelled_log_close();
 }
 
+/* Opens a log whose stores have this many keys between k and l. Returns a crowd whose txns put another
+ * key, and either compare or read all of those. */
+static struct crowd open_with_wide_txns(unsigned keys, bool compares, uint64_t txn_ms)
+{
+    modelled_log_open(SPEED, 1, LIGHT)->txn_ms = txn_ms;
+    for (unsigned i = 0; i < keys; i++) {
+        const uint8_t key[] = {'k', (uint8_t)(i >> 8), (uint8_t)i};
+
+        modelled_log_apply(&(struct command){.op = COMMAND_PUT, .u.put.key = {key, sizeof(key)}});
+    }
+    return (struct crowd){
+        .host = "a",
+        .connections = 4,
+        .calls = 8,
+        .path = "/etcdserverpb.KV/Txn",
+        .request = compares
+                       ? BYTES("\x0a\x09\x08\x01\x1a\x01k\x82\x04\x01l\x12\x05\x12\x03\x0a\x01g")
+                       : BYTES("\x12\x08\x0a\x06\x0a\x01k\x12\x01l\x12\x05\x12\x03\x0a\x01g")};
+}
+
 static void a_small_txn_that_reads_many_keys_is_heavy(void **state)
 {
-    /* Both txns put the key g. One compares the keys from k to l, and the other reads them. */
-    const struct kv_bytes txns[] = {
-        BYTES("\x0a\x07\x1a\x01k\x82\x04\x01l\x12\x05\x12\x03\x0a\x01g"),
-        BYTES("\x12\x08\x0a\x06\x0a\x01k\x12\x01l\x12\x05\x12\x03\x0a\x01g")};
-
     (void)state;
     for (unsigned i = 0; i < 2; i++) {
-        struct crowd greedy = {.host = "a",
-                               .connections = 4,
-                               .calls = 8,
-                               .path = "/etcdserverpb.KV/Txn",
-                               .request = txns[i]};
-        struct crowd modest = modest_at("b", 1, 100);
+        struct crowd greedy = open_with_wide_txns(200, i == 0, 10), modest = modest_at("b", 1, 100);
 
-        modelled_log_open(SPEED, 1, LIGHT)->txn_ms = 10;
-        for (uint8_t key[] = {'k', 0}; key[1] < 200; key[1]++)
-            modelled_log_apply(
-                &(struct command){.op = COMMAND_PUT, .u.put.key = {key, sizeof(key)}});
         (void)meet(&greedy, &modest);
         assert_in_range(modest.longest_ms, 1, 35); /* The greedy client's calls take 80 ms. */
         assert_in_range(greedy.answers, 90, 100);
+        modelled_log_close();
+    }
+}
+
+/* Only on a busy log does the window widen, and only there does a neighbour plead. */
+static void a_few_txns_that_read_many_keys_make_the_log_busy(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2; i++) {
+        struct crowd greedy = open_with_wide_txns(600, i == 0, 20), modest = modest_at("b", 1, 100);
+
+        modest.pause_ms = 50;
+        assert_in_range(meet(&greedy, &modest), 2, 5);
         modelled_log_close();
     }
 }
@@ -424,6 +443,7 @@ int main(void)
         cmocka_unit_test(the_room_of_a_full_log_is_shared_too),
         cmocka_unit_test(a_large_list_does_not_wait_for_all_lists_of_another_client),
         cmocka_unit_test(a_small_txn_that_reads_many_keys_is_heavy),
+        cmocka_unit_test(a_few_txns_that_read_many_keys_make_the_log_busy),
         cmocka_unit_test(long_lists_of_leases_take_turns),
         cmocka_unit_test(nobody_starves_in_random_crowds),
     };

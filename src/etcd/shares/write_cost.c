@@ -4,11 +4,16 @@
 
 #include "arithmetic.h"
 
+/* One operation takes about as long as this many bytes of a value. */
+#define COST_OF_OPERATION 512u
 /* Reading a key of a range takes about as long as this many bytes of a value. */
 #define COST_OF_KEY 32u
 /* A range in a txn counts with at most this many keys. The members read only its first slice, and
  * the rest is a large answer (answer.h) of the client's own member. */
 #define RANGE_KEYS_MAX 1024u
+/* The keys of an applied txn count from this number on. Txns with fewer are so quick that a flood of
+ * them makes the log busy by their number alone. */
+#define MANY_KEYS 512u
 
 /* A single key is a part of its operation's cost, so it is not looked up. */
 static uint64_t count_keys(const struct kv *kv, struct kv_bytes key, struct kv_bytes range_end)
@@ -52,8 +57,14 @@ static uint64_t cost_of_txn(const struct kv *kv, const struct command_txn *txn)
 uint64_t write_cost_of_work(const struct kv *kv, const struct command *command)
 {
     if (command->op == COMMAND_TXN)
-        return WRITE_COST_OF_OPERATION + cost_of_txn(kv, &command->u.txn);
+        return COST_OF_OPERATION + cost_of_txn(kv, &command->u.txn);
     if (command->op == COMMAND_RANGE)
-        return WRITE_COST_OF_OPERATION + cost_of_range(kv, &command->u.range);
-    return WRITE_COST_OF_OPERATION;
+        return COST_OF_OPERATION + cost_of_range(kv, &command->u.range);
+    return COST_OF_OPERATION;
+}
+
+uint64_t write_cost_of_result(const struct kv_result *result)
+{
+    return COST_OF_OPERATION +
+           (result->read_keys >= MANY_KEYS ? result->read_keys * COST_OF_KEY : 0);
 }

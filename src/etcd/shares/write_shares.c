@@ -326,8 +326,7 @@ static void follow_plea(struct write_shares *shares, uint64_t now_ms)
 
 static void measure_log(struct write_shares *shares, uint64_t now_ms)
 {
-    const struct backend *backend = shares->services->backend;
-    uint64_t cost = backend->command_bytes + backend->commands * WRITE_COST_OF_OPERATION;
+    uint64_t cost = shares->services->backend->applied_cost;
 
     if (cost - shares->measured_cost >= BUSY_LIGHTS * shares->light_bytes)
         shares->busy_until_ms = now_ms + BUSY_MS;

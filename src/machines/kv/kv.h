@@ -149,6 +149,7 @@ struct kv_result {
     const struct kv_op_result *ops;
     /* For a txn, the number of its own ops, without those of nested txns. */
     size_t op_count;
+    uint64_t read_keys; /* the keys that a txn has read for its compares and ranges */
 };
 
 struct kv_range_request {

@@ -141,6 +141,7 @@ struct kv {
     size_t op_count, op_capacity;
     uint8_t *path; /* whether the compares hold, for each txn and nested txn in order */
     size_t path_count, path_capacity;
+    uint64_t read_keys;      /* the keys that the txn has read so far */
     max_align_t extension[]; /* the state of the extension; see kv_extension.h */
 };
 

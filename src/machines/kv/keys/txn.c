@@ -90,7 +90,7 @@ static bool damaged_value_holds(const struct kv *kv, uint64_t position, const st
 
 /* Returns true if the compare holds. A missing key compares as zeros, and every compare of its
  * value is false. Sets the error if damage hides the result. */
-static bool compare_holds(const struct kv *kv, const struct command_compare *compare,
+static bool compare_holds(struct kv *kv, const struct command_compare *compare,
                           enum kv_error *error)
 {
     static const struct kv_pair missing = {0};
@@ -108,6 +108,7 @@ static bool compare_holds(const struct kv *kv, const struct command_compare *com
 
         if (!kv_present_put(kv, *key_index, &position))
             continue;
+        kv->read_keys++;
         store_read_head(&kv->store, position, &record);
         is_whole = compare->target != COMPARE_VALUE ||
                    store_read_value(&kv->store, position, &record);
@@ -225,7 +226,10 @@ static size_t add_result(struct kv *kv, enum command_op op)
 
 static void keep(void *context, const struct kv_pair *pair)
 {
-    kv_keep_pair(context, pair);
+    struct kv *kv = context;
+
+    kv->read_keys++;
+    kv_keep_pair(kv, pair);
 }
 
 static void perform_range(struct kv *kv, const struct command_range *range,
@@ -322,10 +326,12 @@ enum kv_error kv_txn(struct kv *kv, const struct command_txn_body *body,
     struct txn_errors errors = {KV_OK, KV_OK};
     size_t path_at = 0;
 
+    kv->read_keys = 0;
     check_txn(kv, body, &errors);
     if (errors.put != KV_OK || errors.range != KV_OK)
         return errors.put != KV_OK ? errors.put : errors.range;
     ret_result->op_count = perform_txn(kv, body, &path_at, &ret_result->succeeded);
+    ret_result->read_keys = kv->read_keys;
     assert(path_at == kv->path_count);
     kv->counters.txns++;
     return KV_OK;
