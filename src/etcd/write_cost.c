@@ -4,7 +4,8 @@
 
 #include "arithmetic.h"
 
-/* One operation takes about as long as this many bytes of a value. */
+/* The members need about as long for one operation, such as a put, as for replicating and storing
+ * this many bytes of a value. */
 #define COST_OF_OPERATION 512u
 /* Reading a key of a range takes about as long as this many bytes of a value. */
 #define COST_OF_KEY 32u

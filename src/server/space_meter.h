@@ -3,8 +3,8 @@
  * ever making its owner wait.
  *
  * statvfs() hangs when its disk hangs, so each meter calls it on a thread of its own. libuv's
- * thread pool is not used, because a hung call would occupy a thread that the members'
- * handshakes need.
+ * thread pool is not used, because a hung call would occupy a thread that the gateway's
+ * conversions need.
  */
 #ifndef DECREE_SERVER_SPACE_METER_H
 #define DECREE_SERVER_SPACE_METER_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_gateway_large.c -- tests that the gateway's large answers do not occupy all threads of
- * libuv's pool, because TLS handshakes need those threads too. */
+ * libuv's pool, because large requests need one of those threads too. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

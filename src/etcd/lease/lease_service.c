@@ -80,8 +80,8 @@ int lease_revoke_call(struct grpc_call *call, const uint8_t *message, size_t siz
 /* The state of a LeaseTimeToLive call. */
 struct question {
     int64_t id;
-    int64_t
-        seconds; /* the remaining time that the lessor has reported, or -1 without such a lease */
+    /* The lessor has reported this remaining time. It is -1 if the lease does not exist. */
+    int64_t seconds;
     bool with_keys;
 };
 

@@ -287,7 +287,8 @@ void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *
 
 void gateway_release(struct gateway *gateway)
 {
-    if (gateway->loop == NULL) /* The port has failed to open before gateway_init(). */
+    /* If the port has failed to open, gateway_init() has not run, and there is nothing to free. */
+    if (gateway->loop == NULL)
         return;
     fair_queue_release(&gateway->body_queue);
     arena_release(&gateway->arena);

@@ -114,7 +114,7 @@ static void a_successor_sends_nothing_while_a_late_txn_can_arrive(void **state)
 }
 
 /* A call to etcd gets no answer. etcd must stay locked while that call may still take effect
- * (REMOTE_DOUBT_MS), but no longer. */
+ * (REMOTE_DOUBT_MS). After that time it must be unlocked. */
 static void a_call_without_an_answer_is_waited_for_only_once(void **state)
 {
     (void)state;

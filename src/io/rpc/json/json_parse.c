@@ -23,7 +23,7 @@ struct feed {
     bool lacks_memory;
 };
 
-/* Each of these bytes can end a token, so it is a piece of its own. */
+/* Each of these bytes can end a token, so feed_piece() gives it to jansson alone. */
 static const bool ENDS_TOKEN[256] = {['"'] = true, [','] = true,  [']'] = true,  ['}'] = true,
                                      [' '] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true};
 

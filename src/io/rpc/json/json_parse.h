@@ -5,7 +5,8 @@
 
 #include <jansson.h>
 
-/* Works like json_loadb(). Errors: NOMEM; INVALID, which `fault` describes unless it is NULL. */
+/* Works like json_loadb(). Returns NOMEM if an allocation has failed, and INVALID if the text is
+ * malformed. In the second case `fault` gets the reason. `fault` may be NULL. */
 int json_parse_text(const char *text, size_t size, size_t flags, json_error_t *fault,
                     json_t **ret_root);
 
