@@ -65,6 +65,7 @@ struct engine_comparison {
     decree_slot base; /* commands up to this slot are not compared */
     const char *rot;  /* the damage that the machine's check of its own state has found, or NULL */
     bool is_disputed;
+    bool is_contradicted; /* A voter's objection stands, so this node offers no checkpoint. */
     /* The node has ended with ENGINE_FATE_DIVERGED, and its next start will repair it. With a
      * quorum of 1 there is no such repair, so this is false. */
     bool is_repaired_next;

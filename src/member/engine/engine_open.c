@@ -508,6 +508,7 @@ struct engine_comparison engine_comparison(const struct engine *engine)
     status.rot = engine->scrubber.rot;
     status.scrubs = engine->scrubber.passes;
     status.is_checked = status.is_checked || !engine->config.compares;
+    status.is_contradicted = compare_is_contradicted(&engine->compare);
     status.is_repaired_next = engine->view.fate == ENGINE_FATE_DIVERGED &&
                               engine->view.standing.diverged == STANDING_FILES_WRONG;
     return status;

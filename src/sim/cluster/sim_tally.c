@@ -227,6 +227,15 @@ static bool tally_is_like(const struct sim_node *node, const struct sim_node *ot
              engine_comparison(other->engine).agreed != 0));
 }
 
+/* An objection outlasts the wrong state that has caused it, until the members compare again. A run
+ * must not freeze the objecting voter before that, because a lagging node would get no checkpoint. */
+static bool tally_is_trusted(const struct sim_node *node)
+{
+    struct engine_comparison comparison = engine_comparison(node->engine);
+
+    return !comparison.is_disputed && !comparison.is_contradicted;
+}
+
 bool sim_tally_settle(struct sim_cluster *cluster)
 {
     const struct sim_node *first = NULL;
@@ -244,7 +253,7 @@ bool sim_tally_settle(struct sim_cluster *cluster)
             continue;
         first = first == NULL ? node : first;
         is_settled = is_settled && tally_runs(node) && !node->tally.is_rotten &&
-                     tally_is_like(node, first) && !engine_comparison(node->engine).is_disputed;
+                     tally_is_like(node, first) && tally_is_trusted(node);
     }
     return is_settled;
 }

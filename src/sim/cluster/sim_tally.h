@@ -87,7 +87,7 @@ void sim_tally_on_event(struct sim_node *node, const struct engine_event *event)
 bool sim_tally_has_suspects(struct sim_cluster *cluster);
 
 /* Tells a node with a wrong state to give that state up, as an operator would after the faults have
- * ended. Returns true when all nodes have the same state. */
+ * ended. Returns true when all nodes have the same state, and none objects to another. */
 bool sim_tally_settle(struct sim_cluster *cluster);
 
 #endif
