@@ -11,7 +11,7 @@
 #define US_PER_MS 1000u
 #define TURN_US 250u
 #define OPERATIONS_MAX (2 * SHARED_CALLS_MAX)
-#define VALUE_BYTES_MAX 16384u
+#define VALUE_BYTES_MAX (1u << 20)
 
 struct shared_member {
     struct backend backend; /* must be the first field */

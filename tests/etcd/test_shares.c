@@ -89,6 +89,24 @@ static void huge_writes_rest_when_the_disk_slows_down_beside_a_neighbour(void **
     modelled_log_close();
 }
 
+static void a_larger_write_is_followed_by_a_longer_rest(void **state)
+{
+    const uint32_t size = 1u << 20;
+    struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 1, 100);
+    struct modelled_log_options *log = modelled_log_open(size / 10, 1, LIGHT);
+
+    (void)state;
+    greedy.value_bytes = size;
+    greedy.calls = 4;
+    modelled_log_join(&modest);
+    modelled_log_join(&greedy);
+    (void)modelled_log_run(300);
+    log->bytes_per_ms = size / 25; /* That is enough for 40 writes a second. */
+    (void)modelled_log_run(1000);
+    assert_in_range(greedy.answers, 15, 22);
+    modelled_log_close();
+}
+
 static void rests_do_not_keep_huge_writes_from_filling_a_far_link(void **state)
 {
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 1, 100);
@@ -427,6 +445,7 @@ int main(void)
         cmocka_unit_test(greedy_clients_among_themselves_get_the_whole_log_and_never_plead),
         cmocka_unit_test(a_modest_client_does_not_wait_behind_a_greedy_one_wherever_it_is),
         cmocka_unit_test(huge_writes_rest_when_the_disk_slows_down_beside_a_neighbour),
+        cmocka_unit_test(a_larger_write_is_followed_by_a_longer_rest),
         cmocka_unit_test(rests_do_not_keep_huge_writes_from_filling_a_far_link),
         cmocka_unit_test(a_flood_begins_with_a_narrow_window),
         cmocka_unit_test(a_client_whose_calls_pile_up_behind_a_flood_stays_light),

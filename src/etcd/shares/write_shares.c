@@ -47,10 +47,15 @@
 /* A write of more than this many times light_bytes is huge. Even one such write at a time can keep a
  * disk busy without a pause. */
 #define HUGE_LIGHTS 3u
-/* After a huge write, the queued writes pause for REST_TIMES as long as that write was delayed.
- * REST_MS_MAX keeps the pause short compared with the round trip to a distant member. */
+/* After a huge write, the queued writes pause for REST_TIMES as long as that write was delayed. */
 #define REST_TIMES 3u
+/* The longest pause for each REST_STEP_BYTES of the write. A disk needs longer to recover from a
+ * larger write. But the pause must stay short compared with the round trip to a distant member. */
 #define REST_MS_MAX 8u
+#define REST_STEP_BYTES (UINT64_C(256) << 10)
+/* So many steps cover the largest request of the default settings. A txn that compares many keys
+ * can cost far more, and must not stop the other heavy clients for seconds. */
+#define REST_STEPS_MAX 6u
 
 static uint64_t shares_now_ms(const struct write_shares *shares)
 {
@@ -76,13 +81,14 @@ static void plan_rest(struct write_shares *shares, const struct grpc_turn *turn,
 {
     uint64_t taken_ns = now_ns - turn->began_ns;
     uint64_t waited_ns = taken_ns - min_u64(taken_ns, shares->window.quickest_ns);
+    uint64_t steps = min_u64(max_u64(turn->ticket.cost / REST_STEP_BYTES, 1), REST_STEPS_MAX);
 
     if (turn->ticket.cost <= HUGE_LIGHTS * shares->light_bytes || shares->last_plea_ms == 0 ||
         shares->narrow_until_ms == 0 || turn->began_ns < shares->rest_began_ns)
         return;
     shares->rest_began_ns = now_ns;
     shares->rest_until_ms = shares_now_ms(shares) +
-                            min_u64(REST_TIMES * waited_ns / MS_NS, REST_MS_MAX);
+                            min_u64(REST_TIMES * waited_ns / MS_NS, steps * REST_MS_MAX);
 }
 
 static void serve_writes_soon(struct write_shares *shares)
