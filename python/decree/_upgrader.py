@@ -31,7 +31,7 @@ RESUME_SECONDS = 10.0  # If the peers could not save their state for this member
 # If another member's step has lost a race, this member waits so that the other can retry. The wait is at most twice the
 # duration of this member's round, plus this time.
 COURTESY_SECONDS = 0.1
-REMEDY = ("Start the earlier program once more, and stop it cleanly when this member has the state; nothing is lost. "
+REMEDY = ("Start the earlier program once more, and stop it cleanly after a read has succeeded here; nothing is lost. "
           "If it logs that the state cannot be saved, first add the class that it names to its types, and change nothing else. "
           'If the change cannot alter what any call does, pass code="{code}" to Replicated instead')
 
@@ -228,6 +228,8 @@ class Upgrader:
             with contextlib.suppress(LostError):
                 self._perform(self._read(Upgrades.note_state))
         if machine.takes_calls:
+            if self._has_warned:  # The level is that of the warning, so a log that has one has both.
+                self._session.logger.warning("the code %s is in force, and calls run at full speed again", machine.code)
             self._has_warned = False
             return False
         lost_steps = machine.lost_steps
@@ -304,9 +306,9 @@ class Upgrader:
         others = {progress.announced.get(peer, [progress.code])[0] for peer in peers} - {self._machine.code}
         if others and not self._has_warned:
             self._has_warned = True
-            self._session.logger.warning("the class has the code %s at this member, and %s at other members. Until all "
-                                         "members have the same code, each call runs at the member that takes it, and takes as "
-                                         "long as a save",
+            self._session.logger.warning("the class has the code %s at this member, and other members had %s when they last "
+                                         "reported. Until all members have the same code, each call runs at the member that "
+                                         "takes it, and takes as long as a save",
                                          self._machine.code, " and ".join(sorted(map(str, others))))
 
     def _plan_announcement(self) -> Plan:

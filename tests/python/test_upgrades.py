@@ -5,7 +5,9 @@ import enum
 import itertools
 import json
 import logging
+import logging.handlers
 import os
+import queue
 import random
 import re
 import subprocess
@@ -192,6 +194,23 @@ def test_a_member_warns_only_while_a_peer_has_other_code(on_hub, tmp_path, caplo
         members[name].book()
         has_warned = any(logger == name and "the class has the code" in text for logger, _, text in caplog.record_tuples)
         assert has_warned == ((name, fee) != steps[-1]), name
+
+
+def test_a_member_that_has_warned_reports_the_end_of_the_upgrade(on_hub, tmp_path):
+    def start(name, fee):
+        return decree.Replicated(new_account(fee), name=name, data_dir=tmp_path / name, logger=loggers[name], **on_hub)
+
+    loggers, records = {name: logging.Logger(name, logging.WARNING) for name in NAMES}, queue.SimpleQueue()
+    members = {name: start(name, 0) for name in NAMES}
+    for name in NAMES:
+        for member in members.values():
+            member.book()
+        members[name].close()
+        if name == "c":
+            loggers["a"].addHandler(logging.handlers.QueueHandler(records))
+        members[name] = start(name, 1)
+    messages = iter(lambda: records.get(timeout=WAIT).getMessage(), None)
+    assert f"the code {members['c'].node.machine.code} is in force, and calls run at full speed again" in messages
 
 
 def test_upgrades_under_kills(tmp_path):
