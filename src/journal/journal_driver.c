@@ -139,7 +139,8 @@ static void port_append(struct journal *journal, const struct decree_record *rec
                         uint32_t count, decree_lsn sync_lsn)
 {
     struct journal_driver *driver = driver_of(journal);
-    decree_lsn lsn = driver->schedule.appended; /* only the owner changes it */
+    /* This read needs no lock, because only the calling thread changes `appended`. */
+    decree_lsn lsn = driver->schedule.appended;
     uint64_t now_ns;
     bool is_queued;
 

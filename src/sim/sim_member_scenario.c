@@ -416,10 +416,11 @@ void scenario_script_late_founder(struct sim_run *run)
     sim_run_expect(run, cluster->transfers > 0, "that node 3 loads a checkpoint");
 }
 
-/* Node 4 joins while node 3 is down. A node normally shortens its journal only when every member
- * has said that it can load a checkpoint (abilities.h). Node 4 never hears that from node 3, and
- * must write checkpoints all the same. It joins before any journal is shortened, so it loads no
- * peer's checkpoint. */
+/* Checks that a new member writes checkpoints even if it has never heard from one of its peers.
+ * A node normally replaces old journal records with a checkpoint only after every member has
+ * said that it can load one (abilities.h). Node 4 joins while node 3 is down, so it never hears
+ * that from node 3. All journals are still complete when node 4 joins, so it must write its
+ * first checkpoint without having loaded one from a peer. */
 void scenario_script_unheard_member(struct sim_run *run)
 {
     struct roster_change change;

@@ -11,8 +11,9 @@
 #include "kv.h"
 #include "member_memory.h"
 
-/* Builds a store from the folder. A process may call it once. The store and its files stay until
- * the process ends. Errors, with a sentence of SENTENCE_BYTES: as folder_remains_read(). */
+/* Builds a store from the folder. A process may call this only once. The store and its files
+ * stay until the process ends. On failure, it returns an error code, such as those of
+ * folder_remains_read(), and writes an explanation to `sentence`, a buffer of SENTENCE_BYTES. */
 int folder_salvage(const char *folder, const struct memory_limit *limit, struct kv **ret_kv,
                    char *sentence);
 

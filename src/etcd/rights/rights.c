@@ -171,7 +171,9 @@ bool rights_admit(struct grpc_call *call)
             ? !rights_pass(call, rights_on_arrival(call, rights_need_of(call)))
             : rights_postpone_until_built(call, rule))
         return false;
-    if (grpc_is_unopened_stream(call)) { /* Each request of the stream will wait by itself. */
+    if (grpc_is_unopened_stream(call)) {
+        /* A new stream does not wait here for this member to learn the current users and roles.
+         * Each of its requests does that separately (rights_barrier.h). */
         rights_barrier_reset(call);
         return true;
     }

@@ -239,8 +239,9 @@ bool kv_check_slabs(const struct kv *kv, struct slabs_check *check, uint32_t end
 
 /* ---- kv_reindex.c ---- */
 
-/* Does a slice of the work of building an incomplete store's index. Returns false if a damaged
- * table must be mended first. */
+/* Builds the next part of the key index of a store that was loaded from slab files. Call it only
+ * while kv->is_incomplete is set. Returns false if a slab's table of records is damaged and must
+ * be repaired first. */
 bool kv_reindex_some(struct kv *kv);
 
 /* Begins to build the index, and returns the key_merge (key_merge.h) that sorts the records. The

@@ -170,13 +170,13 @@ static struct engine_numbers node_numbers(const struct sim_node *node,
 
 /* Passes a decision to the checkers.
  *
- * With --etcd, a node has two state machines: the store, and the array of sim_machine.h, which the
- * checkers observe. Normally the array gets each command when the store applies it. But
- * with the option slab_rot, the store may delay its commands until a repair, and the array must not
- * wait. So this function then applies the command to the array. It skips commands that it has seen
- * already: after damage in the journal, a start opens a second engine, which reports the delayed
- * commands again.
- */
+ * With --etcd, a node has two state machines: the store, and a test machine (sim_machine.h) that
+ * the checkers observe. Normally both apply a command together. The option slab_rot damages the
+ * store's files, so the store may delay commands until it is repaired. With that option, this
+ * function applies each command to the test machine at once.
+ *
+ * A node that finds damage in its journal while starting opens its engine a second time. That
+ * engine reports the delayed commands again, and this function skips them. */
 static void node_on_decision(void *context, decree_slot slot, const struct decree_command *command)
 {
     struct sim_node *node = context;

@@ -130,14 +130,16 @@ bool drill_settle(struct drill *drill)
     return drill_goes_on(drill);
 }
 
-/* Restarts all nodes with options that suit large values and slab files. Three need a reason:
+/* Restarts all nodes with options that suit large values and slab files.
  *
- *     value_bytes    has a margin, because a node may accept only values of half that size.
- *     slab_rot       must not be 0, because only then does the simulator let a store delay
- *                    commands until its repair. It damages nothing after the faults have ended.
- *     log_slots_max  must not be tiny, because a lagging member can vote only within its window
- *                    of slots.
- */
+ * value_bytes is larger than the values need, because the simulator may lower a node's limit on
+ * the size of a value by up to half.
+ *
+ * slab_rot must not be 0, or the simulator would not let a store delay commands until it is
+ * repaired. This option damages nothing once the run has stopped injecting faults.
+ *
+ * log_slots_max must not be tiny, because a lagging member can vote only within its window of
+ * slots. */
 bool drill_upgrade(struct drill *drill)
 {
     struct sim_options *options = &drill->etcd->run.options;

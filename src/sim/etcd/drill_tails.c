@@ -38,8 +38,9 @@ static bool step_has_effect(const struct model *model, size_t at)
                model_lease_at(model, step->op->lease, at - 1);
 }
 
-/* Returns true if etcd's database file alone cannot show whether etcd refused this request. The
- * search of etcd_tail.h may then count it as a missing write although it had no effect. */
+/* Returns true if etcd's database file alone cannot show whether etcd refused this request. Even
+ * if the request had no effect, etcd_tail_count() may then count it as a write that is in the
+ * Raft log but missing from the database. */
 static bool step_is_unclear(const struct model_step *step)
 {
     return step->rights->is_enabled || step->op->kind == COMMAND_AUTH ||

@@ -160,11 +160,13 @@ struct tenant {
     decree_node_id successor;
     uint64_t rests_until_ns; /* The group is not asked to hand over again before this time. */
 
-    /* A founder needs these flags to decide whether it may take part in the group (founding.h).
-     * is_in_doubt says that this process may have lost a disk. is_in_census says that another
-     * process may have this group on its disk. waits_for_founders is a copy of that field of struct
-     * shared_links: a founder must first meet the processes of all other members. Only the group's
-     * turns use these flags. */
+    /* These flags decide whether a founding member must wait before it votes (founding.h).
+     * tenant_take() sets them, and only the thread that is running the group uses them.
+     *
+     * is_in_doubt says that this process may have lost a disk, so the founder must first check
+     * with every other member. is_in_census says that, in addition, another process may have
+     * this group on its disk. waits_for_founders says that this process must first have met the
+     * processes of all other members. */
     bool is_in_doubt, is_in_census, waits_for_founders;
 };
 

@@ -117,9 +117,9 @@ void sharing_flush_journal(struct sharing *sharing)
 
 /* ---- the transport ---- */
 
-/* Schedules group_clerk_work() if it has something to do. The caller holds the lock. A failed
- * write of the disk notes (disk_notes.h) is no reason to schedule it, because it retries that
- * write by itself. */
+/* Schedules group_clerk_work() if it has something to do. The caller holds the lock. If that
+ * function has failed to save the record of which disk each process has (disk_notes.h), a timer
+ * starts the retry, so the retry is not scheduled here. */
 static void sharing_wake_clerk_if_due(struct sharing *sharing)
 {
     const struct shared_links *links = &sharing->links;

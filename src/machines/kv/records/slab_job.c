@@ -21,7 +21,9 @@
 struct source_walk {
     const struct slab_disk *disk;
     struct slab_source *source;
-    bool sums;   /* whether the walk computes the sums of records in memory */
+    /* If this is set, a walk over a slab in memory computes each record's checksum, and fails at
+     * the end if their total differs from source->sum. */
+    bool sums;
     uint32_t at; /* the next record: its offset in memory, or its index in a table */
     uint64_t sum;
     size_t next_lost;
