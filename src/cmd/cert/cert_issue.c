@@ -134,7 +134,7 @@ static void issue_print_steps(const struct cert_store *store,
     cert_print_holder(store, holder);
     if (arguments->renews) {
         printf("Copy the folder to its machine%s.\n",
-               holder->is_member ? "; the member needs no restart" : "");
+               holder->is_member ? "; a running member needs no restart" : "");
     } else if (holder->is_member) {
         puts("\nCopy the folder to its machine, and start the member with its other options:");
         cert_print_command("serve");

@@ -234,7 +234,7 @@ static void recover_print_steps(const struct recover *recover)
 {
     printf("\nNext steps:\n");
     if (recover->result.before.count != 1) {
-        printf("- Stop the former members, and empty their data directories");
+        printf("- Stop the former members, and move away their data directories");
         for (uint32_t i = 0; i < recover->former_count; i++)
             printf("%s%s", i > 0 ? ", " : ": ", recover->former[i]->name);
         printf(".\n");
