@@ -19,7 +19,8 @@
 
 struct group {
     struct transport transport; /* must be first */
-    /* The owner sets the next four fields, and tenant.key. */
+    /* The code that creates the group sets `sharing`, `name`, turn_task, `logger`, keep_life and
+     * tenant.key. */
     struct sharing *sharing;
     const char *name;
     /* The executor (sharing.h) keeps its task for the group's turns here. */
@@ -55,15 +56,17 @@ struct group {
     uint64_t inquiry_ns;
     /* This counts the inquiries that the group has sent while it waited for its peers' permission to take part (founding.h). */
     unsigned inquiries;
-    /* Each of these flags stands for a warning that is logged only once. The flag is set when its
-     * warning has been logged. */
+    /* Each flag says that one warning has been logged, so that it is not repeated. In the order of
+     * the flags, these are group_life_differs, group_settings_differ, group_removed_at_peer and
+     * group_founded_twice. */
     bool knows_other_life, knows_namesake, knows_removal, knows_rival;
 
     /* The lock guards the following fields. */
     struct tenant tenant;
     struct waking_ticket ticket;
     bool has_entered;
-    bool is_stirred; /* the owner has work for the engine */
+    /* The code that runs the group has work for the engine, so the group must be awake. */
+    bool is_stirred;
 };
 
 /* Attaches the group's engine and journal to the shared links. Errors: as shared_links_enter(). */

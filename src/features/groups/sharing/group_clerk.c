@@ -70,8 +70,8 @@ int group_clerk_start(struct sharing *sharing, const struct group_folders *folde
         sharing_lock(sharing);
         clerk_keep_notes(sharing, folders);
         /* If clerk_keep_notes() has failed to write the file, it has set a time for the retry. But
-         * only the result of group_clerk_work() sets a timer, and that function has not run yet.
-         * With notes_again_ns at 0, sharing.c schedules it. */
+         * no timer runs yet, because only the result of group_clerk_work() sets one. Clearing the
+         * time makes sharing.c schedule group_clerk_work(), which then retries the write. */
         sharing->notes_again_ns = 0;
         sharing_unlock(sharing);
     }

@@ -300,8 +300,9 @@ static int folder_look(const struct directory *folder, bool *ret_exists, bool *r
     return result;
 }
 
-/* A removal must record which generation has ended, or an empty member could vote in it again. So
- * no removal begins while a file with a generation is unreadable. */
+/* Checks that the files with the group's present and last removed generation can be read. No
+ * removal may begin otherwise, because it must record which generation has ended. Without that
+ * record, a member that has forgotten its votes could vote in the same generation again. */
 static int folder_check_lives(const struct group_folders *folders, const struct directory *folder,
                               const char *name)
 {
@@ -492,9 +493,11 @@ int group_folders_list(const struct group_folders *folders, struct group_names *
     return folders_list(folders, false, ret_names, ret_error);
 }
 
-/* Continues an interrupted removal at the start. The file "removing" must become durable, because
- * the start drops the group's records from the shared journal. A damaged file, or an entry that
- * unlink() refuses, such as a directory, concerns only this name, and its next use reports it. */
+/* Continues an interrupted removal when the process starts. It first makes the file "removing"
+ * durable, because the start drops the group's records from the shared journal.
+ *
+ * The start does not fail for a damaged file, or for an entry that unlink() refuses, such as a
+ * directory. These affect only this group, and the next use of its name reports the error. */
 static int folders_resume_removal(const struct group_folders *folders, const char *name,
                                   struct store_error *error)
 {

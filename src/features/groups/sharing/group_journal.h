@@ -53,8 +53,8 @@ struct group_journal {
     /* The lock guards the following fields. */
     struct group *group; /* NULL once the group is closed */
     enum group_journal_state state;
-    /* The owner sets this when the group is being removed. The journal then does not wait for room
-     * on a full disk. */
+    /* This is set when the group is being removed. The journal then does not wait for room on a
+     * full disk. */
     bool gives_up;
     struct log_share share;
 };

@@ -103,7 +103,9 @@ struct neighbour {
     uint64_t census_again_ns;
     struct steadiness steadiness;
 
-    bool is_linked; /* The owner sets this once it has told the transport of this neighbour. */
+    /* groups_host.c sets this when it tells the transport of this neighbour. No bundle is sent to
+     * the neighbour before that. */
+    bool is_linked;
     uint64_t sent;
     /* These are the two bundles of messages that are being filled for the neighbour. */
     struct bundle *urgent, *ordinary;
@@ -187,7 +189,9 @@ struct shared_links {
     struct hash_table tenants;
     struct neighbour *neighbours[NEIGHBOURS_MAX];
     uint32_t neighbour_count;
-    bool has_moved; /* the neighbours or their addresses have changed; the owner clears it */
+    /* The neighbours or their addresses have changed. groups_host.c clears this flag when it passes
+     * them to the transport. */
+    bool has_moved;
     uint64_t tick_ns;
 
     /* The owner sets these after the init. */
@@ -226,8 +230,8 @@ void shared_links_doubt(struct shared_links *links);
 
 /* ---- a group ---- */
 
-/* Adds a group. The first four fields of `tenant` must be set, and the others zero. Errors: NOMEM;
- * CONFLICT: another group has its key. */
+/* Adds a group. In `tenant`, the fields `key`, wire_id, `life` and `self` must be set, and the
+ * others zero. Errors: NOMEM; CONFLICT: another group has its key. */
 int shared_links_enter(struct shared_links *links, struct tenant *tenant);
 
 /* Removes the group, tells its other members that it is absent, and frees its routes and its

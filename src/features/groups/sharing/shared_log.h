@@ -39,7 +39,9 @@
 #include "bytes.h"
 #include "linked_list.h"
 
-/* The first two fields count bytes on disk, and the others bytes of memory. */
+/* Limits for the use of the shared journal. An append bypasses that journal if it is larger than
+ * entry_bytes, or if the batch is already larger than batch_bytes. These two count bytes on disk.
+ * The other fields count bytes of memory. */
 struct shared_log_limits {
     size_t entry_bytes, batch_bytes;
     /* Records stay in memory until their group's own journal writes them. That journal is asked to

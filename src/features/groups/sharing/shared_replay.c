@@ -345,8 +345,8 @@ static int replay_groups(const struct replay *replay)
     return round.result;
 }
 
-/* Checks whether the shared journal is missing. This comes before it is opened, because a new journal would hide that the
- * old one is gone. */
+/* If the shared journal is missing, this marks all groups as damaged. It must run before that
+ * journal is opened, because opening creates a new one, which would hide the loss. */
 static int replay_check_missing(struct replay *replay)
 {
     const struct group_folders *folders = replay->options->folders;

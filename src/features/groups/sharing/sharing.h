@@ -106,8 +106,8 @@ static inline void sharing_fail(struct sharing *sharing, const struct store_erro
     sharing->executor->on_trouble(sharing);
 }
 
-/* Initialises the struct. The owner must have set the first three fields, and zeroed the others.
- * `run` is a random number that identifies this start of the process. */
+/* Initialises the struct. The caller must have set `executor`, `limits` and `logger`, and zeroed
+ * the other fields. `run` is a random number that identifies this start of the process. */
 void sharing_init(struct sharing *sharing, const char *name, uint64_t run);
 
 /* Call this before the first group opens. `lsn` is passed to shared_log_init(). */

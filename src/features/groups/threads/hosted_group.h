@@ -22,7 +22,9 @@ struct hosted_group;
 /* Any thread may call the following functions, but not from a turn of the same group. After an error, `sentence`
  * (SENTENCE_BYTES) has its text. */
 
-/* Reserves the group's name for the caller. Errors: INVALID, NOMEM; CONFLICT: the group is open; FULL; IO: the host has failed. */
+/* Reserves the group's name for the caller. Errors: INVALID, NOMEM; CONFLICT: the group is open;
+ * FULL: the host's start or the group's last close still waits for the disk; IO: the host has
+ * failed. */
 int hosted_group_claim(struct hosted_group **ret_group, struct groups_host *host, const char *name,
                        bool for_removal, char *sentence);
 

@@ -179,9 +179,12 @@ static int du_print(const Decree__V1__UsageReport *report, ProtobufCBinaryData p
     return status;
 }
 
-/* A member reports its own copy of the store, so that du also works without a quorum. That copy is
- * old if the member is cut off or its disk is full. A linearizable read then fails. This one
- * reads the members, so that `decree top` does not show it as a client's load. */
+/* Warns if the member that has answered may be behind the cluster. A member reports on its own copy
+ * of the store, so that du also works without a quorum. That copy is old if the member is cut off
+ * or its disk is full, and a linearizable read then fails.
+ *
+ * The test reads the list of members instead of a key, so that `decree top` does not show it as a
+ * client's load. */
 static void du_warn_if_behind(const struct client *answered)
 {
     Decree__V1__MembersReport *members;

@@ -201,8 +201,8 @@ static struct timeline timeline_of(const struct survey *survey, size_t limit)
     return timeline;
 }
 
-/* The members were asked at different times. So all ages count from one time, `now_ms`, and rise
- * as the times of the events fall. */
+/* Prints the events as a table. All ages count from `now_ms`, although the members were asked at
+ * different times. So an earlier event never shows a smaller age than a later one. */
 static int timeline_print(const struct timeline *timeline, uint64_t now_ms)
 {
     static const char *const heads[] = {"TIME (UTC)", "AGO", "LEVEL", "SEEN BY", "EVENT"};

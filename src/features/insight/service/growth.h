@@ -44,7 +44,9 @@ struct growth {
      * taken when it reaches gap_bytes. */
     uint64_t pending_bytes, gap_bytes;
     uint64_t second_ms, second_bytes, second_samples, period_ms;
-    /* These three fields are valid only while growth_sample() counts the changes of one command. */
+    /* These fields are valid only while growth_sample() counts the changes of one command. The
+     * command has command_bytes, and stands for sample_bytes of applied commands. At most
+     * changes_left more of its changes are counted. */
     uint64_t sample_bytes, command_bytes, changes_left;
     struct prng prng;
     struct backend *backend;

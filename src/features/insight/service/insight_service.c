@@ -304,7 +304,7 @@ int insight_probe_call(struct grpc_call *call, const uint8_t *message, size_t si
     if (insight_request(call, &decree__v1__probe_request__descriptor, message, size) == NULL)
         return 0;
     error = kv_ask(call, &revoke, insight_on_probed);
-    /* After FULL the call waits too, and is offered again. */
+    /* After DECREE_FULL, the call waits and is retried. That counts as a waiting probe too. */
     if ((error == 0 || error == DECREE_FULL) && insight->vitals.probe_ms == 0)
         insight->vitals.probe_ms = tasks_now_ms(call_tasks(call));
     return kept_call_offered(call, error);

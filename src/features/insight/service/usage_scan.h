@@ -18,7 +18,8 @@
 struct usage_options {
     struct kv_bytes prefix, start; /* The scan copies both. `start` may be empty. */
     uint8_t separator;
-    uint32_t depth, limit; /* Each is at least 1, and at most USAGE_DEPTH_MAX or USAGE_LIMIT_MAX. */
+    /* `depth` is from 1 to USAGE_DEPTH_MAX, and `limit` from 1 to USAGE_LIMIT_MAX. */
+    uint32_t depth, limit;
     /* If this is set, the scan lists the first folders and keys of one level, instead of the
      * largest folders. */
     bool lists;

@@ -19,7 +19,8 @@ struct kv_usage {
     uint64_t recent_bytes;
 };
 
-struct kv_usage_reader { /* The owner sets the first three fields, and zeroes the rest. */
+/* The caller sets `key`, range_end and `revision`, and zeroes the rest. */
+struct kv_usage_reader {
     /* The reading continues at or after this key. The owner releases the buffer. */
     struct byte_buffer key;
     /* The end of the range has the same meaning as in a range request, and must not be empty. */

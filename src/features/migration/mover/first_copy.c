@@ -33,7 +33,8 @@ static void note_lease(void *id, const struct kv_pair *pair)
     *(int64_t *)id = pair->lease;
 }
 
-/* Counts in the row of each named lease how many changes of the batch take a key from it. */
+/* For each lease in mover->named_leases, counts the changes in the batch that detach a key from
+ * that lease. The count is added to `number` in the lease's row. */
 static void count_leaving_keys(struct mover *mover, const struct kv *kv)
 {
     struct kv_change change;
@@ -52,8 +53,9 @@ static void count_leaving_keys(struct mover *mover, const struct kv *kv)
     }
 }
 
-/* Drops the named leases whose TTLs in the store are certain. A client may revoke a lease and grant
- * its id again with another TTL, but that has not happened to a lease that keeps its keys. */
+/* Removes from mover->named_leases the leases whose TTL need not be fetched from etcd. That is so
+ * if the store has the TTL, and the lease has keys and loses none in this batch. A client cannot
+ * have revoked such a lease and granted its id again with another TTL. */
 static void drop_known_leases(void *argument, const struct member_view *view)
 {
     struct mover *mover = argument;

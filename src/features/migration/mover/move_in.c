@@ -174,9 +174,9 @@ static bool compact_to(struct mover *mover, int64_t revision)
            mover_propose(mover, MIGRATION_COMPACT, (uint64_t)revision, 0, 0, (struct kv_bytes){0});
 }
 
-/* Drops the rows of ended leases that still have keys in the store. The deletions of these keys are
- * yet to be copied, and the store would keep such a lease without a TTL until then. If etcd were
- * lost meanwhile, the keys would stay for ever. */
+/* Keeps the end of a lease from being copied while the lease still has keys in the store, by
+ * removing its row from the list. Otherwise the store would keep the lease without a TTL until the
+ * deletions of these keys are copied. If etcd were lost meanwhile, the keys would stay for ever. */
 static void postpone_ends(void *argument, const struct member_view *view)
 {
     struct lease_rows *rows = argument;
@@ -198,10 +198,12 @@ static void doubt_keyless(void *argument, const struct member_view *view)
             rows->all[i].number = MIGRATION_ENDLESS_SECONDS;
 }
 
-/* Copies etcd's new and ended leases to the store. Comparing the ids misses a lease that was
- * revoked and granted again with another TTL. So under the fence (is_last), this also asks for each
- * lease without keys. A lease with keys has not been revoked since it last had none, and
- * refresh_leases() or copy_named_leases() has asked for it since then. */
+/* Copies etcd's new and ended leases to the store.
+ *
+ * Comparing the ids misses a lease that was revoked and granted again with another TTL. So in the
+ * last round (is_last), when etcd refuses writes, this also fetches the TTL of each lease without
+ * keys. A lease with keys needs no such check. It has not been revoked since it last had no keys,
+ * and refresh_leases() or copy_named_leases() has fetched its TTL since then. */
 static bool follow_leases(struct mover *mover, bool is_last)
 {
     struct lease_rows here = {0}, changed = {0}, *there = &mover->leases;

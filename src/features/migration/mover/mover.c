@@ -217,10 +217,13 @@ static void make_due(struct lease_rows *rows, int64_t lowest, int64_t highest)
             rows->all[i].number = 0;
 }
 
-/* Makes those leases due at once that the way back may have granted again with another TTL; see
- * announce_grants(). Their next renewal shows the new TTL. A note says nothing about earlier eras,
- * so all leases are due when the era changes. While the note names no era, the attempt stands in
- * for it, because a whole way back may lie between two such notes. */
+/* Schedules an immediate renewal of the leases that the migration back to etcd may have granted
+ * again with another TTL. The answer to the renewal shows the new TTL.
+ *
+ * The leader publishes the range of their ids in migration.note (announce_grants()). That range
+ * covers only the present era (begin_era()), so all leases are renewed when the era changes. If no
+ * era is published, a change of the attempt has the same effect, because a whole migration back to
+ * etcd may have run since the last check. */
 static void look_at_regrants(void *argument, const struct member_view *view)
 {
     const struct migration *state = kv_migration(view->kv);

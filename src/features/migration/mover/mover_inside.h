@@ -39,7 +39,8 @@
  * copied refers to it. */
 #define MOVER_ENDED_LEASE_SECONDS 1
 
-/* Returns true if this TTL of a copied lease only stands in for one that etcd has not told. */
+/* Returns true if this TTL of a copied lease is a placeholder, which is used when etcd has not
+ * reported the real TTL. */
 static inline bool mover_lacks_time(int64_t seconds)
 {
     return seconds == MIGRATION_ENDLESS_SECONDS || seconds == MOVER_ENDED_LEASE_SECONDS;
@@ -124,7 +125,8 @@ struct mover_work {
 
     /* The following fields are for the way back to etcd. */
     bool is_prepared, knows_position;
-    bool has_era; /* The log has progress.regrant_era; see begin_era(). */
+    /* This mover has published progress.regrant_era in decree's log; see begin_era(). */
+    bool has_era;
     int64_t position, etcd_compacted;
     size_t rounds;
     /* This was decree's auth revision when etcd was locked. 0 means that etcd has to be locked
@@ -179,12 +181,14 @@ struct mover {
      * the TTL in etcd, or 0 if that is unknown. */
     struct lease_rows leases;
     struct lease_rows named_leases; /* the leases that the changes in `batch` refer to */
-    /* On the way back, these leases have a wrong TTL in etcd, but cannot be granted again yet. Each
-     * row has the mover_key_sum() of a key that the lease still has there. */
+    /* On the way back, these leases have a wrong TTL in etcd. They cannot be revoked and granted
+     * again yet, because they still have keys there. Each row has the checksum (mover_key_sum()) of
+     * one of these keys. */
     struct lease_rows busy_leases;
     /* The way back has revoked these leases in etcd since progress.regrant_era last changed. */
     struct lease_rows revoked_leases;
-    /* mover_tend() has last seen these values; see look_at_regrants(). */
+    /* These are the published progress's fields of the same names, as mover_tend() last saw them.
+     * If one changes, leases may have new TTLs in etcd; see look_at_regrants(). */
     uint64_t regrant_era, regrant_mark;
     /* These are the times when mover_tend() last listed etcd's leases, last saw that decree has a
      * leader, and first saw the present value of state.attempt, which rises with each change of
@@ -297,12 +301,14 @@ enum lease_action {
     /* Stores each lease's remaining seconds in its row, or INT64_MAX if etcd has no such lease. */
     LEASES_ASK_LEFT,
     LEASES_COUNT_KEYS, /* Stores the number of each lease's keys in its row. */
-    /* Stores the mover_key_sum() of one of each lease's keys in its row, or 0 if it has none. The
-     * key is from the middle of etcd's list, so a queue or a stack does not delete it soon. */
+    /* Picks one key of each lease, and stores its checksum (mover_key_sum()) in the row, or 0 if
+     * the lease has no keys. The key is from the middle of etcd's list, so a client that uses the
+     * keys as a queue or a stack does not delete it soon. */
     LEASES_PICK_KEY
 };
 
-int64_t mover_key_sum(struct kv_bytes key); /* never 0 */
+/* Returns a checksum of the key, which is never 0. */
+int64_t mover_key_sum(struct kv_bytes key);
 
 bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows);
 

@@ -386,8 +386,9 @@ static bool make_revocation(struct mover *mover, struct revision_txn *txn)
     txn->revoke.id = response->n_kvs == 1 && run_at(txn, 0) == txn->count ? response->kvs[0]->lease
                                                                           : 0;
     remote_free(response);
-    /* A lease with another number of keys would make another revision. That is worth asking only if
-     * the txn is complete, and can be sent instead. */
+    /* Revoking the lease reproduces this revision only if the lease has as many keys as the
+     * revision deletes. Check that only if the txn has all the deletions, because only then can it
+     * be sent instead. */
     if (txn->revoke.id != 0 && txn->skipped == 0) {
         struct lease_row row = {.id = txn->revoke.id};
 

@@ -2,9 +2,10 @@
 /* replay_leases.c -- gives etcd decree's leases on the way back, with decree's TTLs; see
  * replay_inside.h.
  *
- * A client may have revoked a lease and granted its id again with another TTL. etcd can only do the
- * same, and that makes no revision only while the lease has no keys. The history does not show
- * grants, so a wrong TTL is corrected before the first put that finds the lease without keys.
+ * A client may have revoked a lease and granted its id again with another TTL. To change the TTL in
+ * etcd, the mover must revoke and grant the lease there too. It may do so only while the lease has
+ * no keys, or etcd would make an extra revision. decree's history does not show grants, so a wrong
+ * TTL is corrected before the first put that finds the lease without keys.
  *
  * etcd tells whether a lease has keys only by listing them all. So the mover remembers one of these
  * keys, and asks again only when that key has left the lease.
@@ -17,22 +18,26 @@
 /* If a key that is sent to etcd has a lease that has already ended in decree, etcd gets the lease
  * with this TTL. */
 #define STAND_IN_SECONDS 60
-/* An era ends after this many revocations, and this many more for each of etcd's leases. So its end
- * costs each member fewer renewals than it had revocations. */
+/* An era (see begin_era()) ends after ERA_REVOCATIONS revocations, plus ERA_REVOCATIONS_PER_LEASE
+ * for each of etcd's leases. Each member then renews all leases. With these limits, that takes
+ * fewer renewals than the era had revocations. */
 #define ERA_REVOCATIONS 1024u
 #define ERA_REVOCATIONS_PER_LEASE 4u
 
 /* ---- revoking and granting ---- */
 
-/* The result has the attempt in its upper half, so no other mover uses it, and it is no attempt. */
+/* Returns the value of regrant_era or regrant_mark that follows `last`. Its upper half is the
+ * mover's attempt. So it differs from the values of all other movers, and from any plain attempt
+ * number, which look_at_regrants() uses when no era is published. */
 static uint64_t next_number(const struct mover *mover, uint64_t last)
 {
     return mover->attempt << 32 | (uint32_t)(last + 1);
 }
 
-/* Begins an era, which is a time in which one mover remembers all leases that it revokes. A member
- * that sees a new era renews all leases, however late it looks. So earlier revocations and their
- * announcements may be forgotten. No revocation may be under way. */
+/* Begins an era, which is a period in which one mover remembers all leases that it revokes. A
+ * member renews all leases whenever it notices a new era, and so learns their present TTLs. The
+ * mover can therefore forget the earlier revocations and their announcements. Do not call this
+ * while a revocation is under way. */
 static bool begin_era(struct mover *mover)
 {
     Decree__V1__MigrationProgress *progress = &mover->progress;
@@ -45,7 +50,8 @@ static bool begin_era(struct mover *mover)
     return mover->work.has_era;
 }
 
-/* An era does not end in the pause, because the members' renewals would lengthen that. */
+/* Begins a new era if there is none, or if the present one has had too many revocations. An era
+ * does not end while clients are paused, because the members' renewals would lengthen the pause. */
 static bool keep_era(struct mover *mover)
 {
     size_t most = ERA_REVOCATIONS + ERA_REVOCATIONS_PER_LEASE * mover->leases.count;
@@ -77,15 +83,19 @@ bool replay_note_revocation(struct mover *mover, int64_t id)
 {
     struct lease_row row = {.id = id}, *there = lease_rows_find(&mover->leases, id);
 
-    /* Without a known TTL, the lease is granted again before the next put that names it. */
+    /* Mark the TTL as unknown, so that the lease is granted again before the next put that names
+     * it. */
     if (there != NULL)
         there->number = 0;
     return note_revoked(mover, &(struct lease_rows){.all = &row, .count = 1});
 }
 
-/* Tells all members which of these leases were revoked in this era. A member that has missed
- * the gap would renew such a lease by its former TTL, and the lease could end in etcd. The range of
- * ids only grows within an era, so a member may miss a note. */
+/* Tells all members which of the leases that are about to be granted were revoked in this era. A
+ * member that has not noticed the revocation would otherwise time its renewals by the former TTL,
+ * and the lease could expire in etcd.
+ *
+ * The announcement is a range of ids, which only grows within an era. So it does no harm if a
+ * member misses one announcement and sees a later one. */
 static bool announce_grants(struct mover *mover, const struct lease_rows *rows)
 {
     Decree__V1__MigrationProgress *progress = &mover->progress;
@@ -283,7 +293,7 @@ void replay_note_changes(struct mover *mover, const struct portion *portion, siz
 {
     struct lease_rows *busy = &mover->busy_leases;
 
-    /* The skipped deletions may have any key. */
+    /* The keys of the skipped deletions are unknown, so any lease may have lost its keys. */
     if (end == portion->count && portion->skipped > 0)
         busy->count = 0;
     for (; at < end && busy->count > 0; at++) {

@@ -139,7 +139,8 @@ static bool passage_change_proof(struct passage *passage)
     return true;
 }
 
-/* Locks and elections change keys too, although the metrics do not count them as writes. */
+/* Returns true if the method may change etcd's data. That includes locks and elections, which
+ * change keys although the metrics do not count them as writes. */
 static bool changes_data(const struct method *method)
 {
     return method->moves == MOVES_WITH_DATA && !method->is_repeatable;

@@ -28,8 +28,9 @@ void passage_forbid_repeat(struct passage *passage)
     byte_buffer_release(&passage->unanswered);
 }
 
-/* Ends a call whose answer cannot be kept. etcd has performed the call, so the client must not
- * repeat a change. Only the answer would show whether that change has outlasted a cut-over. */
+/* Ends a call because there is no room for etcd's answer. The client is told to retry a stream or a
+ * repeatable call. Any other call ends with an unknown outcome: etcd has performed it, so it must
+ * not be repeated, but only the answer would show whether its change has survived a cut-over. */
 static void passage_overflow(struct passage *passage)
 {
     static const struct relay_end repeatable = {

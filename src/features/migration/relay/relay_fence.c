@@ -33,9 +33,10 @@ bool relayed_answer_is_doubtful(const struct relayed_answer *answer, const struc
     return answer->refusal == NULL && answer->is_write && kv_auth_is_enabled(kv);
 }
 
-/* Returns true if the store contains the effect of a write that etcd has accepted. A write of
- * keys is in the store if its revision is below migration->floor, which is the first revision
- * that was not copied from etcd. A lease with the granted id but another TTL is an earlier one. */
+/* Returns true if the store contains the effect of a write that etcd has accepted. A write of keys
+ * is in the store if its revision is below migration->floor, which is the first revision that was
+ * not copied from etcd. For the grant of a lease, both id and TTL must match, because the store may
+ * have an earlier lease with the same id. */
 static bool has_effect(const struct relayed_answer *answer, const struct kv *kv)
 {
     const struct migration *migration = kv_migration(kv);

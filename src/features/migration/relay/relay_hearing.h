@@ -17,7 +17,8 @@
 #include "relay.h"
 #include "relay_rights.h"
 
-/* The check of one request's rights. The owner sets the first three fields, and zeros the rest. */
+/* The check of one request's rights. The caller sets `relay`, `call` and `task`, and zeros the
+ * rest. */
 struct relay_hearing {
     struct relay *relay;
     struct grpc_call *call;

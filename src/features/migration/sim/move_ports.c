@@ -275,7 +275,8 @@ static void note_limit(struct move_world *world, const struct migration *state)
     }
 }
 
-/* Checks the leases at the commit of the way back, because most runs lose a side before their end. */
+/* Checks that etcd has each of decree's leases, with the same TTL. This is done as soon as the
+ * migration back to etcd commits, because most runs lose etcd or decree before they end. */
 static void check_returned_leases(struct move_world *world)
 {
     struct kv_lease lease, twin;

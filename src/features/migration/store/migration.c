@@ -109,7 +109,9 @@ static void begin_attempt(struct kv *kv, enum migration_phase phase)
 
 /* ---- the note ---- */
 
-/* Returns true while calling off the way back leads to the former etcd, in its former state. */
+/* Returns true while migration.note must also keep its contents from before the order BACK. That is
+ * so until the way back begins to change etcd, because calling it off before then restores these
+ * contents. */
 static bool keeps_former_note(const struct kv *kv)
 {
     return is_in(kv, PHASE(RETURNING)) && kv_migration(kv)->touch == MIGRATION_UNTOUCHED;
@@ -127,7 +129,8 @@ static struct kv_bytes former_note(const struct kv *kv)
     return reader.failed ? (struct kv_bytes){0} : former;
 }
 
-/* Both arguments may be parts of the present note. */
+/* Sets migration.note to the mover's `progress`. If `former`, the note from before the order BACK,
+ * is not empty, it goes in front as a protobuf field. Both may point into the present note. */
 static void set_note(struct kv *kv, struct kv_bytes former, struct kv_bytes progress)
 {
     size_t room = 2 * VARINT_BYTES_MAX + former.size + progress.size;

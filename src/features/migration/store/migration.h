@@ -46,10 +46,10 @@
  *                0: streams pass again
  *     NOTE                                                   the mover's progress, for `note`
  *
- * While decree serves, `note` has what the guard of the fence knows about etcd. A way back that is
- * called off before it has changed any etcd must not lose that. So until then, `note` begins with
- * the FORMER NOTE, as the protobuf field 21, which readers of the progress skip. Commit a908ca20 is
- * the first that writes it.
+ * While decree serves, `note` has what fence_guard() has found out about etcd. These findings must
+ * survive a way back that is called off before it has changed any etcd. So until the first such
+ * change, `note` begins with its earlier contents, the FORMER NOTE. That is the protobuf field 21,
+ * which readers of the progress skip. Commit a908ca20 is the first that writes it.
  *
  * The state in an image: the numbers of MIGRATION_NUMBERS in their order, with 8 bytes each; then
  * BYTES source, BYTES note, BYTES failure and BYTES former_source. Snapshots for users do not have

@@ -21,7 +21,8 @@ static bool has_value(const struct synod_happening *happening)
            (happening->type == SYNOD_RESTORED && happening->decided);
 }
 
-/* Prints the value on a line of its own. Programs read it with --quiet, so there it has no escapes. */
+/* Prints the value on a line of its own. With --quiet, the output is meant for programs, so the
+ * value is printed without escapes. */
 static void synod_lines_print_value(const struct synod_lines *lines,
                                     const struct decree_value *value)
 {

@@ -19,7 +19,7 @@ struct base_cursor {
     uint64_t at;
 };
 
-/* The owner sets the first two fields, which are borrowed, and zeroes the rest. */
+/* The caller sets `folder` and memory_limit, which are borrowed, and zeroes the rest. */
 struct base_pieces {
     const char *folder;
     const struct memory_limit *memory_limit;

@@ -448,8 +448,9 @@ static int listen_at(struct takeover_peers *peers, const char *host, uint16_t po
     return error != 0 ? error : http1_listen(peers->server, numeric, port, &tls, &port);
 }
 
-/* The others call the addresses that etcd's folder has, which may lead to any listening address.
- * As in a running member, a further address that cannot be used only causes a warning. */
+/* Listens on the further peer addresses (options->more). The other members call the addresses that
+ * are stored in etcd's folder, and those may lead to any of them. As in a running member, a further
+ * address that cannot be used only causes a warning. */
 static void listen_at_more(struct takeover_peers *peers)
 {
     const struct takeover_peers_options *options = &peers->options;
