@@ -63,8 +63,10 @@ struct checkpoint_policy {
     bool has_warned;
 };
 
-/* Returns true if the sizes call for a checkpoint, or if one is urgent. The time plays no part
- * here. For is_smaller, see wants_checkpoint() in base/port/journal.h. */
+/* Returns true if the journal has grown enough for a checkpoint, or if one is urgent. The time
+ * plays no part here. A checkpoint is urgent if a restart would read a damaged file, or if the
+ * caller sets is_smaller, usually because the state is now much smaller than the last
+ * checkpoint. */
 bool checkpoint_policy_is_ripe(const struct checkpoint_policy *policy, bool is_smaller);
 
 /* Call this once checkpoint_policy_is_ripe() is true. Returns false while the checkpoint must wait
@@ -75,10 +77,10 @@ bool checkpoint_policy_is_due(struct checkpoint_policy *policy, bool is_smaller,
  * are not permitted. Call it while a checkpoint is due but not permitted. */
 bool checkpoint_policy_warns(struct checkpoint_policy *policy, uint64_t now_ns);
 
-/* checkpoint_policy_on_complete() notes that a checkpoint of this size is complete.
- * checkpoint_policy_on_failure() notes that a checkpoint has failed, and that an urgent checkpoint
- * may be tried at again_ns. */
+/* Notes that a checkpoint of this size is complete. */
 void checkpoint_policy_on_complete(struct checkpoint_policy *policy, uint64_t bytes);
+
+/* Notes that a checkpoint has failed. An urgent checkpoint may be tried again at again_ns. */
 void checkpoint_policy_on_failure(struct checkpoint_policy *policy, uint64_t again_ns);
 
 struct burst_sizes {

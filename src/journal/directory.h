@@ -37,11 +37,12 @@ int directory_first_segment(const struct directory *directory, uint64_t *ret_num
  * salvage or a recovery. Such a file shows that the directory has held a member's data. */
 bool directory_name_is_remains(const char *name);
 
-/* Both read at most bytes_max bytes of a file into memory that the caller frees, and return
- * NOT_FOUND if it does not exist. directory_read() gives zeros for unreadable sectors
- * (fs_read_around()), while directory_read_all() fails. */
+/* Reads at most bytes_max bytes of a file into memory that the caller frees. Unreadable sectors
+ * read as zeros (fs_read_around()). Returns NOT_FOUND if the file does not exist. */
 int directory_read(const struct directory *directory, const char *name, size_t bytes_max,
                    uint8_t **ret_data, size_t *ret_size);
+
+/* Works like directory_read(), but fails if a sector is unreadable. */
 int directory_read_all(const struct directory *directory, const char *name, size_t bytes_max,
                        uint8_t **ret_data, size_t *ret_size);
 

@@ -26,7 +26,7 @@
 /* A frame has at most this size, unless a single record is larger. */
 #define FRAME_BYTES_MAX (UINT64_C(4) << 20)
 #define GROWTH 4u /* Each segment is at most this many times as large as the previous segment. */
-/* Work on the next segment begins when 1 / ORDER_PART of the current one is used. */
+/* The next segment's file is made in advance, once 1 / ORDER_PART of the current one is used. */
 #define ORDER_PART 16u
 
 static int journal_fail(struct disk_journal *journal, int result, const char *what,
@@ -120,9 +120,9 @@ static uint64_t segment_bytes_min(const struct disk_journal *journal)
     return bytes < journal->segment_bytes ? bytes : journal->segment_bytes;
 }
 
-/* Fills in the order for the next segment. Each segment is larger than the one before, up to the
- * configured size, so a journal that is hardly used stays small. A segment exceeds that size only
- * if a frame of frame_bytes needs it. */
+/* Describes the next segment to be made, in *ret_order. Each segment is larger than the one before,
+ * up to the configured size, so a journal that is hardly used stays small. A segment exceeds that
+ * size only if a frame of frame_bytes needs it. */
 static void journal_order(const struct disk_journal *journal, uint64_t frame_bytes,
                           struct segment_order *ret_order)
 {

@@ -21,8 +21,8 @@
 #include "checkpoint_policy.h"
 #include "disk_journal_inside.h"
 
-/* While a checkpoint is loaded, read_once() is called once per this many pieces. It drops the bytes
- * that were already read from the page cache. */
+/* While a checkpoint is loaded, the part that was already read is dropped from the page cache once
+ * per this many pieces. */
 #define PIECES_PER_HINT 32u
 /* One call deletes at most this many segments, because deleting much at once delays the next
  * sync. */
@@ -158,8 +158,9 @@ void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_byte
     forget_dropped(journal);
 }
 
-/* Returns how many bytes of replaced records the first needed segment can hold at most. An earlier
- * start may have made that segment larger than new ones are. */
+/* The oldest segment that is still needed may begin with records that the checkpoint has replaced.
+ * This returns an upper bound for their size. The bound can exceed journal->segment_bytes, because
+ * an earlier run may have made larger segments. */
 static uint64_t first_needed_bytes(const struct disk_journal *journal)
 {
     const struct segment_table *segments = &journal->segments;

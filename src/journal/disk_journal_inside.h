@@ -68,8 +68,8 @@ struct disk_journal {
     /* About this many bytes of records were appended again, so that they outlive the segments that
      * the next checkpoint replaces. */
     uint64_t again_bytes;
-    /* This estimates the bytes that the last checkpoint has not freed: the records that were
-     * appended again, and the rest of the first segment. */
+    /* This estimates the bytes that the last checkpoint has not freed. They are the records that
+     * were appended again, and the replaced records in the oldest segment that is still needed. */
     uint64_t outlived_bytes;
     /* disk_journal_cut() keeps this many bytes of old segments for reuse. */
     uint64_t spare_bytes;

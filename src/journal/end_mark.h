@@ -47,9 +47,11 @@ int end_mark_read(const struct directory *directory, const char *name, uint64_t 
 void end_mark_open(struct end_mark_file *file, struct fs *fs, const char *directory,
                    uint64_t incarnation);
 
-/* end_mark_write() writes the mark, and syncs it if it is the first mark since the file was opened,
- * or the first in a new segment. end_mark_write_both() writes both copies of the mark. */
+/* Overwrites the first copy of the mark, without a sync. But for the first mark since the file was
+ * opened, and the first in a new segment, it writes and syncs both copies. */
 void end_mark_write(struct end_mark_file *file, struct end_mark mark);
+
+/* Writes both copies of the mark, and syncs them if `syncs` is set. */
 void end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs);
 
 void end_mark_close(struct end_mark_file *file);

@@ -57,7 +57,8 @@ struct host {
     struct engine *engine;
     /* Connects the engine to the threads that run a state machine on disk (machine_threads.h). */
     struct machine_lane lane;
-    /* The network transport without its failpoints, or NULL if the host uses no network. */
+    /* The network transport itself, not wrapped in the layer that injects faults (failpoints). It
+     * is NULL if the host uses no network. */
     struct transport *peers;
     struct transport solo; /* a dummy transport for a cluster of one without an address */
     bool is_tls_only;
@@ -131,12 +132,14 @@ void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint
 /* Locks and reads the data directory, and opens transport, engine and journal. */
 int host_start_parts(struct host *host, struct host_start *start, char *error_text);
 
-/* These three handle founders whose settings list them in different orders; see adopts_order in
- * host_members.h. host_choose_order() picks the order before all other steps of opening.
- * host_has_other_order() returns true if `roster` has the same founders as `options`, but in
- * another order. host_adopt_order() switches `options` and the host to the roster's order. */
+/* Chooses the order of the founders, whose settings may list them in different orders (see
+ * adopts_order in host_members.h). Call it before all other steps of opening. */
 int host_choose_order(struct host *host, struct host_options *options);
+
+/* Returns true if `roster` has the same founders as `options`, but in another order. */
 bool host_has_other_order(const struct host_options *options, const struct roster *roster);
+
+/* Switches `options` and the host to the roster's order of founders. */
 void host_adopt_order(struct host *host, struct host_options *options, const struct roster *roster);
 
 /* Copies this node's id and roster from the file "members" into the host, and sets
@@ -153,9 +156,10 @@ int host_open_volatile_journal(struct host *host);
  * engine must be started already. */
 int host_await_recovery(struct host *host, char *error_text);
 
-/* These return the size of a register's largest value, which is 0 without registers, and the size
- * of the largest record. */
+/* Returns the size of the largest value of a register, or 0 if the host has no registers. */
 uint32_t host_register_bytes_max(const struct host_options *options);
+
+/* Returns the size of the largest value in a journal record, for the log or for a register. */
 uint32_t host_record_bytes_max(const struct host *host, const struct host_options *options);
 
 /* ---- while it runs ---- */

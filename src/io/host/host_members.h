@@ -67,9 +67,9 @@ struct host_member_options {
     void *context;
 };
 
-/* Ends the node with ENGINE_FATE_FAILED after this turn, unless it has another fate. `what`
- * describes the failure, such as "cannot sync FILE: REASON". A later open reads back what is surely
- * on disk. */
+/* Ends the node with ENGINE_FATE_FAILED after this turn, unless it has already ended for another
+ * reason. `what` describes the failure, such as "cannot sync FILE: REASON". If the node is opened
+ * again, it continues from the data that are surely on disk. */
 void host_fail(struct host *host, int system_errno, const char *what);
 
 /* Returns the errno of the failure that has ended the node, or 0. */
@@ -91,10 +91,12 @@ struct host_recovery {
     struct roster now;
 };
 
-/* Makes a new cluster of the stopped member with this data directory, whatever its state machine
- * is. Uses no network. public_id() returns a founder's public id, for folders without a roster.
- * Errors, each with a text of SENTENCE_BYTES: NOT_FOUND, LOCKED, CORRUPT, VERSION, IO, NOMEM. Only
- * after IO or NOMEM may a file have changed. */
+/* Turns the stopped member with this data directory into a new cluster of one. This works for any
+ * state machine, and uses no network. If the directory has no roster, public_id() supplies the
+ * member id that clients see.
+ *
+ * Errors: NOT_FOUND, LOCKED, CORRUPT, VERSION, IO, NOMEM. Each is explained in error_text, a buffer
+ * of SENTENCE_BYTES. Only after IO or NOMEM may a file have changed. */
 int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
                  const struct logger *logger, struct host_recovery *recovery, char *error_text);
 

@@ -102,7 +102,7 @@ void host_on_trouble(void *context, int system_errno, const char *what)
 
     assert(what != NULL);
     host->trouble_errno = system_errno;
-    /* The journal has logged the error already. host_trouble() returns this text. */
+    /* The text is only stored for host_trouble(), because the journal has logged it already. */
     if (system_errno == 0)
         host->trouble[0] = '\0';
     else

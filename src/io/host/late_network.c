@@ -11,9 +11,9 @@
 #include "loop_part.h"
 #include "name_lookup.h"
 
-/* The name to listen on is looked up again at this interval. That the node is still waiting for it
- * is logged once in LOG_EVERY_MS. */
+/* The name to listen on is looked up again at this interval. */
 #define AGAIN_MS 250u
+/* At this interval, the node logs that it is still waiting for the name to resolve. */
 #define LOG_EVERY_MS 30000u
 
 struct late_network {

@@ -21,7 +21,8 @@ uint64_t socket_waiting(const uv_tcp_t *socket)
     return os_tcp_waiting(socket_of(socket));
 }
 
-/* libuv's queue counts too, because unix sockets and some systems report no acknowledgements. */
+/* A change in the size of libuv's write queue also counts as progress, because unix sockets and
+ * some systems do not report acknowledged bytes. */
 bool socket_has_moved(const uv_tcp_t *socket, uint64_t *mark)
 {
     uint64_t before = *mark;

@@ -7,10 +7,10 @@
 #define CREDIT_TO_SPIN 32u
 #define CREDIT_MAX 64u
 #define LONG_WAIT_COST 3u
-/* A call costs this much credit if it overlaps the previous one, or comes long after it. The cost
- * is more than three calls earn with their short waits, so frequent calls of this kind end the
- * polling. It is less than CREDIT_MAX - CREDIT_TO_SPIN, so a single such call does not end the
- * polling. */
+/* A client's call costs this much credit if it overlaps the previous one, or comes long after it.
+ * The cost exceeds the credit from the short waits of three calls, so the loop stops polling if
+ * such calls are frequent. But it is below CREDIT_MAX - CREDIT_TO_SPIN, so a single one does not
+ * stop the polling. */
 #define STRAY_CALL_COST 20u
 #define IDLE_NS UINT64_C(10000000) /* a wait of this length removes all credit */
 /* The core counts as contended if a yield lasts this long. This time is longer than another member

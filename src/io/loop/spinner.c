@@ -54,8 +54,8 @@ static void spinner_before_wait(uv_prepare_t *handle)
         spinner_poll(spinner, handle->loop, limit_ns);
 }
 
-/* Reports the length of the wait to the policy. It includes the events' callbacks, so a loop with
- * much work counts as one that has waited long. */
+/* Tells the policy how long the loop has waited for events. That time includes the events'
+ * callbacks, so a loop with much work counts as one that has waited long. */
 static void spinner_after_wait(uv_check_t *handle)
 {
     struct spinner *spinner = handle->data;

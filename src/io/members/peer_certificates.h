@@ -16,7 +16,8 @@ struct peer_certificates { /* all zero if the node has no TLS */
     struct tls_watch *watch;
 };
 
-/* The end of an error text for a member that needs TLS and has none. */
+/* This text tells the user how to enable TLS. It is appended to the error text when a member needs
+ * TLS and has none. */
 extern const char peer_certificates_advice[];
 
 /* Returns true if any TLS option is set. An empty string counts as set. Otherwise an option

@@ -18,7 +18,8 @@
 #include "peer_links_parts.h"
 #include "socket_progress.h"
 
-/* The backoff between failed attempts to connect doubles from the first value up to the last. */
+/* The backoff doubles with each failed attempt to connect, from BACKOFF_FIRST_MS up to
+ * BACKOFF_LAST_MS. */
 #define BACKOFF_FIRST_MS 10u
 #define BACKOFF_LAST_MS 500u
 /* A connection that was UP for this long is reopened at once, without a backoff. */

@@ -181,11 +181,12 @@ int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_l
  * PEER_LINKS_ERROR_BYTES. Returns DECREE_IO. */
 int peer_links_listen_failed(const struct peer_links *links, int error, char *error_text);
 
-/* peer_links_more_policy() returns the TLS policy for one address of config.more_listen.
- * peer_links_more_failed() logs a warning that listening on that address has failed with an
- * error of libuv. */
+/* Returns the TLS policy for one address of config.more_listen. */
 struct tls_policy peer_links_more_policy(const struct peer_links *links,
                                          const struct peer_address *address);
+
+/* Logs a warning that listening on an address of config.more_listen has failed. `error` comes from
+ * libuv. */
 void peer_links_more_failed(const struct peer_links *links, const struct peer_address *address,
                             int error);
 

@@ -9,8 +9,10 @@
 #include "peer_network.h"
 #include "replica_plan.h"
 
-struct replica_wait_options {    /* all borrowed */
-    struct replica_round *round; /* the state of the search (replica_plan.h), not begun yet */
+struct replica_wait_options { /* all borrowed */
+    /* Collects the answers of the other replicas (replica_plan.h). No round of requests may have
+     * begun yet. */
+    struct replica_round *round;
     enum peer_network network;
     const char *listen_host;
     uint16_t listen_port;

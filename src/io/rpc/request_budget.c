@@ -90,9 +90,9 @@ static void account_park(struct budget_account *account, bool is_parked)
         account->budget->parked_bytes -= account->bytes[BUDGET_LOOSE];
 }
 
-/* Keeps the account in the queue for grants as long as it has waiting claims.
- * request_budget_turn() removes an account from that queue when it has used up its share of the
- * pool GRANTED. This function puts it back. */
+/* Puts the account into the queue for grants if it has waiting claims, and removes it otherwise.
+ * This also brings back an account that request_budget_turn() has removed for using up its share of
+ * the pool GRANTED. */
 static void account_update_turn(struct budget_account *account)
 {
     if (list_alone(&account->claims))

@@ -36,9 +36,9 @@
 #define TRIMS_PER_ROUND 8u
 /* The limit for the bytes of an urgent write that are on their way to the disk at one time. */
 #define HURRIED_BYTES (UINT64_C(4) << 20)
-/* The process's count of disk reads is checked at most once in LOOK_NS. After a read, the files
- * count as not cached for COLD_NS. */
+/* The process's count of disk reads is checked at most once in this time. */
 #define LOOK_NS UINT64_C(1000000)
+/* For this long after a disk read, the files are assumed not to be all in the page cache. */
 #define COLD_NS UINT64_C(10000000000)
 /* The background jobs on slab files pause to let clients' writes go first. They stop pausing when
  * no client has written for this long. */
@@ -76,7 +76,7 @@ struct slab_files {
     _Atomic bool is_cancelled;
     _Atomic size_t mapping_count;
     _Atomic uint64_t written_ns, loaded_ns;
-    /* Only the owner's thread uses these fields. */
+    /* The workers never use the following fields, so no lock is needed. */
     bool is_calm;
     uint64_t read_blocks;
     uint64_t look_ns, cold_until_ns;
@@ -201,7 +201,8 @@ static int files_write(void *context, int file, const uint8_t *data, size_t size
 }
 
 /* Pauses the worker for `factor` times as long as it has worked, if clients are writing. Short
- * pauses are added up, because a sleep takes longer than a small step such as checking a hole. */
+ * pauses are saved up and taken together, because even the shortest sleep takes longer than a small
+ * step of work, such as checking for a hole in a file. */
 static void files_rest(void *context, uint32_t factor)
 {
     const struct slab_files *files = context;

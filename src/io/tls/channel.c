@@ -31,8 +31,8 @@ static struct channel_tls *channel_add_tls(struct channel *channel, struct tls_c
         return NULL;
     tls->channel = channel;
     tls->group = group;
-    /* The group of channels does not count a channel in the phase ENDED, so a new channel begins in
-     * it. */
+    /* A new channel starts as ENDED, because the group's counters do not include it yet, and they
+     * ignore channels in that phase. */
     tls->phase = CHANNEL_ENDED;
     tls->wire.output = &tls->wire.unsent;
     list_init(&tls->link);

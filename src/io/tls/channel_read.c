@@ -7,9 +7,10 @@
 #include "channel_inside.h"
 #include "os.h"
 
-/* Two limits for one channel in one turn of the loop: how often it calls its owner with input,
- * and how often OpenSSL reads from its buffer. The remaining input waits for the next turn. */
+/* A channel calls its owner's read callback at most this many times in one turn of the loop. The
+ * remaining input waits for the next turn. */
 #define DELIVERIES_PER_TURN 32u
+/* OpenSSL may read from a channel's input buffer at most this many times in one turn. */
 #define WIRE_READS_PER_TURN 512u
 #define SUGGESTED_BYTES 65536u
 /* At most this many bytes may arrive in a row without any plaintext. The limit exists because

@@ -20,8 +20,8 @@ struct channel_wire {
     /* How many more times OpenSSL may read from this BIO before it has to wait. One TLS record
      * takes two reads. */
     uint32_t reads_left;
-    /* The number of TLS records read and written. It serves only to recognize a busy connection, so
-     * counting stops there; see channel_wire_count_record(). */
+    /* The number of TLS records read and written. Counting stops once there are enough to regard
+     * the connection as busy; see channel_wire_count_record(). */
     uint32_t records;
     struct byte_buffer kept;
     struct byte_buffer *output; /* points to `unsent`, or to a shared buffer */

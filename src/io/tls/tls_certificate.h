@@ -58,11 +58,11 @@ X509 *tls_certificate_for_signing(X509 *certificate);
  */
 bool tls_certificate_is_listed(X509 *certificate, const STACK_OF(X509_CRL) *crls);
 
-/* These return the start and the end of a certificate's validity, and any ASN.1 time, in seconds
- * since 1970. */
+/* These return the start and the end of a certificate's validity, in seconds since 1970. */
 int64_t tls_certificate_start(const X509 *certificate);
 int64_t tls_certificate_end(const X509 *certificate);
-int64_t tls_time_seconds(const ASN1_TIME *time); /* 0 if it is NULL or malformed */
+/* Converts a time to seconds since 1970. Returns 0 if `time` is NULL or malformed. */
+int64_t tls_time_seconds(const ASN1_TIME *time);
 
 /* Parses a host as an IP address, and returns its size, 4 or 16. Returns 0 if the host is a name.
  * Brackets and a zone are ignored. */

@@ -33,8 +33,8 @@ struct tls_check {
     bool takes_flaws;       /* damaged PEM blocks may be skipped; see tls_items_decode() */
     struct tls_digest seen; /* the digest of the last check */
 
-    /* The outcome of the check: a new set of certificates, an error, or neither if nothing has
-     * changed. */
+    /* The remaining fields are the outcome of the check. It yields new certificates in `set`, or an
+     * `error`, or neither if the files have not changed. */
     struct tls_digest digest;
     struct tls_set *set;
     const char *renewal_cause; /* why a new self-signed pair was made, or NULL */

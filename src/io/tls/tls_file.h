@@ -21,9 +21,9 @@ struct tls_file {
  * for the writer of a pipe if allows_pipe is set. Errors: INVALID, IO, NOMEM. */
 int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text);
 
-/* Lets the bytes of each pipe stay until the process ends, and answer later reads of the same path.
- * A program calls this before it starts threads. The library does not, because its user may give a
- * path such as /dev/fd/3 to another pipe. */
+/* From now on, caches the contents of each pipe until the process ends, so that its path can be
+ * read more than once. A program calls this before it starts threads. The library never calls it,
+ * because the embedding program may reuse a path such as /dev/fd/3 for another pipe. */
 void tls_file_keep_pipes(void);
 
 /* Copies the contents of a file that was read before. Errors: NOMEM. */

@@ -25,7 +25,8 @@ struct tls_set {
     struct tls_items trusted, revoked;
     struct tls_tickets *tickets;
     struct tls_expiry certificate_expiry, ca_expiry, crl_expiry;
-    /* certificate_expiry is the earlier of these two expiries. */
+    /* These say when this side's leaf certificates and their chains expire. certificate_expiry
+     * above is the earlier of the two. */
     struct tls_expiry leaf_expiry, chain_expiry;
     int64_t start; /* when the last of this side's certificates becomes valid */
     const char *start_path;

@@ -13,8 +13,9 @@
  * configuration. */
 int tls_system_check(char *error_text);
 
-/* Gives a new context the versions and ciphers that both the rules and the system's policy allow, and demands 112
- * bits of security unless the policy demands more. Errors: INVALID, NOMEM. */
+/* Restricts a new SSL_CTX to the TLS versions and ciphers that both `rules` and the system's policy
+ * allow. It also demands 112 bits of security, unless the policy demands more. Errors: INVALID,
+ * NOMEM. */
 int tls_system_restrict(SSL_CTX *side, const struct tls_rules *rules, char *error_text);
 
 /* Returns a text for the user that says which keys are strong enough for the security level of

@@ -147,8 +147,9 @@ static bool grpc_post_oldest(struct call_link *link)
     return true;
 }
 
-/* While the connection ends, messages stay in the queue. A call would fail at once and begin the
- * next one from its callback, so a long queue would overflow the stack. */
+/* Starts calls for the queued messages, unless the connection is ending. On such a connection, each
+ * call would fail at once and start the next one from its callback. With a long queue, that
+ * recursion would overflow the stack. */
 static void grpc_wire_send(struct peer_link *base)
 {
     struct call_link *link = call_link_of(base);

@@ -232,7 +232,7 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
 {
     struct inbound *inbound = stream->data;
     struct peer_pair *pair = peer_links_find(&inbound->tcp->links, inbound->peer);
-    /* This is read before the frames are handled, because handling the peer's hello sets it. So no
+    /* Copy the flag before handling the frames, because the peer's hello sets it. That way no
      * receipt is sent back for the hello itself. */
     bool takes_receipts = inbound->takes_receipts;
 

@@ -310,7 +310,8 @@ void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call
     if (call->token != NULL && call->token[0] != '\0')
         fields[count++] = secret_field("token", call->token);
     call->stream_id = nghttp2_submit_request(client->session, NULL, fields, count, &body, call);
-    /* A connection has stream ids for 2^30 calls. It ends then, so that its owner opens another. */
+    /* A connection runs out of stream ids after 2^30 calls. Close it, so that the client's owner
+     * opens a new one. */
     if (call->stream_id < 0)
         client_socket_end(&client->socket, nghttp2_strerror(call->stream_id));
     if (client->socket.has_ended || call->out.failed) {

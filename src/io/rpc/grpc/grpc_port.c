@@ -12,8 +12,9 @@
 #include "utf8.h"
 #include "wipe.h"
 
-/* Each message of a stream counts as this much work, so a connection passes 512 of them at a time.
- * A stream's window alone would allow a hundred thousand small ones. */
+/* Each message of a stream counts as this many bytes against HTTP2_CHARGED_BYTES_PER_TURN. So a
+ * connection passes 512 messages at a time to the handlers. Flow control alone would let a hundred
+ * thousand small messages through. */
 #define MESSAGE_CHARGE_BYTES 512u
 
 static const struct http2_field REPLY_HEADERS[] = {
@@ -184,7 +185,8 @@ static bool wire_take(struct grpc_call *call, struct byte_buffer *buffer)
         return false;
     byte_buffer_release(&stream->out);
     stream->out = *buffer;
-    /* The buffer counts as empty here, because wire_more() below adds the message's size. */
+    /* Set the size to 0 although the buffer holds the message, because wire_more() below adds the
+     * message's size. */
     stream->out.size = stream->out_sent = 0;
     *buffer = (struct byte_buffer){0};
     wire_more(call, size);

@@ -79,7 +79,7 @@ void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(
                  void *context);
 
 /* Frees the server. Before that, closed() must have been called, and each handler that has
- * postponed its answer with grpc_keep() must have called grpc_resume(). */
+ * postponed its answer with http_call_keep() must have called http_call_resume(). */
 void http1_free(struct http1_server *server);
 
 /* Returns the number of open connections. */

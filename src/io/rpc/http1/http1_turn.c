@@ -9,8 +9,8 @@
 
 #include <assert.h>
 
-/* No handler begins when the handlers have taken this long in a turn. The time is short, because a
- * write waits for about four turns. */
+/* Once the handlers have taken this long in a turn, further requests wait for the next turn. The
+ * limit is low because a client's write needs about four turns, and is delayed in each. */
 #define TURN_NS UINT64_C(500000)
 
 static void run_handler(struct http1_connection *connection)
@@ -46,7 +46,8 @@ static void serve_waiting(struct http1_connection *connection)
     run_handler(connection);
     connection->busy = false;
     http1_connection_drive(connection);
-    /* A lasting call ends when its client closes its side, also if that was during the wait. */
+    /* A call whose handler waits or streams ends when the client closes its side of the connection.
+     * The client may have done that already, while the request was queued. */
     if (connection->saw_end && connection->call.events != NULL)
         http1_connection_close(connection);
 }

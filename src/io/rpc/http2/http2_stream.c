@@ -235,7 +235,8 @@ void http2_take_parts(struct http2_stream *stream)
     http2_offer(stream);
 }
 
-/* Separates the stream from its connection. */
+/* Removes the stream from its connection's lists and counters. If the stream has no answer, the
+ * handler's abandoned() is called first. */
 void http2_stream_detach(struct http2_stream *stream)
 {
     struct http2_connection *connection = stream->connection;

@@ -28,9 +28,9 @@ struct http2_web {
 
 #define HTTP2_METHOD_BYTES_MAX 32u
 
-/* The headers that are arriving on a connection. The gRPC handler claims most requests as soon
- * as it sees their path. Only the method comes before the path, and it has a fixed buffer here.
- * So those requests cause no allocation. */
+/* Collects the headers that are arriving on a connection, in case the request is plain HTTP. Most
+ * requests are gRPC, and are recognized by their path. Only the method comes before the path, and
+ * it has a fixed buffer here, so those requests cause no allocation. */
 struct http2_web_head {
     uint8_t method[HTTP2_METHOD_BYTES_MAX];
     size_t method_size; /* the length of the method; 0 if it is missing or too long */

@@ -2,9 +2,10 @@
 /* http2_writer.h -- the queue of all frames but DATA that a connection has to send. It is pure.
  *
  * Header fields are written as literals (RFC 7541, 6.2.2), except for the three that every
- * successful gRPC answer has. The first answer enters those three into the client's HPACK table,
- * and later answers refer to each with one byte. So header blocks must be sent in the order in
- * which they were queued.
+ * successful gRPC answer has, which take one byte each. ":status: 200" is in HPACK's static table.
+ * The first answer adds content-type and grpc-status to the client's dynamic table, and later
+ * answers refer to those entries. So header blocks must be sent in the order in which they were
+ * queued.
  *
  * If memory runs out, bytes.failed is set, and the connection must end. A struct that is all
  * zero is an empty queue.

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* json_parse.c -- see json_parse.h.
  *
- * After a failed allocation, jansson reports wrong syntax, or it drops a byte of a string or number
- * and continues. Its allocator is global, and belongs to the program that embeds the library. So
- * only errno shows the failure. jansson clears errno at each number, so it gets the text in
- * pieces, within which no token of a valid text ends. errno is checked before each piece.
+ * After a failed allocation, jansson reports a syntax error, or it drops a byte of a string or
+ * number and continues. Its allocator cannot be replaced here, because it is global and belongs to
+ * the program that embeds decree. So only errno shows the failure.
  *
- * One case is out of reach. If the dropped byte is the one that ends a string or number, jansson
- * 2.14 overruns its buffer or fails an assert, before it asks for another piece.
+ * But jansson clears errno whenever it converts a number. This file therefore feeds it the text in
+ * pieces, split wherever a token can end, and checks errno before each piece.
+ *
+ * One failure cannot be caught. If the dropped byte is the one that ends a string or number,
+ * jansson 2.14 overruns its buffer or fails an assert, before it asks for another piece.
  */
 #include "json_parse.h"
 
