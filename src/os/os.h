@@ -142,10 +142,8 @@ ssize_t os_receive_now(int socket, void *bytes, size_t size);
 /* Returns the bytes that the other machine has acknowledged, or 0 if that is unknown. */
 uint64_t os_tcp_acked(int socket);
 
-/*
- * Returns the bytes that the kernel has taken and the other machine has not acknowledged, or 0 if
- * that is unknown.
- */
+/* Returns how many bytes were written to the socket but are not yet acknowledged by the other
+ * machine, or 0 if that is unknown. */
 uint64_t os_tcp_waiting(int socket);
 
 /* Returns true if the connection has been reset. */

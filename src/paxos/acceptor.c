@@ -182,8 +182,9 @@ bool acceptor_answer(const struct acceptor *acceptor, const struct held *held,
             /* The vote stays valid even if a higher ballot was promised since. */
             answer.ballot = held->ballot;
     } else if (ballot_compare(acceptor->durable, held->ballot) > 0) {
-        /* Slot 0 marks a refusal. The scout may later run the very ballot that this refusal names,
-         * and must not mistake the refusal for a promise then. */
+        /* Slot 0 marks a refusal. The refusal names a higher ballot, and the scout may be using
+         * that very ballot by the time it arrives. Without the mark, it would then look like a
+         * promise. */
         answer.slot = 0;
     } else if (ballot_equal(acceptor->promised, held->ballot)) {
         answer.again = held->count > 0;

@@ -211,8 +211,9 @@ static bool commander_send_proposals(struct commander *commander, struct outbox 
         assert(last >= first);
         if (!outbox_has_messages(outbox, OUTBOX_STEP_MESSAGES))
             return false;
-        /* A follower votes at most a window beyond the decisions that it knows. If the run goes
-         * further, the latest decisions must arrive before the p2a, and not with it. */
+        /* A follower votes at most log->window slots beyond the last decision that it knows. If
+         * this p2a goes further, the follower must learn the latest decisions first, from a
+         * separate message. */
         if (last > commander->announced + commander->log->window)
             commander_announce_all(commander, outbox);
         for (uint32_t i = 0; i < outbox->members.count; i++)

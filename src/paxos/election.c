@@ -278,7 +278,7 @@ void election_wait(struct election *election, struct outbox *outbox)
         election_scout_after(outbox->config->heartbeat_every_ns, outbox);
 }
 
-/* The timer that starts this node's phase 1 is postponed to the end of the wait, plus the random
+/* Postpones this node's phase 1 until the other candidate's time is up. The timer keeps the random
  * offset that it had before. Without the offset, all nodes that wait for the same candidate would
  * start phase 1 together. */
 void election_yield(struct election *election, struct outbox *outbox)

@@ -38,8 +38,8 @@ enum ack_flag {
      * `decided` then has the last slot that the node has applied. */
     ACK_RELAYS_IN_VAIN = 2,
     ACK_HAS_GIVEN_WAY = 4,
-    /* The node's host would drop a HAND_OVER. Only hosts use this flag. Commit cdccaaa5 is the first
-     * that sends it. */
+    /* The node would ignore a request to take the lead (HAND_OVER). The engine sets and reads this
+     * flag, and the core does not use it. Commit cdccaaa5 is the first that sends the flag. */
     ACK_DECLINES_LEAD = 8
 };
 

@@ -309,8 +309,9 @@ bool paxos_is_calm(const struct decree_paxos *paxos)
     const struct log *log = &paxos->log;
     struct decree_status status;
 
-    /* A leader is not calm while it has unsettled slots, but a follower may be. A follower can keep
-     * votes of an old ballot indefinitely, for slots that the present leader has not used yet. */
+    /* A leader is not calm (idle) while it has votes in slots that are not durably decided, but a
+     * follower may be. A follower can keep votes of an old ballot indefinitely, for slots that the
+     * present leader has not used yet. */
     decree_paxos_status(paxos, &status);
     if (status.leading && log->last != log->settled)
         return false;

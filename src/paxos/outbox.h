@@ -37,9 +37,9 @@
  * all values again. */
 #define OUTBOX_WAITING_FACTOR 4u
 
-/* One step of the core adds at most this many messages, replies that wait for the journal, and
- * records, besides one record for each pvalue that it receives. The core handles a message only if
- * it has room for them. */
+/* These constants bound what one step of the core adds to the outbox: messages, replies that wait
+ * for the journal, and records. In addition, a step may add one record for each pvalue that it
+ * receives. The core handles a message only if the outbox has room for all of that. */
 #define OUTBOX_STEP_MESSAGES (2 * DECREE_MEMBERS_MAX + 2)
 #define OUTBOX_STEP_HELD 2u
 #define OUTBOX_STEP_RECORDS 4u

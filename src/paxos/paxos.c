@@ -115,8 +115,9 @@ static uint32_t core_records_of(const struct decree_message *message)
                                                                            : 0;
 }
 
-/* Returns true if a p2a goes beyond the window only because the latest decisions were not taken
- * yet. If the acceptor dropped it, the leader would have to repeat it after a timeout. */
+/* Returns true if a p2a does not fit into the log now, but will fit once the caller has fetched the
+ * latest decisions with decree_paxos_take(). If the acceptor dropped that p2a, the leader would
+ * have to repeat it after a timeout. */
 static bool core_needs_take_for(const struct log *log, const struct decree_message *message)
 {
     decree_slot last = message->slot + message->pvalue_count - 1;

@@ -116,8 +116,8 @@ bool reconfigure_if_due(struct decree_paxos *paxos)
         return false;
     log->end = 0;
     paxos->replica.configured = NULL;
-    /* replica_perform() keeps the change of members when it delivers its slot, even if the command
-     * is a duplicate. Without such a change, the configuration stays. */
+    /* replica_perform() has stored the value of slot log->end in replica.configured, even if the
+     * command is a duplicate. If there is no value, the configuration stays as it is. */
     if (value == NULL)
         return true;
     if (!configuration_of(&command, epoch, paxos->config.self, &next)) {

@@ -108,7 +108,8 @@ static void timers_on_read(struct decree_paxos *paxos)
 
     if (!reads_have_moved(reads)) {
         /* Send the reads again, and double the timeout. Answers to the earlier attempt are now
-         * ignored, so with a timeout that is too short no read would ever be confirmed. */
+         * ignored. So if a timeout that is too short did not grow, no read would ever be
+         * confirmed. */
         reads_again(&paxos->reads);
         if (reads->doublings < READS_DOUBLINGS_MAX)
             paxos->reads.doublings++;

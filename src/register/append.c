@@ -217,8 +217,8 @@ static void append_begin(struct decree_registers *registers, struct operation *o
         operation->step = STEP_PEEK;
         round_query(registers, cell, &operation->round, 0);
     } else {
-        /* Get a new promise. Even if the append expects another version than the latest that this
-         * node knows, it must not fail yet: another node may have set the expected version
+        /* Run phase 1 again. A compare-and-set or a delete must not fail on this node's old
+         * knowledge of the latest version, because another node may have set the expected version
          * since. */
         append_hold_key(registers, operation);
     }

@@ -18,11 +18,11 @@
  * afterwards, so the get that it causes finds the value. When a peer has confirmed all lists of a
  * source, it has each chosen version that the source has, or has compacted that version.
  *
- * CONFIRMATION. Before a backup, a member asks each source whether the member has all its versions.
- * The source notes what it has when the question arrives, and answers when the member has confirmed
- * the lists of all that. Each prepare quorum has a vote for every chosen value. So once a prepare
- * quorum has answered, the member has a vote or the decision for each value that was chosen before
- * it asked.
+ * CONFIRMATION. Before a backup, a member asks each source to confirm that the member has all of
+ * the source's versions. The source notes which versions it has when the question arrives. It
+ * answers once the member has confirmed the lists that cover these versions. Each prepare quorum
+ * has a vote for every chosen value. So once a prepare quorum has answered, the member has a vote
+ * or the decision for each value that was chosen before it asked.
  *
  * BYTES. Lists travel as notes between engines (member/messages.h), which earlier releases ignore.
  * Commit aa5aff4a is the first that sends them. All numbers are varints:
@@ -72,9 +72,9 @@ struct catch_up_outgoing {
     uint64_t due_ns;           /* when the list is sent next */
     uint32_t sendings;
     uint64_t since_ns; /* when the peer had last confirmed all lists */
-    /* The peer's last question whether it has all versions of this node (catch_up_ask()).
-     * `question` is its number, and question_position is the value of changes.end when it
-     * arrived. */
+    /* These describe the peer's last request to confirm that it has all versions of this node
+     * (catch_up_ask()). `question` is its number, and question_position is the value of changes.end
+     * when it arrived. */
     uint64_t question, question_position;
     bool owes_answer;
 };

@@ -86,7 +86,7 @@ void floor_sweep(struct decree_registers *registers)
             highest = cell->promised;
     }
     if (count < FLOOR_CELLS_MIN || !floor_raise(registers, highest))
-        /* Too few of the counted cells are still without a vote, or memory has run out. */
+        /* Too few cells can be freed to be worth a new floor, or memory has run out. */
         return;
     for (struct cell *cell = registers->newest_cell, *next; cell != NULL; cell = next) {
         next = cell->next;

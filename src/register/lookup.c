@@ -207,7 +207,8 @@ static void history_on_outcome(struct decree_registers *registers, struct operat
         history_on_nothing(registers, operation);
         return;
     case ROUND_CHOSEN:
-        /* Lack of memory may shorten a history, but an empty one would mean that no version exists. */
+        /* If there is no memory for even one version, try again later. A history may be cut short,
+         * but an empty one would tell the client that no version exists. */
         if (first && !history_make_room(operation))
             round_pause(registers, &operation->round);
         else

@@ -66,10 +66,10 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
 int register_acceptor_adopt(struct register_acceptor *acceptor, struct cell *cell,
                             const struct register_record *record);
 
-/* Drops the versions below `first` or below cell->first_wanted, provided that this version or a
- * later one is known to be chosen. The compaction is recorded in the journal. The record also
- * covers versions that were dropped earlier, without a record, because of keep_versions. Errors:
- * NOMEM. */
+/* Drops the versions below the higher of `first` and cell->first_wanted. Either limit is ignored if
+ * it is above the highest version that is known to be chosen. The compaction is recorded in the
+ * journal. The record also covers versions that were dropped earlier, without a record, because of
+ * keep_versions. Errors: NOMEM. */
 int register_acceptor_compact(struct register_acceptor *acceptor, struct cell *cell,
                               uint64_t first);
 

@@ -72,9 +72,9 @@ bool registers_are_salvaged(const struct decree_registers *registers);
  * copy from all other members is complete and durable. */
 bool registers_are_repaired(const struct decree_registers *registers);
 
-/* Makes this node count in quorums again. This counts as a step. It requires one of two
- * conditions. Either registers_are_repaired() is true. Or registers_are_salvaged() is true, and
- * a whole move (copy.c) has begun and settled since registers_doubt(). */
+/* Makes this node count in quorums again. This counts as a step. Call it when
+ * registers_are_repaired() is true. It may also be called when registers_are_salvaged() is true,
+ * provided that a whole move (copy.c) has begun and settled since registers_doubt(). */
 void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns);
 
 #endif

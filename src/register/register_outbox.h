@@ -69,7 +69,7 @@ void register_outbox_release(struct register_outbox *outbox);
  * again. */
 void register_outbox_rest(struct register_outbox *outbox);
 
-/* Drops the output that the owner has taken last. Call it before a step. */
+/* Drops the output that the core's caller has taken last. Call it before a step. */
 void register_outbox_begin(struct register_outbox *outbox);
 
 /* Makes room for one unit of work: all that a single message or timer can add. Returns false if

@@ -28,7 +28,8 @@
  *       catch_up_list.c     lists versions for a peer
  *       catch_up_fetch.c    gets the listed versions that this node lacks
  *
- * No files call each other in a circle. operation.c reaches the files of its kinds only through their rules.
+ * No files call each other in a circle. operation.c calls the files that are indented below it only
+ * through the function pointers of struct operation_rules.
  */
 #ifndef DECREE_REGISTER_REGISTERS_CORE_H
 #define DECREE_REGISTER_REGISTERS_CORE_H
@@ -83,7 +84,8 @@ struct decree_registers {
     uint64_t rewritten; /* the last record that the latest slice of a rewrite has appended */
     uint64_t now_ns;
     bool started;
-    /* `boot` is the number of the journal record that has the incarnation. */
+    /* `incarnation` is the number of this start of the node. `boot` is the number of the journal
+     * record that stores it. */
     uint64_t incarnation, boot;
     /* The journal record with this start's incarnation is durable, so Paxos rounds may begin. */
     bool speaks;
@@ -112,8 +114,8 @@ struct decree_registers {
      * are unused. When no change is under way it is all zeros, so that any set counts as a
      * quorum of the old voters. */
     struct membership before;
-    /* `era` rises with each change of voters. This node ignores members' requests whose era is
-     * below `fence`. fence_recorded is the latest value of `fence` that is in the journal. */
+    /* This node ignores members' requests whose era is below `fence`. The era rises with each
+     * change of voters. fence_recorded is the latest value of `fence` that is in the journal. */
     uint64_t fence, fence_recorded;
     uint64_t incarnation_min; /* the lowest incarnation that this start may take */
     uint64_t salvaged;        /* the last record that was salvaged from a damaged journal, or 0 */

@@ -12,8 +12,8 @@
  *   5. Fetches for peers. Their answers may arrive during the call, so nothing may use the effects
  *      after it.
  *
- * Then the other parts get their turn. They are usually idle, and checking that costs only a few
- * reads of fields.
+ * Then the other parts of the member (part.h) get their turn. They are usually idle, and checking
+ * that costs only a few reads of fields.
  */
 #include "engine_inside.h"
 
@@ -145,8 +145,8 @@ static bool engine_cannot_vote(const struct engine *engine)
            engine_gets_state(engine) || engine->holder.bytes > HOLDER_BYTES_MAX;
 }
 
-/* Returns true if this member would stop the cluster by taking the lead. A leader decides nothing
- * before it has all earlier slots, and it needs room for the commands. */
+/* Returns true if this member would stall the cluster by taking the lead. A leader decides nothing
+ * before it has all earlier slots, and it needs disk space for new commands. */
 static bool engine_cannot_lead(const struct engine *engine)
 {
     return engine_takes_state(engine) || transfer_is_moving(&engine->transfer) ||
@@ -172,8 +172,12 @@ static void engine_begin_round_trip(struct engine *engine, const struct decree_m
     }
 }
 
-/* On a slow link all answers come after the next round has begun. A single late answer, or one that
- * takes an election timeout, shows a pause instead, and is not counted. */
+/* Adds the round-trip time of the answered heartbeat to the peer's histogram.
+ *
+ * An answer is late if it arrives after the next round has begun. On a slow link all answers are
+ * late, so these count too. But an isolated late answer, or one that takes an election timeout,
+ * points to a paused process, and is not counted.
+ */
 static void engine_end_round_trip(struct engine *engine, const struct decree_message *ack)
 {
     struct round_trips *trips = &engine->round_trips[roster_seat(ack->from) - 1];
@@ -323,9 +327,10 @@ static void engine_fetch(struct engine *engine, const struct decree_effects *eff
         engine->journal->ops->fetch(engine->journal, &fetches[i]);
 }
 
-/* The leader can begin its own write as soon as it has sent a proposal to enough peers for a
- * majority. This returns that number of messages. It returns 0 if all messages go first. That is
- * better for a proposal with many commands, which would otherwise be encoded twice. */
+/* Returns how many messages to send before the journal is flushed, or 0 to send all of them first.
+ * The leader can begin its own write as soon as it has sent a proposal to enough peers for a
+ * majority. It does not do so for a proposal with many commands, which would then be encoded
+ * twice. */
 static uint32_t engine_early_messages(const struct engine *engine,
                                       const struct decree_effects *effects)
 {

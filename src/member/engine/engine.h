@@ -35,10 +35,10 @@
  *     ... close transport and journal ...
  *     engine_close(engine);
  *
- * All calls come from one thread. apply, completions, on_decision and an adapter's append, send,
- * flush and fetch must not call the engine, because the core's effects are borrowed at that time.
- * Allowed are the sink's persisted(), engine_status() and the other functions that only return
- * state.
+ * All calls come from one thread. The engine is still using the core's effects while it makes these
+ * callbacks: apply, completions, on_decision, and the append, send, flush and fetch of the journal
+ * or the transport. So these callbacks must not call the engine, except for the sink's persisted(),
+ * engine_status() and the other functions that only return state.
  */
 #ifndef DECREE_NODE_ENGINE_H
 #define DECREE_NODE_ENGINE_H
@@ -208,8 +208,9 @@ bool engine_turn(struct engine *engine);
  * there is no deadline. */
 uint64_t engine_wake_at(const struct engine *engine);
 
-/* Works like engine_wake_at(), but lets work that nobody awaits be a little late. Under a light load,
- * that work then shares the wake-up of the next command. */
+/* Works like engine_wake_at(), but allows a short delay in recording how far the peers' journals
+ * have come (marks.h), because no request waits for that. Under a light load, the next command then
+ * wakes the node first, which saves a wake-up. */
 uint64_t engine_sleep_until(const struct engine *engine);
 
 /* Returns the number of proposals, reads and operations on registers that are not complete. */

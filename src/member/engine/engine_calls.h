@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_calls.h -- counts the calls that pass through a member's log, whichever member has their client. */
+/* engine_calls.h -- counts the clients' writes and linearizable reads that a member takes part in,
+ * including those of clients that are connected to other members. */
 #ifndef DECREE_MEMBER_ENGINE_CALLS_H
 #define DECREE_MEMBER_ENGINE_CALLS_H
 

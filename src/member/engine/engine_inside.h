@@ -64,8 +64,8 @@ struct engine {
     uint32_t asking_again;
     /* The peers whose last answer said that they cannot vote, as a set of roster_seat_bit(). */
     uint32_t not_voting;
-    /* This is an election timeout after each peer last said that it can vote. The index is the
-     * peer's seat minus 1. */
+    /* Each peer counts as able to vote until this time, which is one election timeout after it last
+     * said that it can. The index is the peer's seat minus 1. */
     uint64_t voting_until_ns[DECREE_MEMBERS_MAX];
     /* When the disk is full, this member may ask a peer for its whole state. This is the id of
      * the last such request. */
@@ -241,11 +241,11 @@ bool engine_is_paused(const struct engine *engine);
 
 /* Returns true if a lack of disk space has made this member lag by its whole window, the range of
  * slots in which an acceptor may vote. It then cannot vote for a new slot, even if the others need
- * it. While the memory for votes is used up, the window has only the next slot. */
+ * it. While unapplied votes fill their memory limit, the window shrinks to one slot. */
 bool engine_is_left_behind(const struct engine *engine);
 
-/* Returns true if this member leads but lags, and its votes for new commands would take the room
- * that it needs to catch up. */
+/* Returns true if this member leads but lags, and its votes for new commands would take the disk
+ * space that it needs to catch up. */
 bool engine_shuns_proposals(const struct engine *engine);
 
 /* Returns false if a message with commands must be dropped, for lack of disk space. */
@@ -288,7 +288,7 @@ bool members_know_sums(struct engine *engine);
  * nothing to do before members_wake_at(), unless one of them waits for something. */
 void members_turn(struct engine *engine);
 
-/* Returns when members_turn() is due, if the marks are due at marks_ns. */
+/* Returns when members_turn() must run next. marks_ns is the deadline for marks_turn(). */
 static inline uint64_t members_due_at(const struct engine *engine, uint64_t marks_ns)
 {
     if (engine->view.fate != ENGINE_FATE_NONE)

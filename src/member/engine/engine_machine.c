@@ -55,8 +55,9 @@ int engine_copy_versions(struct engine_versions *ret_versions,
     return 0;
 }
 
-/* A start that meets damage opens a second engine, which inherits the first engine's machine_slot.
- * But the second engine opens a machine on disk anew, so machine_slot is reset here. */
+/* If a start finds damaged files, it begins again with a second engine, which inherits the first
+ * engine's machine_slot. That slot does not hold for a machine on disk, which the second engine
+ * opens anew. So machine_slot is reset here. */
 int engine_open_applier(struct engine *engine, const struct engine_config *config)
 {
     struct applier *applier = malloc(sizeof(*applier));

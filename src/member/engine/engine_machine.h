@@ -30,8 +30,9 @@ const struct machine_trouble *engine_machine_trouble(const struct engine *engine
 /* Returns true while the machine waits for a peer's state, although the log may lack no slot. */
 bool engine_lacks_state(const struct engine *engine);
 
-/* Returns the command for the machine that this node has voted for in a slot which is not applied, or NULL. It is borrowed until
- * the engine's next step. */
+/* Returns the command that this node has voted for in an unapplied slot. Returns NULL if there is
+ * no vote, or if it is for a no-op or a change of members. The command is borrowed until the
+ * engine's next step. */
 const struct decree_value *engine_voted_command(const struct engine *engine, decree_slot slot);
 
 /* Copies and checks a program's versions, like engine_copy_machine(). `given` may be NULL. */

@@ -380,7 +380,7 @@ static uint64_t members_later_incarnation(const struct engine *engine, uint64_t 
 }
 
 /* Keeps standing.start_bound, a stored upper bound for the node's incarnation number, far above the
- * numbers in use. This is needed even between two starts, because a node that runs for long moves
+ * numbers in use. Raising it at each start is not enough, because a node that runs for long moves
  * on to further incarnations (paxos/numbers.h). */
 static void members_raise_start_bound(struct engine *engine)
 {

@@ -10,7 +10,8 @@
  *     follow.h          a newcomer fetches the log from peers that its core does not know yet
  *     member_repair.h   a node that has lost records becomes a voter again
  *
- * Such an engine begins with a standing, and needs engine_prepare() before engine_start(); start.h has the steps.
+ * An engine whose members can change is opened with the node's id and roster (struct standing). It
+ * needs engine_prepare() before engine_start(); start.h has the steps.
  */
 #ifndef DECREE_NODE_ENGINE_MEMBERS_H
 #define DECREE_NODE_ENGINE_MEMBERS_H

@@ -102,15 +102,17 @@ static bool engine_has_gap_before(const struct engine *engine, const struct decr
                                  engine_has_voted(engine, p2a->slot - 1, p2a->ballot));
 }
 
-/* Returns true if the others have no quorum without this member, and not only for a moment. A peer
- * with little room stops voting during each of its checkpoints. */
+/* Returns true if the other voters lack a quorum without this member, and not only for a moment. A
+ * peer that could vote within the last election timeout still counts, because a peer with little
+ * disk space briefly stops voting during each of its checkpoints. */
 static bool engine_is_needed_for_long(const struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;
     struct shortage_peers peers = engine_shortage_peers(engine);
 
-    /* A paused member offers its vote as soon as it is needed, and another paused member then relies
-     * on that. If both waited, each could keep the other waiting. */
+    /* A member that is dropping commands for lack of space skips that grace period. It tells its
+     * peers that it can vote as soon as it is needed, and another such member relies on that. With
+     * the grace period, each could keep the other waiting. */
     if (engine->shortage.is_paused)
         return peers.is_needed;
     for (uint32_t i = 0; i < roster->count; i++) {
@@ -134,8 +136,9 @@ bool engine_shuns_proposals(const struct engine *engine)
     return paxos_leads_after_gap(engine->log.paxos) && engine_shuns_gaps(engine);
 }
 
-/* Even without room, a follower votes after a gap if the others need it. A leader has no such reason,
- * because it decides nothing before it has caught up. */
+/* Returns true if the message must be dropped, because votes after a gap in the log would take the
+ * disk space that is needed to fill the gap. A follower still votes if the others need it for a
+ * quorum. A leader makes no such exception, because it decides nothing before it has caught up. */
 static bool engine_shuns_vote(const struct engine *engine, const struct decree_message *message)
 {
     if (message->type == DECREE_PROPOSE)

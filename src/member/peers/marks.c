@@ -9,8 +9,9 @@
 /* This node writes to its own journal how far its peers' journals have come (marks.h). It does so
  * at most this many times in a heartbeat interval. */
 #define MEMOS_PER_HEARTBEAT 10u
-/* Such a write may be late by this many of its intervals. At 100 commands a second, the next command
- * nearly always wakes the node within that time. */
+/* That write may be delayed by this multiple of the shortest time between two writes. At 100
+ * commands a second, the next command nearly always wakes the node within the delay, so the write
+ * needs no wake-up of its own. */
 #define LATE_MEMOS 2u
 #define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX + 1))
 

@@ -6,10 +6,10 @@
  *     "run 7, folder F, cluster I" ------------------> compares them with what it knows
  *     <--------------- "your run is 7, your folder F, and your last run got this far"
  *
- * A run is one start of a node, and has a random id. After a start, a node exchanges only greetings with a peer, until
- * the peer has echoed that id and has not contradicted the node (marks.h). A node's data directory can only be replaced
- * between two runs. So a node with an emptied, foreign or outdated directory never exchanges votes with a peer that knows
- * better.
+ * A run is one start of a node, and has a random id. After a start, a node exchanges only greetings
+ * with a peer, until the peer has echoed that id and has not contradicted the node (marks.h). A
+ * node's data directory can only be replaced between two runs. So a node with an emptied, foreign
+ * or outdated directory never exchanges votes with a peer that remembers its real directory.
  */
 #ifndef DECREE_MEMBER_PEERS_H
 #define DECREE_MEMBER_PEERS_H

@@ -85,9 +85,9 @@ static void preference_watch(const struct preference *preference, struct candida
         candidate->losses = 0;
 }
 
-/* Returns true if the candidate may be offered the lead now. Its log must be more recent than
- * "caught up" (peers_progress()) requires, because clients wait while a new leader fetches the
- * slots that it lacks. */
+/* Returns true if the candidate may be offered the lead now. It must have applied the slot
+ * peers->recent[0], which is a stricter test than "caught up" in peers_progress(). The reason is
+ * that clients wait while a new leader fetches the slots that it lacks. */
 static bool preference_is_ready(const struct preference *preference,
                                 const struct candidate *candidate)
 {

@@ -308,8 +308,8 @@ struct survey_answer repair_answer(const struct repair *repair, struct survey_as
 /* ---- answers ---- */
 
 /* Merges a member's answer about how far its promises, decisions and votes go. A node votes at most
- * `window` slots ahead of the decided slots. So a vote in slot s also proves that all slots up to s
- * - window are decided. */
+ * `window` slots ahead of the decided slots. So a vote in slot s also proves that all slots up to
+ * `s - window` are decided. */
 static void survey_merge_bounds(struct repair *repair, const struct survey_answer *answer,
                                 uint32_t member)
 {

@@ -9,8 +9,9 @@
 #include "arithmetic.h"
 #include "membership.h"
 
-/* Votes after a gap may take only this part of the free room. Each is written at least three times,
- * and the member does not know how much room the missing commands need. */
+/* A member stops voting after a gap in its log when its unapplied votes reach 1 / GAP_VOTES_PART of
+ * the free disk space. The share is small because each such vote is written at least three times,
+ * and the member does not know how much space the missing commands need. */
 #define GAP_VOTES_PART 32u
 
 static uint64_t shortage_left_bytes(const struct shortage *shortage)

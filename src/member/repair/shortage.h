@@ -15,7 +15,8 @@
  * caught up, even if it is needed. Nor can a lagging member whose votes have filled their memory (log_core_has_room()). Such a
  * member tells its peers so, and counts as failed.
  *
- * A lagging member also casts few votes that it cannot apply yet, so that it keeps the room to catch up (shortage_shuns_gaps()).
+ * A lagging member also limits its votes for commands that it cannot apply yet, so that it keeps
+ * enough disk space to catch up (shortage_shuns_gaps()).
  *
  * SAFETY. To drop a message is always safe. Step 3 leaves journal and checkpoint alone, so the member keeps all its promises
  * and votes. But its state may include decided slots that no journal has any more. So step 3 needs a quorum of other voters.

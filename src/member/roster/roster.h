@@ -49,8 +49,8 @@ enum feature_level {
     /* The release can handle several versions of a register in one message (register/run.h). */
     FEATURES_0_2,
     /* The release detects old copies of data directories (marks.h) and diverged members
-     * (engine_compare.h). It stores the sum of commands in checkpoints, can list and delete
-     * registers, and computes etcd's hash. */
+     * (engine_compare.h). It stores the checksum over all commands in checkpoints, can list and
+     * delete registers, and computes etcd's hash. */
     FEATURES_0_3,
     /* The release understands the changes that were made to commands after 0.3.0. Commit ae88db50
      * is the first with this level. */

@@ -41,8 +41,8 @@ struct standing {
      * earlier incarnations, and the node numbers its next incarnations from it. */
     uint64_t doubt;
     enum standing_divergence diverged; /* 0 if the node has not diverged */
-    /* All members were seen to run a release that can read the sum of commands in a checkpoint
-     * (loader.h). */
+    /* All members were seen to run a release that can read the checksum over all commands in a
+     * checkpoint (loader.h). */
     bool saves_sums;
     uint32_t agreed_version; /* the machine version that the node has agreed to switch to, or 0 */
     /* This is the latest roster that is known to be decided. The log may be behind it. */

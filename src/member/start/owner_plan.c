@@ -165,8 +165,8 @@ static enum owner_verdict plan_with_list(struct owner_plan *plan, const struct o
 
     take_members(plan, &flags->listed);
     plan->join_exactly = flags->list_is_exact;
-    /* A restore ignores the members that the directory knows, since they can only be left from
-     * an interrupted restore. */
+    /* A restore ignores the members that the directory knows, since such a list can only be a
+     * leftover of an interrupted restore. */
     if (flags->is_offline)
         return verdict;
     return is_trusted(flags, folder) ? plan_known(plan, flags, &folder->known)

@@ -103,8 +103,8 @@ int start_refuse_machine(struct start_refusal *refusal, const struct machine_tro
                                                                     : REFUSAL_MACHINE_FORKED);
 }
 
-/* Refuses a start whose identity or standing cannot be read. Without these two files, a member
- * cannot ask for its own repair. */
+/* Refuses a start because the file "identity" or "members" cannot be read. Without these two files,
+ * a member cannot ask for its own repair. */
 static int refuse_unreadable(struct start_refusal *refusal, const struct store_error *error)
 {
     int code = start_refuse_file(refusal, error);
@@ -429,10 +429,10 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
 
 /* ---- a folder without a standing ---- */
 
-/* Guesses a roster for a recovery whose data directory has no usable standing. The number of
+/* Guesses a roster for a recovery whose data directory has no usable file "members". The number of
  * founders is unknown, so the guess assumes the largest possible number. The first roster in the
- * checkpoint or the log later replaces the guess. If this member is not a founder, the guess
- * does not list it. */
+ * checkpoint or the log later replaces the guess. If this member is not a founder, the guess does
+ * not list it. */
 static int plan_survivor(const struct start_settings *settings, const struct start_facts *facts,
                          struct start_plan *plan)
 {
@@ -466,10 +466,10 @@ bool start_roster_is_guess(const struct roster *roster)
     return roster->epoch == 0 && roster->count < roster->founders;
 }
 
-/* Plans the start on a data directory that has an identity, but no standing and no records. A
- * member that joins erases the directory, and begins anew. A founder keeps the directory, also
- * after a restore. The restore has written the identity, which shows that the restored state is
- * complete. */
+/* Plans the start on a data directory that has the file "identity", but no file "members" and no
+ * records. A member that joins erases the directory, and begins anew. A founder keeps the
+ * directory, also after a restore. The restore has written the identity, which shows that the
+ * restored state is complete. */
 static int plan_unused(const struct start_settings *settings, const struct identity *identity,
                        struct start_plan *plan)
 {

@@ -3,9 +3,9 @@
  * directory and the peers, into a plan or a refusal. These functions are pure; start.h gathers
  * the facts, and follows the plan.
  *
- * A first start writes the identity, then the standing, then records. So a directory with an
- * identity and records, but no standing, is from a release without rosters. A directory with
- * only an identity is unused, and a member that joins erases it.
+ * A first start writes the file "identity", then the file "members" (the node's standing), then
+ * journal records. So a directory with an identity and records, but no standing, is from a release
+ * without rosters. A directory with only an identity is unused, and a member that joins erases it.
  *
  * A member without data asks its peers whether it should found a cluster, or has a place in a
  * running one. It is safe to found without an answer, because the greetings between members also
@@ -41,8 +41,8 @@ struct start_peers {
     int error;               /* not 0 if the requests to the peers could not be sent */
     decree_node_id tls_peer; /* a peer that the last attempt could not ask because of TLS, or 0 */
     const char *tls_reason;  /* why TLS has failed; NULL: this member has no certificate */
-    /* The first field names a peer that has answered as an etcd does. The second names a peer that
-     * is taking over an etcd's data. Each is 0 if there is no such peer. */
+    /* etcd_peer is a peer that has answered as an etcd does. takeover_peer is a peer that is taking
+     * over an etcd's data. Each is 0 if there is no such peer. */
     decree_node_id etcd_peer, takeover_peer;
     /* The latest roster that a peer has sent. Its count is 0 if none has. */
     struct roster latest;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* start_refusal.c -- writes the sentence of a refusal, and fills in its placeholders. */
+/* start_refusal.c -- writes the error message for a refused start, and fills in its
+ * placeholders. */
 #include "start_refusal.h"
 
 #include <assert.h>
@@ -13,7 +14,7 @@
 
 #define CAUSE 1
 /* The text that replaces a placeholder is cut at this size. Otherwise a long path could leave no
- * room for the advice at the end of the sentence. */
+ * room for the advice at the end of the message. */
 #define PART_BYTES_MAX 511
 #define REFUSAL_ROW(kind, error, sentence) [REFUSAL_##kind] = {error, sentence},
 
@@ -37,7 +38,7 @@ static const struct words {
 };
 
 /* A group (features/groups/) is one of many clusters that a process serves. Its refusals use these
- * sentences instead of the usual ones. All groups of a process share one data directory, so a
+ * messages instead of the usual ones. All groups of a process share one data directory, so a
  * refusal must not advise to delete or move that directory. */
 static const char *const GROUP_SENTENCES[REFUSAL_KINDS] = {
     /* NOLINTBEGIN(bugprone-suspicious-missing-comma): each sentence takes several lines */

@@ -176,7 +176,7 @@ enum refusal_wording { REFUSAL_IN_SERVER, REFUSAL_IN_LIBRARY, REFUSAL_IN_LOG, RE
 /* Sets the kind of the refusal, and returns the error code for that kind. */
 int start_refuse(struct start_refusal *refusal, enum refusal_kind kind);
 
-/* Writes the refusal's sentence, of at most SENTENCE_BYTES, and returns its error code. */
+/* Writes the refusal's error message, of at most SENTENCE_BYTES, and returns its error code. */
 int start_refusal_write(const struct start_refusal *refusal, enum refusal_wording wording,
                         char *ret_sentence);
 

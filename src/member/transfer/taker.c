@@ -314,10 +314,13 @@ static bool taker_lend_spare(struct taker *taker, struct decree_value *command)
                                        command->size);
 }
 
-/* Shows the machine the commands that the new state replaces. These are the commands that wait for
- * a repair, and the commands that this member has voted for. Later votes do not matter, because a
- * quorum had voted for each command before the sender applied it. Returns false when out of
- * memory. */
+/* Lends the machine the unapplied commands that the new state replaces, because they may hold the
+ * last good copy of data that are damaged in the stream. These are the commands that wait for a
+ * repair, and those that this member has voted for. Returns false when out of memory.
+ *
+ * Votes that this member gives after this call do not matter, because a quorum had voted for each
+ * command before the sender applied it.
+ */
 static bool taker_lend_spares(struct taker *taker)
 {
     const struct holder *holder = taker->holder;

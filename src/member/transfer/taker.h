@@ -67,8 +67,8 @@ struct taking { /* a state that is being received */
     decree_slot least;
     uint64_t bytes, estimate;
     /* These are indexes of the stream's pieces. The machine has consumed all pieces before `taken`.
-     * All before `received` have arrived, and all before `limit` were requested. `end` is 0 until
-     * the last piece has arrived. */
+     * All before `received` have arrived, and all before `limit` were requested. `end` is the total
+     * number of pieces, or 0 until the last piece has arrived. */
     uint64_t taken, received, limit, end;
     size_t offset; /* The machine has consumed this many bytes of the next piece. */
     struct decree_value *pieces[STREAM_PIECES_MAX];
