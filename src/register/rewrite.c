@@ -161,9 +161,10 @@ bool decree_registers_is_rewriting(const struct decree_registers *registers)
     return registers->rewrite.cell != NULL;
 }
 
-/* The salvaged state reaches the new journal through a rewrite. The START event begins that
- * rewrite, and a later REWRITE event may replace it. When the rewrite has ended, this function
- * stores the number of its last record in registers->salvaged. */
+/* Asks for a sync of the state that was salvaged from a damaged journal. That state reaches the new
+ * journal through a rewrite, which the START event begins. A later REWRITE event may replace that
+ * rewrite. When the rewrite has ended, this function stores the number of its last record in
+ * registers->salvaged. */
 void registers_sync_salvaged(struct decree_registers *registers)
 {
     if (!registers->acceptor.in_doubt || !registers->started || registers->salvaged != 0)

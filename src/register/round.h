@@ -121,8 +121,8 @@ struct round {
     /* This round compacts the versions below the deletion in `best`, and its outcome will be
      * ROUND_CHOSEN. */
     bool deletes;
-    /* The round is for a repair. It needs all voters, and those that may have lost records answer
-     * too. */
+    /* The round is part of this member's repair. It needs answers from all voters, not just a
+     * quorum. Even voters that may have lost records answer such a round. */
     bool repairs;
 };
 

@@ -42,8 +42,8 @@ int annex_load_add(void *context, enum annex_stream stream, struct kv_bytes byte
 int annex_load_end(struct annex_load *load);
 void annex_load_release(struct annex_load *load);
 
-/* Writes a sentence about an error of annex_load_add() or annex_load_end() in the file at `path`,
- * and returns the error. */
+/* Explains an error of annex_load_add() or annex_load_end() in the buffer `sentence`, and returns
+ * the error. `path` names the file that was being loaded. */
 int annex_load_explain(const struct annex_load *load, int error, const char *path, char *sentence);
 
 /* ---- the files; errors come with a sentence of SENTENCE_BYTES ---- */

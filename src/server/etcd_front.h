@@ -21,8 +21,8 @@
 
 struct etcd_front;
 
-/* Creates the client port and its services. Errors, with a sentence in error_text: NOMEM; INVALID
- * or IO if the settings for CORS or for authentication are unusable. */
+/* Creates the client port and its services. Errors: NOMEM; INVALID or IO if the settings for CORS
+ * or for authentication are unusable. error_text explains the error. */
 int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
                     const struct etcd_front_options *options, char *error_text);
 

@@ -616,8 +616,9 @@ static const char *restart_reason(const struct member *member, int error)
     return NULL;
 }
 
-/* Drops --reset-root-password once the password has been proposed. At a restart within this process,
- * the file may be gone, or root may have a newer password. */
+/* Drops --reset-root-password once the password has been proposed. A restart within this process
+ * must not repeat the reset, because the password's file may be gone by then, or root may have a
+ * newer password. */
 static void forget_used_password(const struct member *member, struct settings *settings)
 {
     if (member->front != NULL &&

@@ -26,8 +26,8 @@ static bool is_time_to_look(struct member *member)
     return true;
 }
 
-/* A member with fewer than two CPUs polls only if a flag asks for it. Polling would use up a small
- * quota, and the kernel would then throttle the member until the quota's next period. */
+/* A member with fewer than two CPUs busy-polls only if a flag asks for it. Polling would use up a
+ * small CPU quota, and the kernel would then throttle the member until the quota's next period. */
 uint64_t serve_spin_ns(const struct serve_options *options)
 {
     if (!options->is_spin_given && (uv_available_parallelism() < 2 || cpu_quota_percent("") < 200))

@@ -85,7 +85,8 @@ struct serve_options { /* borrowed until serve_run() returns */
     /* The ids that the new cluster is to have. This applies only to a first start. If it is NULL,
      * the ids are derived from the token. */
     const struct serve_founding *founding;
-    const char *shared_flags; /* see etcd.h */
+    /* The flags that a new member needs to match this one. etcd.h describes their format. */
+    const char *shared_flags;
     const struct logger *logger;
     /* Prints the line `ready`. If it is NULL, puts() is used. */
     void (*print_ready)(const char *text);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* system_ports.h -- fills the ports of etcd's services (etcd_ports.h) with the system's time and randomness,
- * OpenSSL, libcrypt, threads and the audit file. */
+/* system_ports.h -- implements the interfaces ("ports", etcd_ports.h) through which etcd's services
+ * use the system: time, randomness, OpenSSL, libcrypt, threads and the audit file. */
 #ifndef DECREE_SERVER_SYSTEM_PORTS_H
 #define DECREE_SERVER_SYSTEM_PORTS_H
 
@@ -19,8 +19,8 @@ struct system_ports {
 
 extern const struct etcd_crypto system_crypto;
 
-/* Checks --auth-token, its keys and the file with root's password, and changes nothing. Errors,
- * with a sentence: INVALID, IO, NOMEM. */
+/* Checks --auth-token, its keys and the file with root's password, and changes nothing. Errors:
+ * INVALID, IO, NOMEM. error_text explains the error. */
 int system_ports_check(const struct settings *settings, bool is_founding, char *error_text);
 
 /* Reads the files that the settings name, and fills in options->root_hash and all functions of

@@ -444,9 +444,9 @@ static void choose_operator(struct sim_options *options)
     options->drill = random_between(&prng, 1, SIM_DRILLS);
 }
 
-/* Each seed stresses leases, watches, or both. The time of a lease is in whole seconds, so some
- * faults last for seconds here, and heartbeats are rarer than in other runs. A run has few
- * commands, so checkpoints are set to come early. */
+/* Each seed stresses leases, watches, or both. A lease's TTL is in whole seconds, so some faults
+ * last for seconds here, and heartbeats are rarer than in other runs. A run has few commands, so
+ * checkpoints are set to come early. */
 void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
 {
     static const uint64_t lease_seconds[] = {1, 1, 1, 2, 2, 3, 4, 5};

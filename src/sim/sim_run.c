@@ -230,10 +230,11 @@ static bool has_first_members(const struct sim_run *run, uint64_t epoch)
 /* Heals all nodes, and restores the members and quorums that the options give, because the next
  * phases rely on them. It proposes that configuration again and again, until all nodes have it.
  *
- * It asks the leader, because a leader whose log is full drops the commands that other nodes
- * forward. If the log has room for only a few slots, those could take long. It insists on a new
- * epoch even if the members are right already, so that earlier requests cannot take effect later.
- */
+ * The proposal goes straight to the leader. A leader whose log is full drops forwarded commands, so
+ * with a log of few slots, a proposal through another node could take long.
+ *
+ * A new configuration is decided even if the members are right already. Its higher number (epoch)
+ * keeps earlier requests from taking effect later. */
 static void run_restore_members(struct sim_run *run)
 {
     uint64_t until_ns = run->world.now_ns + run_limit(run);

@@ -43,8 +43,8 @@ struct audit_log {
     } batch;
 };
 
-/* Opens the audit log. `path` may be NULL, and it and `logger` are borrowed. Errors, with a
- * sentence: IO. */
+/* Opens the audit log. `path` may be NULL. `path` and `logger` are borrowed. Errors: IO, which is
+ * explained in error_text. */
 int audit_log_init(struct audit_log *log, uv_loop_t *loop, const char *path,
                    const struct logger *logger, char *error_text);
 

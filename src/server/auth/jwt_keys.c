@@ -40,7 +40,8 @@ static const struct jwt_method METHODS[] = {
 
 struct jwt_options { /* NULL stands for an option that is not given */
     const char *method, *private_file, *public_file, *life, *audience, *short_key;
-    const char *hint; /* ends the error about a missing option; may be empty */
+    /* This advice is appended to the error text for a missing option. It may be empty. */
+    const char *hint;
 };
 
 /* ---- options ---- */

@@ -38,9 +38,9 @@ struct jwt_keys { /* The keys never change after they are read, so any thread ma
     const struct logger *logger;
 };
 
-/* Reads the keys that `options` names. It has the form
- * "sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m". Unknown names are logged. The keys must
- * be released after an error too. Errors, with a sentence: INVALID, IO, NOMEM. */
+/* Reads the keys that `options` names. That text has the form
+ * "sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m". Unknown options are logged. The keys must
+ * be released after an error too. Errors: INVALID, IO, NOMEM. error_text explains the error. */
 int jwt_keys_init(struct jwt_keys *keys, const char *options, const struct logger *logger,
                   char *error_text);
 void jwt_keys_release(struct jwt_keys *keys); /* the keys may be all zero */

@@ -76,7 +76,8 @@ struct line_connection {
     bool shut; /* all output and the end of file are written */
     bool closing;
     uint64_t finish_at_ms;
-    uint64_t mark; /* for socket_has_moved() */
+    /* socket_has_moved() keeps its state here, to tell whether the output makes progress. */
+    uint64_t mark;
 };
 
 #endif

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* gateway_body.c -- converts the JSON body of a request to a message. A megabyte takes some tens of
- * milliseconds, so only small bodies are converted on the loop.
+/* gateway_body.c -- converts the JSON body of a request to a protobuf message. A megabyte takes
+ * some tens of milliseconds, so only small bodies are converted on the loop. Others take this path:
  *
  *     a copy of the body --> a fair queue --> a thread of libuv's pool --> the loop: the method
  *
- * One body is converted at a time, because jansson's tree is much larger than its text, and the port's
- * budget counts only the text. The thread touches only its batch, and no call. A server that stops
- * closes its connections before its services, so the remaining bodies find no client and call no method.
- */
+ * The thread converts one body at a time. The tree that the JSON library jansson builds is much
+ * larger than the text, and the client port's memory budget counts only the text.
+ *
+ * The thread touches only its batch of bodies, and never an HTTP call, so it needs no lock.
+ *
+ * A server that stops closes its connections before its services. So the remaining bodies have no
+ * client any more, and never reach a service that has stopped. */
 #include <jansson.h>
 #include <stdio.h>
 
@@ -21,12 +24,12 @@
 /* The limit for the nesting of a JSON request. Each txn within a txn takes three levels: the list,
  * the operation and the txn. */
 #define JSON_DEPTH_MAX (3 * COMMAND_DEPTH_MAX + 1)
-/* A body of this size takes about 0.2 ms, which is a short piece of work for the loop. */
+/* Bodies up to this size are converted on the loop, which takes up to about 0.2 ms. */
 #define SMALL_BODY_BYTES_MAX 4096u
 /* A client may have this many bytes converted in each round of the fair queue. */
 #define BODY_QUANTUM_BYTES (16u << 10)
-/* The thread takes several bodies at once, up to this size. With one body in each turn of the loop,
- * each write would pay for a round of the log alone. */
+/* The thread takes several bodies at once, up to this total size. If it returned only one body in
+ * each turn of the loop, the writes could not share a round of Paxos. */
 #define BODY_BATCH_BYTES (512u << 10)
 /* The queue is searched for abandoned bodies after this many bytes; see bodies_sweep(). */
 #define SWEEP_BYTES ((size_t)1 << 20)
@@ -82,7 +85,7 @@ static void conversion_pack(struct conversion *conversion, ProtobufCMessage *mes
     explicit_bzero(password, strlen(password));
 }
 
-/* Makes the message or notes an error, on any thread. */
+/* Converts the JSON to a protobuf message, or sets conversion->error. Any thread may call this. */
 static void conversion_run(struct conversion *conversion, struct arena *arena)
 {
     static const struct protobuf_json_limits limits = {.depth_max = JSON_DEPTH_MAX};
@@ -139,8 +142,9 @@ static bool body_free_if_abandoned(struct gateway_body *body)
     return true;
 }
 
-/* The port's budget stops counting a body when its client leaves, and a kept call does not report
- * that. So this looks for such bodies whenever SWEEP_BYTES have entered or left the queue. */
+/* Frees the waiting bodies whose clients have left, because the port's memory budget no longer
+ * counts them. After http_call_keep(), no callback reports that a client leaves. So this function
+ * searches the queue whenever SWEEP_BYTES have entered or left it. */
 static void bodies_sweep(struct gateway *gateway, size_t moved_bytes)
 {
     struct list_link *waiting = &gateway->bodies_waiting, *next;
@@ -155,7 +159,8 @@ static void bodies_sweep(struct gateway *gateway, size_t moved_bytes)
     }
 }
 
-/* This has nothing to do, because the call is also kept, and http_call_resume() shows its end. */
+/* This callback has nothing to do. bodies_add() also calls http_call_keep(), so a later
+ * http_call_resume() shows that the client has gone. */
 static void body_on_gone(struct http_call *call, void *context)
 {
     (void)call;
@@ -188,8 +193,8 @@ static void bodies_converted(uv_work_t *work, int status)
         struct gateway_body *body = list_owner(link, struct gateway_body, link);
 
         next = link->next;
-        /* An answer can bring the connection's next request at once. That request only waits,
-         * because the batch is not empty yet. */
+        /* Answering may make the connection deliver its next request at once. That request cannot
+         * start a second batch during this loop, because `batch` is not empty yet. */
         if (http_call_resume(body->call))
             conversion_report(&body->conversion, gateway, body->call);
         bodies_sweep(gateway, body->conversion.json_size);
@@ -230,8 +235,9 @@ static void bodies_convert_next(struct gateway *gateway)
     assert(error == 0); /* libuv refuses only work without a function. */
 }
 
-/* Returns the account for a body, or NULL when out of memory. The user is not known yet, so a client
- * is a host. Many programs may share a host or a proxy, so each magnitude of size has its own account. */
+/* Returns the share of the fair queue that a body is charged to, or NULL when out of memory. The
+ * user is not known yet, so each host counts as one client. Many programs may share a host or a
+ * proxy, so bodies of very different sizes get separate shares. */
 static struct fair_share *body_share(struct gateway *gateway, const char *address, size_t size)
 {
     const char *port = strrchr(address, ':');
@@ -269,8 +275,9 @@ static int bodies_add(struct gateway *gateway, struct http_call *call,
     fair_ticket_open(&body->ticket, share, size);
     fair_ticket_wait(&body->ticket, &gateway->body_queue);
     http_call_keep(call);
-    /* The port must know now that a call will last. HTTP/1.1 ends such a call at a half-close, and
-     * HTTP/2 lets no other request wait for it. */
+    /* If the method streams or waits, tell the HTTP server now, before the conversion. The server
+     * treats such a call differently: HTTP/1.1 ends it when the client closes its side, and HTTP/2
+     * lets no other request wait for it. */
     if (conversion->target.is_lasting)
         http_call_wait(call, &events, NULL);
     bodies_convert_next(gateway);
@@ -302,8 +309,9 @@ void gateway_body_read(struct gateway *gateway, struct http_call *call,
 
 void gateway_bodies_init(struct gateway *gateway)
 {
-    /* jansson would choose its seed at the first object, which is not safe among threads on every
-     * platform. It also reads the locale, which the server never changes. */
+    /* Seed jansson's hash function now. Otherwise jansson would do that when it makes its first
+     * object, which is not thread-safe on every platform. jansson also reads the locale, but that
+     * is safe because the server never changes it. */
     json_object_seed(0);
     fair_queue_init(&gateway->body_queue, BODY_QUANTUM_BYTES);
     list_init(&gateway->bodies_waiting);

@@ -19,7 +19,7 @@ struct broadcast_checks {
     /* The checker total_order keeps the common order of all nodes here, from index 0. */
     struct message_name *order;
     size_t order_count, order_room;
-    /* This counts the messages that each node has delivered since its last start. */
+    /* This counts the messages that each node has delivered in its present life. */
     uint64_t places[SIM_NODES_MAX + 1];
     /* The checker no_duplication keeps here, for each node and message, the node's value of `lives`
      * at the last delivery. The same value at another delivery shows a duplicate. */
@@ -28,9 +28,9 @@ struct broadcast_checks {
     struct message_table sums;
     /* The checker fifo keeps here the last delivered message, by node and origin. */
     struct message_name last[SIM_NODES_MAX + 1][DECREE_MEMBERS_MAX + 1];
-    /* The checker uniform_agreement records here, for each node and message, the node's count of
-     * starts (the field `lives`) at the delivery. So a delivery before a restart does not count
-     * afterwards. The entry for node 0 is 1 if any node has delivered the message. */
+    /* For each node and message, the checker uniform_agreement keeps here the node's value of
+     * `lives` at the delivery. So a delivery in an earlier life does not count. The entry for node
+     * 0 is 1 if any node has delivered the message. */
     struct message_table delivered;
     struct message_name *anywhere; /* lists each message that any node has delivered */
     size_t anywhere_count, anywhere_room;
@@ -38,7 +38,7 @@ struct broadcast_checks {
 
 void broadcast_checks_release(struct broadcast_checks *checks);
 
-/* Call this when a node starts. It will deliver all messages again. */
+/* Call this when a node starts or loads a state. It will deliver all messages again. */
 void broadcast_checks_on_boot(struct broadcast_checks *checks, unsigned node);
 
 /* Checks that all nodes deliver the same messages in the same order. After a restart, a node

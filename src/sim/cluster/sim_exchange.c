@@ -15,8 +15,8 @@ struct sim_stream {
      * that arrive. */
     struct byte_buffer state;
     /* `at` is the position in `state`. `known` is the size of the state that the receiver already
-     * has. Those bytes are not sent, except for the first tally_bytes(). These hold the errors that
-     * faults have injected (sim_tally.h), and may differ between the two nodes. */
+     * has. Of that part, only the first tally_bytes() are sent. They hold the errors that faults
+     * have injected (sim_tally.h), and so may differ between the two nodes. */
     size_t at, known;
     /* The receiver's number of decisions when the transfer began. */
     size_t decisions;

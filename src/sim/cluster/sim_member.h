@@ -59,7 +59,8 @@ struct sim_member {
     uint8_t edited_bits;
     /* A slab file is damaged, and the member may need that file at its next start. */
     bool has_rot;
-    /* These say what the durable file "members" contains. */
+    /* These come from the durable file "members": the number (epoch) of its list of members,
+     * whether the member awaits a repair, and the result of standing_can_repair(). */
     uint64_t kept_epoch;
     bool kept_doubt, can_repair;
 };

@@ -326,7 +326,8 @@ static int node_restore(void *context, const struct decree_record *record)
     return engine_restore(node_of(context)->engine, record);
 }
 
-/* Returns true if the disk's errors have kept the file "synced" empty. A crash alone cannot do that. */
+/* Returns true if injected write errors have left the file "synced" empty. That file records how
+ * far the journal was durable (end_mark.h). A crash alone cannot leave it empty. */
 static bool node_failed_to_mark(struct sim_node *node)
 {
     struct fs *fs = disk_fs(node->disk);

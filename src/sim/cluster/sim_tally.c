@@ -135,8 +135,9 @@ void sim_tally_on_loaded(struct sim_node *node)
         node->cluster->has_lacked_sum = true;
 }
 
-/* A member with a damaged machine may take a state that its core has passed already. Only the machine
- * is replaced then, and the engine keeps its own checksum over the commands. */
+/* A member with a damaged state machine may load a peer's state for a slot that its Paxos core has
+ * already delivered. Only the machine is replaced then. The engine keeps its own checksum over the
+ * commands, so any error that was injected into that checksum stays too. */
 void sim_tally_on_taken(struct sim_node *node, decree_slot slot)
 {
     if (node->tally.delivered >= slot)
@@ -215,10 +216,12 @@ static void tally_decide_dispute(struct sim_cluster *cluster)
     }
 }
 
-/* Returns true if two nodes have the same injected errors. tally.other is the error in the engine's
- * checksum over the decided commands. If sim_tally_load_piece() has removed that checksum from a
- * checkpoint, the error may have vanished with it, while tally.other still shows it. So tally.other
- * may then differ, if each node has found that a majority has its checksums. */
+/* Returns true if two nodes have the same injected errors.
+ *
+ * There is an exception for tally.other, the error in the engine's checksum over the decided
+ * commands. If sim_tally_load_piece() has removed that checksum from a checkpoint, tally.other may
+ * show an error that no longer exists. It is then enough that each of the two nodes has agreed with
+ * a majority in a comparison. */
 static bool tally_is_like(const struct sim_node *node, const struct sim_node *other)
 {
     return node->tally.error == other->tally.error &&
@@ -227,8 +230,10 @@ static bool tally_is_like(const struct sim_node *node, const struct sim_node *ot
              engine_comparison(other->engine).agreed != 0));
 }
 
-/* An objection outlasts the wrong state that has caused it, until the members compare again. A run
- * must not freeze the objecting voter before that, because a lagging node would get no checkpoint. */
+/* Returns true if the node has no unresolved difference with a voter. Such a difference (an
+ * "objection" in engine_compare.h) stays on record after a repair, until the members compare their
+ * states again. Meanwhile the node offers no checkpoint. So the run must not freeze that voter yet,
+ * or a lagging node could not catch up. */
 static bool tally_is_trusted(const struct sim_node *node)
 {
     struct engine_comparison comparison = engine_comparison(node->engine);

@@ -70,7 +70,8 @@ static bool is_of_a_member(const struct etcd_checks *checks, const struct model_
     if (op->kind == COMMAND_AUTH)
         return op->action == AUTH_LOGIN;
     if (op->kind == COMMAND_LEASE_REVOKE)
-        /* Insight.Probe and a plea propose a revocation of lease 0, as a command without effect. */
+        /* Members revoke lease 0 when they need a command without effect. Insight.Probe does so,
+         * and so does write_shares.c. */
         return op->lease == 0;
     return op->kind > COMMAND_LEASE_REVOKE;
 }

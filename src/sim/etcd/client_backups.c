@@ -36,8 +36,9 @@ struct kept_frame {
 
 struct follower {
     struct etcd_client client;
-    /* The list of the received frames. If last_whole is NULL, the next stream begins a new
-     * backup. */
+    /* The list of the messages ("frames") that the stream of changes has delivered. last_whole is
+     * the last one after which the stream can be resumed. If it is NULL, the next stream begins a
+     * new backup. */
     struct kept_frame *first, *last, *last_whole;
     Decree__V1__BackupRequest position; /* the request that resumes the stream after last_whole */
     int64_t first_revision;

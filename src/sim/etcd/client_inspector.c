@@ -251,8 +251,8 @@ static uint64_t inspector_act(struct etcd_client *client)
     return options->inspect;
 }
 
-/* Checks an answer against the model. The answers stay out of the run's digest, because sizes of
- * memory differ between processors. */
+/* Checks an answer against the model. Answers are not mixed into the run's digest, which must be
+ * the same on every platform, because they report memory sizes that are not. */
 static void inspector_answered(struct etcd_client *client, const uint8_t *message, size_t size)
 {
     struct inspector *inspector = (struct inspector *)client;

@@ -182,10 +182,11 @@ static void draw_single_put(struct etcd_client *client, struct model_op *op)
             client, (size_t)random_between(&client->prng, 0, options->value_bytes - PUT_BYTES));
 }
 
-/* Draws a txn that deletes all keys but the last, and puts the last key. This makes a revision that
- * kv_next_large() reports, and that watches therefore get in slices, even if it has few keys. The
- * reason is that a deletion which runs in slices gets a slab of its own, and the put begins
- * another. A revision with which two slabs begin counts as large. */
+/* Draws a txn that deletes all keys but the last, and puts the last key. This tests how watches get
+ * a large revision in slices, without needing many keys.
+ *
+ * kv_next_large() takes a revision for large if two slabs begin with it. Here a deletion that runs
+ * in slices gets a slab of its own, and the put begins the second one. */
 static void draw_sweep(struct etcd_client *client, struct model_op *op)
 {
     const char *last = client_key(client, client->clients->options->keys - 1);

@@ -94,8 +94,9 @@ static inline struct etcd_member *drill_member(const struct drill *drill, unsign
 
 /* ---- drill_calls.c ---- */
 
-/* These send drill->out, and empty it. drill_begin() does not wait, so drill_await() or
- * drill_cancel() must follow. drill_call() repeats the call until its outcome is known. */
+/* drill_begin() and drill_call() send the request in drill->out, and empty that buffer.
+ * drill_begin() does not wait, so drill_await() or drill_cancel() must follow. drill_call() repeats
+ * the call until its outcome is known. */
 struct drill_call *drill_begin(struct drill *drill, unsigned node, const char *path);
 struct drill_call *drill_call(struct drill *drill, unsigned node, const char *path);
 void drill_await(struct drill_call *call);
@@ -132,7 +133,8 @@ struct kv_bytes drill_command(const struct drill *drill, size_t step);
 /* Applies to `kv` the commands that the model has recorded as its steps from + 1 to `to`. */
 void drill_replay(struct drill *drill, struct kv *kv, size_t from, size_t to);
 
-/* These save a store in the native format and in etcd's. annex may be NULL. */
+/* These save a store as a snapshot: the first in decree's format, the second in etcd's. `annex`
+ * supplies the ordered log and the registers, and may be NULL. */
 struct kv_bytes drill_save_native(struct drill *drill, const struct kv *kv);
 struct kv_bytes drill_save_database(struct drill *drill, const struct kv *kv,
                                     const struct annex_source *annex);

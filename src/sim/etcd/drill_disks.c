@@ -98,8 +98,8 @@ static void disk_look(void *context)
         disk_give_up(disk);
     if (member->node->state != SIM_NODE_UP)
         return;
-    /* A member whose votes have filled their memory cannot stand in for the lost peer. It must say
-     * so, and the operator then brings the peer back. */
+    /* A member that has used up its memory for votes cannot replace the stopped peer in a quorum.
+     * It must report is_left_behind, and the drill then lets that peer start again. */
     if (disk->drill->cluster->options->vote_bytes_max != 0 &&
         engine_shortage(member->node->engine).is_left_behind)
         disk->drill->stopped = 0;

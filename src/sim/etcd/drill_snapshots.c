@@ -189,8 +189,8 @@ static struct kv_bytes registers_save(struct drill *drill, struct sim_node *node
                                &(struct annex_source){backup, annex_open, annex_give, annex_close});
 }
 
-/* Gives an event to the core of a sole member, whose records are durable at once. Returns its
- * answer, or NULL. */
+/* Passes an event to the register core of a one-member cluster, and reports the resulting records
+ * as durable at once. Returns the core's answer, or NULL if it has none. */
 static const struct decree_register_answer *core_step(struct decree_registers *core,
                                                       struct decree_register_event event)
 {

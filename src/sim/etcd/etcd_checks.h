@@ -182,7 +182,8 @@ void check_leases_listed(struct etcd_checks *checks, const struct check_call *ca
 
 void check_leases_step(struct etcd_checks *checks);
 
-/* Looks for leases that are overdue. Returns the number of leases. */
+/* Checks that no lease is overdue, if the cluster is steady. Returns the number of leases that
+ * still exist. */
 size_t check_leases_end(struct etcd_checks *checks);
 
 /* ---- check_lessors.c ---- */

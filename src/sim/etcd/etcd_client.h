@@ -75,10 +75,8 @@ struct etcd_role {
     /* This is called when the member that serves the client's stream has applied commands. It must
      * not call a member. */
     void (*sees)(struct etcd_client *client);
-    /*
-     * Returns true if the server may end the stream without an error now. If this is NULL, every
-     * end is right.
-     */
+    /* Returns true if the server may end the stream without an error now. If this function is NULL,
+     * the end of a stream never fails the check in client_judge_end(). */
     bool (*may_end)(const struct etcd_client *client);
     /* This invites the client to renew `lease` at `node` now. The renewal is then likely to race
      * with an expiry, a record of the lease's remaining time, or a change of leader. The test wants

@@ -67,8 +67,8 @@ static void links_on_check(void *context, uint64_t number, void *memory)
              links_on_check, links, number, NULL);
 }
 
-/* Kills a random connection. The one that is not urgent dies more often, because a firewall forgets
- * idle connections first, and the urgent one always has heartbeats. */
+/* Kills a random connection. Of a member's two connections to a peer, the one for urgent messages
+ * dies less often. It always carries heartbeats, and a firewall forgets idle connections first. */
 static void links_kill(struct etcd_links *links)
 {
     struct sim_cluster *cluster = links->cluster;

@@ -8,7 +8,7 @@
 
 #define JOB_MS_MAX 40u
 /* A job of the slab files' workers (struct slab_job) makes about this many calls that change the
- * disk. A crash lets a random number of them succeed, below this one. */
+ * disk. A crash cuts the job off after 0 to JOB_CHANGES - 1 of them, at random. */
 #define JOB_CHANGES 6u
 
 static bool others_are_a_quorum(const struct roster *roster)
@@ -99,8 +99,8 @@ struct slab_folder *etcd_slabs_open(struct etcd_member *member)
 
     if (bytes == 0)
         return NULL;
-    /* member->rotten outlasts a restart, but its files are gone if the node has got another data
-     * directory. A new member has has_rot cleared, and a wiped disk is SIM_FOLDER_EMPTIED. */
+    /* Forget the list of damaged files if the node has got another data directory. That is so for a
+     * new member, whose has_rot is false, and after the disk was wiped. */
     if (!member->node->member.has_rot || member->node->member.folder == SIM_FOLDER_EMPTIED)
         member->rotten.count = 0;
     slabs_rot(member);

@@ -32,7 +32,8 @@ struct model_rights {
 /* Performs an auth command, whoever has sent it. Nothing changes after an error. */
 enum kv_error model_rights_change(struct model_rights *rights, const struct model_op *op);
 
-/* These return KV_OK, or etcd's reason for a refusal. */
+/* These check that the caller is a valid user, has root's rights, or may access these keys. They
+ * return KV_OK, or etcd's reason for a refusal. */
 enum kv_error model_rights_on_user(const struct model_rights *rights, struct model_caller caller);
 enum kv_error model_rights_on_root(const struct model_rights *rights, struct model_caller caller);
 enum kv_error model_rights_on_keys(const struct model_rights *rights, struct model_caller caller,

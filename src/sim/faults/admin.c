@@ -32,11 +32,12 @@ static void admin_on_answer(void *argument, int error, const struct roster_outco
         sim_trace_put(cluster->trace, cluster->world->now_ns, 0, "refused: %s", outcome->text);
 }
 
-/* Finds an entry for a new request. It prefers a free one. Otherwise it reuses the entry of a
- * request that has ended as LOST. That request may still take effect, so admin_risk.c must still
- * count its danger to the quorums. So the entry must have the same `removes`, `stops` and
- * `tolerance` as the new request, unless the operator hurries. Returns NULL if there is no such
- * entry. */
+/* Returns an entry of admin->requests for a new request, or NULL if none can be used.
+ *
+ * If no entry is free, it reuses that of a request that has ended as LOST. The lost request may
+ * still take effect, so admin_risk.c must go on counting its danger to the quorums. The two
+ * requests must therefore have the same `removes`, `stops` and `tolerance`, unless admin->hurries
+ * is set. */
 static struct admin_request *admin_find_place(struct admin *admin, const struct admin_request *next)
 {
     struct admin_request *found = NULL;

@@ -645,11 +645,13 @@ static void fault_wipe(struct faults *faults)
     sim_member_wipe(node);
 }
 
-/* Crashes a node, and damages its folder. The node can notice that the end of its journal is lost
- * only by the end mark, which records how far the journal was durable (journal/end_mark.h). The
- * mark is written after each sync, but is usually not synced itself, so the crash is never a loss
- * of power. A failed write of the mark is ignored. So in runs where writes may fail, the journal is
- * first closed in an orderly way, which writes the mark again. */
+/* Crashes a node, and damages its data folder.
+ *
+ * The node needs its end mark to notice that the end of its journal is lost. That mark records how
+ * far the journal was durable (journal/end_mark.h). Two precautions keep it up to date. First, the
+ * crash is never a loss of power, because the mark is written after each sync but is usually not
+ * synced itself. Second, in runs where a write of the mark may fail unnoticed, the journal is
+ * closed in an orderly way before the crash, which writes the mark again. */
 static void fault_damage(struct faults *faults)
 {
     static const char *const texts[] = {"", "SEGMENT ROTS", "CHECKPOINT ROTS", "SEGMENT DELETED",
@@ -747,7 +749,8 @@ static void copy_return(struct faults *faults, struct sim_node *node)
     faults_crash_node(faults, node, faults->cluster->options->heartbeat);
 }
 
-/* Copies a disk, or puts its copy back. */
+/* Saves a copy of a random node's disk, or replaces that disk with a copy that was saved
+ * earlier. */
 static void fault_old_copy(struct faults *faults)
 {
     struct sim_node *node = faults_pick_node(faults);

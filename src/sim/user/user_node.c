@@ -19,8 +19,8 @@
 /* A save pauses until the machine applies more commands, to test applies in the middle of a save.
  * It pauses for at most this many turns in all. */
 #define IDLE_TURNS_MAX 200u
-/* The number of calls of save_next in one turn grows by one after every SINGLE_CALLS calls, so that
- * a long save comes to an end. */
+/* A save begins with one call of save_next in each turn. After every SINGLE_CALLS calls, it makes
+ * one more in each turn, so that a long save comes to an end. */
 #define SINGLE_CALLS 16u
 
 struct guest_save {

@@ -116,8 +116,8 @@ struct user_node {
     struct user_disk_node disk;
 };
 
-/* These are copies of the versions in the user's options. They are all zero for a program that
- * names no versions. */
+/* The versions of the state machine that the user's new and old programs support, copied from the
+ * user's options. They are all zero for a program that names no versions. */
 struct user_programs {
     struct decree_machine_versions latest, old;
     uint32_t oldest, newest, old_newest;

@@ -32,7 +32,8 @@ struct sim_wire {
     uint64_t kind;
     struct encoder encoder;
     struct decoder decoder;
-    struct chunk *frame; /* the frame that was read last; the letter's key points into it */
+    /* The frame that was read last. The key of the decoded message points into it. */
+    struct chunk *frame;
     const struct sim_wire_ops *ops;
     void *state;              /* the private state of `ops` */
     struct byte_buffer bytes; /* the encoding of the message that was written last */
