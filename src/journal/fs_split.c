@@ -53,7 +53,8 @@ static int split_open(struct fs *fs, const char *path, enum fs_open_mode mode, i
     return split->inner->ops->open(split->inner, located(split, path, room), mode, ret_file);
 }
 
-/* This tries both directories, because located() needs a free descriptor. */
+/* Tries to delete the file from each directory in turn. It does not use located(), which opens the
+ * file, and so gives a wrong answer when no descriptor is free. */
 static int split_unlink(struct fs *fs, const char *path)
 {
     const struct fs_split *split = split_of(fs);

@@ -45,8 +45,9 @@ int fs_fail(struct store_error *error, int result, const char *what, const char 
 int fs_fail_read(struct store_error *error, ssize_t result, struct fs *fs, int file,
                  const char *path, void *data, size_t size, uint64_t offset);
 
-/* The name of a numbered file has ten digits and an ending. The first function writes it into
- * name[FS_NAME_MAX]. The second returns the number, or 0 for another kind of name. */
+/* The name of a numbered file has ten digits and an ending. fs_numbered_name() writes such a name
+ * into name[FS_NAME_MAX]. Its inverse returns the number in a name, or 0 for another kind of
+ * name. */
 void fs_numbered_name(char *name, uint64_t number, const char *ending);
 uint64_t fs_name_number(const char *name, const char *ending);
 
@@ -60,7 +61,7 @@ uint64_t fs_slabs_number(const char *name);
 int fs_find_numbered(struct fs *fs, const char *directory, const char *ending, uint64_t below,
                      uint64_t *ret_number, struct store_error *ret_error);
 
-/* Deletes all files with numbers below this one, if it can. */
+/* Deletes the files with this ending whose numbers are less than `below`. Errors are ignored. */
 void fs_remove_numbered(struct fs *fs, const char *directory, const char *ending, uint64_t below);
 
 /* Makes the directory and its missing parents, each durable before the next. It may exist already.

@@ -163,8 +163,8 @@ static void port_append(struct journal *journal, const struct decree_record *rec
     }
 }
 
-/* Notes how long the owner's direct write has blocked it, and warns if that was too long. Returns
- * the present time. */
+/* Notes how long a direct write has blocked the owner's thread, and warns if that was too long.
+ * Returns the present time. */
 static uint64_t note_wait(struct journal_driver *driver, uint64_t began_ns)
 {
     uint64_t now_ns = driver_now_ns(driver);

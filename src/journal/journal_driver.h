@@ -45,7 +45,8 @@ struct journal_driver {
     /* The lock protects these fields. */
     struct journal_schedule schedule;
     struct journal_answer *answers, **answers_end;
-    struct journal_metrics metrics; /* The sizes in these metrics are not kept up to date. */
+    /* The counts of bytes are not kept here. journal_thread_metrics() adds them to its copy. */
+    struct journal_metrics metrics;
 
     /* Only the thread that appends to the journal (the owner) uses these fields. */
     struct held_value *held;

@@ -184,7 +184,8 @@ struct job {
         struct members_order members;
         struct fetch_order fetch;
         struct send_order send;
-        struct cut_order cut; /* JOB_ORDER_SEGMENT uses this too. */
+        /* For JOB_CUT. JOB_ORDER_SEGMENT reads it too, to find an old segment to reuse. */
+        struct cut_order cut;
         struct checkpoint_order checkpoint;
         const struct store_error *failure;
         bool is_made; /* For JOB_TAKE_SEGMENT: the segment was made. */

@@ -503,8 +503,8 @@ static int mend(struct recovery *recovery)
     return journal->spares_syncs ? 0 : disk_journal_sync_file(journal, recovery->error);
 }
 
-/* Reads the header of a segment's first frame. Returns NOT_FOUND, without a text, if the segment is
- * unused, damaged or missing. */
+/* Reads the header of a segment's first frame. Returns NOT_FOUND, without setting an error message,
+ * if the segment is unused, damaged or missing. */
 static int read_first_frame(const struct recovery *recovery, uint64_t number,
                             struct frame_header *ret_header)
 {

@@ -31,9 +31,9 @@ enum frame_state {
 
 struct frame_found {
     struct frame_header header;
-    uint64_t body_at; /* where its records begin */
+    uint64_t body_at; /* where the frame's records begin */
     uint64_t end;     /* where the next frame begins */
-    uint64_t chain;   /* the checksum that ends it */
+    uint64_t chain;   /* the checksum that ends the frame */
 };
 
 /* Checks the frame that should begin at this offset. *ret_found is set if the result is

@@ -10,8 +10,8 @@
 #include "command.h"
 #include "kv.h"
 
-/* Returns the space on the disk. It includes files that wait for their deletion, and other stores
- * in the folder. */
+/* Returns the disk space that all slab files in the store's folder take. That includes files that
+ * wait for their deletion, and the files of other stores. */
 uint64_t kv_files_disk_bytes(const struct kv *kv);
 
 /* Estimates how many bytes a checkpoint of a store with these statistics writes: the files for its
@@ -21,8 +21,9 @@ uint64_t kv_files_checkpoint_bytes(const struct kv_stats *stats);
 /* Returns an upper bound of the bytes that the tombstones of all present keys would take in files. */
 uint64_t kv_files_tombstone_bytes_max(const struct kv_stats *stats);
 
-/* Estimates the bytes that the tombstone of a present key would take in a file, on average. It reads some keys from all parts of
- * the index. Returns 0 if there are none, or while the index is being built or switched. */
+/* Estimates the bytes that the tombstone of a present key would take in a file, on average. It
+ * reads some keys from all parts of the index. Returns 0 if the store has no keys, while the index
+ * is being built, or while a delta is being applied. */
 uint64_t kv_files_sample_tombstone_bytes(const struct kv *kv);
 
 /* Returns true if the next checkpoint would fail as the last one did, because slab files that it
@@ -45,8 +46,8 @@ bool kv_files_spoil(const struct kv *kv, const struct command *command, bool cou
  * ignored. */
 bool kv_files_spoil_decoded(const struct kv *kv, const struct command *command);
 
-/* Returns how many bytes a second writes may add. That is UINT64_MAX, unless the disk frees space
- * more slowly than writes use it up. */
+/* Returns the limit on the rate of writes, in bytes per second. It is UINT64_MAX, unless the disk
+ * frees space more slowly than writes use it up. */
 uint64_t kv_files_write_rate(const struct kv *kv);
 
 #endif

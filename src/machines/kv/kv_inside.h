@@ -81,7 +81,8 @@ enum damage_use {
     /* For a compare, the store tries to reconstruct the value from its checksum. A command that
      * still lacks the value returns KV_DAMAGED. */
     DAMAGE_IS_SEARCHED = 1,
-    DAMAGE_COUNTS /* The same, but a command that still lacks the value uses the damaged bytes. */
+    /* Like DAMAGE_IS_SEARCHED, but a command that still lacks the value uses the damaged bytes. */
+    DAMAGE_COUNTS
 };
 
 struct kv {
@@ -99,9 +100,9 @@ struct kv {
     int64_t forgotten;
     int64_t keyless; /* the revision of the change without a key, or 0; see kv_keyless() */
     int64_t trimmed; /* Compaction has removed the records before this revision from the index. */
-    /* Up to this revision, the store may lack the tombstone between two puts of a key. That is so
-     * only for records that were compacted already when they came from a file or a peer, or when
-     * damage was given up. */
+    /* Up to this revision, the store may lack the tombstone between two puts of a key. That happens
+     * only if already compacted records came from a file or a peer, or if kv_give_up_damage() has
+     * dropped records. */
     int64_t loose_until;
     /* If trim_begun is set, compaction continues to clean the index with the record at this
      * position. */
@@ -347,8 +348,9 @@ void kv_note_compaction(struct kv *kv);
  * protects. */
 void kv_forget(struct kv *kv);
 
-/* Returns false if a compaction need not look up this record's key. A put that creates its key makes
- * no record obsolete, because the tombstone before it has done that, unless that one is missing. */
+/* Returns false if this record makes no record obsolete, so that a compaction need not look up its
+ * key. That holds for a put that creates its key: the tombstone before it has already made the
+ * older records obsolete. Up to kv->loose_until, however, that tombstone may be missing. */
 static inline bool kv_may_make_obsolete(const struct kv *kv, const struct record *record)
 {
     return record->tombstone || record->version > 1 || record->revision.main <= kv->loose_until;

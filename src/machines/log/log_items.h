@@ -69,8 +69,8 @@ void log_items_release(struct log_items *items);
 /* Returns the item with this index, which must be from `begin` to `last`. */
 struct log_item *log_items_at(const struct log_items *items, uint64_t index);
 
-/* Adds an item, and copies its bytes. Without memory, this function and the next one add nothing
- * and return NULL. */
+/* Adds an item, and copies its bytes. Without memory, this function and log_items_add_swept() add
+ * nothing and return NULL. */
 struct log_item *log_items_add(struct log_items *items, const uint8_t *data, size_t size);
 
 /* Adds a dropped item whose command is already freed, while a log is loaded. The log must not have

@@ -167,7 +167,7 @@ struct log_load *log_load_new(void)
     return load;
 }
 
-/* Sets the phase of the next element. */
+/* Sets what the loader expects next: a dropped item, a kept item, or the final checksum. */
 static void advance(struct log_load *load)
 {
     if (load->next < load->first)

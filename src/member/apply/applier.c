@@ -183,7 +183,8 @@ static void applier_end_apply(struct applier *applier)
             applier_complete_read(applier, item);
             continue;
         }
-        /* The table of open proposals may not be allocated while no proposal is open. */
+        /* Skip the lookup if no proposal is open, because the table of proposals may then be
+         * NULL. */
         if (applier->log->proposals_open > 0)
             log_core_complete(applier->log, &decision, 0, entry->result);
         entry++;

@@ -41,7 +41,7 @@ struct command_sum {
     uint64_t sum;
 };
 
-/* While nothing is being loaded, all fields but the first are zero. */
+/* While nothing is being loaded, all fields but `versions` are zero. */
 struct loader {
     struct versions *versions;
     uint32_t version; /* the version of the machine's state; 0 until it is known */

@@ -7,8 +7,9 @@
 #include "quick_checksum.h"
 #include "versions.h"
 
-/* If this node has checksums for more slots than fit into a message, it leaves out the newest,
- * until at most this many are beyond the peer's applied slot or the rest fits. */
+/* If this node has more samples than fit into a message, it leaves out the newest ones first. But
+ * it keeps this many samples of slots that the peer has not applied yet, and leaves out the oldest
+ * instead. */
 #define SAMPLES_AHEAD 6u
 #define STORE_COMMAND 0x4bu /* the first byte of the store's commands; see machines.h */
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
@@ -130,7 +131,7 @@ static uint32_t verdict_voters(const struct compare *compare)
     return roster_set(&compare->view->standing.roster, ROSTER_VOTER);
 }
 
-/* Returns the first member of a set. */
+/* Returns the first member in `set`, which has a bit for each index in the roster. */
 static const struct roster_member *verdict_member(const struct compare *compare, uint32_t set)
 {
     return &compare->view->standing.roster.members[__builtin_ctz(set)];

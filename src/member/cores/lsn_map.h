@@ -53,7 +53,8 @@ static inline bool lsn_map_has_room(const struct lsn_map *map)
 }
 
 /* Notes that the journal is durable up to lsn. Returns the last durable record of the log's core,
- * in that core's numbering. foreign_persisted then has the same for the registers. */
+ * in that core's numbering. foreign_persisted is then the last durable record of the registers, in
+ * their numbering. */
 uint64_t lsn_map_persisted(struct lsn_map *map, uint64_t lsn);
 
 #endif

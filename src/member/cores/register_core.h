@@ -66,8 +66,8 @@ int register_core_restore(struct register_core *registers, struct decree_value *
  * with REWRITE. */
 bool register_core_tell(struct register_core *registers, enum decree_register_event_type type);
 
-/* Returns true while the core may still append again the records that the journal needs after a
- * checkpoint. */
+/* For a checkpoint, the core appends the old records that it still needs to the journal again.
+ * Returns true while more of them may come. */
 bool register_core_is_rewriting(const struct register_core *registers);
 
 /* Gives the core the members of the roster; see register_members.h. While the roster is NULL,

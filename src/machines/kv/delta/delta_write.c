@@ -17,7 +17,9 @@ struct delta_writer {
     enum delta_phase phase;
     int64_t base;                 /* the receiver's revision */
     struct snapshot_writer *rest; /* writes the snapshot without records; NULL when that is done */
-    struct delta_sum sum; /* the checksum, with the delta's revision and compacted revision */
+    /* The checksum of the records. It also holds the revision and the compacted revision of the
+     * state that the delta leads to. */
+    struct delta_sum sum;
     struct delta_walk walk;
     /* consecutive revisions of kept records, not written yet; the count may be 0 */
     struct delta_run run;

@@ -145,8 +145,8 @@ bool kv_is_needed(const struct kv *kv, struct kv_bytes key, uint64_t position, i
     return count < key_index_size(*key_index) && position >= key_index_at(*key_index, count);
 }
 
-/* Lets readers change the pin count, although they have a const store. That is safe, because no
- * answer depends on the count. */
+/* Casts the const away, so that readers can change the pin count. That is safe, because no answer
+ * depends on the count. */
 static uint32_t *pins_of(const struct kv *kv)
 {
     return &((struct kv *)(uintptr_t)kv)->pins;

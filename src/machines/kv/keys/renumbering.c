@@ -11,12 +11,12 @@
 #include "arithmetic.h"
 #include "kv_inside.h"
 
-/* A pass begins when there is an empty slab for each other slab, one for this many records, and
- * keys_per_step more. */
+/* A pass begins when the number of empty slabs reaches this sum: the number of other slabs, plus
+ * the number of records / RECORDS_PER_EMPTY, plus keys_per_step. */
 #define RECORDS_PER_EMPTY 256u
-/* For each record that it has discarded, a compaction renumbers this many. That is more than one, so
- * that the pass overtakes the writes. It renumbers keys_per_step more for each slab that it has
- * emptied. */
+/* A compaction may renumber this many records for each record that it has discarded. The factor is
+ * above 1, so that the pass catches up with new writes. Each slab that the compaction has emptied
+ * allows another keys_per_step records. */
 #define RECORDS_PER_WASTE 2u
 
 void kv_plan_renumbering(struct kv *kv)
@@ -34,8 +34,9 @@ void kv_plan_renumbering(struct kv *kv)
     plan->empty = empty;
 }
 
-/* Searches the next few keys of a slab in a file, and returns true after the last one. A slab is
- * renumbered in one slice, so what those searches need from the disk must be in the cache by then. */
+/* Looks up the next few keys of a slab in a file, only to bring the pages that the lookups read
+ * into the page cache. The renumbering repeats all these lookups in one slice, and should not wait
+ * for the disk. Returns true after the slab's last key. */
 static bool warm_some(struct kv *kv, uint32_t number)
 {
     uint64_t *next = &kv->renumbering.warmed, place;
@@ -53,7 +54,8 @@ static bool warm_some(struct kv *kv, uint32_t number)
     return false;
 }
 
-/* Finds the index's marks of a slab's records, and returns their number. */
+/* Fills `marks` with pointers to the index's entries for a slab's records. Returns how many it has
+ * found. */
 static uint32_t find_marks(struct kv *kv, uint32_t number, uint64_t **marks, uint32_t count_max)
 {
     uint64_t next = (uint64_t)number << 32, place;
@@ -71,8 +73,8 @@ static uint32_t find_marks(struct kv *kv, uint32_t number, uint64_t **marks, uin
     return count;
 }
 
-/* Gives the slab's records their new positions in the index. Returns false, and changes no mark, if
- * the store is corrupt. */
+/* Gives the slab's records their new positions in the index. Returns false, and leaves the index
+ * unchanged, if the store is corrupt. */
 static bool renumber_marks(struct kv *kv, uint32_t number)
 {
     const struct slab *slab = &kv->store.slabs[number];
@@ -108,7 +110,8 @@ void kv_renumber_some(struct kv *kv)
     uint32_t number;
 
     assert(kv->pins == 0 && kv->deletions == NULL && plan->records_left > 0);
-    /* A repair knows its slab by the number. A later compaction continues the pass. */
+    /* Stop while the store is damaged, because a repair refers to its slab by number. A later
+     * compaction continues the pass. */
     if (store->damaged_slabs > 0 || store->rot != NULL) {
         plan->records_left = 0;
         return;

@@ -110,8 +110,8 @@ bool slab_item_find_value(const struct slab_item *item, uint8_t *ret_value);
  * Returns false if the bytes cannot be parsed. */
 bool slab_table_peek(const struct slab_table *table, uint32_t at, struct record *ret_record);
 
-/* Returns true if the entry's offset is out of order, and equals that of another entry. Then
- * slab_table_peek() may show the wrong record. */
+/* Returns true if the table's entry `at` is out of order, and points to the same item as another
+ * entry. Then slab_table_peek() may show the wrong record. */
 bool slab_table_shares_item(const struct slab_table *table, uint32_t at);
 
 /* To begin a table, set `bytes`, set `count` to the number of all its records, and zero the

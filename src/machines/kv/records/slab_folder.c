@@ -177,7 +177,8 @@ void slab_folder_note_flaw(struct slab_folder *folder, struct slab_file *file, i
     file->is_flawed = true;
 }
 
-/* Maps the file, or zeros if it is missing. *ret_flaw is 0, SLAB_MISSING or SLAB_SHORT. */
+/* Maps a file that the checkpoint lists. A missing file is mapped as zeros. *ret_flaw is 0,
+ * SLAB_MISSING or SLAB_SHORT. */
 static int map_listed(const struct slab_disk *disk, struct slab_job *found, int *ret_flaw)
 {
     int opened = -1, error = disk->open(disk->context, found->number, false, &opened);

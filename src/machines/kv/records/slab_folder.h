@@ -124,8 +124,9 @@ struct slab_folder {
     /* The total size of the files that a store needs, but that are missing on the disk. */
     uint64_t missing_bytes;
     bool is_given_up; /* The owner sets this to have slab_folder_release() delete all files. */
-    /* The owner sets is_tight and rewrite_bytes_max. is_tight means that the disk is short of
-     * space, so even a little waste is worth a checkpoint or a rewrite. */
+    /* The code that watches the free disk space sets is_tight and rewrite_bytes_max. is_tight means
+     * that the disk is short of space, so even a little waste is worth a checkpoint or a
+     * rewrite. */
     bool is_tight;
     uint64_t rewrite_bytes_max; /* The disk has room to rewrite this many bytes of slab files. */
     /* the running jobs that punch holes and remove files, or NULL */
@@ -166,8 +167,8 @@ void slab_folder_on_durable(struct slab_folder *folder);
 /* Returns true if a checkpoint would free much space, or shorten the member's next start. */
 bool slab_folder_wants_list(const struct slab_folder *folder);
 
-/* Returns how many bytes a second writers may add, so that the folder does not outgrow its data.
- * UINT64_MAX means no limit. memory_bytes is the size of the slabs in memory. */
+/* Returns a limit on writes, in bytes per second, that keeps the files from growing far beyond
+ * their live data. UINT64_MAX means no limit. memory_bytes is the size of the slabs in memory. */
 uint64_t slab_folder_write_rate(const struct slab_folder *folder, uint64_t memory_bytes);
 
 /* Returns true while kv_tidy() should be called every few milliseconds. */
@@ -222,7 +223,7 @@ struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number,
  * values. */
 bool slab_file_wants_holes(const struct slab_folder *folder, const struct slab_file *file);
 
-/* Returns the file after this one, or the first. Returns NULL after the last. */
+/* Returns the file after `file`, or the first one if `file` is NULL. Returns NULL at the end. */
 struct slab_file *slab_folder_next(const struct slab_folder *folder, const struct slab_file *file);
 
 /* Notes that a new list of slab files is being written, and returns its number. */

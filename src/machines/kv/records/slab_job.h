@@ -18,7 +18,7 @@ enum slab_job_kind {
     SLAB_JOB_WARM,      /* reads the sources' tables into the page cache */
     /* Frees the space between live values. The sources must be all slabs of the file. */
     SLAB_JOB_PUNCH,
-    SLAB_JOB_REMOVE, /* unmaps a file, and deletes it unless the number is 0 */
+    SLAB_JOB_REMOVE, /* unmaps a file, and deletes it unless slab_job.number is 0 */
     SLAB_JOB_SWEEP   /* deletes the files of earlier processes, except `kept` */
 };
 

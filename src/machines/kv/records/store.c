@@ -318,7 +318,8 @@ static bool is_vacant(const struct store *store, uint32_t number)
     return number >= store->vacant_first && number < store->vacant_end;
 }
 
-/* A vacant entry counts as beginning where the next slab does, which keeps the table sorted. */
+/* Returns a slab's first revision. For a vacant entry (store_renumber.c), it returns that of the
+ * next slab, so that the results stay sorted by slab number. */
 static int64_t first_revision_at(const struct store *store, uint32_t number)
 {
     return store->slabs[is_vacant(store, number) ? store->vacant_end : number].first_revision;

@@ -30,7 +30,8 @@
 #include "slab_folder.h"
 
 #define STORE_POSITION_BITS 61u
-#define STORE_NO_SLAB UINT32_MAX /* A job has this number for a slab that has lost its entry. */
+/* This replaces a slab's number in a running job, if renumbering removes that slab's entry. */
+#define STORE_NO_SLAB UINT32_MAX
 
 /* The largest size of a slab, unless it has a single record that is larger. */
 #define STORE_SLAB_BYTES_MAX (UINT32_C(1) << 20)
@@ -157,14 +158,15 @@ void store_close_gap(struct store *store, uint32_t number);
 /* Returns the number of empty slabs before the newest one. */
 uint32_t store_count_empty(const struct store *store);
 
-/* Returns the slab that is next to get a lower number, which is store->vacant_first. Unless entries
- * are vacant already, store_count_empty() must not be 0. store_renumber() then gives it that number.
- * The caller changes the positions in the index. */
+/* store_next_to_renumber() returns the present number of the next slab to be renumbered. It
+ * requires that entries are vacant already, or that store_count_empty() is not 0. store_renumber()
+ * then moves that slab to the entry store->vacant_first. The caller updates the positions in the
+ * index. */
 uint32_t store_next_to_renumber(struct store *store);
 void store_renumber(struct store *store);
 
-/* `bound` divides the slabs into those before it and the rest. Returns the number that divides them
- * alike after the next store_renumber(). */
+/* `bound` is a slab number that serves as a boundary, such as store->gap_end. Returns the value
+ * that it needs after the next store_renumber(), so that the same slabs lie before it. */
 uint32_t store_renumbered_bound(const struct store *store, uint32_t bound);
 
 /* ---- slabs and records ---- */

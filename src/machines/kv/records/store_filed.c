@@ -158,8 +158,8 @@ static void set_read_error(struct slab_folder *folder, struct filed_slab *filed,
     folder->unread_slabs += filed->read_error != 0;
 }
 
-/* A slab that is already damaged may also get a read error. When the disk can read the slab again,
- * the earlier damage must still be recorded. */
+/* A new fault does not replace a worse kind of damage. A damaged slab may also get a read error,
+ * and its earlier damage must still be on record when the disk can read the slab again. */
 void store_note_fault(const struct store *store, const struct slab *slab, enum slab_damage damage,
                       int read_error)
 {

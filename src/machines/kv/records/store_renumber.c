@@ -52,7 +52,8 @@ uint32_t store_renumbered_bound(const struct store *store, uint32_t bound)
     return store->vacant_end + 1 == store->slab_count ? store->vacant_first + 1 : bound;
 }
 
-/* A worker never reads the numbers of its sources, so they may change while it runs. */
+/* Updates the slab numbers in a job. That is safe while the job runs, because the worker thread
+ * never reads these numbers. */
 static void renumber_sources(const struct store *store, struct slab_job *job)
 {
     for (size_t i = 0; job != NULL && i < job->source_count; i++) {

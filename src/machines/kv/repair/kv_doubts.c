@@ -30,8 +30,8 @@ static bool doubts_have_revision(const struct kv_doubts *doubts, int64_t revisio
 }
 
 /* Returns true if the lease may exist only because the loss of a record has revived it, or because
- * a gap hides its end. A put with that lease may then succeed in the replay, although it failed
- * originally. */
+ * the command that ended it is missing from the journal. A put with that lease may then succeed in
+ * the replay, although it failed originally. */
 static bool doubts_have_lease(const struct kv_doubts *doubts, const struct kv *kv, int64_t id)
 {
     struct kv_lease lease;
@@ -103,8 +103,9 @@ static bool op_uses_lease(const struct command *op)
     return false;
 }
 
-/* Returns true if something that is lost may have refused the command. That can be an alarm, a
- * change of rights, or a key of a lease that the caller was not allowed to write. */
+/* Returns true if the command may originally have been refused, for a reason that is now lost. The
+ * reason can be an alarm, a change of rights, or a key of a lease that the caller was not allowed
+ * to write. */
 static bool may_have_been_refused(const struct kv_doubts *doubts, const struct kv *kv,
                                   const struct command *command)
 {

@@ -29,7 +29,7 @@
 #include "kv.h"
 #include "lease_keys.h"
 
-/* The owner sets `name` and `context`, and zeroes the rest. */
+/* The caller sets `name` and `context`, and zeroes the rest. */
 struct kv_doubts {
     /* This is called once for each key that may be wrong. range_end is empty, except for the
      * deletion of a range. */
@@ -46,13 +46,14 @@ struct kv_doubts {
     int64_t sure_revision;
 };
 
-/* These note a loss that may affect any key: that of records whose keys are unknown, and that of
- * the next commands of the journal. */
+/* Both functions note a loss that may affect any key. kv_doubts_note_loss() is for lost records
+ * whose keys are unknown. kv_doubts_note_gap() is for a gap in the journal, where the next commands
+ * are missing. */
 void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv);
 void kv_doubts_note_gap(struct kv_doubts *doubts, const struct kv *kv);
 
-/* Notes that a gap may hide an alarm or a change of rights, which may have refused any later write.
- * Call kv_doubts_note_gap() first. */
+/* Notes that the commands missing from the journal may have raised an alarm or changed rights. So
+ * any later write may originally have been refused. Call kv_doubts_note_gap() first. */
 void kv_doubts_note_lost_refusals(struct kv_doubts *doubts);
 
 /* Works like kv_apply() on a complete store, and also reports the keys that the command may make

@@ -20,7 +20,8 @@
 #define PLACES_PER_CACHE_LINE 4u
 
 struct place {
-    uint64_t tag; /* This is the key's hash with the two flags, or 0 in a free place. */
+    /* The key's hash with the flags TAG_IS_OPEN and TAG_IS_USED, or 0 in a free place. */
+    uint64_t tag;
     uint64_t state;
 };
 

@@ -191,8 +191,8 @@ bool kv_build_bulk_change(struct kv *kv, const struct kv_change *change)
     return true;
 }
 
-/* Returns true if the record can follow the previous one of its key. `before` is numbers_of() that
- * previous record, or 0 if there is none. */
+/* Returns true if the record can follow the previous one of its key. `before` is the result of
+ * numbers_of() for that previous record, or 0 if there is none. */
 static bool may_follow(int64_t before, const struct merged_record *record)
 {
     if (record->tombstone)

@@ -27,8 +27,8 @@ enum kv_error kv_build_auth(struct kv *kv, const struct command_auth *change, ui
 bool kv_build_alarm(struct kv *kv, const struct kv_alarm *alarm);
 bool kv_build_lease(struct kv *kv, int64_t id, int64_t seconds);
 
-/* Sets the time that a lease has left. Does nothing if the lease is missing, or was granted for
- * less. */
+/* Sets the time that a lease has left. Does nothing if the lease is missing, or if `seconds`
+ * exceeds its granted TTL. */
 void kv_build_remaining(struct kv *kv, int64_t id, int64_t seconds);
 
 /* Adds a change. Returns NULL, or the reason why it cannot follow the earlier ones. */

@@ -18,7 +18,7 @@
 #define SNAPSHOT_NUMBER_MAX ((int64_t)1 << 62)
 
 enum snapshot_kind {
-    SNAPSHOT_AUTH = 0, /* kinds come in the order of their numbers, and the end has 5 */
+    SNAPSHOT_AUTH = 0, /* Chunks appear in a snapshot in the order of these kinds. */
     SNAPSHOT_MEMBERS,
     SNAPSHOT_ALARMS,
     SNAPSHOT_LEASES,

@@ -4,7 +4,7 @@
 
 #include "index_leaf.h"
 
-/* Sets *at to the place where the name is, or would be. */
+/* Returns true if the table has the name. Sets *at to the index where it is, or would be. */
 static bool name_table_seek(const struct name_table *table, struct kv_bytes name, size_t *at)
 {
     size_t low = 0, high = table->count;

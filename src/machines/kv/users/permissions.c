@@ -99,7 +99,7 @@ static int permission_compare(const struct auth_permission *a, const struct auth
     return order != 0 ? order : key_compare(a->range_end, b->range_end);
 }
 
-/* Sets *at to the place where the permission is, or would be. */
+/* Returns true if the permission exists. Sets *at to the index where it is, or would be. */
 static bool permissions_seek(const struct permissions *permissions,
                              const struct auth_permission *wanted, size_t *at)
 {
@@ -172,8 +172,8 @@ static void intervals_release(struct key_intervals *intervals, struct allocator 
     *intervals = (struct key_intervals){0};
 }
 
-/* Halves the capacity of the array. The limits on permissions count only those that exist, so
- * they bound the memory only if revoked ones give theirs back. */
+/* Halves the capacity of the array. The limits on permissions count only those that exist, so they
+ * bound the memory only if the space of revoked permissions is freed. */
 static void permissions_shrink(struct permissions *permissions, struct allocator *allocator)
 {
     size_t bytes = permissions->capacity * sizeof(permissions->all[0]);
