@@ -18,8 +18,8 @@ int log_subscription_open(struct log_subscriptions *subscriptions, struct log_bo
                           struct decree_log_subscription **ret_subscription);
 void log_subscription_close(struct decree_log_subscription *subscription);
 
-/* Ends and frees all subscriptions, and refuses new ones. Completions still run afterwards, and may
- * ask for one. */
+/* Ends and frees all subscriptions, and refuses new ones. The refusal is needed because the node's
+ * completions still run afterwards, and may try to subscribe. */
 void log_subscriptions_close(struct log_subscriptions *subscriptions, struct log_board *board);
 
 #endif

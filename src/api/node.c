@@ -609,7 +609,8 @@ void decree_node_close(struct decree_node *node)
 void node_close_with(struct decree_node *node, void (*on_closing)(void *context), void *context)
 {
     assert(node->group == NULL);
-    /* The lock passes these fields to the loop thread, which takes it in node_watch_stop(). */
+    /* The loop thread takes this lock in node_watch_stop() before it reads the two fields, so it
+     * sees their new values. */
     uv_mutex_lock(&node->watch.lock);
     node->on_closing = on_closing;
     node->closing_context = context;

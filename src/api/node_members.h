@@ -72,10 +72,8 @@ int node_members_init(struct node_members *members, const struct decree_node_opt
                       struct host_options *host_options);
 void node_members_release(struct node_members *members);
 
-/*
- * The loop thread calls these after host_open(), after each turn, and before host_close(). The loop
- * must already have an async handle.
- */
+/* The loop thread calls the first function after host_open(), the second after each turn, and the
+ * third before host_close(). The loop must already have an async handle. */
 void node_members_start(struct node_members *members, uv_loop_t *loop, struct host *host);
 void node_members_turn(struct node_members *members);
 void node_members_stop(struct node_members *members);

@@ -33,7 +33,7 @@ void node_orders_release(struct node_orders *orders);
 int node_orders_add(struct node_orders *orders, uint32_t version, uint64_t timeout_ms,
                     decree_machine_done *done, void *argument);
 
-/* The loop thread calls these after each turn, and before host_close(). */
+/* The loop thread calls the first function after each turn, and the second before host_close(). */
 void node_orders_turn(struct node_orders *orders, struct host *host);
 void node_orders_stop(struct node_orders *orders);
 

@@ -24,8 +24,9 @@
 /* A single uv_cond_timedwait() lasts at most this long. libuv adds the present time to the
  * timeout, and the sum must not overflow. */
 #define WAIT_NS_MAX (3600000 * MS_NS)
-/* The loop ends a hand-over in its first turn after the timeout, and refuses another one until
- * then. So the caller waits for that turn, but at most this long, because the loop may be held up. */
+/* The caller of a hand-over waits up to this long beyond its timeout. The loop ends the hand-over
+ * only in its next turn, and would refuse a new one until then. The extra wait has a limit because
+ * the loop may be blocked. */
 #define HAND_OVER_GRACE_MS 1000u
 
 struct waiter {
@@ -78,8 +79,8 @@ static void waiter_free(struct waiter *waiter)
     free(waiter);
 }
 
-/* Completes a waiter, and wakes its thread. `takes` says that the caller wants the result, even if
- * the request has failed. */
+/* Completes a waiter, and wakes its thread. If `takes` is set, the result is passed to the waiter's
+ * take(), even if the request has failed. */
 static void waiter_finish(struct waiter *waiter, int error, bool takes, void *result)
 {
     struct node_waits *waits = &waiter->members->waits;

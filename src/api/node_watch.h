@@ -50,7 +50,8 @@ struct node_watch {
 int node_watch_init(struct node_watch *watch, struct decree_node *node);
 void node_watch_release(struct node_watch *watch);
 
-/* The loop thread calls these after host_open(), after each turn, and before host_close(). */
+/* The loop thread calls the first function after host_open(), the second after each turn, and the
+ * third before host_close(). */
 void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *host,
                       const struct host_options *options, const struct decree_node_extras *extras);
 void node_watch_turn(struct node_watch *watch);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* checksum_avx2.h -- the long loops of checksum.h, compiled for processors with AVX2.
  *
- * They give the same sums, and are two to three times as fast. Only checksum.c calls them, after it
- * has asked the processor. They exist only with gcc, whose pragma needs no option in a user's build.
+ * They give the same checksums, and are two to three times as fast. Only checksum.c calls them,
+ * after checking that the processor has AVX2. They exist only with gcc, where a pragma enables
+ * AVX2, so that a user's build needs no compiler option.
  */
 #ifndef DECREE_BASE_CHECKSUM_AVX2_H
 #define DECREE_BASE_CHECKSUM_AVX2_H

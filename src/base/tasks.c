@@ -63,8 +63,9 @@ static bool tasks_accept(const struct tasks *tasks, struct task *task)
     return false;
 }
 
-/* Inserts a task into a list, and wakes the owner if needed. Except among the timed tasks, only
- * the first task of a list can change the time of the next turn. */
+/* Inserts a task into a list, and wakes the queue's owner if the next turn may now be due earlier.
+ * That is so if the task is first in its list, or is a timed task whose latest_ms is before that of
+ * the first. */
 static void tasks_insert(struct tasks *tasks, const struct list_link *list,
                          struct list_link *before, struct task *task)
 {

@@ -60,7 +60,8 @@ struct fair_queue {
     struct list_link round; /* the clients that have waiting tickets */
     struct list_link idle;  /* the connections without an open ticket, oldest first */
     int64_t quantum;        /* the credit that a share gets in each round */
-    uint64_t moved_ms;      /* The owner notes here when it last served a waiting ticket. */
+    /* When a waiting ticket was last served. The code that serves the queue sets this. */
+    uint64_t moved_ms;
     struct fair_share *buckets[FAIR_BUCKETS];
 };
 

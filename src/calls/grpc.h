@@ -49,7 +49,8 @@ struct grpc_turn {
     struct fair_ticket ticket;
     /* The function that continues the call. The service casts it to this type, and back. */
     void (*then)(void);
-    /* When the call's write was proposed. It is set only if is_heavy is set (write_shares.h). */
+    /* When the call's write was proposed. It is set only with is_heavy, which says that the call's
+     * connection writes so much that it is throttled (write_shares.h). */
     uint64_t began_ns;
     bool is_heavy;
 };

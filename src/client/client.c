@@ -186,7 +186,8 @@ static void on_time(uv_timer_t *timer)
     struct client *client = timer->data;
 
     client->time_is_up = true;
-    /* libuv before 1.45 also runs timers before it polls, and would then block without a limit. */
+    /* Stop the loop explicitly. libuv before 1.45 may run this timer just before it polls, and that
+     * poll would then block without a timeout. */
     uv_stop(timer->loop);
 }
 
@@ -455,7 +456,8 @@ static bool may_try_next(const struct client_method *method, const struct grpc_c
     case GRPC_FAILED_PRECONDITION:
         return strcmp(call->reply.text, LEARNER) == 0;
     case GRPC_RESOURCE_EXHAUSTED:
-        /* The error's text does not tell one member's disk from the quota of the cluster. */
+        /* Another server can help if only this member's disk is full. The error's text is the same
+         * as for the cluster's quota, so look at the hint. */
         return strstr(call->reply.hint, FULL_DISK_HINT) != NULL;
     case GRPC_OK:
     case GRPC_CANCELLED:

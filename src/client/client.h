@@ -59,11 +59,9 @@ struct client_options {       /* A field that is 0 gets its default. */
     uint64_t request_bytes_max, answer_bytes_max;
 };
 
-/*
- * Makes a client, but opens no connection yet. The errors are INVALID, and NOMEM for a lack of
- * memory or descriptors, with a static sentence in ret_reason. The process must ignore SIGPIPE,
- * because a server may close a connection during a write.
- */
+/* Makes a client, but opens no connection yet. It fails with INVALID, or with NOMEM for a lack of
+ * memory or descriptors, and then sets *ret_reason to a static error text. The process must ignore
+ * SIGPIPE, because a server may close a connection during a write. */
 int client_new(struct client **ret_client, const struct client_options *options,
                const char **ret_reason);
 

@@ -73,7 +73,7 @@ static void command_print_error(const char *format, va_list arguments)
 
     va_copy(again, arguments);
     size = vsnprintf(line, sizeof(line), format, arguments);
-    /* Without memory, a long text is cut. */
+    /* If malloc() fails, the truncated text in `line` is printed instead. */
     whole = size >= (int)sizeof(line) ? malloc((size_t)size + 1) : NULL;
     if (whole != NULL)
         (void)vsnprintf(whole, (size_t)size + 1, format, again);

@@ -4,7 +4,7 @@
 #define DECREE_CMD_EXIT_STATUS_H
 
 #define EXIT_OK 0
-#define EXIT_FAILED 1       /* the request failed, and the sentence on stderr says why */
+#define EXIT_FAILED 1       /* the request failed, and the message on stderr says why */
 #define EXIT_USAGE 64       /* the command line is invalid */
 #define EXIT_UNAVAILABLE 69 /* no server could be reached, or none answered in time */
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* power_disk.c -- a storage in memory that simulates power cuts; see power_disk.h. The numbers in
- * texts are those of the rules in decree/storage.h. */
+/* power_disk.c -- a storage in memory that simulates power cuts; see power_disk.h. Its error texts
+ * cite the rules of decree/storage.h by number. */
 #include "power_disk.h"
 
 #include <errno.h>

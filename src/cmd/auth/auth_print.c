@@ -76,7 +76,8 @@ void auth_print_range(ProtobufCBinaryData key, ProtobufCBinaryData end)
 {
     if (end.len > 0)
         putchar('[');
-    if (end.len == 0 || !is_zero_byte(key)) /* the range of all keys begins with a zero byte */
+    /* The range of all keys begins with a zero byte, which is not printed. */
+    if (end.len == 0 || !is_zero_byte(key))
         auth_print_escaped(stdout, key.data, key.len);
     if (is_zero_byte(end)) {
         printf(", <open ended>");

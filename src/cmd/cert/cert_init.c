@@ -196,8 +196,8 @@ static int init_issue(struct cert_store *store, const char *name, const char *ho
     return error;
 }
 
-/* Deletes the CAs and the holders' folders after a failure. That cannot delete older files:
- * init_open() found none of these, and the store has been locked since. */
+/* Deletes the CAs and the folders of the members and the client after a failure. This run has made
+ * all of them: none existed at init_open(), and the store has been locked since. */
 static void init_undo(struct cert_store *store, const struct cluster_spec *cluster)
 {
     size_t used = strlen(store->error_text);

@@ -496,7 +496,8 @@ int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTE
     byte_buffer_release(&bytes);
     if (error != 0)
         return error;
-    /* Cancel any rewrite of slab files that is under way, because the list does not need it. */
+    /* Cancel any rewrite of slab files that is under way, because the list of files that was just
+     * written does not need its result. */
     slab_files_cancel(file->store.store.files);
     file->store.store.folder.disk.report = file->report;
     file->is_whole = true;

@@ -8,9 +8,10 @@
  * The base consists of slab files, and of the file base.snapshot, which lists them (base_image.h). The values go to
  * slab files while the store is built, so they are written only once.
  *
- * The list is named base.snapshot.part until the base is complete. That file is created before any slab file. After a
- * failure, the slab files are deleted, but base.snapshot.part stays, so that no member mistakes the folder for a new
- * one. Errors, with a sentence: IO, NOMEM.
+ * The list is named base.snapshot.part until the base is complete. That file is created before any
+ * slab file. After a failure, the slab files are deleted, but base.snapshot.part stays, so that no
+ * member mistakes the folder for a new one. The functions fail with IO or NOMEM, and write the
+ * reason to the buffer `sentence` that base_file_open() was given.
  */
 #ifndef DECREE_CMD_BASE_FILE_H
 #define DECREE_CMD_BASE_FILE_H

@@ -7,7 +7,8 @@
  *     member/wal/SEQUENCE-INDEX.wal  the log (etcd_wal.h), unless --wal-dir names another folder
  *     member/wal/N.tmp               the next file of the log. Its presence proves a crash; its absence proves nothing
  *
- * Numbers in names have 16 hexadecimal digits. All errors have a sentence of SENTENCE_BYTES.
+ * Numbers in names have 16 hexadecimal digits. An error's text goes to `sentence`, a buffer of
+ * SENTENCE_BYTES.
  */
 #ifndef DECREE_CMD_ETCD_FOLDER_H
 #define DECREE_CMD_ETCD_FOLDER_H

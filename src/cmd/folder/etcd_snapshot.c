@@ -95,8 +95,8 @@ static bool sum_follows_pages(struct etcd_file *file, const struct bolt *bolt)
 /* Looks for the SHA-256 after the database, and sets has_sum and sum_at. The database's size is
  * a multiple of SECTOR_BYTES, and the SHA-256 follows directly.
  *
- * A download or a copy may have appended more bytes, such as a line end or padding, so the
- * search tolerates these. It does not when a member takes over etcd's own database, because that
+ * A download or a copy may have appended more bytes, such as a line end or padding, so extra bytes
+ * are tolerated. The exception is etcd's own database when a member takes it over, because that
  * file was never copied.
  */
 static int sum_find(struct etcd_snapshot *snapshot, const struct bolt *bolt)

@@ -29,8 +29,9 @@ struct etcd_snapshot {
     struct etcd_file file;
 };
 
-/* Fills a new store, or only checks the file if kv is NULL. Errors, with a sentence of
- * SENTENCE_BYTES: IO, NOMEM, INVALID (not a database of etcd), VERSION, CORRUPT, TOO_LARGE. */
+/* Fills a new store, or only checks the file if kv is NULL. An error's text goes to `sentence`, a
+ * buffer of SENTENCE_BYTES. Errors: IO, NOMEM, INVALID (not a database of etcd), VERSION, CORRUPT,
+ * TOO_LARGE. */
 int etcd_snapshot_read(struct etcd_snapshot *snapshot, struct kv *kv, char *sentence);
 
 #endif

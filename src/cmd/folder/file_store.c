@@ -12,8 +12,8 @@
 #include "etcd_snapshot.h"
 #include "given_snapshot.h"
 
-/* Returns true for the folders of devices and descriptors. They seem writable, but files in /dev
- * take memory, and the others take no files. */
+/* Returns true for /dev and for the folders that list file descriptors. They seem writable, but a
+ * file in /dev uses memory, and no file can be created in the others. */
 static bool folder_is_special(const char *folder)
 {
     return strcmp(folder, "/dev") == 0 || strcmp(folder, "/dev/fd") == 0 ||

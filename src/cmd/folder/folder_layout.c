@@ -347,8 +347,9 @@ static int lock_journal(struct folder_layout *layout, char *sentence)
                                        strerror(-result));
 }
 
-/* Locks a nested folder without data until the process ends. A member may wait there for its peers
- * before the journal takes its own lock, and a second start must not unmark the folder then. */
+/* Locks a folder that has the nested layout and no data yet, until the process ends. A member may
+ * wait for its peers before the journal takes its own lock. This lock keeps a second process from
+ * deleting the placeholders meanwhile, in folder_layout_unmark(). */
 static int lock_new_home(struct folder_layout *layout, char *sentence)
 {
     int folder, result;

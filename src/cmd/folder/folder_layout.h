@@ -56,23 +56,25 @@ struct folder_layout {
 void folder_layout_find(struct folder_layout *layout, const char *given, const char *wal_dir,
                         bool nests);
 
-/* Checks whether a member can start in the folder. A folder that does not exist is fine. Errors,
- * with a sentence of SENTENCE_BYTES: as start_check_place(). */
+/* Checks whether a member can start in the folder. A folder that does not exist is fine. The errors
+ * are those of start_check_place(). An error's text goes to `sentence`, a buffer of
+ * SENTENCE_BYTES. */
 int folder_layout_check(const struct folder_layout *layout, char *sentence);
 
 /* Makes the empty member/wal and the placeholder member/snap/db, which start scripts for etcd
- * expect. Errors, with a sentence: IO. */
+ * expect. On failure, it returns IO and writes the reason to `sentence`. */
 int folder_layout_mark(struct folder_layout *layout, char *sentence);
 
 /* Undoes folder_layout_mark() if the folder has no data, as after a start that has failed. */
 void folder_layout_unmark(const struct folder_layout *layout);
 
 /* Sets *ret_fs to the file system that the journal must use, or to NULL for the usual one. That
- * file system is valid as long as `layout` is. Errors, with a sentence: IO, LOCKED, IDENTITY. */
+ * file system is valid as long as `layout` is. It fails with IO, LOCKED or IDENTITY, and writes the
+ * reason to `sentence`. */
 int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence);
 
-/* Writes the journal's path to the file "journal-dir" in `home`, unless the file has it already.
- * Errors, with a sentence: those of directory_replace(). */
+/* Writes the journal's path to the file "journal-dir" in `home`, unless the file has it already. It
+ * fails as directory_replace() does, and writes the reason to `sentence`. */
 int folder_record_journal(const char *home, const char *journal, char *sentence);
 
 /* Returns true if the journal is in another folder than the member's other files (--wal-dir). */

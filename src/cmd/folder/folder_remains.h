@@ -41,9 +41,9 @@ struct folder_remains { /* The struct is all zero at first, and must not be move
     struct disk_journal *journal; /* it holds the folder's lock */
 };
 
-/* Reads the saved store and the votes, and locks the folder. Errors, with a sentence of
- * SENTENCE_BYTES: INVALID (no member has had the folder), LOCKED, VERSION, IO, NOMEM. Release the
- * remains after an error too. */
+/* Reads the saved store and the votes, and locks the folder. An error's text goes to `sentence`, a
+ * buffer of SENTENCE_BYTES. Errors: INVALID (no member has had the folder), LOCKED, VERSION, IO,
+ * NOMEM. Release the remains after an error too. */
 int folder_remains_read(struct folder_remains *remains, const struct folder_layout *layout,
                         char *sentence);
 

@@ -98,8 +98,9 @@ static int explain_file_error(const struct folder_salvage *work, int error, char
         work->layout.home, strerror(error > 0 ? error : EIO));
 }
 
-/* With lacks_refusals, an alarm or a change of rights may be lost, which puts all later writes in
- * doubt. */
+/* Begins to track which keys may be wrong after a loss. lacks_refusals says that an alarm or a
+ * change of rights may be lost. Any later write may then have been refused originally, so all of
+ * them count as doubtful. */
 static void begin_doubts(struct kv_backend *backend, bool lacks_refusals)
 {
     if (backend->losses.stores == NULL)

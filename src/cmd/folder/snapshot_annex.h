@@ -2,8 +2,8 @@
 /* snapshot_annex.h -- lets commands read decree's own data in a snapshot of etcd's format, such as
  * registers and the ordered log.
  *
- * They are in additional buckets of the database (etcd/files/annex.h). Errors come with a sentence
- * of SENTENCE_BYTES.
+ * They are in additional buckets of the database (etcd/files/annex.h). An error's text goes to
+ * `sentence`, a buffer of SENTENCE_BYTES.
  */
 #ifndef DECREE_CMD_SNAPSHOT_ANNEX_H
 #define DECREE_CMD_SNAPSHOT_ANNEX_H

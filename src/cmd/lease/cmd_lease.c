@@ -264,7 +264,8 @@ static int on_renewal(const struct lease_arguments *arguments,
     return *ret_ms == 0 ? tell_gone(arguments) : status;
 }
 
-/* A silent server must leave time to ask another one. ttl_ms is 0 until the first renewal. */
+/* Returns the timeout of one renewal. With several servers it is at most a third of the TTL, which
+ * leaves time to ask another server if one is silent. ttl_ms is 0 until the first renewal. */
 static uint64_t renewal_timeout_ms(const struct client *client, uint64_t ttl_ms)
 {
     bool is_short = ttl_ms > 0 && ttl_ms / 3 < RENEWAL_MS_MAX;

@@ -118,7 +118,8 @@ static int lock_run(const struct lock_arguments *arguments, struct lock_session 
     while (waitpid(pid, &outcome, 0) < 0)
         if (errno != EINTR)
             return EXIT_FAILED;
-    /* A program may end with 0 after the SIGTERM, although its work is not done. */
+    /* If the lock was lost, the program got SIGTERM. It may then exit with 0 although its work is
+     * not done, so report a failure. */
     if (outcome == 0 && atomic_load(&session->is_lost))
         return EXIT_FAILED;
     return WIFEXITED(outcome) ? WEXITSTATUS(outcome)

@@ -68,8 +68,8 @@ static void list_alarms(struct health *health, const Etcdserverpb__AlarmResponse
     }
 }
 
-/* Tests the quorum without reading a key. As in etcdctl, the user needs no right to KEY. But a
- * denied read does not prove that there is a quorum, so this call is made instead. */
+/* Tests for a quorum after the read of KEY was denied. As in etcdctl, a denied read does not make
+ * the endpoint unhealthy, but it does not prove that there is a quorum either. */
 static enum grpc_status probe_without_key(struct client *client)
 {
     Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
@@ -101,9 +101,9 @@ static enum grpc_status probe(struct client *client, struct health *ret_health)
     return GRPC_OK;
 }
 
-/* Notes the reason if the server's /health fails. Reads also succeed while the member has no room
- * for writes, or while no write is decided. Any other answer counts for nothing, because a proxy
- * may pass only gRPC. */
+/* Asks the server's /health, because a read succeeds even if the member has no room for writes, or
+ * no write gets decided. Only the status 503 with a reason sets health->error. Other failures are
+ * ignored, because a proxy may pass only gRPC. */
 static void ask_own_verdict(const struct client *client, uint64_t timeout_ms, struct health *health)
 {
     struct http_answer answer;
@@ -129,7 +129,8 @@ static int endpoint_health_ask(void *context, struct client *client, const char 
     assert(healths->count <= ENDPOINTS_MAX);
     *health = (struct health){.endpoint = endpoint, .native = healths->native};
     code = probe(client, health);
-    /* Charts restart a member whose `etcdctl endpoint health` fails, and a restart frees no room. */
+    /* Skip /health under the name etcdctl. Helm charts restart a member whose `etcdctl endpoint
+     * health` fails, and a restart does not help a member that is full. */
     if (code == GRPC_OK && health->error[0] == '\0' && !etcdctl_is_name())
         ask_own_verdict(client, healths->timeout_ms, health);
     if (code != GRPC_OK)

@@ -19,9 +19,9 @@ struct snapshot_origin {
     bool is_damaged;
 };
 
-/* Reads a whole snapshot, as `decree snapshot status` does. If it is damaged or cannot be read, this
- * sets is_damaged and writes a sentence. The other fields are then still filled if only its SHA-256
- * is wrong, because such a file can be restored. */
+/* Reads a whole snapshot, as `decree snapshot status` does. If it is damaged or cannot be read,
+ * this sets is_damaged and writes the reason to `sentence`. A file of etcd's format whose only
+ * fault is a wrong SHA-256 can still be restored, so the other fields are filled for it too. */
 struct snapshot_origin snapshot_read_origin(const char *path, char *sentence);
 
 #endif

@@ -159,9 +159,10 @@ static enum client_snapshot_form form_of(const struct save_arguments *arguments)
     return arguments->pattern != NULL ? CLIENT_SNAPSHOT_NAMED : CLIENT_SNAPSHOT_ETCD;
 }
 
-/* Waits until the server has all acknowledged writes, and notes if no quorum confirms that in time.
- * The snapshot itself needs no quorum, so it would not show that the server is behind. Only a
- * refused login is a failure, because the snapshot would repeat it. */
+/* Waits until the server has all acknowledged writes, and sets is_unconfirmed if no quorum confirms
+ * that in time. The snapshot itself needs no quorum, so it would not show that the server is
+ * behind. Of the server's errors, only a refused login fails the command, because the snapshot's
+ * call would be refused too. */
 static int await_latest_writes(struct saving *saving, const struct client *client,
                                uint64_t silence_ms)
 {

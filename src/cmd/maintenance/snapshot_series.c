@@ -50,7 +50,8 @@ struct series {
     uint64_t deleted_count, deleted_bytes;
     /* The number of files that stay, and that a warning has named. */
     uint64_t spared_count;
-    /* An undamaged snapshot of this cluster stays, because too few newer ones exist. */
+    /* This is set if an undamaged snapshot of this cluster was kept, because too few newer ones
+     * exist. */
     bool has_own_left;
 };
 
@@ -135,7 +136,7 @@ static int series_visit(struct series *series, const char *name)
         reason = KEPT_REASON;
     else
         return series_add(series, &file);
-    /* Warn of such a file only if the disk is full, and removing the file would free room. */
+    /* The file stays. Warn about it only if the disk is full, and the file takes up room. */
     return series->is_saved || file.bytes == 0 ? EXIT_OK : series_spare(series, name, reason);
 }
 

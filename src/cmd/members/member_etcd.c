@@ -279,8 +279,9 @@ static int member_choose(const Decree__V1__MembersReport *report, const char *te
     return EXIT_OK;
 }
 
-/* Fetches the report in which `text` is looked up. An id always means the same member, so any report
- * that has it will do. All else may be a name, even "db1", and needs a linearizable read. */
+/* Fetches a report on the members, for looking up `text`. An id always means the same member, so
+ * even a stale report will do if it has that id. Any other text may be a name, and needs a
+ * linearizable read. That includes a text such as "db1", which also parses as a hexadecimal id. */
 static enum grpc_status member_fetch_report(struct client *client, const char *text,
                                             Decree__V1__MembersReport **ret_report)
 {

@@ -47,8 +47,8 @@ static const Decree__V1__MemberReport *plan_find_staying(const Decree__V1__Membe
     return NULL;
 }
 
-/* Warns if the entry asks for https, but its member stays and lacks it. A plan never changes the
- * address of such a member. `member` may be NULL. */
+/* Warns if the entry asks for https, but the existing member's address lacks it. A change of
+ * members never alters the address of a member that stays. `member` may be NULL. */
 static void plan_warn_of_scheme(const Decree__V1__MemberReport *member,
                                 const struct cluster_member *entry)
 {

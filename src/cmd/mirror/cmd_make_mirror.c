@@ -230,7 +230,8 @@ static bool mirror_copy(struct mirror *mirror)
 
         if ((code == GRPC_RESOURCE_EXHAUSTED || code == GRPC_DEADLINE_EXCEEDED) &&
             request.limit > PAGE_KEYS_FIRST) {
-            request.limit = PAGE_KEYS_FIRST; /* large values may follow small ones */
+            /* Retry with fewer keys: this page's values may be larger than the last page's. */
+            request.limit = PAGE_KEYS_FIRST;
             continue;
         }
         has_more = mirror_check(mirror, mirror->source, code) && mirror_copy_page(mirror, page) &&

@@ -34,7 +34,7 @@ static const char *endpoints_text(const struct client_settings *settings)
 
 static int bad_endpoints(const char *text, const char *reason)
 {
-    if (strchr(text, '@') != NULL) /* the text may hold a password */
+    if (strchr(text, '@') != NULL) /* Do not print the text: it may hold a password. */
         command_error("decree: an endpoint cannot name a user; use --user\n");
     else
         command_error("decree: %s: %s\n", text, reason);

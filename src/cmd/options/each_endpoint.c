@@ -41,8 +41,8 @@ static const struct argp each_endpoint_argp = {
 const struct argp_child each_endpoint_options[] = {{&each_endpoint_argp, 0, NULL, 0}, {0}};
 
 /* Appends a member's client URLs to the list: one URL in native mode, and otherwise all of them, as
- * etcdctl does. URLs with another scheme are left out, so that a command with TLS never connects
- * without it. */
+ * etcdctl does. URLs whose scheme differs from that of client_choose_url() are left out, so that a
+ * command with TLS never connects without it. */
 static void collect_member(const struct client_settings *settings,
                            const Etcdserverpb__Member *member, char *list)
 {
@@ -146,7 +146,8 @@ static int ask_all(const struct each_endpoint_settings *settings, const struct t
                    each_endpoint_ask *ask, void *context)
 {
     struct client_settings of_one = settings->client;
-    /* A voter without an address cannot answer. etcdctl leaves it out, and succeeds. */
+    /* A voter without an address counts as unavailable. Under the name etcdctl it is ignored, as
+     * the real etcdctl does. */
     int worst = targets->has_all_voters ? EXIT_OK : etcdctl_status(EXIT_UNAVAILABLE, EXIT_OK);
 
     for (size_t i = 0; i < targets->endpoints.count; i++) {

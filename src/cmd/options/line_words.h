@@ -39,7 +39,8 @@ size_t line_words_size(const struct line_words *words, const char *word);
  */
 const char *line_words_unquote(char **at, size_t *ret_size);
 
-/* Warns on stderr of characters that an editor may have put into the line. A key may have them, so they are no error. */
+/* Warns on stderr if the line is not UTF-8, or has a lookalike of an ASCII character, as editors
+ * insert them. Neither is an error, because a key may have any bytes. */
 void line_words_warn(const char *command, unsigned number, const char *line);
 
 #endif

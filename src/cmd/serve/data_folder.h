@@ -39,7 +39,8 @@ void data_folder_log_other(const struct serve_options *options);
 /* Returns true if the data belong to a cluster that was founded with this token. */
 bool data_folder_has_token(const char *folder, const char *token);
 
-/* Writes the file DIR/founders. Returns 0, or IO with a text of SENTENCE_BYTES. */
+/* Writes the file DIR/founders. Returns 0 or IO. An error's text goes to `error_text`, a buffer of
+ * SENTENCE_BYTES. */
 int founders_file_write(const struct serve_options *options, char *error_text);
 
 /* Reads the file DIR/founders. Returns false if it is missing or damaged. */

@@ -88,7 +88,7 @@ struct place {
     struct store_error failure;
     struct directory directory;
     bool has_trace;
-    int error; /* place_make() has failed, and has written error_text. */
+    int error; /* If this is not 0, place_make() has failed and written error_text. */
     char *error_text;
 };
 
@@ -121,8 +121,8 @@ static int place_list(struct place *place, int (*visit)(void *context, const cha
     return sentence_fail(place->error_text, error, "%s", place->failure.text);
 }
 
-/* Makes an empty file durably, and changes none that exists. The functions of directory.h do not
- * take names as long as those of backups. */
+/* Creates an empty file unless the name exists, and syncs it. It cannot use directory.h, because
+ * the names of backups are too long for those functions. */
 static int place_make(struct place *place, const char *stem, const char *ending)
 {
     char name[NAME_MAX + sizeof(BACKUP_KEEP_ENDING)];
@@ -147,7 +147,7 @@ static bool name_ends_with(const char *name, const char *ending)
     return size >= strlen(ending) && strcmp(name + size - strlen(ending), ending) == 0;
 }
 
-/* Returns true if the file's name has the place's prefix. A name that ends with ".part" does not
+/* Returns true if the file's name begins with place->prefix. A name that ends with ".part" does not
  * count, because even a backup that finds no store leaves such a file. */
 static bool place_has(const struct place *place, const char *name)
 {

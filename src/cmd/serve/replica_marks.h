@@ -7,12 +7,14 @@
  * wrong contents only make the replica ask the others again. Earlier releases ignore it. Commit
  * 13f13093 is the first that writes it.
  *
- * The file "awaited" in a data folder has a decimal number and a line end. A restore or recovery writes it, and its store begins
- * only when so many replicas have answered, even if --replicas is lower by then. Earlier releases ignore it.
- * Commit 2207f192 is the first that writes it.
+ * The file "awaited" in a data folder has a decimal number and a line end. A restore or recovery
+ * writes it. The new store starts only after that number of replicas have answered, even if
+ * --replicas is lower by then. Earlier releases ignore it. Commit 2207f192 is the first that writes
+ * it.
  *
- * A trace shows that a request has acted. It is any file whose path begins with the value of --once or $DECREE_ONCE, and does not
- * end with ".part". The trace that decree makes is empty, and its name ends with "mark".
+ * A "trace" is a file which shows that a founding, restore or recovery has been carried out. It is
+ * any file whose path begins with the value of --once or $DECREE_ONCE, and does not end with
+ * ".part". The trace that decree makes is empty, and its name ends with "mark".
  */
 #ifndef DECREE_CMD_REPLICA_MARKS_H
 #define DECREE_CMD_REPLICA_MARKS_H
@@ -42,10 +44,11 @@ void awaited_replicas_write(const char *folder, uint32_t count);
  * for which $DECREE_HAD_REPLICAS_N is set. A higher number is explained on stderr. */
 uint32_t request_awaited_replicas(uint32_t count);
 
-/* Sets *ret_is_over if a founding, restore or recovery must be skipped, and says why on stderr.
- * It is skipped if the path of some file begins with `once` or with $DECREE_UNLESS. It is also
- * skipped if no path begins with $DECREE_ONLY_IF. Each of the three has the form DIR/PREFIX, and
- * is ignored if it is not given. Errors, with a text of SENTENCE_BYTES: INVALID, IO, NOMEM. */
+/* Sets *ret_is_over if a founding, restore or recovery must be skipped, and says why on stderr. It
+ * is skipped if the path of some file begins with `once` or with $DECREE_UNLESS. It is also skipped
+ * if no path begins with $DECREE_ONLY_IF. Each of the three has the form DIR/PREFIX, and is ignored
+ * if it is not given. Errors: INVALID, IO, NOMEM. An error's text goes to `error_text`, a buffer of
+ * SENTENCE_BYTES. */
 int request_check(const char *once, bool *ret_is_over, char *error_text);
 
 /* request_trace_make() creates the empty file which shows that a request has been carried out.
@@ -54,8 +57,8 @@ int request_check(const char *once, bool *ret_is_over, char *error_text);
 int request_trace_make(const char *beginning, char *error_text);
 int backups_keep(const char *beginning, char *error_text);
 
-/* This is what the environment asks of a restore or a recovery. The Helm chart uses variables,
- * because an image of 0.3.0 would refuse flags. */
+/* The options of a restore or recovery that come from environment variables. The Helm chart passes
+ * them that way because an image of release 0.3.0 would refuse unknown flags. */
 struct repair_marks {
     const char *once; /* $DECREE_ONCE, or NULL */
     /* The number of replicas that must answer before the new store begins, or 0. It is the
@@ -67,8 +70,9 @@ struct repair_marks {
 
 int repair_marks_read(struct repair_marks *ret_marks, char *error_text);
 
-/* Writes the marks after the repair of this data folder. A failure is only a warning on stderr,
- * because the repair cannot be undone. */
+/* Call this after a restore or recovery of the folder. It writes or removes the file "awaited", and
+ * creates the trace file if `once` is set. A failure is only a warning on stderr, because the
+ * restore or recovery cannot be undone. */
 void repair_marks_write(const struct repair_marks *marks, const char *folder);
 
 #endif

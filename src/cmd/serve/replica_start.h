@@ -7,10 +7,8 @@
 #include "serve_flags.h"
 #include "serve_options.h"
 
-/*
- * Sets replicas, cluster and self from options->settings, if these have --auto-join. Errors, with a
- * sentence of SENTENCE_BYTES: INVALID.
- */
+/* Sets replicas, cluster and self from options->settings, if these have --auto-join. Errors:
+ * INVALID. An error's text goes to `sentence`, a buffer of SENTENCE_BYTES. */
 int replica_flags_read(struct serve_options *options, const struct serve_flags *flags,
                        char *sentence);
 

@@ -160,7 +160,8 @@ static int flag_check_kind(const struct serve_flags *flags, unsigned flag, const
     enum flag_kind kind = flag_row(flag)->kind;
     int64_t number;
 
-    /* An empty path usually comes from a shell variable that is not set, and must not switch anything off. */
+    /* Refuse an empty path instead of treating the flag as absent. It usually comes from an unset
+     * shell variable, which must not switch a feature off. */
     if (kind == KIND_PATH && text[0] == '\0')
         return sentence_fail(error_text, DECREE_INVALID, "%s needs a path, but its value is empty",
                              flag_label(flags, flag).text);

@@ -24,8 +24,9 @@ int serve_folder_inherit(struct serve_settings *settings, const struct serve_fla
     return error;
 }
 
-/* A salvage finds the journal by the recorded path, so that path must follow a --wal-dir that has
- * moved. A start that is refused for a wrong --wal-dir does not get here. */
+/* Updates the file "journal-dir" in case --wal-dir has moved, because a salvage finds the journal
+ * through that file. This runs only once the journal is open, so a wrong --wal-dir is never
+ * recorded. */
 static void record_journal_dir(const struct serve_options *options)
 {
     char sentence[SENTENCE_BYTES];

@@ -6,11 +6,10 @@
 
 #include "serve_settings.h"
 
-/*
- * If the folder has data of etcd from which no member has started, this takes them over and reads
- * the settings again. The options must have their logger. Errors, with a sentence of
- * SENTENCE_BYTES: as the hook `inherit` of command_feature.h.
- */
+/* If the folder has data of etcd from which no member has started, this takes them over and reads
+ * the settings again. The options must have their logger. The errors are those of the hook
+ * `inherit` in command_feature.h. An error's text goes to `sentence`, a buffer of
+ * SENTENCE_BYTES. */
 int serve_folder_inherit(struct serve_settings *settings, const struct serve_flags *flags,
                          char *sentence);
 

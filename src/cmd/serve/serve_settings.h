@@ -37,7 +37,7 @@ struct serve_settings {
 };
 
 /* Computes the settings from the flags and the data folder. The settings borrow from `flags`.
- * Returns 0, or a decree_error with a sentence of SENTENCE_BYTES. */
+ * Returns 0 or a decree_error. An error's text goes to `sentence`, a buffer of SENTENCE_BYTES. */
 int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
                         char *sentence);
 

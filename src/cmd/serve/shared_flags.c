@@ -111,10 +111,8 @@ void shared_flags_write(const struct serve_options *options, const struct serve_
     shared_append_all_used(text, flags, &options->settings, true);
     if (options->settings.certs != NULL)
         shared_append_certs(text, options->settings.certs);
-    /*
-     * If the flags do not fit, the text ends with "...". That makes the command fail, so that no
-     * member starts without one of them.
-     */
+    /* If the flags do not fit, the text ends with "...". The suggested command then fails, instead
+     * of starting a member with some flags missing. */
     if (strlen(text) == SHARED_FLAGS_BYTES - 1)
         memcpy(text + SHARED_FLAGS_BYTES - sizeof(CUT_MARK), CUT_MARK, sizeof(CUT_MARK));
 }
