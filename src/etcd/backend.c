@@ -77,8 +77,8 @@ static void count_lease(struct backend *backend, enum command_op op)
     backend->leases_expired += op == COMMAND_LEASE_EXPIRE;
 }
 
-/* Most commands are about keys, and concern no hook for leases or users. Their op byte, data[1],
- * shows that, so they are not decoded. */
+/* A successful command about keys is not decoded, because the hooks for leases and users do not
+ * need it. Most commands are of that kind. They are recognized by their op byte, data[1]. */
 void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result)
 {

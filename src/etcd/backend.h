@@ -179,10 +179,11 @@ struct backend_ops {
     const struct roster *(*roster)(struct backend *backend);
     struct engine_progress (*progress)(struct backend *backend, decree_node_id member);
 
-    /* Returns true if all members support users and roles. Returns false if a member may run an
-     * older release, which skips the commands about users. *ret_name is then that member's name.
-     * It is NULL if the only obstacle is that the cluster has no identity yet: without one,
-     * older releases are not locked out. */
+    /* Returns true if all members support users and roles. An older release would skip the commands
+     * about users. If a member may run one, this returns false and sets *ret_name to its name.
+     *
+     * It also returns false, with *ret_name NULL, if the cluster has no identity yet, because older
+     * releases are not locked out until then. */
     bool (*all_know_users)(struct backend *backend, const char **ret_name);
 
     /* Returns true if all members are known to run a release whose HashKV computes the same hash as

@@ -51,8 +51,8 @@ struct etcd_options {
     uint32_t snapshot_timeout_ms; /* 0: two minutes; see snapshot_service.h */
     uint32_t turn_steps_max;      /* limits the work of the tasks in one turn; see tasks_init() */
     uint32_t read_turn_ns;        /* the time for reads in one turn; see read_shares_init() */
-    /* A connection with more bytes of unfinished writes must wait for its turn; see
-     * write_shares_init(). */
+    /* If a connection's unfinished writes exceed this many bytes, its further writes must queue;
+     * see write_shares_init(). */
     uint32_t light_bytes;
     /* A watch response is split at about this size. 0 selects 2 MiB, as in etcd. */
     size_t watch_fragment_bytes;

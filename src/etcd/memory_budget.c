@@ -15,7 +15,8 @@
 #define LIBRARY_BYTES (48 * MIB)
 #define SHARED_BYTES_MIN (32 * MIB)
 #define STREAM_BYTES 1280u
-/* The least limit for open calls. One connection alone may open this many streams. */
+/* The limit for open calls is never below this, because one connection alone may open this many
+ * streams. */
 #define STREAMS_MIN 8192u
 #define STREAMS_MAX 262144u
 /* The budget for votes is this many times the budget for proposals. It mirrors

@@ -87,7 +87,8 @@ struct member_memory {
     /* An allocator that takes its blocks from `spools`. It may fail. */
     struct allocator spool_heap;
     const struct logger *logger;
-    uint64_t other_bytes; /* the size of the state outside the store; the owner sets it */
+    /* The memory that the ordered log and the registers use. The server updates it. */
+    uint64_t other_bytes;
     /* member_memory_follow() updates state_bytes, is_full and is_in_danger. */
     uint64_t state_bytes;
     bool is_full, is_in_danger;

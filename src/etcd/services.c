@@ -22,7 +22,8 @@ static const char *text_for_call(const struct grpc_call *call, enum etcd_error e
 void etcd_fail(struct grpc_call *call, enum etcd_error error)
 {
     assert(error != ETCD_OK);
-    /* A change whose answer is lost must not look refused, or its client would repeat it. */
+    /* If the call has proposed a write, that write may have taken effect although its answer cannot
+     * be sent. The error must not look like a refusal, or the client would repeat the write. */
     if (call->has_proposed && error == ETCD_ANSWER_NO_ROOM)
         grpc_fail_unknown(call, "decree: neither memory nor disk has room for the answer");
     else if (call->has_proposed && (error == ETCD_ANSWER_TOO_LARGE || error == ETCD_ANSWER_UNREAD))

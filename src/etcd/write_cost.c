@@ -7,16 +7,18 @@
 /* The members need about as long for one operation, such as a put, as for replicating and storing
  * this many bytes of a value. */
 #define COST_OF_OPERATION 512u
-/* Reading a key of a range takes about as long as this many bytes of a value. */
+/* Reading one key of a range takes about as long as replicating and storing this many bytes. */
 #define COST_OF_KEY 32u
-/* A range in a txn counts with at most this many keys. The members read only its first slice, and
- * the rest is a large answer (answer.h) of the client's own member. */
+/* A range in a txn is charged for at most this many keys, because applying the txn reads only the
+ * range's first slice. Only the client's own member reads the rest, when it answers (answer.h). */
 #define RANGE_KEYS_MAX 1024u
-/* The keys of an applied txn count from this number on. Txns with fewer are so quick that a flood of
- * them makes the log busy by their number alone. */
+/* An applied txn is charged for the keys that it has read only if they are at least this many.
+ * Smaller txns are so quick that a flood of them marks the log as busy through COST_OF_OPERATION
+ * alone. */
 #define MANY_KEYS 512u
 
-/* A single key is a part of its operation's cost, so it is not looked up. */
+/* Estimates the number of keys in a range. Returns 0 for a single key, because COST_OF_OPERATION
+ * already covers that. */
 static uint64_t count_keys(const struct kv *kv, struct kv_bytes key, struct kv_bytes range_end)
 {
     return range_end.size == 0 ? 0 : kv_estimate_keys(kv, key, range_end);
@@ -26,7 +28,8 @@ static uint64_t cost_of_range(const struct kv *kv, const struct command_range *r
 {
     uint64_t keys = min_u64(count_keys(kv, range->key, range->range_end), RANGE_KEYS_MAX);
 
-    /* The index counts only present keys, so a range of an earlier revision visits all of its keys. */
+    /* At a past revision, a range visits all its keys even with a limit or count_only, because the
+     * index can count only the current keys. */
     if ((int64_t)range->revision > 0)
         return keys * COST_OF_KEY;
     if (range->count_only)

@@ -13,8 +13,8 @@
 #include "serve_options.h"
 
 /* Looks up the members in the DNS, and blocks while the resolver works. *ret_self is set to the
- * member whose SRV target matches an address in `advertised`, or to 0 if none matches. Errors,
- * with a message in `sentence`: IO, if there are no records; INVALID. */
+ * member whose SRV target matches an address in `advertised`, or to 0 if none matches. It fails
+ * with IO if there are no records, or with INVALID, and then writes a message to `sentence`. */
 int srv_members_find(const char *domain, const char *suffix,
                      const struct serve_addresses *advertised, struct cluster_spec *ret_cluster,
                      decree_node_id *ret_self, char *sentence);

@@ -123,8 +123,8 @@ static int check_flag_pair(const struct serve_flags *flags, enum setting cert, e
         setting_label(flags, has_cert ? cert : key).text, flag_rows[has_cert ? key : cert].etcd);
 }
 
-/* Returns a given flag that asks for a check of the remote side's certificate, or SETTING_COUNT if
- * there is none. */
+/* Returns a flag that is set and asks for a check of the remote side's certificate. Returns
+ * SETTING_COUNT if no such flag is set. */
 static enum setting find_rule_flag(enum tls_side side, const struct tls_settings *settings)
 {
     if (settings->ca_file != NULL)

@@ -118,10 +118,10 @@ static void soak_add_knob(struct sim_choice *choice, const char *name, uint64_t 
         (void)sim_override(&choice->overrides, sim_knob_index(name), text);
 }
 
-/* Chooses at random whether the run reuses the journal's segments, and whether it uses streams
- * (the option `exchange`). A real server does both. Without this function, only runs with --etcd
- * would test them. Streams need a roster, so they are left out if the command line has set
- * `roster` or `members`. */
+/* Chooses at random whether the run reuses the journal's segments, and whether members stream their
+ * state to each other (the option `exchange`). A real server does both, and otherwise only runs
+ * with --etcd would test them. Streaming needs a roster, so it is left out if the command line has
+ * set `roster` or `members`. */
 static void soak_draw_storage(struct sim_choice *choice)
 {
     struct prng prng;

@@ -23,7 +23,8 @@ const struct text_lookalike *text_lookalike_in_line(const char *text);
  * blank at either end, or has a control character other than tab and LF. Returns NULL otherwise. */
 const char *text_value_advice(const char *value);
 
-/* Warns on standard error of the first argument that was damaged in a script or on a web page. */
+/* Warns on standard error of the first argument in which text_value_advice() finds a suspicious
+ * character. Such characters come from scripts, or from copying a command from a web page. */
 void text_arguments_warn(const char *command, int argc, char **argv);
 
 /* Skips the white space at the start of the text, and returns the rest. Unusual and invisible

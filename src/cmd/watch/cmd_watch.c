@@ -324,7 +324,7 @@ static bool on_response(void *context, const Etcdserverpb__WatchResponse *respon
     for (size_t i = 0; i < response->n_events && work->task->program != NULL; i++)
         if (work->status == EXIT_OK)
             work->status = watch_program_run(work->task->program, response->events[i], revision);
-    /* Under the name etcdctl, a failure ends the other watches too. */
+    /* If the program was invoked as etcdctl, a failure ends the other watches too. */
     if (work->status != EXIT_OK && etcdctl_is_name())
         _Exit(work->status);
     work->is_canceled = response->canceled;
@@ -429,9 +429,9 @@ static int watch_lines_report(const struct lines *lines, const char *problem, in
     return command_fail(status, "decree watch: line %u: %s\n", lines->input.number, problem);
 }
 
-/* Reports a wrong line of input, and returns the exit status for it. At a terminal, and under
- * the name etcdctl, that status is EXIT_OK, so a typing mistake leaves the other watches
- * running. */
+/* Reports a wrong line of input, and returns the exit status for it. That status is EXIT_OK at a
+ * terminal, or if the program was invoked as etcdctl. A typing mistake then leaves the other
+ * watches running. */
 static int watch_lines_refuse(const struct lines *lines, const char *problem)
 {
     return watch_lines_report(lines, problem,

@@ -22,9 +22,11 @@
 /* Gets the FileDescriptorProto of the file with this index. Returns false past the last file. */
 bool proto_file(unsigned index, struct kv_bytes *ret_file);
 
-/* These return the index of the file with this name, and of the file that declares a symbol such as
- * "package.Service.Method". The result is negative if no such file exists. */
+/* Returns the index of the file with this name, or a negative number if there is none. */
 int proto_file_named(const char *name);
+
+/* Returns the index of the file that declares a symbol such as "package.Service.Method", or a
+ * negative number if there is none. */
 int proto_file_declaring(const char *symbol);
 
 /* Returns true if the symbol names a message type. */

@@ -291,7 +291,8 @@ static int change_auth(struct reading *reading, struct command_auth change)
     return DECREE_TOO_LARGE;
 }
 
-/* etcd's list is sorted by key, so the earlier entry is among the last ones of the role. */
+/* etcd lists a role's permissions sorted by key. So an earlier entry for the same range can only be
+ * among the role's last permissions, and the loop searches from the end. */
 enum auth_access etcd_database_joined_access(const struct kv *kv, const struct command_auth *change)
 {
     const struct auth_permission *wanted = &change->permission;

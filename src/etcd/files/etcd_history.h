@@ -36,11 +36,12 @@ struct etcd_entry {
  * from etcd_history_next(). */
 void etcd_entry_init(struct etcd_entry *entry, const struct kv_change *change);
 
-/* etcd_history_next() gets the next entry, or returns false at the end. It does not read a value
- * that is in a slab file; call etcd_history_add_value() for that. etcd_history_again() gets the
- * current entry once more, which is necessary if the store may have changed. */
+/* Gets the next entry, or returns false at the end. It does not read a value that is in a slab
+ * file; call etcd_history_add_value() for that. */
 bool etcd_history_next(struct etcd_history *history, struct etcd_entry *ret_entry);
 void etcd_history_add_value(const struct etcd_history *history, struct etcd_entry *entry);
+
+/* Gets the current entry once more. That is necessary if the store may have changed. */
 void etcd_history_again(const struct etcd_history *history, struct etcd_entry *ret_entry);
 
 /* Returns the entry's bytes from `at` on, as far as they are contiguous in memory, and at most

@@ -260,7 +260,8 @@ static void add_length(struct answer *answer, size_t at, size_t end)
     lengths[answer->length_count++] = (struct answer_length){at, end};
 }
 
-/* Moves the bytes of `out` after `from` forward, and adjusts the offsets of parts and lengths. */
+/* Opens a gap of `by` bytes at the offset `from` in answer->out. Adjusts the offsets of the parts
+ * and length prefixes that lie after the gap. */
 static void shift(struct answer *answer, size_t from, size_t by)
 {
     struct byte_buffer *out = answer->out;

@@ -44,9 +44,9 @@ struct large_answers { /* one for each member */
 void large_answers_init(struct large_answers *answers, const struct services *services);
 void large_answers_release(struct large_answers *answers);
 
-/* These are for a large answer that its handler writes by itself. If large_answers_enter() returns
- * true, the answer counts as being written until large_answers_leave(). Otherwise the call waits for
- * its turn, and `again` then answers it from the beginning. */
+/* A handler that writes a large answer without struct answer calls this first. If it returns true,
+ * the answer counts against the limit of concurrent large answers until large_answers_leave().
+ * Otherwise the call is queued, and `again` later answers it from the beginning. */
 bool large_answers_enter(struct grpc_call *call, void (*again)(struct grpc_call *call));
 void large_answers_leave(const struct grpc_call *call);
 

@@ -16,8 +16,8 @@ static struct kv_bytes page_key(const struct page_count *page)
     return (struct kv_bytes){page->bytes, page->key_size};
 }
 
-/* Returns the page of the same listing that begins last, but not after the requested one. Returns
- * NULL if no such page is known. */
+/* Returns the nearest cached page of the same listing that begins at or before the requested key.
+ * Returns NULL if there is none. */
 static struct page_count *page_before(struct page_counts *counts, uint64_t store,
                                       const struct kv_range_request *request)
 {

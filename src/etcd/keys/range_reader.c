@@ -136,9 +136,9 @@ bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *conte
     return !reader->sort.failed && visit_some(reader, visit, context);
 }
 
-/* If the last step has written less than BYTES_PER_STEP, its limit of keys has stopped it. Such a
- * step has used up its time, so the result is false. Otherwise the size of the whole range is
- * estimated from the average size of the pairs so far. */
+/* A step that wrote less than BYTES_PER_STEP was stopped by its limit on the number of keys. It has
+ * used up its time, so no second step should follow at once. After any other step, this estimates
+ * the size of the whole range from the average size of the pairs so far. */
 bool range_reader_may_be_short(const struct range_reader *reader, size_t step_bytes, size_t bytes)
 {
     const struct kv_reader *inner = &reader->reader;

@@ -264,8 +264,9 @@ void range_stream_begin(struct grpc_call *call, const struct range_request *requ
         range_stream_answer_whole(call, request, again);
         return;
     }
-    /* The header names the present revision. The first slice is read later, when the store may have
-     * reached the requested one, so that slice cannot be the one to refuse it. */
+    /* Refuse a future revision now, because the response header will have the current one. The
+     * first slice is read later, and would succeed if the store has reached the requested revision
+     * by then. */
     if (request->revision > kv_revision(call_kv(call))) {
         etcd_fail(call, ETCD_FUTURE_REVISION);
         return;

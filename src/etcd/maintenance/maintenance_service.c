@@ -316,7 +316,8 @@ int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, siz
  * in the log. */
 #define WRITE_STEPS_MAX 100u
 #define ASK_AGAIN_STEPS 50u
-/* A member that declines the lead gets this many steps, because the cause may be about to end. */
+/* If the target of MoveLeader declines to lead, the call waits for this many steps of 10 ms before
+ * it fails, because the target's reason may soon be gone. */
 #define DECLINED_STEPS_MAX 100u
 
 /* The state of a MoveLeader call. */
@@ -360,8 +361,8 @@ static void move_advance(struct move *move)
         move->backend->ops->hand_over(move->backend, move->target);
 }
 
-/* Does a step while the requested member declines the lead. After DECLINED_STEPS_MAX such steps, the
- * call is refused. */
+/* Makes MoveLeader wait one more step for a target that declines to lead. After DECLINED_STEPS_MAX
+ * such steps, it fails the call. */
 static enum deferred_state move_await_consent(struct move *move, const struct roster_member *target)
 {
     char text[ROSTER_NAME_BYTES + 256];

@@ -206,7 +206,8 @@ static void report_fill_command(struct report *report, uint32_t index, const cha
         command_add(row, "%s", name);
 }
 
-/* Returns the highest slot that any running member has, because this member may lag itself. */
+/* Returns the highest slot that any running member has applied. This member's slot, `own`, is not
+ * enough, because this member may lag. */
 static uint64_t report_latest_slot(struct backend *backend, const struct roster *roster,
                                    uint64_t own)
 {

@@ -15,7 +15,8 @@
 #include "setting_table.h"
 
 struct auth_state {
-    struct backend *backend; /* The owner sets the first six fields, and zeroes the rest. */
+    /* Before auth_state_init(), set the fields from here to root_hash, and zero the rest. */
+    struct backend *backend;
     struct tasks *tasks;
     const struct etcd_ports *ports;
     const struct settings *settings;

@@ -42,10 +42,11 @@ enum etcd_error call_proof_error(const struct grpc_call *call);
  * with ETCD_OK. */
 enum etcd_error call_check_proof(struct grpc_call *call);
 
-/* call_identify() finds out which user makes a call, before its handler runs. It returns false if
- * the call was answered, or waits. call_dismiss() stops counting the call among its user's open
- * calls. */
+/* Finds out which user makes a call, before its handler runs. Returns false if the call was
+ * answered, or has to wait. */
 bool call_identify(struct grpc_call *call);
+
+/* Stops counting the call among its user's open calls. */
 void call_dismiss(struct grpc_call *call);
 
 /* ---- for protocols other than gRPC ---- */

@@ -95,10 +95,12 @@ static bool rights_wait(struct grpc_call *call, enum rights_wait wait)
     return rights_barrier_holds(&call_services(call)->rights->barrier, call, wait);
 }
 
-/* A denied call normally waits for a linearizable read. Two kinds of calls wait only briefly.
- * One is a call without a user, which is allowed if authentication has just been switched off.
- * The other is a call to the registers, or one that monitors a member. Those methods work
- * without a leader, so refusing them must not need one. */
+/* Before a call is refused, it normally waits for a linearizable read. Two kinds of calls wait only
+ * briefly:
+ *
+ * - A call without a user. It may yet succeed, if authentication has just been switched off.
+ * - A call to the registers, or one that monitors a member. Those methods work without a leader, so
+ *   refusing them must not need one. */
 bool rights_postpone(struct grpc_call *call, enum etcd_error verdict)
 {
     if (verdict == ETCD_USER_EMPTY)

@@ -139,9 +139,10 @@ static void waiter_release(struct rights_waiter *waiter, unsigned passed)
 }
 
 /* Returns true if a waiting call may continue although the linearizable read has not completed.
- * With RIGHTS_WAIT_OR_ALONE, even a lagging member lets the call continue if authentication is
- * on in its store. It then checks the caller's token or certificate, so it may serve an old
- * state. */
+ *
+ * With RIGHTS_WAIT_OR_ALONE, even a lagging member lets the call continue if authentication is on
+ * in its store. Serving an old state is acceptable then, because the member still checks the
+ * caller's token or certificate. */
 static bool waiter_may_go_on(const struct rights_waiter *waiter, const struct barrier_view *view,
                              uint64_t waited_ms)
 {

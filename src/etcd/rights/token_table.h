@@ -18,8 +18,7 @@ struct user_account {
     struct user_account *next; /* the next account in the same hash bucket */
     struct list_link tokens;   /* the least recently used one is first */
     uint32_t token_count;
-    /* The table's owner counts the user's open calls here. They keep the account from being
-     * freed. */
+    /* caller.c counts the user's open calls here. The account is not freed while it has any. */
     uint32_t open_calls;
     size_t name_size;
     uint8_t name[];

@@ -36,10 +36,11 @@
 /* The log is busy if it applies BUSY_LIGHTS times light_bytes within BUSY_MS. */
 #define BUSY_LIGHTS 8u
 #define BUSY_MS 250u
-/* Pleas (write_shares.h) are at least PLEA_MS apart. A light client keeps the window narrow only if
- * it calls at least every PLEA_MS_MAX. That is long enough for a client that renews a lease of
- * 5 s. */
+/* The least time between two pleas. A plea is a command that asks all members to slow down their
+ * heavy connections (write_shares.h). */
 #define PLEA_MS UINT64_C(200)
+/* A light client keeps the window narrow only if its calls are at most this far apart. That is long
+ * enough for a client that renews a lease of 5 s. */
 #define PLEA_MS_MAX 2000u
 /* The window stays narrow for this long after the log has become busy. That gives the first plea
  * (write_shares.h) time to arrive before the window widens. */
@@ -53,8 +54,9 @@
  * larger write. But the pause must stay short compared with the round trip to a distant member. */
 #define REST_MS_MAX 8u
 #define REST_STEP_BYTES (UINT64_C(256) << 10)
-/* So many steps cover the largest request of the default settings. A txn that compares many keys
- * can cost far more, and must not stop the other heavy clients for seconds. */
+/* A write counts as at most this many times REST_STEP_BYTES when its pause is computed. That covers
+ * the largest request of the default settings. A txn that compares many keys can cost far more, and
+ * must not stop the other heavy clients for seconds. */
 #define REST_STEPS_MAX 6u
 
 static uint64_t shares_now_ms(const struct write_shares *shares)
@@ -166,8 +168,9 @@ static bool takes_turns(enum command_op op)
            op == COMMAND_LEASE_GRANT;
 }
 
-/* A write that will be refused for a lack of room must not wait. On a full disk the queue does not
- * move, and the client would see a timeout instead of the cause. */
+/* Returns true if memory or storage is too full for any write that adds data. Such a write must be
+ * refused without queueing. On a full disk the queue does not move, so the client would see a
+ * timeout instead of the cause. */
 static bool lacks_room(struct backend *backend)
 {
     return member_memory_is_full(backend->memory) || !backend->ops->room(backend, 0);
@@ -257,7 +260,8 @@ static bool needs_plea(const struct write_shares *shares, uint64_t now_ms)
     return now_ms < shares->busy_until_ms && now_ms >= shares->next_plea_ms && !shares->is_pleading;
 }
 
-/* A task proposes the plea, because the backend takes no command from inside a completion. */
+/* Schedules the task that proposes a plea. It is not proposed here, because the backend takes no
+ * command from inside a completion. */
 static void plead(struct write_shares *shares, uint64_t now_ms)
 {
     shares->next_plea_ms = now_ms + PLEA_MS;

@@ -25,8 +25,8 @@
 
 struct write_shares {
     const struct services *services;
-    /* A connection with more bytes of unfinished writes counts as heavy, and its writes must
-     * queue. */
+    /* A connection whose unfinished writes exceed this many bytes counts as heavy, and its writes
+     * must queue. */
     uint64_t light_bytes;
     struct fair_queue queue;
     struct write_window window;

@@ -112,9 +112,11 @@ static uint64_t replacing_bytes(const struct disk_facts *facts, uint64_t room,
                                    journal_reserve + facts->tombstones));
 }
 
-/* Turns the measurements into the owner's instructions. Slabs that are being written to a file
- * count twice for a while: in `unfiled`, and as used disk space. The threshold for is_tight
- * includes `unfiled`, so that checkpoints come early enough to allow for this. */
+/* Computes the member's limits and actions from the measurements of its disk.
+ *
+ * Slabs that are being written to a file count twice for a while: in `unfiled`, and as used disk
+ * space. The threshold for is_tight includes `unfiled`, so that checkpoints come early enough to
+ * allow for this. */
 struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_facts *facts,
                                     uint64_t now_ns)
 {

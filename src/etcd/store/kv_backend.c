@@ -127,8 +127,8 @@ static uint64_t public_id(struct backend *backend, decree_node_id id)
 }
 
 /* While commands wait for a repair, this lowers status->applied to the last slot that the store has
- * really applied. Once no command waits, it clears has_held, which ends the calls of this function.
- * Needless calls must be avoided, because backend_engine() schedules a turn of the loop. */
+ * really applied. Once no command waits, it clears has_held. Call it only while has_held is set,
+ * because each call schedules a turn of the loop through backend_engine(). */
 static void note_held(struct kv_backend *backend, struct backend_status *status)
 {
     const struct engine *engine = backend_engine(&backend->base);

@@ -55,14 +55,15 @@ struct kv_backend {
     struct task tidying;
     struct compaction_pace pace;
     struct write_pace write_pace;
-    /* The owner sets this limit for the size of undecided writes; see disk_guard.h. */
+    /* The limit for the total size of undecided writes. The server or simulator sets it according
+     * to the free disk space (disk_guard.h). */
     uint64_t undecided_bytes_max;
     /* The total size of the values that this member has written to registers. */
     uint64_t register_set_bytes;
-    /* These two hooks of the owner may be NULL. apply() applies a command in place of kv_apply().
-     * upkeep() is called after each slice of tidying, and returns the milliseconds until it wants
-     * to be called again, or TASKS_NEVER. */
+    /* If this hook is not NULL, it is called in place of kv_apply(). */
     void (*apply)(struct kv_backend *backend, const uint8_t *data, uint32_t size);
+    /* If this hook is not NULL, it is called after each slice of tidying. It returns the
+     * milliseconds until it wants to be called again, or TASKS_NEVER. */
     uint64_t (*upkeep)(struct kv_backend *backend);
     /* When the store last retried slab files that it could not write or read. */
     uint64_t retried_ms;

@@ -19,11 +19,11 @@
 struct kv_quota {
     struct backend *backend;
     int64_t bytes; /* the quota; a negative number means no limit */
-    /* The size of the registers, which counts against the quota too. The owner keeps it up to
+    /* The size of the registers, which counts against the quota too. The server keeps it up to
      * date. */
     uint64_t register_bytes;
-    /* The owner sets this while the disk is low. This member then refuses writes that add data, but
-     * raises no alarm. */
+    /* The server or simulator sets this while the disk is low on space. This member then refuses
+     * writes that add data, but raises no alarm. */
     bool is_disk_low;
     bool raising; /* The command that raises the alarm is proposed, but not completed. */
 };

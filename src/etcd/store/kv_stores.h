@@ -27,9 +27,9 @@ struct kv_stores {
     struct kv_old_store *old;
     struct kv_store_port port;
     const struct logger *logger;
-    /* The total size of all applied commands. The owner adds to it. */
+    /* The total size of all applied commands. kv_backend.c adds to it. */
     uint64_t applied_bytes;
-    /* The total size of all loaded images and deltas. The owner adds the deltas. */
+    /* The total size of all loaded images and deltas. kv_exchange.c adds the deltas. */
     uint64_t taken_bytes;
 };
 
@@ -45,9 +45,11 @@ bool kv_stores_free_some(struct kv_stores *stores);
  * needs a new store. Errors: NOMEM. */
 int kv_stores_renew(struct kv_stores *stores);
 
-/* These load a saved store, like the load functions of struct decree_machine. After
- * kv_stores_load_end() has returned 0 with accept, stores->kv is the new store. Only readers that
- * pin the old store may still use pointers into it. `spares` is for image_loader_replace(). */
+/* These load a saved store, like the load functions of struct decree_machine. `spares` has intact
+ * copies of damaged values for the loader (image_loader_replace()), or is NULL.
+ *
+ * After kv_stores_load_end() has returned 0 with `accept` set, stores->kv is the new store. Only
+ * readers that pin the old store may still use pointers into it. */
 struct kv_loading;
 struct spare_values;
 struct kv_loading *kv_stores_load_begin(struct kv_stores *stores, struct spare_values *spares);

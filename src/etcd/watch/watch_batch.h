@@ -40,7 +40,7 @@ struct watch_batch {
     size_t seen_count; /* the changes that were examined */
     size_t seen_bytes; /* the size of the changes that any watcher gets */
     size_t hit_bytes;  /* like seen_bytes, but counted once for each watcher */
-    /* The limit for seen_bytes, which the owner sets. The buffer `bytes` may keep a few times
+    /* The limit for seen_bytes, which the watch hub sets. The buffer `bytes` may keep a few times
      * this much memory between batches. */
     size_t bytes_max;
     struct byte_buffer bytes;

@@ -24,7 +24,8 @@ struct watch_group {
 /* The state of sending a revision with very many changes, which takes several turns; see
  * watch_large.c. */
 struct watch_large {
-    struct watch_group *group; /* the group whose watchers are being searched, or NULL */
+    /* The group that is being searched for watchers that the revision concerns, or NULL. */
+    struct watch_group *group;
     /* the revision with very many changes; `group` waits there until the search ends */
     int64_t revision;
     /* The position of the search in that revision's changes, as for kv_changes_some(). */

@@ -186,8 +186,9 @@ static bool add_event(void *context, const struct kv_change *change)
     watch_event_write_whole(&hub->large.out, hub->large.kv, change, watcher->prev_kv);
     if (hub->large.out.size >= SPOOL_WORTH_BYTES)
         hub_spool_response(watcher->stream, &hub->large.out, GRPC_ROOM_BYTES, &hub->large.spool);
-    /* A watcher of a single key is done after that key's last change. A txn may delete a key that
-     * it has put, and a txn of etcd may also put a key that it has deleted (txn_duplicates.c). */
+    /* A watcher of a single key is done after that key's last change in this revision. There may be
+     * several: a txn may delete a key that it has put, and a txn of etcd may also put a key that it
+     * has deleted (txn_duplicates.c). */
     hub->large.served_all = watcher->range_end_size == 0 &&
                             kv_change_is_final(hub->large.kv, change);
     return !hub->large.served_all;

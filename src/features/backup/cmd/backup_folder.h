@@ -47,10 +47,12 @@ struct backup_path backup_path(const char *folder, uint64_t number, const char *
 int backup_folder_list(struct backup_folder *folder);
 void backup_folder_release(struct backup_folder *folder);
 
-/* Both functions list the folder, and note in folder->moments what can be restored. The second
- * reads only the files that the newest span (backup_moments.h) needs. Damage is no error, and gets
+/* Lists the folder, and notes in folder->moments what can be restored. Damage is no error, and gets
  * a warning on standard error. Errors: those of backup_folder_list(), and VERSION. */
 int backup_folder_read(struct backup_folder *folder);
+
+/* Works like backup_folder_read(), but reads only the files that the newest span needs. A span is a
+ * period in which the backup saw each change as it happened. */
 int backup_folder_read_newest(struct backup_folder *folder);
 
 /* Fills folder->moments from only the files `first` to `last`. The folder must be listed
@@ -69,11 +71,11 @@ uint64_t backup_folder_last_number(const struct backup_folder *folder);
  * as --keep does. The newest file never expires. */
 bool backup_folder_has_expired(const struct backup_folder *folder, uint64_t number);
 
-/* These open and close a file of changes. The reader must be closed even after an error. The
- * function that closes returns its argument `error` if that is not 0, and otherwise IO if a read
- * has failed. */
+/* Opens a file of changes. The reader must be closed even after an error. */
 int backup_folder_open_file(struct backup_folder *folder, uint64_t number,
                             struct backup_reader *ret_reader);
+
+/* Closes the reader. Returns `error` if that is not 0, and otherwise IO if a read has failed. */
 int backup_folder_close_file(struct backup_folder *folder, uint64_t number,
                              struct backup_reader *reader, int error);
 

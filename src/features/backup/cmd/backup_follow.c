@@ -94,9 +94,10 @@ struct follower {
     /* If `doubt` is DOUBT_DIGEST, the backup's digest must be computed again for this revision, at
      * which the member has compacted its store. */
     int64_t member_compacted;
-    /* A member of release 0.3.0 cannot compare digests of histories, so its HashKV is compared with
-     * a test restore instead. This is the number of the connection on which they have matched, or
-     * on which the present chain of files has begun. Further streams on it need no proof. */
+    /* The number of a connection whose member is known to have the backup's history. Either the
+     * member's HashKV has matched a test restore, or the present chain of files began on this
+     * connection. Further streams on it need no proof. This matters only for members of release
+     * 0.3.0, which cannot compare digests. */
     uint64_t proven_connection;
 
     struct full_job job;

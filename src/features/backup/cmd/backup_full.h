@@ -11,8 +11,8 @@
 #include "client_options.h"
 
 struct full_job {
-    /* The owner sets the next three fields before the start. The snapshot must come from the cluster cluster_id, and have
-     * revision_min or a later revision. */
+    /* Set `path`, cluster_id and revision_min before full_job_start(). The snapshot must come from
+     * that cluster, and have revision_min or a later revision. */
     struct backup_path path;
     uint64_t cluster_id;
     int64_t revision_min;

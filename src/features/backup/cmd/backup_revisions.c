@@ -58,7 +58,8 @@ static void walk_add_frame(struct revision_walk *walk, const struct backup_frame
         walk_finish_revision(walk);
 }
 
-/* An expired file is skipped only before the first revision, where it leaves no hole. */
+/* Handles a file that --keep has deleted during the walk. The file is skipped if no revision has
+ * been reported yet. Otherwise the walk fails, because its list of revisions would have a hole. */
 static int walk_skip_expired(struct revision_walk *walk, struct backup_folder *folder,
                              uint64_t number)
 {

@@ -33,12 +33,11 @@ struct backup_store {
     uint64_t stand_ins;
 };
 
-/*
- * backup_store_load() loads the snapshot on which the moment is based, and backup_store_replay()
- * applies the changes up to the moment. backup_store_open() does both. The store needs a close
- * after an error too. `near` is passed to file_store_open(), and NULL means the snapshot's path.
- * Errors: CORRUPT, VERSION, IO, NOMEM.
- */
+/* backup_store_load() loads the snapshot on which the moment is based, and backup_store_replay()
+ * applies the changes up to the moment. backup_store_open() does both.
+ *
+ * The store keeps its values in the folder of the file `near` (file_store_open()). NULL means the
+ * snapshot's folder. Close the store even after an error. Errors: CORRUPT, VERSION, IO, NOMEM. */
 int backup_store_load(struct backup_store *store, struct backup_folder *folder,
                       const struct backup_moment *moment, const char *near);
 int backup_store_replay(struct backup_store *store, struct backup_folder *folder,

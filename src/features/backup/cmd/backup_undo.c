@@ -164,8 +164,9 @@ static int undo_refuse_choice(const struct undo *undo)
 
 /* ---- their keys and values ---- */
 
-/* Fails if the user has named revisions that the chain lacks, because these may have deleted keys
- * too. Revision 1 is the empty store, and nothing follows the end of a backup that is up to date. */
+/* Fails if the user has named revisions that this chain of files lacks, because these may have
+ * deleted keys too. There are two exceptions. The range may include revision 1, which is the empty
+ * store. And it may go past the end of an up-to-date backup, because no later revision exists. */
 static int undo_check_range(struct undo *undo, size_t index)
 {
     const struct backup_arguments *arguments = undo->arguments;

@@ -43,7 +43,8 @@ static bool moments_add_base(struct backup_moments *moments, const struct backup
         moments->lost_base = file;
         return true;
     }
-    /* If this file's snapshot was lost, the follower has replaced it. Earlier losses remain. */
+    /* This snapshot exists, so it replaces any lost one with the same number. Forget that loss, but
+     * keep the losses of earlier files. */
     moments->lost_base = moments->lost_before_file;
     if (!ARRAY_RESERVE(moments->bases, moments->base_room, moments->base_count + 1, 8))
         return false;

@@ -149,13 +149,14 @@ struct change_replay {
  * the feed. */
 void change_replay_begin(struct change_replay *replay, struct kv *kv, int64_t until);
 
-/* change_replay_add() applies the entries from one call of change_feed_fill(). `compacted` and
- * is_late are the fields of feed->at after that call: the revision at which the store was
- * compacted, and whether these changes happened before the feed was opened. change_replay_end()
- * finishes the replay. Both return NULL, or the text of an error. After an error the store can only
- * be freed. */
+/* Applies the entries from one call of change_feed_fill(). For `compacted` and is_late, pass the
+ * fields of feed->at after that call: the store's compacted revision, and whether these changes
+ * happened before the feed was opened. Returns NULL, or the text of an error. After an error the
+ * store can only be freed. */
 const char *change_replay_add(struct change_replay *replay, struct kv_bytes entries,
                               int64_t compacted, bool is_late);
+
+/* Finishes the replay. It reports errors as change_replay_add() does. */
 const char *change_replay_end(struct change_replay *replay, uint64_t *ret_stand_ins);
 
 /* Compacts a replayed store. A revision that is compacted already, or that the store has not reached, changes nothing. */

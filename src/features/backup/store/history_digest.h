@@ -57,9 +57,9 @@ enum history_verdict {
     HISTORY_UNKNOWN
 };
 
-/* Compares a digest from another store with this store's history. The other store has computed it
- * for some revision, and for the compacted revision `compacted`. `total` is this store's running
- * total of record checksums at the first of these revisions. */
+/* Compares a digest from another store with this store's history. The digest covers the history up
+ * to some revision R, compacted at `compacted`. `total` is this store's running total of record
+ * checksums at R. */
 enum history_verdict history_compare(const struct kv *kv, uint64_t total, int64_t compacted,
                                      uint64_t digest);
 

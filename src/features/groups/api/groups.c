@@ -259,11 +259,11 @@ static void plan_take_stored(struct group_plan *plan, const struct decree_groups
     }
 }
 
-/* Chooses the group's cluster token. A stored group keeps the token from its identity file, and it
- * is an error if the caller has given another. The caller then means a different group that has the
- * same name. The group's start compares the tokens only until the members change, but this check
- * applies afterwards too. A damaged identity file is ignored here, because the group's start
- * reports it. */
+/* Chooses the group's cluster token. A stored group keeps the token from its identity file. If the
+ * caller has given another token, it means a different group of the same name, so this fails.
+ *
+ * The group's start compares the tokens too, but only until the members change. A damaged identity
+ * file is ignored here, because the group's start reports it. */
 static int plan_take_token(struct group_plan *plan, const struct decree_groups *groups,
                            bool is_stored, char *sentence)
 {

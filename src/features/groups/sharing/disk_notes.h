@@ -71,8 +71,9 @@ struct disk_notes {
     /* no group was stored on this disk when it was given its identifying number */
     bool began_empty;
     bool is_in_doubt;
-    /* `changes` counts the changes of the notes since the process started, and kept_changes those that are durable. The
-     * owner must write the file while kept_changes is less. */
+    /* `changes` counts the changes of the notes since the process started, and kept_changes those
+     * that are durable. While kept_changes is lower, the file groups/process must be written
+     * again. */
     uint64_t changes, kept_changes;
     /* The field `disk` is stored durably once kept_changes has reached this number. */
     uint64_t disk_change;
@@ -96,10 +97,12 @@ size_t disk_notes_encode(const struct disk_notes *notes, uint8_t data[DISK_NOTES
  * undefined: VERSION, CORRUPT. */
 int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size);
 
-/* These return the random numbers that identify disks, for a report to the neighbour `process`. The
- * first returns the number of the local disk, and the second the one that is recorded for the
- * neighbour's disk. Each returns 0 until the number is stored durably. */
+/* Returns the random number that identifies the local disk, for a report to a neighbour. Returns 0
+ * until the number is stored durably. */
 uint64_t disk_notes_own(const struct disk_notes *notes);
+
+/* Returns the number that is recorded for the disk of `process`, or 0 until one is stored
+ * durably. */
 uint64_t disk_notes_of(const struct disk_notes *notes, decree_node_id process);
 
 /* Records the number that identifies another process's disk, as that process has reported it.
