@@ -268,10 +268,9 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
     if (is_for_machine && engine->applier != NULL)
         applier_on_command(engine->applier, decision); /* the applier completes the proposal */
     else if (is_for_machine)
-        is_loaded = !engine_offer_command(engine, decision,
-                                          /* The command may have to wait for a repair. Its proposal
-                                           * then has no result, and completes with LOST. */
-                                          &result);
+        /* The command may have to wait for a repair. Like a loaded one it then has no result, so
+         * its proposal completes with LOST. */
+        is_loaded = !engine_offer_command(engine, decision, &result);
     if (engine->log.proposals_open > 0 && (!is_for_machine || engine->applier == NULL))
         log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, result);
     if (engine->config.compares)
@@ -456,7 +455,7 @@ static void engine_take(struct engine *engine)
         members_turn(engine);
 }
 
-static uint64_t engine_due_at(const struct engine *engine, uint64_t marks_ns)
+static uint64_t engine_earliest_due(const struct engine *engine, uint64_t marks_ns)
 {
     uint64_t wake_ns = engine->log.wake_at_ns;
 
@@ -481,12 +480,12 @@ static uint64_t engine_due_at(const struct engine *engine, uint64_t marks_ns)
 
 uint64_t engine_wake_at(const struct engine *engine)
 {
-    return engine_due_at(engine, engine->marks.wake_ns);
+    return engine_earliest_due(engine, engine->marks.wake_ns);
 }
 
 uint64_t engine_sleep_until(const struct engine *engine)
 {
-    return engine_due_at(engine, engine->marks.latest_ns);
+    return engine_earliest_due(engine, engine->marks.latest_ns);
 }
 
 bool engine_turn(struct engine *engine)

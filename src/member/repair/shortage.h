@@ -120,7 +120,7 @@ bool shortage_shuns_gaps(const struct shortage *shortage, uint64_t voted_bytes,
                          uint64_t state_bytes);
 
 /* Returns true if the member has dropped its peers' commands for SHORTAGE_WAIT_NS, and the cluster
- * continues without it. */
+ * continues without it or a peer is ahead of it. */
 bool shortage_is_on(const struct shortage *shortage, const struct shortage_peers *peers,
                     uint64_t now_ns);
 
