@@ -126,7 +126,8 @@ void outbox_record(struct outbox *outbox, enum decree_record_type type,
 struct decree_message *outbox_message(struct outbox *outbox, enum decree_message_type type,
                                       decree_node_id to);
 
-/* Copies pvalues for messages to point to, with references. Returns NULL if there is no room. */
+/* Copies the pvalues into the outbox, so that outgoing messages can point to them, and raises the
+ * reference count of each command's value. Returns the copies, or NULL if there is no room. */
 const struct decree_pvalue *outbox_keep(struct outbox *outbox, const struct decree_pvalue *pvalues,
                                         uint32_t count);
 

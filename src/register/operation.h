@@ -89,9 +89,9 @@ struct operation {
     /* The ballot in which an append has proposed its value, if this node held that ballot before
      * the request arrived. Otherwise it is all zero. */
     struct decree_ballot held;
-    /* For an append: it was proposed in a run, which is one proposal for several consecutive
-     * versions (run.h). For an operation that settles a version copied from a peer: it has found a
-     * vote that is part of a run. */
+    /* A run is one proposal for several consecutive versions (run.h). An append sets this when it
+     * is proposed in a run. An operation that finishes Paxos for an undecided version (resolve.c)
+     * has it set if a vote for that version was part of a run. */
     bool in_run;
     /* An append has found that the key exists. */
     bool peeked;

@@ -105,7 +105,9 @@ struct decree_registers {
     bool upgraded;                 /* The releases of all members know enum mark_kind (mark.h). */
     struct decree_value *no_value; /* an empty value, for votes such as deletions */
     uint64_t losses;               /* counts the versions that were found to be lost */
-    uint64_t floor_counted;        /* cells that floor_count() has counted since the last sweep */
+    /* This estimates how many keys were left with only a promise and no vote since floor_sweep()
+     * last searched for such keys to free them (floor.h). A high count starts the next search. */
+    uint64_t floor_counted;
     struct changes changes;
     struct catch_up catch_up;
 

@@ -88,8 +88,10 @@ static bool resolve_conclude(struct decree_registers *registers, struct operatio
     return operation->version < operation->cell->first || (version != NULL && version->decided);
 }
 
-/* Handles a version without a vote. Returns true if the operation goes on to propose a vote without
- * a value there: a MARK_LOSS, or a placeholder ("blank" in mark.h). */
+/* Handles a version for which phase 1 has found no value. If a value was once chosen there, and all
+ * members support MARK_LOSS, this proposes to record it as lost. Otherwise, if the highest vote is
+ * a placeholder (BLANKS in mark.h), this proposes it again. Returns true if it has proposed
+ * either. */
 static bool resolve_mark(struct decree_registers *registers, struct operation *operation)
 {
     const struct cell_version *known = cell_find(operation->cell, operation->version);

@@ -62,7 +62,8 @@ void preference_tick(struct preference *preference);
 
 enum engine_rank preference_rank_of(const struct preference *preference, decree_node_id id);
 
-/* Asks a member to take over. is_requested says that somebody wants that very member to lead. */
+/* Asks the member `to` to take over as leader. Set is_requested if a caller of engine_hand_over()
+ * has chosen that member. It then does not pass the lead straight on to one of higher priority. */
 void preference_hand_over(struct preference *preference, decree_node_id to, bool is_requested);
 
 /* Handles the leader's request that this node take over. */

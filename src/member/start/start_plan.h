@@ -41,8 +41,8 @@ struct start_peers {
     int error;               /* not 0 if the requests to the peers could not be sent */
     decree_node_id tls_peer; /* a peer that the last attempt could not ask because of TLS, or 0 */
     const char *tls_reason;  /* why TLS has failed; NULL: this member has no certificate */
-    /* etcd_peer is a peer that has answered as an etcd does. takeover_peer is a peer that is taking
-     * over an etcd's data. Each is 0 if there is no such peer. */
+    /* The first field names a peer that has answered as an etcd does. The second names a peer that
+     * is taking over an etcd's data. Each is 0 if there is no such peer. */
     decree_node_id etcd_peer, takeover_peer;
     /* The latest roster that a peer has sent. Its count is 0 if none has. */
     struct roster latest;

@@ -70,7 +70,9 @@ struct relay_port {
     /* Called after each turn in which the state of the migration has changed. */
     void (*follow)(void *context);
     struct relay_users *users;
-    void (*ask_users)(void *context); /* This is called after users->asked has grown. */
+    /* Asks the server to read etcd's users again, in the background. The caller first increments
+     * users->asked. The request has been served when users->answered reaches that number. */
+    void (*ask_users)(void *context);
     /* This returns why calls to etcd fail, or an empty text if they succeed. */
     const char *(*trouble)(void *context);
     uint64_t (*disk_bytes)(void *context); /* returns the free space on the disk */
