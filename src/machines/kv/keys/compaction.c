@@ -17,7 +17,7 @@
  * No answer of the store depends on the progress of this work. The work waits:
  *
  *   - for revisions after kv_custody.floor, while kv_custody.holds_history is set (kv.h), because
- *     another store, such as etcd in a migration, may still need those changes;
+ *     another system that shares the data may still need those changes;
  *   - while the store is pinned by a reader that works in slices, such as a snapshot;
  *   - until all tombstones of large deletions are written (deletion.c).
  */
