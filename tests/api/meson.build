@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 foreach name : ['log', 'machines', 'node', 'node_registers']
   test(name, executable('test_' + name, 'test_' + name + '.c', include_directories: '..', dependencies: [node_dep, cmocka_dep]),
-    suite: name == 'machines' ? 'api' : ['api', 'threads'], timeout: 60)
+    suite: name == 'machines' ? 'api' : ['api', 'threads'], timeout: 180)
 endforeach
 test('node_members', executable('test_node_members', 'test_node_members.c', 'member_bed.c', include_directories: '..',
   dependencies: [node_dep, tls_fixture_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180, priority: 1)

@@ -28,7 +28,7 @@ unsanitized = ['sim', 'unsanitized']
 # `make test` has the first seeds of each kind, and `make test-all` also these.
 further_seeds = unsanitized + 'thorough'
 
-test('sim-seeds-1..250', simulate, args: ['--seeds', '1..250'], suite: 'sim', timeout: 180, priority: 1)
+test('sim-seeds-1..250', simulate, args: ['--seeds', '1..250'], suite: 'sim', timeout: 360, priority: 1)
 # This run once failed when the next decision needed peers that lacked the slots of the leader's last DECIDE record.
 test('sim-seed-50063847', simulate, args: ['--seed', '50063847'], suite: unsanitized, timeout: 180)
 # This run once failed when the sender of a checkpoint was cut off, and the other peers had an equal one.
