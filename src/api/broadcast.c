@@ -3,7 +3,7 @@
  * its machine.
  *
  * decree_broadcast_send() runs on any thread. It gives the message a sequence number, proposes it,
- * and queues its completion. When the message is decided, apply() runs on the loop thread. It holds
+ * and queues its completion. When the message is decided, broadcast_apply() runs on the loop thread. It holds
  * the message back until all earlier messages of the same sender are delivered, and then delivers it.
  * So this member's own messages are delivered in the order of their completions in the queue.
  *
@@ -88,7 +88,7 @@ static void complete(struct waiting *waiting, int error)
     free(waiting);
 }
 
-static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+static void *broadcast_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct decree_broadcast *broadcast = context;
     struct envelope message;
@@ -149,32 +149,33 @@ static void broadcast_on_ended(void *context, enum decree_fate fate, const char 
 
 /* ---- the state ---- */
 
-static void *save_begin(void *context)
+static void *broadcast_save_begin(void *context)
 {
     struct decree_broadcast *broadcast = context;
 
     return broadcast->lacks_message ? NULL : holdback_save_new(&broadcast->holdback);
 }
 
-static int save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
+static int broadcast_save_next(void *context, void *save, uint8_t *data, size_t size,
+                               size_t *ret_size)
 {
     assert(context != NULL);
     return holdback_save_next(save, data, size, ret_size);
 }
 
-static void save_end(void *context, void *save)
+static void broadcast_save_end(void *context, void *save)
 {
     assert(context != NULL);
     holdback_save_free(save);
 }
 
-static void *load_begin(void *context)
+static void *broadcast_load_begin(void *context)
 {
     assert(context != NULL);
     return holdback_load_new();
 }
 
-static int load_next(void *context, void *load, const uint8_t *data, size_t size)
+static int broadcast_load_next(void *context, void *load, const uint8_t *data, size_t size)
 {
     assert(context != NULL);
     return holdback_load_next(load, data, size);
@@ -211,7 +212,7 @@ static void complete_loaded(struct decree_broadcast *broadcast)
         complete(waiting_for(broadcast, &message), 0);
 }
 
-static int load_end(void *context, void *load, bool accept)
+static int broadcast_load_end(void *context, void *load, bool accept)
 {
     struct decree_broadcast *broadcast = context;
     int error = accept ? holdback_load_apply(load, &broadcast->holdback) : 0;
@@ -232,13 +233,13 @@ static void add_machines(struct decree_broadcast *broadcast,
                          const struct decree_broadcast_options *options)
 {
     struct decree_machine messages = {.context = broadcast,
-                                      .apply = apply,
-                                      .save_begin = save_begin,
-                                      .save_next = save_next,
-                                      .save_end = save_end,
-                                      .load_begin = load_begin,
-                                      .load_next = load_next,
-                                      .load_end = load_end};
+                                      .apply = broadcast_apply,
+                                      .save_begin = broadcast_save_begin,
+                                      .save_next = broadcast_save_next,
+                                      .save_end = broadcast_save_end,
+                                      .load_begin = broadcast_load_begin,
+                                      .load_next = broadcast_load_next,
+                                      .load_end = broadcast_load_end};
     struct decree_machine program = {.context = options->context,
                                      .apply = ignore,
                                      .save_begin = options->save_begin,
@@ -370,7 +371,7 @@ static void start_sender(struct decree_broadcast *broadcast)
     uv_mutex_unlock(&broadcast->lock);
 }
 
-static void release(struct decree_broadcast *broadcast)
+static void broadcast_release(struct decree_broadcast *broadcast)
 {
     holdback_release(&broadcast->holdback);
     uv_mutex_destroy(&broadcast->lock);
@@ -413,13 +414,13 @@ int decree_broadcast_open_with(struct decree_broadcast **ret_broadcast,
     if (!machines_is_complete(&broadcast->machines.by_byte[PROGRAM_MACHINE])) {
         if (ret_error_text != NULL)
             *ret_error_text = strdup(MACHINES_INCOMPLETE);
-        release(broadcast);
+        broadcast_release(broadcast);
         return DECREE_INVALID;
     }
     node.machine = machines_all(&broadcast->machines);
     error = decree_node_open_with(&broadcast->node, &node, extras, ret_error_text);
     if (error != 0) {
-        release(broadcast);
+        broadcast_release(broadcast);
         return error;
     }
     start_sender(broadcast);
@@ -432,5 +433,5 @@ void decree_broadcast_close(struct decree_broadcast *broadcast)
     if (broadcast == NULL)
         return;
     node_close_with(broadcast->node, lose_waiting, broadcast);
-    release(broadcast);
+    broadcast_release(broadcast);
 }

@@ -82,7 +82,8 @@ static bool is_ending(struct decree_log_subscription *subscription)
     return ending;
 }
 
-static bool deliver(struct decree_log_subscription *subscription, struct log_command *command)
+static bool deliver_command(struct decree_log_subscription *subscription,
+                            struct log_command *command)
 {
     struct decree_log_item item = {.index = subscription->index,
                                    .origin = command->origin,
@@ -110,11 +111,11 @@ static void deliver_all(struct decree_log_subscription *subscription)
 
     while ((count = next_run(subscription, commands)) > 0)
         for (uint32_t i = 0; i < count; i++)
-            if (!deliver(subscription, &commands[i]) || is_ending(subscription))
+            if (!deliver_command(subscription, &commands[i]) || is_ending(subscription))
                 return;
 }
 
-static void run(void *argument)
+static void run_subscription(void *argument)
 {
     struct decree_log_subscription *subscription = argument;
     sigset_t all;
@@ -140,7 +141,7 @@ static int enlist(struct decree_log_subscription *subscription)
         return DECREE_CLOSED;
     if (subscription->index < ordered_log_first(board->items))
         return DECREE_COMPACTED;
-    if (uv_thread_create(&subscription->thread, run, subscription) != 0)
+    if (uv_thread_create(&subscription->thread, run_subscription, subscription) != 0)
         return DECREE_IO;
     log_board_read(board, &subscription->reader, subscription->index);
     subscription->next = subscription->siblings->first;

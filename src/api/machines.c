@@ -314,7 +314,7 @@ void machines_add(struct machines *machines, uint8_t byte, const struct decree_m
     machines->by_byte[byte] = *machine;
 }
 
-static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+static void *apply_to_machine(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct machines *machines = context;
     const struct decree_machine *machine = &machines->by_byte[size > 0 ? data[0] : 0];
@@ -345,7 +345,7 @@ static bool can_save(const struct machines *machines)
 
 struct decree_machine machines_all(struct machines *machines)
 {
-    struct decree_machine all = {.context = machines, .apply = apply};
+    struct decree_machine all = {.context = machines, .apply = apply_to_machine};
 
     if (!can_save(machines))
         return all;

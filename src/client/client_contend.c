@@ -12,7 +12,7 @@
 #include "client_watch.h"
 
 /* The client pauses this long after each round through all servers. */
-#define PAUSE_MS 100u
+#define CONTEND_PAUSE_MS 100u
 #define MALFORMED "the server's answer is malformed"
 
 struct contention {
@@ -144,7 +144,7 @@ static enum grpc_status contend_run(struct contention *contention)
                                                       : contend_advance(contention);
 
         if (code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED)
-            uv_sleep(PAUSE_MS);
+            uv_sleep(CONTEND_PAUSE_MS);
         else if (code != GRPC_OK)
             return code;
     }

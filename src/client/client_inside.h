@@ -12,6 +12,9 @@
 #include "client_login.h"
 #include "grpc_client.h"
 
+/* A session or a watch pauses this long after each round through all servers. */
+#define ROUND_PAUSE_MS 200u
+
 struct client {
     uv_loop_t loop;
     uv_timer_t timer, keepalive;

@@ -6,9 +6,6 @@
 
 #include "client_inside.h"
 
-/* The client pauses this long after each round through all servers. */
-#define PAUSE_MS 200u
-
 enum grpc_status client_lease_grant(struct client *client, int64_t seconds, int64_t *ret_lease)
 {
     Etcdserverpb__LeaseGrantRequest request = ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
@@ -138,6 +135,6 @@ enum grpc_status client_observe(
             return code;
         client_next(client);
         if (ends_round)
-            uv_sleep(PAUSE_MS);
+            uv_sleep(ROUND_PAUSE_MS);
     }
 }

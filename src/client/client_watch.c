@@ -21,8 +21,6 @@
 /* The allowed silence doubles after each timeout, up to this limit. A server may be silent for long
  * because it has a long history to search. */
 #define SILENCE_MS_MAX 60000u
-/* The client pauses this long after each round through all servers. */
-#define PAUSE_MS 200u
 
 struct watch {
     struct client *client;
@@ -156,7 +154,7 @@ static bool on_response(struct watch *watch, const Etcdserverpb__WatchResponse *
     return watch->end == GRPC_OK;
 }
 
-static bool take(void *context, const uint8_t *message, size_t size)
+static bool take_message(void *context, const uint8_t *message, size_t size)
 {
     struct watch *watch = context;
     Etcdserverpb__WatchResponse *response = etcdserverpb__watch_response__unpack(NULL, size,
@@ -190,7 +188,8 @@ static const ProtobufCMessage *ask(void *context)
 /* Watches at one server, until the stream ends. */
 static enum grpc_status watch_once(struct client *client, struct watch *watch)
 {
-    const struct client_talk talk = {.silence_ms = watch->silence_ms, .take = take, .ask = ask};
+    const struct client_talk talk = {
+        .silence_ms = watch->silence_ms, .take = take_message, .ask = ask};
     Etcdserverpb__WatchRequest request = ETCDSERVERPB__WATCH_REQUEST__INIT;
     enum grpc_status code;
 
@@ -244,6 +243,6 @@ enum grpc_status client_watch(struct client *client,
             return code == GRPC_OK ? GRPC_UNAVAILABLE : code;
         move(client, &watch, code);
         if (tried % client_endpoint_count(client) == 0)
-            uv_sleep(PAUSE_MS);
+            uv_sleep(ROUND_PAUSE_MS);
     }
 }

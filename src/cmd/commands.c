@@ -13,13 +13,13 @@
 static const struct subcommand KERNEL_COMMANDS[] = {
     COMMAND_TABLE(COMMAND_ROW){NULL, NULL, NULL, 0}};
 
-static struct subcommand all[COMMANDS_MAX + 1];
-static size_t count;
+static struct subcommand all_commands[COMMANDS_MAX + 1];
+static size_t command_count;
 
 static void commands_add(const struct subcommand *command)
 {
-    assert(count < COMMANDS_MAX);
-    all[count++] = *command;
+    assert(command_count < COMMANDS_MAX);
+    all_commands[command_count++] = *command;
 }
 
 static void commands_add_after(const char *word)
@@ -36,13 +36,13 @@ static void commands_add_after(const char *word)
 
 const struct subcommand *subcommands(void)
 {
-    if (count > 0)
-        return all;
+    if (command_count > 0)
+        return all_commands;
     for (const struct subcommand *command = KERNEL_COMMANDS; command->word != NULL; command++) {
         commands_add(command);
         commands_add_after(command->word);
     }
-    return all;
+    return all_commands;
 }
 
 const struct subcommand *subcommand_find(const char *word)

@@ -25,7 +25,6 @@
 
 /* A frame has at most this size, unless a single record is larger. */
 #define FRAME_BYTES_MAX (UINT64_C(4) << 20)
-#define GROWTH 4u /* Each segment is at most this many times as large as the previous segment. */
 /* The next segment's file is made in advance, once 1 / ORDER_PART of the current one is used. */
 #define ORDER_PART 16u
 
@@ -113,7 +112,8 @@ static uint64_t whole_units(uint64_t bytes)
  * segment still has room for a frame of any usual size. */
 static uint64_t segment_bytes_min(const struct disk_journal *journal)
 {
-    uint64_t frame = (uint64_t)journal->value_bytes_max + FRAME_HEADER_BYTES + RECORD_BYTES_MAX;
+    uint64_t frame = (uint64_t)journal->value_bytes_max + DISK_FRAME_HEADER_BYTES +
+                     RECORD_BYTES_MAX;
     uint64_t bytes = SEGMENT_FRAMES_AT + (frame > FRAME_BYTES_MAX ? frame : FRAME_BYTES_MAX);
 
     bytes = whole_units(bytes);
@@ -268,9 +268,9 @@ static void journal_advance(struct disk_journal *journal, const struct decree_re
 /* Builds the planned frame, for the end of the journal. Errors: NOMEM. */
 static int journal_build_frame(struct disk_journal *journal, const struct decree_record *records)
 {
-    struct frame_header header = {.first_lsn = journal->written_lsn + 1,
-                                  .synced = journal->synced,
-                                  .previous = journal->chain};
+    struct disk_frame_header header = {.first_lsn = journal->written_lsn + 1,
+                                       .synced = journal->synced,
+                                       .previous = journal->chain};
 
     journal->frame.salt = disk_journal_salt(journal, journal->segment);
     return frame_build(&journal->frame, records, header, journal->identity.incarnation,

@@ -17,6 +17,8 @@
 #include "segment_table.h"
 #include "slot_index.h"
 
+#define GROWTH 4u /* Each segment is at most this many times as large as the previous segment. */
+
 #define FILE_NONE (-1)
 
 /* A buffer with the bytes that disk_journal_fetch() has read last. They begin at `offset` in the

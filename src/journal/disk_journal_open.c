@@ -110,8 +110,8 @@ static int lock_directory(struct disk_journal *journal, struct store_error *erro
 static int first_segment_unused(struct disk_journal *journal, bool *ret_unused,
                                 struct store_error *error)
 {
-    static const uint8_t zeros[FRAME_HEADER_BYTES];
-    uint8_t data[FRAME_HEADER_BYTES];
+    static const uint8_t zeros[DISK_FRAME_HEADER_BYTES];
+    uint8_t data[DISK_FRAME_HEADER_BYTES];
     char path[FS_PATH_MAX];
     bool unused = true;
     int file, result;
@@ -217,7 +217,7 @@ static int check_sizes(struct disk_journal *journal, const struct disk_journal_o
         first = journal->segment_bytes;
     if (journal->segment_bytes > SEGMENT_BYTES_MAX || first <= SEGMENT_FRAMES_AT ||
         journal->segment_bytes < (uint64_t)journal->value_bytes_max + SEGMENT_FRAMES_AT +
-                                     FRAME_HEADER_BYTES + RECORD_BYTES_MAX)
+                                     DISK_FRAME_HEADER_BYTES + RECORD_BYTES_MAX)
         return store_error_set(
             error, DECREE_INVALID, 0,
             "the journal's segments must be large enough for one value and at most 1 GiB");

@@ -8,7 +8,6 @@
 #include "arithmetic.h"
 #include "disk_journal_inside.h"
 
-#define GROWTH 4u
 #define CONDEMNED_FRAME_BYTES (UINT64_C(16) << 20)
 
 void disk_journal_grow_slowly(struct disk_journal *journal, uint64_t bytes_max)
@@ -36,7 +35,7 @@ static int write_lone_frame(const struct segment_order *order, struct frame *fra
 
     if (result != 0)
         return result;
-    if (frame_build(frame, records, (struct frame_header){.first_lsn = records[0].lsn},
+    if (frame_build(frame, records, (struct disk_frame_header){.first_lsn = records[0].lsn},
                     order->incarnation, position_make(order->number, SEGMENT_FRAMES_AT),
                     &chain) != 0)
         return store_error_set(error, DECREE_NOMEM, 0, "out of memory");

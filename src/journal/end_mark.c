@@ -13,9 +13,9 @@
 #include "format.h"
 #include "fs_util.h"
 
-#define MAGIC UINT64_C(0x0a45656572636564) /* "decreeE\n" */
+#define END_MAGIC UINT64_C(0x0a45656572636564) /* "decreeE\n" */
 #define MARK_BYTES 32u
-#define SUMMED_BYTES 24u
+#define END_SUMMED_BYTES 24u
 #define FILE_BYTES (FS_SECTOR_BYTES + MARK_BYTES)
 
 static void end_mark_encode(struct end_mark mark, uint64_t incarnation, uint8_t *data)
@@ -23,10 +23,10 @@ static void end_mark_encode(struct end_mark mark, uint64_t incarnation, uint8_t 
     struct writer writer;
 
     writer_init(&writer, data, MARK_BYTES);
-    write_u64(&writer, MAGIC);
+    write_u64(&writer, END_MAGIC);
     write_u64(&writer, mark.synced);
     write_u64(&writer, mark.last_slot);
-    write_u64(&writer, checksum(data, SUMMED_BYTES, incarnation));
+    write_u64(&writer, checksum(data, END_SUMMED_BYTES, incarnation));
     assert(!writer.failed);
 }
 
@@ -36,11 +36,11 @@ static struct end_mark end_mark_decode(const uint8_t *data, uint64_t incarnation
     struct reader reader;
 
     reader_init(&reader, data, MARK_BYTES);
-    if (read_u64(&reader) != MAGIC)
+    if (read_u64(&reader) != END_MAGIC)
         return none;
     mark.synced = read_u64(&reader);
     mark.last_slot = read_u64(&reader);
-    return read_u64(&reader) == checksum(data, SUMMED_BYTES, incarnation) ? mark : none;
+    return read_u64(&reader) == checksum(data, END_SUMMED_BYTES, incarnation) ? mark : none;
 }
 
 static bool is_unreadable(const struct directory *directory, int result)

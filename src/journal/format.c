@@ -81,7 +81,7 @@ bool seal_decode(uint64_t incarnation, uint64_t segment, const uint8_t *data, ui
     return true;
 }
 
-uint64_t frame_header_encode(const struct frame_header *header, uint64_t incarnation,
+uint64_t frame_header_encode(const struct disk_frame_header *header, uint64_t incarnation,
                              uint64_t position, uint8_t *data)
 {
     struct writer writer;
@@ -89,29 +89,29 @@ uint64_t frame_header_encode(const struct frame_header *header, uint64_t incarna
 
     assert(header->record_count > 0);
     assert(header->synced <= position);
-    writer_init(&writer, data, FRAME_HEADER_BYTES);
-    write_u32(&writer, FRAME_MAGIC);
+    writer_init(&writer, data, DISK_FRAME_HEADER_BYTES);
+    write_u32(&writer, DISK_FRAME_MAGIC);
     write_u32(&writer, header->body_bytes);
     write_u32(&writer, header->record_count);
     write_u32(&writer, 0);
     write_u64(&writer, header->first_lsn);
     write_u64(&writer, header->synced);
     write_u64(&writer, header->previous);
-    sum = checksum(data, FRAME_HEADER_BYTES - 8, incarnation ^ position);
+    sum = checksum(data, DISK_FRAME_HEADER_BYTES - 8, incarnation ^ position);
     write_u64(&writer, sum);
     assert(!writer.failed);
     return sum;
 }
 
 bool frame_header_decode(const uint8_t *data, uint64_t incarnation, uint64_t position,
-                         struct frame_header *ret_header, uint64_t *ret_checksum)
+                         struct disk_frame_header *ret_header, uint64_t *ret_checksum)
 {
     struct reader reader;
-    struct frame_header header;
+    struct disk_frame_header header;
     uint64_t sum;
 
-    reader_init(&reader, data, FRAME_HEADER_BYTES);
-    if (read_u32(&reader) != FRAME_MAGIC)
+    reader_init(&reader, data, DISK_FRAME_HEADER_BYTES);
+    if (read_u32(&reader) != DISK_FRAME_MAGIC)
         return false;
     header.body_bytes = read_u32(&reader);
     header.record_count = read_u32(&reader);
@@ -120,7 +120,7 @@ bool frame_header_decode(const uint8_t *data, uint64_t incarnation, uint64_t pos
     header.synced = read_u64(&reader);
     header.previous = read_u64(&reader);
     sum = read_u64(&reader);
-    if (sum != checksum(data, FRAME_HEADER_BYTES - 8, incarnation ^ position))
+    if (sum != checksum(data, DISK_FRAME_HEADER_BYTES - 8, incarnation ^ position))
         return false;
     assert(reader_done(&reader));
     *ret_header = header;

@@ -143,8 +143,8 @@
 #define SEGMENT_NUMBER_MAX UINT32_MAX
 #define SEGMENT_BYTES_MAX (UINT64_C(1) << 30)
 
-#define FRAME_MAGIC 0x4d726643u
-#define FRAME_HEADER_BYTES 48u
+#define DISK_FRAME_MAGIC 0x4d726643u
+#define DISK_FRAME_HEADER_BYTES 48u
 #define FRAME_ALIGNMENT 8u
 
 #define RECORD_FIELD_BALLOT 1u
@@ -166,7 +166,7 @@ struct segment_header {
     uint64_t bytes;
 };
 
-struct frame_header {
+struct disk_frame_header {
     uint32_t body_bytes;
     uint32_t record_count;
     uint64_t first_lsn;
@@ -231,9 +231,9 @@ bool seal_decode(uint64_t incarnation, uint64_t segment, const uint8_t *data, ui
 
 /* Encodes a frame's header. Returns its checksum, which seeds the checksum of the frame's first
  * record. */
-uint64_t frame_header_encode(const struct frame_header *header, uint64_t incarnation,
+uint64_t frame_header_encode(const struct disk_frame_header *header, uint64_t incarnation,
                              uint64_t position, uint8_t *data);
 bool frame_header_decode(const uint8_t *data, uint64_t incarnation, uint64_t position,
-                         struct frame_header *ret_header, uint64_t *ret_checksum);
+                         struct disk_frame_header *ret_header, uint64_t *ret_checksum);
 
 #endif

@@ -29,7 +29,7 @@ void frame_release(struct frame *frame)
 void frame_plan(struct frame *frame, const struct decree_record *records, uint32_t count,
                 uint64_t bytes_max)
 {
-    uint64_t bytes = FRAME_HEADER_BYTES;
+    uint64_t bytes = DISK_FRAME_HEADER_BYTES;
     uint32_t planned = 0;
 
     assert(count > 0);
@@ -72,7 +72,7 @@ static bool is_copied(const struct decree_value *value)
 
 static bool frame_reserve(struct frame *frame, const struct decree_record *records)
 {
-    size_t buffer_bytes = FRAME_HEADER_BYTES + (size_t)frame->record_count * RECORD_BYTES_MAX;
+    size_t buffer_bytes = DISK_FRAME_HEADER_BYTES + (size_t)frame->record_count * RECORD_BYTES_MAX;
     size_t piece_count = 2; /* one for the frame's end, and one for frame_pad() */
     void *memory;
 
@@ -130,23 +130,23 @@ static uint64_t frame_add_record(struct frame *frame, struct writer *writer, con
 }
 
 int frame_build(struct frame *frame, const struct decree_record *records,
-                struct frame_header header, uint64_t incarnation, uint64_t position,
+                struct disk_frame_header header, uint64_t incarnation, uint64_t position,
                 uint64_t *ret_chain)
 {
     struct writer writer;
     const uint8_t *piece;
-    uint64_t chain, offset = FRAME_HEADER_BYTES;
+    uint64_t chain, offset = DISK_FRAME_HEADER_BYTES;
 
     assert(frame->record_count > 0);
     if (!frame_reserve(frame, records))
         return DECREE_NOMEM;
     header.record_count = frame->record_count;
-    header.body_bytes = (uint32_t)(frame->bytes - FRAME_HEADER_BYTES);
+    header.body_bytes = (uint32_t)(frame->bytes - DISK_FRAME_HEADER_BYTES);
     frame->piece_count = 0;
     piece = frame->buffer;
     writer_init(&writer, frame->buffer, frame->buffer_capacity);
     chain = frame_header_encode(&header, incarnation, position,
-                                write_space(&writer, FRAME_HEADER_BYTES));
+                                write_space(&writer, DISK_FRAME_HEADER_BYTES));
     for (uint32_t i = 0; i < frame->record_count; i++) {
         const struct decree_value *value = records[i].pvalue.command.value;
         const uint8_t *start = writer.at;

@@ -41,7 +41,7 @@ void frame_plan(struct frame *frame, const struct decree_record *records, uint32
  * first_lsn, synced and previous set. *ret_chain gets the checksum that ends the frame. Error:
  * NOMEM. */
 int frame_build(struct frame *frame, const struct decree_record *records,
-                struct frame_header header, uint64_t incarnation, uint64_t position,
+                struct disk_frame_header header, uint64_t incarnation, uint64_t position,
                 uint64_t *ret_chain);
 
 /* Appends zeros to a built frame, so that it ends at a page boundary when it is written at this

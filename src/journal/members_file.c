@@ -12,7 +12,7 @@
 #include "disk_journal_inside.h"
 #include "salvage.h"
 
-#define MAGIC UINT64_C(0x0a4d656572636564) /* "decreeM\n" */
+#define MEMBERS_MAGIC UINT64_C(0x0a4d656572636564) /* "decreeM\n" */
 #define VERSION 1u
 #define HEADER_BYTES ((size_t)16)
 #define SUM_BYTES 8u
@@ -33,7 +33,7 @@ static int members_decode(const struct directory *directory, const uint8_t *data
     size = read_u32(&reader);
     read_bytes(&reader, size);
     sum = read_u64(&reader);
-    if (reader.failed || magic != MAGIC || sum != checksum(data, HEADER_BYTES + size, 0))
+    if (reader.failed || magic != MEMBERS_MAGIC || sum != checksum(data, HEADER_BYTES + size, 0))
         return store_error_set(directory->error, DECREE_CORRUPT, 0,
                                "%s/" MEMBERS_NAME " is damaged: both copies have a wrong checksum",
                                directory->path);
@@ -106,7 +106,7 @@ static void members_encode(const struct decree_value *contents, uint8_t *data, s
     struct writer writer;
 
     writer_init(&writer, data, bytes);
-    write_u64(&writer, MAGIC);
+    write_u64(&writer, MEMBERS_MAGIC);
     write_u32(&writer, VERSION);
     write_u32(&writer, contents->size);
     write_bytes(&writer, contents->data, contents->size);

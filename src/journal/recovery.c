@@ -506,11 +506,11 @@ static int mend(struct recovery *recovery)
 /* Reads the header of a segment's first frame. Returns NOT_FOUND, without setting an error message,
  * if the segment is unused, damaged or missing. */
 static int read_first_frame(const struct recovery *recovery, uint64_t number,
-                            struct frame_header *ret_header)
+                            struct disk_frame_header *ret_header)
 {
     const struct disk_journal *journal = recovery->journal;
     struct fs *fs = journal->fs;
-    uint8_t data[FRAME_HEADER_BYTES];
+    uint8_t data[DISK_FRAME_HEADER_BYTES];
     char path[FS_PATH_MAX];
     uint64_t sum;
     ssize_t got;
@@ -542,7 +542,7 @@ static int read_first_frame(const struct recovery *recovery, uint64_t number,
 static int find_first(struct recovery *recovery, uint64_t highest)
 {
     const struct disk_journal *journal = recovery->journal;
-    struct frame_header header = {.first_lsn = 0};
+    struct disk_frame_header header = {.first_lsn = 0};
 
     recovery->first = 1;
     if (journal->needed_lsn == 1)

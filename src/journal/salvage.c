@@ -45,7 +45,7 @@ static int ignore_contents(void *context, const uint8_t *data, size_t size, uint
     return 0;
 }
 
-static int note_slab_file(void *context, const char *name)
+static int copy_slab_name(void *context, const char *name)
 {
     if (fs_slabs_number(name) != 0)
         memcpy(context, name, strlen(name) + 1);
@@ -58,7 +58,7 @@ static int set_slab_files_aside(const struct directory *directory)
 {
     for (;;) {
         char name[FS_NAME_MAX] = "";
-        int result = directory_list(directory, note_slab_file, name);
+        int result = directory_list(directory, copy_slab_name, name);
 
         if (result != 0 || name[0] == '\0' || (result = aside_add(directory, name)) != 0)
             return result;
@@ -99,7 +99,8 @@ static int write_placeholder(struct disk_journal *journal, uint64_t segment,
                              struct store_error *error)
 {
     struct decree_record boot = {.type = DECREE_RECORD_BOOT, .lsn = journal->needed_lsn};
-    struct frame_header header = {.first_lsn = boot.lsn, .previous = journal->identity.incarnation};
+    struct disk_frame_header header = {.first_lsn = boot.lsn,
+                                       .previous = journal->identity.incarnation};
     struct frame *frame = &journal->frame;
     struct fs *fs = journal->fs;
     char path[FS_PATH_MAX];

@@ -46,7 +46,7 @@ struct salvage_scan { /* the caller sets the first three fields, and zeros the o
     int result;
     struct segment_scan segment;
     /* The values of first_lsn, previous and synced that are expected in the next frame's header. */
-    struct frame_header next;
+    struct disk_frame_header next;
     uint64_t last_end; /* the position after the last frame */
 };
 
@@ -211,21 +211,21 @@ static void note_frame_end(struct salvage_scan *scan, uint64_t end, uint32_t rec
 }
 
 static bool whole_header_at(const struct salvage_scan *scan, uint64_t at,
-                            struct frame_header *ret_header)
+                            struct disk_frame_header *ret_header)
 {
     const struct segment_scan *segment = &scan->segment;
     uint64_t sum;
 
-    return at + FRAME_HEADER_BYTES <= segment->bytes &&
+    return at + DISK_FRAME_HEADER_BYTES <= segment->bytes &&
            frame_header_decode(segment->data + at, segment->incarnation,
                                position_make(segment->number, at), ret_header, &sum);
 }
 
 /* Scans a frame whose header is intact. Returns where the next frame begins. */
 static uint64_t scan_with_header(struct salvage_scan *scan, uint64_t at,
-                                 const struct frame_header *header)
+                                 const struct disk_frame_header *header)
 {
-    uint64_t body = at + FRAME_HEADER_BYTES, end = body + header->body_bytes;
+    uint64_t body = at + DISK_FRAME_HEADER_BYTES, end = body + header->body_bytes;
     uint64_t limit = end < scan->segment.bytes ? end : scan->segment.bytes;
     struct run front = run_forward(scan, body, limit, sum_before(scan, body)), back;
 
@@ -247,9 +247,10 @@ static uint64_t scan_with_header(struct salvage_scan *scan, uint64_t at,
 static struct run run_with_rebuilt_header(const struct salvage_scan *scan, uint64_t at,
                                           uint64_t limit, uint64_t synced)
 {
-    uint64_t body = at + FRAME_HEADER_BYTES, position = position_make(scan->segment.number, at);
-    struct frame_header header = scan->next;
-    uint8_t data[FRAME_HEADER_BYTES];
+    uint64_t body = at + DISK_FRAME_HEADER_BYTES,
+             position = position_make(scan->segment.number, at);
+    struct disk_frame_header header = scan->next;
+    uint8_t data[DISK_FRAME_HEADER_BYTES];
     struct candidate first;
     struct run rest;
 
@@ -272,7 +273,7 @@ static struct run run_after_damaged_header(const struct salvage_scan *scan, uint
                                            uint64_t limit, bool is_frame)
 {
     const struct segment_scan *segment = &scan->segment;
-    uint64_t body = at + FRAME_HEADER_BYTES, sum_at = body - RECORD_CHECKSUM_BYTES;
+    uint64_t body = at + DISK_FRAME_HEADER_BYTES, sum_at = body - RECORD_CHECKSUM_BYTES;
     uint64_t computed = checksum(segment->data + at, (size_t)(sum_at - at),
                                  segment->incarnation ^ position_make(segment->number, at));
     struct run run = run_forward(scan, body, limit, computed);
@@ -292,7 +293,7 @@ static uint64_t scan_without_headers(struct salvage_scan *scan, uint64_t start, 
 {
     uint64_t done = start;
 
-    while (frame_align(done) + FRAME_HEADER_BYTES < limit) {
+    while (frame_align(done) + DISK_FRAME_HEADER_BYTES < limit) {
         struct run run = run_after_damaged_header(scan, frame_align(done), limit, done == start);
 
         if (run.count == 0)
@@ -309,12 +310,13 @@ static uint64_t scan_without_headers(struct salvage_scan *scan, uint64_t start, 
 static uint64_t scan_to_next_frame(struct salvage_scan *scan, uint64_t start, uint64_t known_end)
 {
     const struct segment_scan *segment = &scan->segment;
-    struct frame_header header;
+    struct disk_frame_header header;
     uint64_t sealed = 0;
 
     (void)seal_decode(segment->incarnation, segment->number, segment->data + SEGMENT_SEAL_AT,
                       &sealed);
-    for (uint64_t at = start + FRAME_HEADER_BYTES; at <= segment->bytes; at += FRAME_ALIGNMENT) {
+    for (uint64_t at = start + DISK_FRAME_HEADER_BYTES; at <= segment->bytes;
+         at += FRAME_ALIGNMENT) {
         uint64_t position = position_make(segment->number, at), done;
 
         if (position != known_end && position != sealed && !whole_header_at(scan, at, &header))
@@ -341,13 +343,13 @@ static bool is_another_segment(const struct segment_scan *segment)
 static bool is_reused(struct salvage_scan *scan)
 {
     struct segment_header segment;
-    struct frame_header frame;
+    struct disk_frame_header frame;
     struct candidate first;
 
     if (segment_header_decode(scan->segment.data, &segment))
         return segment.version == FORMAT_VERSION_REUSED;
     for (uint64_t at = SEGMENT_FRAMES_AT; at < scan->segment.bytes; at += FRAME_ALIGNMENT) {
-        uint64_t body = at + FRAME_HEADER_BYTES;
+        uint64_t body = at + DISK_FRAME_HEADER_BYTES;
 
         if (!whole_header_at(scan, at, &frame) ||
             !candidate_at(scan, body, scan->segment.bytes, &first))
@@ -367,14 +369,14 @@ static int salvage_scan_segment(struct salvage_scan *scan, const struct segment_
                                 uint64_t known_end)
 {
     uint64_t at = SEGMENT_FRAMES_AT;
-    struct frame_header header;
+    struct disk_frame_header header;
 
     if (segment->bytes <= at || is_another_segment(segment))
         return 0;
     scan->segment = *segment;
     scan->segment.salt = segment_salt(segment->number, is_reused(scan));
     if (segment->number == 1) {
-        scan->next = (struct frame_header){.first_lsn = 1, .previous = segment->incarnation};
+        scan->next = (struct disk_frame_header){.first_lsn = 1, .previous = segment->incarnation};
         scan->last_end = position_make(1, at);
     }
     while (scan->result == 0 && at < segment->bytes)
@@ -446,9 +448,9 @@ static int salvage_found_damaged(void *context, const struct record_image *image
 static int salvage_read_mark(const struct salvage *salvage, const struct aside *aside,
                              struct end_mark *ret_mark)
 {
-    const size_t wanted = SEGMENT_FRAMES_AT + FRAME_HEADER_BYTES;
+    const size_t wanted = SEGMENT_FRAMES_AT + DISK_FRAME_HEADER_BYTES;
     uint64_t position = position_make(segment_number(aside->original), SEGMENT_FRAMES_AT), sum;
-    struct frame_header header = {.synced = 0};
+    struct disk_frame_header header = {.synced = 0};
     char name[FS_NAME_MAX];
     uint8_t *data;
     size_t size;

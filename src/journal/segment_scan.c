@@ -9,9 +9,9 @@
 #include "record.h"
 
 static bool header_at(const struct segment_scan *scan, uint64_t offset,
-                      struct frame_header *ret_header, uint64_t *ret_sum)
+                      struct disk_frame_header *ret_header, uint64_t *ret_sum)
 {
-    if (offset + FRAME_HEADER_BYTES > scan->bytes)
+    if (offset + DISK_FRAME_HEADER_BYTES > scan->bytes)
         return false;
     return frame_header_decode(scan->data + offset, scan->incarnation,
                                position_make(scan->number, offset), ret_header, ret_sum);
@@ -53,10 +53,10 @@ static bool torn_possible(const struct segment_scan *scan, uint64_t offset, uint
 
 /* Checks the records of a frame whose header continues the chain. */
 static enum frame_state scan_body(const struct segment_scan *scan, uint64_t offset,
-                                  const struct frame_header *header, uint64_t chain,
+                                  const struct disk_frame_header *header, uint64_t chain,
                                   struct frame_found *ret_found)
 {
-    uint64_t body_at = offset + FRAME_HEADER_BYTES;
+    uint64_t body_at = offset + DISK_FRAME_HEADER_BYTES;
     uint64_t end = body_at + header->body_bytes;
     struct record_image image;
     struct reader reader;
@@ -82,25 +82,26 @@ enum frame_state segment_scan_frame(const struct segment_scan *scan, uint64_t of
                                     uint64_t chain, decree_lsn first_lsn,
                                     struct frame_found *ret_found)
 {
-    struct frame_header header;
+    struct disk_frame_header header;
     uint64_t sum;
 
     assert(offset >= SEGMENT_FRAMES_AT);
     assert(offset % FRAME_ALIGNMENT == 0);
-    if (offset + FRAME_HEADER_BYTES > scan->bytes)
+    if (offset + DISK_FRAME_HEADER_BYTES > scan->bytes)
         return FRAME_NONE;
     if (header_at(scan, offset, &header, &sum)) {
         if (header.previous != chain || header.first_lsn != first_lsn)
             return FRAME_FOREIGN;
         return scan_body(scan, offset, &header, sum, ret_found);
     }
-    return torn_possible(scan, offset, offset + FRAME_HEADER_BYTES) ? FRAME_NONE : FRAME_ROTTEN;
+    return torn_possible(scan, offset, offset + DISK_FRAME_HEADER_BYTES) ? FRAME_NONE
+                                                                         : FRAME_ROTTEN;
 }
 
 bool segment_scan_continues(const struct segment_scan *scan, uint64_t offset, uint64_t chain,
                             decree_lsn first_lsn)
 {
-    struct frame_header header;
+    struct disk_frame_header header;
     uint64_t sum;
 
     return header_at(scan, offset, &header, &sum) && header.previous == chain &&
@@ -129,12 +130,12 @@ void segment_scan_rest(const struct segment_scan *scan, uint64_t offset, uint64_
     bool is_old = false;
 
     writer_init(&writer, magic, sizeof(magic));
-    write_u32(&writer, FRAME_MAGIC);
+    write_u32(&writer, DISK_FRAME_MAGIC);
     assert(offset % FRAME_ALIGNMENT == 0);
     assert(scan->bytes % FRAME_ALIGNMENT == 0);
     for (uint64_t at = offset; (at = skip_zero_sectors(scan, at)) < scan->bytes;
          at += FRAME_ALIGNMENT) {
-        struct frame_header header;
+        struct disk_frame_header header;
         uint64_t word, sum;
 
         if (at % FS_SECTOR_BYTES == 0)
@@ -146,8 +147,8 @@ void segment_scan_rest(const struct segment_scan *scan, uint64_t offset, uint64_
             continue;
         if (header.synced > mark)
             mark = header.synced;
-        if (scan->edges != NULL && used_end < at + FRAME_HEADER_BYTES + header.body_bytes)
-            used_end = frame_align(at + FRAME_HEADER_BYTES + header.body_bytes);
+        if (scan->edges != NULL && used_end < at + DISK_FRAME_HEADER_BYTES + header.body_bytes)
+            used_end = frame_align(at + DISK_FRAME_HEADER_BYTES + header.body_bytes);
     }
     *ret_used_end = used_end < scan->bytes ? used_end : scan->bytes;
     *ret_mark = mark;

@@ -30,7 +30,7 @@ enum frame_state {
 };
 
 struct frame_found {
-    struct frame_header header;
+    struct disk_frame_header header;
     uint64_t body_at; /* where the frame's records begin */
     uint64_t end;     /* where the next frame begins */
     uint64_t chain;   /* the checksum that ends the frame */

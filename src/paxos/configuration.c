@@ -10,11 +10,11 @@
 #include "value.h"
 
 #define VERSION 1u
-#define HEADER_BYTES 28u
+#define CONFIGURATION_HEADER_BYTES 28u
 
 size_t configuration_size(const struct decree_members *members)
 {
-    return HEADER_BYTES + members->count * sizeof(uint32_t) + members->notes_size;
+    return CONFIGURATION_HEADER_BYTES + members->count * sizeof(uint32_t) + members->notes_size;
 }
 
 void configuration_write(const struct decree_members *members, struct writer *writer)

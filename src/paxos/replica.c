@@ -14,7 +14,7 @@ static struct decree_pvalue *replica_proposal_at(const struct replica *replica, 
 }
 
 /* The wait before open proposals are sent again doubles at most this many times. */
-#define RETRY_DOUBLINGS_MAX 4u
+#define PROPOSAL_DOUBLINGS_MAX 4u
 
 /* Sets the time at which open proposals are sent again. */
 static void replica_set_retry(const struct replica *replica, struct outbox *outbox)
@@ -115,7 +115,7 @@ void replica_again(struct replica *replica, struct outbox *outbox)
     if (replica->given < replica->sent)
         replica->given = replica->sent;
     replica->sent = replica->first - 1;
-    if (replica->doublings < RETRY_DOUBLINGS_MAX)
+    if (replica->doublings < PROPOSAL_DOUBLINGS_MAX)
         replica->doublings++;
     replica_set_retry(replica, outbox);
 }

@@ -13,7 +13,7 @@
 #define HEAD_BYTES_MAX (4u * VARINT_BYTES_MAX)
 #define STRETCH_BYTES_MAX (DECREE_REGISTER_KEY_BYTES_MAX + 6u * VARINT_BYTES_MAX)
 /* The time between two sendings of a list doubles at most this many times. */
-#define INTERVAL_DOUBLINGS 3u
+#define LIST_DOUBLINGS_MAX 3u
 
 /* --- peers --- */
 
@@ -302,7 +302,7 @@ struct decree_value *catch_up_next_note(struct decree_registers *registers, decr
     if (out->list == NULL || out->due_ns > registers->now_ns)
         return NULL;
     out->due_ns = registers->now_ns +
-                  backoff_next_ns(registers->retry_after_ns, &out->sendings, INTERVAL_DOUBLINGS);
+                  backoff_next_ns(registers->retry_after_ns, &out->sendings, LIST_DOUBLINGS_MAX);
     return decree_value_ref(out->list);
 }
 

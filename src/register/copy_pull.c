@@ -12,7 +12,7 @@
 #include "registers_core.h"
 
 /* The time between two sendings of a request doubles at most this many times. */
-#define INTERVAL_DOUBLINGS 3u
+#define REQUEST_DOUBLINGS_MAX 3u
 
 static uint32_t pull_sources(const struct decree_registers *registers, const struct copy *copy)
 {
@@ -47,8 +47,8 @@ static void pull_send(struct decree_registers *registers, struct copy *copy, uin
         pull->number = registers_new_number(registers);
     message.number = pull->number;
     copy_stream_send(&registers->outbox, &message);
-    pull->due_ns = registers->now_ns +
-                   backoff_next_ns(registers->retry_after_ns, &pull->sendings, INTERVAL_DOUBLINGS);
+    pull->due_ns = registers->now_ns + backoff_next_ns(registers->retry_after_ns, &pull->sendings,
+                                                       REQUEST_DOUBLINGS_MAX);
 }
 
 void copy_pull_ask(struct decree_registers *registers, struct copy *copy)

@@ -9,7 +9,7 @@
 
 #include "array.h"
 
-#define ROOM_MIN 16u
+#define OUTBOX_ROOM_MIN 16u
 /* Handling one message or timer adds at most this many items to the outbox. The worst case is an
  * outcome that is sent to all members, plus two new rounds. */
 #define UNIT_MESSAGES (4u * DECREE_MEMBERS_MAX)
@@ -25,7 +25,8 @@ static bool message_queue_reserve(struct message_queue *queue, uint32_t more)
         memmove(queue->items, queue->items + queue->first, queue->count * sizeof(*queue->items));
         queue->first = 0;
     }
-    return ARRAY_RESERVE(queue->items, queue->room, queue->first + queue->count + more, ROOM_MIN);
+    return ARRAY_RESERVE(queue->items, queue->room, queue->first + queue->count + more,
+                         OUTBOX_ROOM_MIN);
 }
 
 static void message_queue_put(struct message_queue *queue, const struct queued_message *queued)
@@ -134,9 +135,9 @@ bool register_outbox_reserve_versions(struct register_outbox *outbox, uint32_t c
     uint32_t messages = outbox->message_count + UNIT_MESSAGES + count * outbox->members.count;
 
     return ARRAY_RESERVE(outbox->records, outbox->record_room,
-                         outbox->record_count + UNIT_RECORDS + count, ROOM_MIN) &&
-           ARRAY_RESERVE(outbox->messages, outbox->message_room, messages, ROOM_MIN) &&
-           ARRAY_RESERVE(outbox->names, outbox->name_room, messages, ROOM_MIN) &&
+                         outbox->record_count + UNIT_RECORDS + count, OUTBOX_ROOM_MIN) &&
+           ARRAY_RESERVE(outbox->messages, outbox->message_room, messages, OUTBOX_ROOM_MIN) &&
+           ARRAY_RESERVE(outbox->names, outbox->name_room, messages, OUTBOX_ROOM_MIN) &&
            message_queue_reserve(&outbox->to_acceptor, UNIT_QUEUED + count) &&
            message_queue_reserve(&outbox->held, UNIT_QUEUED) &&
            message_queue_reserve(&outbox->to_proposer, UNIT_QUEUED);
@@ -149,8 +150,8 @@ bool register_outbox_reserve(struct register_outbox *outbox)
 
 bool register_outbox_reserve_answers(struct register_outbox *outbox, uint32_t count)
 {
-    return ARRAY_RESERVE(outbox->answers, outbox->answer_room, count, ROOM_MIN) &&
-           ARRAY_RESERVE(outbox->answer_values, outbox->answer_value_room, count, ROOM_MIN);
+    return ARRAY_RESERVE(outbox->answers, outbox->answer_room, count, OUTBOX_ROOM_MIN) &&
+           ARRAY_RESERVE(outbox->answer_values, outbox->answer_value_room, count, OUTBOX_ROOM_MIN);
 }
 
 bool register_outbox_has_room(const struct register_outbox *outbox)

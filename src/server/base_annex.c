@@ -11,8 +11,8 @@
 #include "sentence.h"
 #include "state_stream.h"
 
-#define PATH_BYTES 4200u
-#define PORTION_BYTES ((size_t)32 << 10)
+#define ANNEX_PATH_BYTES 4200u
+#define ANNEX_PORTION_BYTES ((size_t)32 << 10)
 
 const char *const base_annex_names[ANNEX_STREAMS] = {
     [ANNEX_LOG] = "base.log", [ANNEX_REGISTERS] = REGISTER_BACKUP_NAME};
@@ -72,7 +72,7 @@ int annex_load_explain(const struct annex_load *load, int error, const char *pat
 /* ---- the files ---- */
 
 struct annex_file {
-    char path[PATH_BYTES];
+    char path[ANNEX_PATH_BYTES];
     FILE *file; /* NULL if the file does not exist */
 };
 
@@ -140,7 +140,7 @@ void base_annex_shrink(const char *data_dir)
 static int annex_file_load(const char *data_dir, enum annex_stream stream, struct annex_load *load,
                            char *sentence)
 {
-    uint8_t portion[PORTION_BYTES];
+    uint8_t portion[ANNEX_PORTION_BYTES];
     struct annex_file file;
     int error = annex_file_open(&file, data_dir, stream, sentence);
 

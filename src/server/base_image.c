@@ -17,8 +17,8 @@
 #include "slab_folder.h"
 
 #define HEAD_BYTES 12u /* the magic and the version */
-#define PORTION_BYTES ((size_t)64 << 10)
-#define PATH_BYTES 4096u
+#define BASE_PORTION_BYTES ((size_t)64 << 10)
+#define BASE_PATH_BYTES 4096u
 #define REMEDY "; restore again, or replace this member"
 
 /* Appends the file's contents to `bytes`, but stops once the buffer has at least `enough` bytes.
@@ -31,10 +31,10 @@ static int read_base(const char *path, size_t enough, struct byte_buffer *bytes)
     if (file == NULL)
         return errno;
     while (error == 0 && bytes->size < enough && !feof(file)) {
-        uint8_t *room = byte_buffer_reserve(bytes, PORTION_BYTES);
+        uint8_t *room = byte_buffer_reserve(bytes, BASE_PORTION_BYTES);
 
         if (room != NULL)
-            byte_buffer_grew(bytes, fread(room, 1, PORTION_BYTES, file));
+            byte_buffer_grew(bytes, fread(room, 1, BASE_PORTION_BYTES, file));
         error = room == NULL ? ENOMEM : ferror(file) ? EIO : 0;
     }
     (void)fclose(file);
@@ -56,7 +56,7 @@ static enum base_form form_of_file(const char *path)
 
 enum base_form base_image_form(const char *data_dir)
 {
-    char path[PATH_BYTES];
+    char path[BASE_PATH_BYTES];
 
     if (snprintf(path, sizeof(path), "%s/" SNAPSHOT_BASE_NAME, data_dir) >= (int)sizeof(path))
         return BASE_IS_OTHER;

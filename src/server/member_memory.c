@@ -17,20 +17,20 @@
 #include "member_event.h"
 #include "safe_map.h"
 
-#define MIB (UINT64_C(1) << 20)
-#define MESSAGE_BYTES_MIN (2 * MIB)
-#define MESSAGE_OVERHEAD_BYTES (MIB / 2)
+#define MEBIBYTE (UINT64_C(1) << 20)
+#define MESSAGE_BYTES_MIN (2 * MEBIBYTE)
+#define MESSAGE_OVERHEAD_BYTES (MEBIBYTE / 2)
 #define OWN_THREADS 10u
-#define OWN_STACK_BYTES (MIB / 2)
+#define OWN_STACK_BYTES (MEBIBYTE / 2)
 #define POOL_THREADS 4u
-#define POOL_STACK_BYTES (2 * MIB)
+#define POOL_STACK_BYTES (2 * MEBIBYTE)
 /* From libuv 1.45 on, the threads of its pool have stacks of this size, whatever RLIMIT_STACK
  * says. */
-#define POOL_STACK_BYTES_FIXED (8 * MIB)
+#define POOL_STACK_BYTES_FIXED (8 * MEBIBYTE)
 #define LIBUV_1_45 0x012d00u
-#define LOW_LIMIT_BYTES (1024 * MIB)
+#define LOW_LIMIT_BYTES (1024 * MEBIBYTE)
 /* A 32-bit process has about 3 GiB of addresses, and the kernel has the rest. */
-#define ADDRESS_BYTES_MAX (SIZE_MAX > UINT32_MAX ? UINT64_MAX : 3072 * MIB)
+#define ADDRESS_BYTES_MAX (SIZE_MAX > UINT32_MAX ? UINT64_MAX : 3072 * MEBIBYTE)
 
 /* ---- the process ---- */
 
@@ -78,7 +78,7 @@ static void memory_shrink_stacks(void)
 static void memory_tune_malloc(const struct memory_limit *limit)
 {
 #ifdef M_TRIM_THRESHOLD
-    uint64_t mapped_from = limit->bytes / 512 < 8 * MIB ? limit->bytes / 512 : 8 * MIB;
+    uint64_t mapped_from = limit->bytes / 512 < 8 * MEBIBYTE ? limit->bytes / 512 : 8 * MEBIBYTE;
 
     (void)mallopt(M_MMAP_THRESHOLD, (int)mapped_from);
     (void)mallopt(M_TRIM_THRESHOLD, (int)(4 * mapped_from));
@@ -152,7 +152,7 @@ void member_memory_log(const struct member_memory *memory)
         log_warn(memory->logger, "memory_limit_low",
                  "bytes=%" PRIu64 " reason=\"a member needs %" PRIu64
                  " MiB and may run out of memory\" hint=\"raise the limit\"",
-                 memory->limit.bytes, MEMORY_LIMIT_BYTES_MIN / MIB);
+                 memory->limit.bytes, MEMORY_LIMIT_BYTES_MIN / MEBIBYTE);
     if (memory->budget.mapped != UINT64_MAX)
         log_warn(memory->logger, "address_space_limited",
                  "bytes=%" PRIu64 " store_bytes_max=%" PRIu64

@@ -12,7 +12,7 @@
 
 /* A failed measurement is repeated after this short time, because at a first start the directory is
  * created only later. */
-#define RETRY_NS UINT64_C(200000000)
+#define MEASURE_AGAIN_NS UINT64_C(200000000)
 
 struct space_meter {
     const char *directory;
@@ -47,7 +47,7 @@ static uint64_t meter_measure(struct space_meter *meter)
     meter->answered = asked;
     if (meter->pace == SPACE_METER_IS_ASKED)
         return UINT64_MAX;
-    return thread_now_ns() + (space.bytes != UINT64_MAX ? INTERVAL_NS : RETRY_NS);
+    return thread_now_ns() + (space.bytes != UINT64_MAX ? INTERVAL_NS : MEASURE_AGAIN_NS);
 }
 
 static void *meter_run(void *argument)

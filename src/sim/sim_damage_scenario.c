@@ -18,7 +18,7 @@
 #define RECORDS 6u
 /* Each test record has this value plus its own number. */
 #define TOKEN UINT64_C(0x7265636f72640000)
-#define LIMIT_ELECTIONS 10u
+#define DAMAGE_LIMIT_ELECTIONS 10u
 
 struct trial {
     struct sim_run *run;
@@ -47,7 +47,7 @@ static void trial_token(unsigned record, uint8_t bytes[8])
 static bool trial_wait(const struct trial *trial)
 {
     struct sim_run *run = trial->run;
-    uint64_t until_ns = run->world.now_ns + LIMIT_ELECTIONS * run->options.election;
+    uint64_t until_ns = run->world.now_ns + DAMAGE_LIMIT_ELECTIONS * run->options.election;
 
     while (trial->open > 0 || run->cluster.counts.repairs < trial->damaged_nodes) {
         if (run->world.stopped || run->world.now_ns >= until_ns)

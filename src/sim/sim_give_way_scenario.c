@@ -4,7 +4,6 @@
  * only then. */
 #include "sim_scenario_inside.h"
 
-#define NODE(id) (1u << (id))
 #define PACKET_BYTES_MAX 1400u
 #define RESUME_NS (10 * SIM_SECOND)
 

@@ -4,7 +4,6 @@
  * node can. */
 #include "sim_scenario_inside.h"
 
-#define NODE(id) (1u << (id))
 #define ALL (NODE(1) | NODE(2) | NODE(3))
 #define FLAPS 6u
 
@@ -32,7 +31,7 @@ static void script_await_leader(struct sim_run *run, unsigned set, unsigned lead
 /* Starts the clients, and waits until node 1 leads. It lets some time pass first. A new cluster
  * decides its first list of members, and the leader then begins a new ballot. The scripts count
  * ballots as changes of leader, so that one must be over before they begin. */
-static void script_begin(struct sim_run *run, unsigned set)
+static void script_begin_with(struct sim_run *run, unsigned set)
 {
     workload_start(&run->workload, set);
     sim_run_for(run, 2 * run->options.election);
@@ -70,7 +69,7 @@ static void script_lose_site(struct sim_run *run)
 
 void scenario_script_two_sites(struct sim_run *run)
 {
-    script_begin(run, ALL);
+    script_begin_with(run, ALL);
     script_expect_calm(run, 5, "that the first site keeps the lead");
     script_lose_site(run);
 
@@ -89,7 +88,7 @@ void scenario_script_flapping_site(struct sim_run *run)
 {
     uint64_t adopted;
 
-    script_begin(run, ALL);
+    script_begin_with(run, ALL);
     adopted = run->cluster.ballots.adopted;
     for (unsigned flap = 0; flap < FLAPS; flap++) {
         script_isolate(run, 1, 2);
@@ -111,7 +110,7 @@ void scenario_script_last_resort(struct sim_run *run)
 {
     unsigned all = ALL | NODE(4) | NODE(5);
 
-    script_begin(run, all);
+    script_begin_with(run, all);
     for (unsigned a = 1; a <= 4; a++)
         for (unsigned b = a + 1; b <= 4; b++)
             network_cut_both(&run->cluster.network, a, b, NETWORK_CUT_SCRIPT);

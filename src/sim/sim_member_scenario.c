@@ -10,7 +10,6 @@
 #define LIMIT_ELECTIONS 20u
 /* Packets of this size are enough for the messages of registers, but not for a roster. */
 #define SMALL_PACKET_BYTES 120u
-#define NODE(id) (1u << (id))
 #define FIRST_THREE (NODE(1) | NODE(2) | NODE(3))
 
 void scenario_prepare_roster(struct sim_options *options)

@@ -29,26 +29,26 @@
 /* The largest txn of the clients needs this many bytes. */
 #define ETCD_VALUE_BYTES_MIN 1024u
 
-static const struct sim_knob knobs[] = {
+static const struct sim_knob knob_table[] = {
 #define SIM_KNOB_ROW(name, unit, text) \
     {#name, SIM_UNIT_##unit, text, offsetof(struct sim_options, name)},
     SIM_KNOB_TABLE(SIM_KNOB_ROW)
 #undef SIM_KNOB_ROW
 };
 
-#define KNOB_COUNT (sizeof(knobs) / sizeof(knobs[0]))
+#define KNOB_COUNT (sizeof(knob_table) / sizeof(knob_table[0]))
 
 const struct sim_knob *sim_knobs(size_t *ret_count)
 {
     assert(ret_count != NULL);
     *ret_count = KNOB_COUNT;
-    return knobs;
+    return knob_table;
 }
 
 static uint64_t *knob_value(struct sim_options *options, size_t knob)
 {
     assert(knob < KNOB_COUNT);
-    return (uint64_t *)(void *)((char *)options + knobs[knob].offset);
+    return (uint64_t *)(void *)((char *)options + knob_table[knob].offset);
 }
 
 /* Compares `knob`, a name in the table, with `name` from the command line. The command line may
@@ -65,7 +65,7 @@ int sim_knob_index(const char *name)
 {
     assert(name != NULL);
     for (size_t i = 0; i < KNOB_COUNT; i++)
-        if (name_same(knobs[i].name, name))
+        if (name_same(knob_table[i].name, name))
             return (int)i;
     return -1;
 }
@@ -100,7 +100,7 @@ bool sim_override(struct sim_overrides *overrides, int knob, const char *text)
     if (end == text || !(number >= 0) || number > 1e12)
         return false;
     for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
-        if (suffixes[i].unit != knobs[knob].unit || strcmp(suffixes[i].text, end) != 0)
+        if (suffixes[i].unit != knob_table[knob].unit || strcmp(suffixes[i].text, end) != 0)
             continue;
         if (suffixes[i].unit == SIM_UNIT_CHANCE && number * suffixes[i].factor > RANDOM_MILLION)
             return false;
@@ -119,7 +119,7 @@ void sim_knob_print(const struct sim_options *options, int knob, char *text, siz
     struct sim_options copy = *options;
     uint64_t value = *knob_value(&copy, (size_t)knob);
 
-    switch (knobs[knob].unit) {
+    switch (knob_table[knob].unit) {
     case SIM_UNIT_COUNT:
     case SIM_UNIT_BYTES:
         snprintf(text, size, "%" PRIu64, value);

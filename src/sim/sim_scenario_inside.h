@@ -6,6 +6,8 @@
 
 #include "sim_run.h"
 
+#define NODE(id) (1u << (id))
+
 void scenario_prepare_busy_disk(struct sim_options *options);
 void scenario_script_busy_disk(struct sim_run *run);
 

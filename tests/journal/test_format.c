@@ -224,7 +224,7 @@ static void test_random_bytes_are_no_record_and_no_header(void **state)
     prng_init(&prng, 1);
     for (int turn = 0; turn < 100000; turn++) {
         struct segment_header segment;
-        struct frame_header frame;
+        struct disk_frame_header frame;
         struct record_image image;
         struct reader reader;
         uint64_t chain = 0, sum;
@@ -244,9 +244,12 @@ static void test_random_bytes_are_no_record_and_no_header(void **state)
 
 static void test_a_frame_belongs_to_one_place_and_directory(void **state)
 {
-    struct frame_header header = {.record_count = 1, .first_lsn = 9, .synced = 5, .previous = 3},
-                        found;
-    uint8_t data[FRAME_HEADER_BYTES];
+    struct disk_frame_header header = {.record_count = 1,
+                                       .first_lsn = 9,
+                                       .synced = 5,
+                                       .previous = 3},
+                             found;
+    uint8_t data[DISK_FRAME_HEADER_BYTES];
     uint64_t sum;
 
     (void)state;

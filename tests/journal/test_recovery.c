@@ -310,18 +310,18 @@ static void test_a_whole_frame_that_does_not_follow_is_damage(void **state)
     at = frame_align(used_end(file));
     incarnation = number_at(file, 16);
     for (int turn = 0; turn < 2; turn++) {
-        struct frame_header header = {.body_bytes = 20,
-                                      .record_count = 1,
-                                      .first_lsn = turn == 0 ? 4 : 5,
-                                      .synced = position_make(1, SEGMENT_FRAMES_AT),
-                                      .previous = 99};
+        struct disk_frame_header header = {.body_bytes = 20,
+                                           .record_count = 1,
+                                           .first_lsn = turn == 0 ? 4 : 5,
+                                           .synced = position_make(1, SEGMENT_FRAMES_AT),
+                                           .previous = 99};
 
         if (turn == 1)
             header.previous = number_at(file, used_end(file) - 8);
         frame_header_encode(&header, incarnation, position_make(1, at), file->seen + at);
         assert_int_equal(fixture_open(&fixture), DECREE_CORRUPT);
         assert_non_null(strstr(fixture.error.text, "does not belong here"));
-        memset(file->seen + at, 0, FRAME_HEADER_BYTES);
+        memset(file->seen + at, 0, DISK_FRAME_HEADER_BYTES);
     }
     assert_int_equal(fixture_open(&fixture), 0);
     assert_int_equal(fixture.restored, 3);

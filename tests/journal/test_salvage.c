@@ -179,8 +179,8 @@ static void test_lost_frame_headers_cost_nothing(void **state)
 
     (void)state;
     for (decree_slot slot = 1; slot < bed.slots; slot += BATCH) {
-        memset(file->seen + position_offset(bed.start[slot]) - FRAME_HEADER_BYTES, 0,
-               FRAME_HEADER_BYTES);
+        memset(file->seen + position_offset(bed.start[slot]) - DISK_FRAME_HEADER_BYTES, 0,
+               DISK_FRAME_HEADER_BYTES);
         expect_all_but(&bed, 0, 0);
     }
     fixture_release(&bed.fixture);
@@ -331,7 +331,7 @@ static void test_damaged_headers_and_a_damaged_record_cost_only_that_record(void
     (void)state;
     file->seen[position_offset(bed.end[last]) - 9] ^= 1;
     for (unsigned frame = 3; frame-- > 0;) {
-        file->seen[position_offset(bed.start[frame * BATCH + 1]) - FRAME_HEADER_BYTES] ^= 1;
+        file->seen[position_offset(bed.start[frame * BATCH + 1]) - DISK_FRAME_HEADER_BYTES] ^= 1;
         expect_all_but(&bed, bed.start[last], bed.end[last]);
         assert_false(bed.found[last]);
     }

@@ -196,7 +196,7 @@ static void compare_file(struct check *check, const char *name)
                                                         : sizeof(check->data));
 }
 
-static void note_name(void *argument, const char *name)
+static void note_padded_name(void *argument, const char *name)
 {
     char padded[STORAGE_NAME_BYTES] = "";
 
@@ -215,7 +215,7 @@ static struct byte_buffer list_names(struct check *check, const struct decree_st
 {
     struct byte_buffer names = {0};
 
-    if (!check_result(check, storage->list(storage->context, note_name, &names), "list", ""))
+    if (!check_result(check, storage->list(storage->context, note_padded_name, &names), "list", ""))
         names.size = 0;
     if (names.failed)
         check_fail(check, DECREE_NOMEM, "out of memory");

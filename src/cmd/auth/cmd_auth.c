@@ -122,7 +122,7 @@ static const struct argp_option enable_options[] = {
     {0},
 };
 
-static const struct auth_part parts[] = {
+static const struct auth_part auth_parts[] = {
     {.command = "decree auth enable",
      .options = enable_options,
      .run = auth_enable,
@@ -158,7 +158,7 @@ static const struct auth_part parts[] = {
     {0},
 };
 
-static const char help[] =
+static const char auth_help[] =
     "Usage: decree auth enable\n"
     "  or:  decree auth disable\n"
     "  or:  decree auth status\n"
@@ -177,5 +177,5 @@ static const char help[] =
 
 int cmd_auth(int argc, char **argv)
 {
-    return auth_parts_run("auth", parts, help, argc, argv);
+    return auth_parts_run("auth", auth_parts, auth_help, argc, argv);
 }

@@ -105,7 +105,7 @@ static void role_revoke_permission(struct auth_task *task)
 
 /* ---- the subcommands ---- */
 
-static const struct auth_part parts[] = {
+static const struct auth_part role_parts[] = {
     {.command = "decree role add",
      .usage = "ROLE",
      .word_count = 1,
@@ -159,7 +159,7 @@ static const struct auth_part parts[] = {
     {0},
 };
 
-static const char help[] =
+static const char role_help[] =
     "Usage: decree role add ROLE\n"
     "  or:  decree role delete ROLE\n"
     "  or:  decree role get ROLE\n"
@@ -179,5 +179,5 @@ static const char help[] =
 
 int cmd_role(int argc, char **argv)
 {
-    return auth_parts_run("role", parts, help, argc, argv);
+    return auth_parts_run("role", role_parts, role_help, argc, argv);
 }

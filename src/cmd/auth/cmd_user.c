@@ -159,7 +159,7 @@ static const struct argp_option user_get_options[] = {
     {0},
 };
 
-static const struct auth_part parts[] = {
+static const struct auth_part user_parts[] = {
     {.command = "decree user add",
      .usage = "NAME[:PASSWORD]",
      .word_count = 1,
@@ -223,7 +223,7 @@ static const struct auth_part parts[] = {
     {0},
 };
 
-static const char help[] =
+static const char user_help[] =
     "Usage: decree user add NAME[:PASSWORD]\n"
     "  or:  decree user delete NAME\n"
     "  or:  decree user get NAME\n"
@@ -245,5 +245,5 @@ static const char help[] =
 
 int cmd_user(int argc, char **argv)
 {
-    return auth_parts_run("user", parts, help, argc, argv);
+    return auth_parts_run("user", user_parts, user_help, argc, argv);
 }

@@ -15,7 +15,7 @@
 
 enum { OPTION_INTERACTIVE = 0x400, OPTION_TEXT, OPTION_HASH };
 
-static const struct argp_option options[] = {
+static const struct argp_option new_password_options[] = {
     /* --no-password must be first, because only the parser for new users includes it. */
     {"no-password", FIELD_KEY(new_password, is_none), "BOOL", OPTION_ARG_OPTIONAL,
      "The user has no password, and is known by the common name of a client certificate", 1},
@@ -75,12 +75,13 @@ static error_t new_password_parse_option(int key, char *argument, struct argp_st
                        "--new-user-password, --password-hash and --no-password cannot be combined");
         return 0;
     default:
-        return command_line_default(options, key, argument, state);
+        return command_line_default(new_password_options, key, argument, state);
     }
 }
 
-const struct argp new_password_argp = {.options = &options[1], .parser = new_password_parse_option};
-const struct argp new_user_password_argp = {.options = options,
+const struct argp new_password_argp = {.options = &new_password_options[1],
+                                       .parser = new_password_parse_option};
+const struct argp new_user_password_argp = {.options = new_password_options,
                                             .parser = new_password_parse_option};
 
 void new_password_split(struct new_password *password, char *word, struct argp_state *state)

@@ -23,7 +23,7 @@ struct cert_stage {
     const char *outcome, *next;
 };
 
-static const char doc[] =
+static const char rotate_doc[] =
     "Replaces both CAs and all certificates while the cluster runs. After each stage, copy every folder to its machine, "
     "and wait until each member logs tls_reloaded. Restart clients that read their files only once. Certificates keep "
     "their names, hosts and dates. Repeat a stage that was interrupted.\v"
@@ -199,7 +199,7 @@ int cert_rotate(int argc, char **argv)
     static const struct argp argp = {.options = options,
                                      .parser = rotate_parse_option,
                                      .args_doc = "trust|reissue|drop",
-                                     .doc = doc};
+                                     .doc = rotate_doc};
 
     return cert_arguments_run(&argp, "decree cert rotate", argc, argv, rotate_run);
 }

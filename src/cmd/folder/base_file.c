@@ -25,7 +25,7 @@
 
 #define PORTION_BYTES ((size_t)256 << 10)
 #define PORTIONS 8u
-#define POLL_MS 1u
+#define PORTION_POLL_MS 1u
 /* The name of a slab file has this many digits. */
 #define NUMBER_DIGITS 16u
 
@@ -426,7 +426,7 @@ static void finish_compaction(struct kv *kv)
             continue;
         if (!kv_waits(kv))
             return;
-        uv_sleep(POLL_MS);
+        uv_sleep(PORTION_POLL_MS);
     }
 }
 
@@ -446,7 +446,7 @@ static int make_image(struct base_file *file, struct byte_buffer *image)
         is_sound = room != NULL && image_writer_read(writer, room, PORTION_BYTES, &size);
         byte_buffer_grew(image, size);
         if (size == 0 && slab_folder_is_busy(&file->store.store.folder))
-            uv_sleep(POLL_MS);
+            uv_sleep(PORTION_POLL_MS);
     }
     image_writer_free(writer);
     return is_sound ? 0 : fail_in_store(file);

@@ -22,7 +22,7 @@
 #include "spill_heap.h"
 #include "thread_util.h"
 
-#define PORTION_BYTES ((size_t)256 << 10)
+#define SNAPSHOT_PORTION_BYTES ((size_t)256 << 10)
 #define HUGE_PAGE_BYTES ((size_t)2 << 20)
 #define SECTOR_BYTES 512u
 #define POLL_MS 2u
@@ -52,15 +52,16 @@ static void *sum_run(void *argument)
 {
     struct sum_check *check = argument;
     struct sha256 *sha256 = sha256_new();
-    uint8_t *portion = malloc(PORTION_BYTES), sum[SHA256_BYTES];
+    uint8_t *portion = malloc(SNAPSHOT_PORTION_BYTES), sum[SHA256_BYTES];
 
     if (sha256 == NULL || portion == NULL) {
         check->failure = ENOMEM;
         goto out;
     }
     for (uint64_t at = 0; check->failure == 0 && at < check->size && !check->is_called_off;
-         at += PORTION_BYTES) {
-        size_t part = check->size - at < PORTION_BYTES ? (size_t)(check->size - at) : PORTION_BYTES;
+         at += SNAPSHOT_PORTION_BYTES) {
+        size_t part = check->size - at < SNAPSHOT_PORTION_BYTES ? (size_t)(check->size - at)
+                                                                : SNAPSHOT_PORTION_BYTES;
 
         sum_read(check, portion, part, at);
         sha256_add(sha256, portion, part);

@@ -35,7 +35,7 @@
 #define MACHINES_HEAD "DMCH\1K"
 #define PORTION_HEAD_BYTES 4u
 #define PORTION_BYTES_MAX (256u << 10)
-#define LOG_MACHINE 0x4cu
+#define LOG_COMMAND_BYTE 0x4cu
 
 /* ---- the journal ---- */
 
@@ -307,7 +307,7 @@ static void join_portions(struct byte_buffer *saved, const uint8_t *at, const ui
         size_t size = image_get_u32(at), left = (size_t)(end - at) - PORTION_HEAD_BYTES;
 
         at += PORTION_HEAD_BYTES;
-        if (size == 0 && *at == LOG_MACHINE)
+        if (size == 0 && *at == LOG_COMMAND_BYTE)
             return;
         if (size == 0 || size > left || size > PORTION_BYTES_MAX)
             size = left;

@@ -10,7 +10,7 @@
 #include "base_store.h"
 #include "kv_mend.h"
 
-#define PORTION_BYTES ((size_t)256 << 10)
+#define GIVEN_PORTION_BYTES ((size_t)256 << 10)
 
 struct image_reading {
     const char *path;
@@ -21,7 +21,7 @@ struct image_reading {
     struct snapshot_reader *reader;
     struct snapshot_loader *loader;
     char *sentence;
-    uint8_t portion[PORTION_BYTES];
+    uint8_t portion[GIVEN_PORTION_BYTES];
 };
 
 /* Loads the store that a base.snapshot describes. If the path is a symbolic link, the slab files
@@ -56,7 +56,7 @@ static enum snapshot_error pass_bytes(struct image_reading *reading)
     while (outcome == SNAPSHOT_OK && snapshot_writer_left(writer) > 0) {
         size_t size = 0;
 
-        if (!snapshot_writer_read(writer, reading->portion, PORTION_BYTES, &size))
+        if (!snapshot_writer_read(writer, reading->portion, GIVEN_PORTION_BYTES, &size))
             outcome = SNAPSHOT_NO_MEMORY;
         else if (reading->loader != NULL)
             outcome = snapshot_loader_add(reading->loader, reading->portion, size);

@@ -21,7 +21,7 @@ struct compact_arguments {
     bool all;
 };
 
-static const struct argp_option options[] = {
+static const struct argp_option compact_options[] = {
     {"physical", FIELD_KEY(compact_arguments, request.physical), 0, 0,
      "Also wait until the server has freed the memory", 1},
     {"all", FIELD_KEY(compact_arguments, all), 0, 0,
@@ -30,7 +30,7 @@ static const struct argp_option options[] = {
     {0},
 };
 
-static const char doc[] =
+static const char compact_doc[] =
     "Discards the history before revision REV, and so frees memory. Older revisions can then not be read. The keys "
     "as they are at REV, and all later changes, remain. `decree status` shows the newest revision.\v"
     "The keys that were deleted at REV itself still take room. Use --all when the disk, the quota or the memory is full. "
@@ -62,7 +62,7 @@ static error_t compact_parse_option(int key, char *argument, struct argp_state *
             argp_error(state, "the revision is missing");
         return 0;
     default:
-        return command_line_default(options, key, argument, state);
+        return command_line_default(compact_options, key, argument, state);
     }
 }
 
@@ -176,8 +176,13 @@ static int compact_all(struct compact_arguments *arguments)
 
 int cmd_compact(int argc, char **argv)
 {
-    static const struct argp argp = {
-        options, compact_parse_option, "REV\n--all", doc, client_options_alone, NULL, NULL};
+    static const struct argp argp = {compact_options,
+                                     compact_parse_option,
+                                     "REV\n--all",
+                                     compact_doc,
+                                     client_options_alone,
+                                     NULL,
+                                     NULL};
     struct compact_arguments arguments = {.request = ETCDSERVERPB__COMPACTION_REQUEST__INIT};
 
     arguments.settings.native = strcmp(argv[0], "compact") == 0 && !etcdctl_is_name();

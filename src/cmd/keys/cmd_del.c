@@ -6,14 +6,14 @@
 
 enum { OPTION_RANGE = 0x300 };
 
-static const struct argp_option options[] = {
+static const struct argp_option del_options[] = {
     {"prev-kv", FIELD_KEY(key_request, del.prev_kv), 0, 0,
      "Also print the deleted keys and their values", 2},
     {"range", OPTION_RANGE, 0, 0, "No effect; etcdctl warns of a RANGE_END without it", 2},
     {0},
 };
 
-static const char doc[] =
+static const char del_doc[] =
     "Deletes KEY, or the keys from KEY up to RANGE_END, without RANGE_END itself. Prints the number of deleted "
     "keys.\v"
     "Examples:\n"
@@ -38,13 +38,13 @@ static error_t del_parse_option(int key, char *argument, struct argp_state *stat
         key_request_set_range(request, state, &request->del.key, &request->del.range_end);
         return 0;
     default:
-        return command_line_default(options, key, argument, state);
+        return command_line_default(del_options, key, argument, state);
     }
 }
 
-static const struct argp_child children[] = {{&range_argp, 0, NULL, 0}, {0}};
-const struct argp del_argp = {options, del_parse_option, "KEY [RANGE_END]", doc, children, NULL,
-                              NULL};
+static const struct argp_child del_children[] = {{&range_argp, 0, NULL, 0}, {0}};
+const struct argp del_argp = {
+    del_options, del_parse_option, "KEY [RANGE_END]", del_doc, del_children, NULL, NULL};
 
 int cmd_del(int argc, char **argv)
 {

@@ -121,8 +121,8 @@ static error_t get_parse_option(int key, char *argument, struct argp_state *stat
     }
 }
 
-static const struct argp_child children[] = {{&range_argp, 0, NULL, 0}, {0}};
-const struct argp get_argp = {options, get_parse_option, "KEY [RANGE_END]", doc, children, NULL,
+static const struct argp_child get_children[] = {{&range_argp, 0, NULL, 0}, {0}};
+const struct argp get_argp = {options, get_parse_option, "KEY [RANGE_END]", doc, get_children, NULL,
                               NULL};
 
 int cmd_get(int argc, char **argv)

@@ -10,7 +10,7 @@
 
 enum { OPTION_LEASE = 0x300 };
 
-static const struct argp_option options[] = {
+static const struct argp_option put_options[] = {
     {"prev-kv", FIELD_KEY(key_request, put.prev_kv), 0, 0, "Also print the previous value", 1},
     {"lease", OPTION_LEASE, "ID", 0,
      "Attach the key to this lease, which deletes it when it ends. The ID is hexadecimal", 1},
@@ -21,7 +21,7 @@ static const struct argp_option options[] = {
     {0},
 };
 
-static const char doc[] =
+static const char put_doc[] =
     "Writes VALUE to KEY. Prints OK when a quorum of nodes has stored it on disk.\v"
     "If VALUE is - or missing, the value is read from standard input, byte for byte.\n"
     "\n"
@@ -85,11 +85,12 @@ static error_t put_parse_option(int key, char *argument, struct argp_state *stat
         put_check(request, state);
         return 0;
     default:
-        return command_line_default(options, key, argument, state);
+        return command_line_default(put_options, key, argument, state);
     }
 }
 
-const struct argp put_argp = {options, put_parse_option, "KEY [VALUE|-]", doc, NULL, NULL, NULL};
+const struct argp put_argp = {put_options, put_parse_option, "KEY [VALUE|-]", put_doc, NULL, NULL,
+                              NULL};
 
 static bool put_reads_input(const Etcdserverpb__PutRequest *put)
 {

@@ -256,13 +256,13 @@ struct txn_arguments {
     bool interactive;
 };
 
-static const struct argp_option options[] = {
+static const struct argp_option txn_options[] = {
     {"interactive", 'i', 0, 0, "Print a prompt before each part, and run at the third empty line",
      1},
     {0},
 };
 
-static const char doc[] =
+static const char txn_doc[] =
     "Runs several requests as one transaction, if all conditions hold. Reads lines from standard input: compares, "
     "an empty line, the requests to run if all compares are true, an empty line, the requests to run otherwise. "
     "Prints SUCCESS if the first requests were run or FAILURE if the others were, and then their results.\v"
@@ -395,7 +395,7 @@ static int txn_read(struct txn_lines *txn, const struct txn_arguments *arguments
 int cmd_txn(int argc, char **argv)
 {
     static const struct argp argp = {
-        options, txn_parse_option, NULL, doc, client_options_alone, NULL, NULL};
+        txn_options, txn_parse_option, NULL, txn_doc, client_options_alone, NULL, NULL};
     struct txn_arguments arguments = {0};
     struct txn_lines *txn;
     int status;

@@ -14,7 +14,7 @@
 #include "output_finish.h"
 
 /* This is the lease's time to live. etcdctl uses the same. */
-#define TTL_SECONDS 60
+#define ELECT_TTL_SECONDS 60
 
 struct elect_arguments {
     struct client_settings settings; /* This field must be first; see command_line_default(). */
@@ -22,12 +22,12 @@ struct elect_arguments {
     bool listen;
 };
 
-static const struct argp_option options[] = {
+static const struct argp_option elect_options[] = {
     {"listen", 'l', 0, 0, "Only observe: print each leader's proposal, until Ctrl-C", 1},
     {0},
 };
 
-static const char doc[] =
+static const char elect_doc[] =
     "Campaigns for leadership in election NAME, and keeps it until Ctrl-C. Waits until it is the leader, then "
     "prints its key and PROPOSAL, a text that observers see. With --listen it does not campaign, but prints the key "
     "and the proposal of each leader, and each change of the proposal.\v"
@@ -116,7 +116,8 @@ static int look_on(struct elect_arguments *arguments)
 static int lead(const struct elect_arguments *arguments)
 {
     static struct lock_session session;
-    int status = lock_session_begin(&session, &arguments->settings, "decree elect", TTL_SECONDS);
+    int status = lock_session_begin(&session, &arguments->settings, "decree elect",
+                                    ELECT_TTL_SECONDS);
 
     if (status != EXIT_OK)
         return status;
@@ -130,8 +131,9 @@ static int lead(const struct elect_arguments *arguments)
 
 int cmd_elect(int argc, char **argv)
 {
-    static const struct argp argp = {
-        options, elect_parse_option, "NAME [PROPOSAL]", doc, client_options_alone, NULL, NULL};
+    static const struct argp argp = {elect_options, elect_parse_option,   "NAME [PROPOSAL]",
+                                     elect_doc,     client_options_alone, NULL,
+                                     NULL};
     static struct elect_arguments arguments;
 
     command_line_parse(&argp, "decree elect", argc, argv, &arguments);

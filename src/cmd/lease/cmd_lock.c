@@ -33,13 +33,13 @@ struct lock_arguments {
     int64_t seconds;
 };
 
-static const struct argp_option options[] = {
+static const struct argp_option lock_options[] = {
     {"ttl", OPTION_TTL, "SECONDS", 0,
      "Seconds until the lock is released if this process dies (default 10)", 1},
     {0},
 };
 
-static const char doc[] =
+static const char lock_doc[] =
     "Waits for the lock NAME, and holds it while COMMAND runs. COMMAND finds ETCD_LOCK_KEY and ETCD_LOCK_REV in its "
     "environment. If the lock is lost, COMMAND receives a SIGTERM. Without COMMAND, decree prints the key of the "
     "lock and holds it until Ctrl-C.\v"
@@ -128,8 +128,8 @@ static int lock_run(const struct lock_arguments *arguments, struct lock_session 
 
 int cmd_lock(int argc, char **argv)
 {
-    static const struct argp argp = {options, lock_parse_option,    "NAME [COMMAND [ARG...]]",
-                                     doc,     client_options_alone, NULL,
+    static const struct argp argp = {lock_options, lock_parse_option,    "NAME [COMMAND [ARG...]]",
+                                     lock_doc,     client_options_alone, NULL,
                                      NULL};
     static struct lock_arguments arguments = {.seconds = TTL_SECONDS};
     static struct lock_session session;

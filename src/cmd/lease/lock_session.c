@@ -15,7 +15,7 @@
 #include "commands.h"
 #include "output.h"
 
-#define AGAIN_MS 100u
+#define SESSION_AGAIN_MS 100u
 
 static uint64_t now_ms(void)
 {
@@ -94,7 +94,7 @@ static enum grpc_status lock_session_renew(struct lock_session *session)
     enum grpc_status code = GRPC_OK;
 
     while (!lock_session_is_denied(code)) {
-        uint64_t begun_ms = now_ms() + (code == GRPC_OK ? third_ms : AGAIN_MS);
+        uint64_t begun_ms = now_ms() + (code == GRPC_OK ? third_ms : SESSION_AGAIN_MS);
         int64_t seconds = 0;
 
         lock_session_pause(session, MIN(begun_ms, until_ms));

@@ -15,7 +15,7 @@
 #include "output.h"
 #include "output_finish.h"
 
-static const char help[] =
+static const char alarm_help[] =
     "Usage: decree alarm list [OPTION...]\n"
     "  or:  decree alarm disarm [OPTION...]\n"
     "Lists the active alarms, NOSPACE and CORRUPT, or disarms them all.\n"
@@ -25,7 +25,7 @@ static const char help[] =
     "\n"
     "`decree alarm disarm --help` explains the alarms, and lists the options.\n";
 
-static const char doc[] =
+static const char alarm_doc[] =
     "Lists the active alarms, or disarms them all. NOSPACE: a member's store has exceeded its quota, and writes "
     "fail until the alarm is disarmed. CORRUPT: the members' stores differ, and all changes fail.\v"
     "After NOSPACE, delete unneeded keys, and free their room:\n"
@@ -98,7 +98,7 @@ static enum grpc_status disarm(struct client *client, const Etcdserverpb__AlarmR
 
 static int alarm_run(const char *command, bool disarms, int argc, char **argv)
 {
-    static const struct argp argp = {.doc = doc, .children = client_options_alone};
+    static const struct argp argp = {.doc = alarm_doc, .children = client_options_alone};
     struct client_settings settings = {0};
     Etcdserverpb__AlarmRequest request = ETCDSERVERPB__ALARM_REQUEST__INIT;
     Etcdserverpb__AlarmResponse *response = NULL;
@@ -140,5 +140,5 @@ int cmd_alarm(int argc, char **argv)
     static const struct command_part parts[] = {
         {"list", alarm_list}, {"disarm", alarm_disarm}, {NULL, NULL}};
 
-    return command_run_part("alarm", parts, help, argc, argv);
+    return command_run_part("alarm", parts, alarm_help, argc, argv);
 }

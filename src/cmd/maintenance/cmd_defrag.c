@@ -17,13 +17,13 @@ struct defrag_arguments {
     const char *data_dir;
 };
 
-static const struct argp_option options[] = {
+static const struct argp_option defrag_options[] = {
     {"data-dir", KEY_DATA_DIR, "DIR", 0,
      "Ask no server, and only check that DIR is a data directory of decree", 1},
     {0},
 };
 
-static const char doc[] =
+static const char defrag_doc[] =
     "Asks each endpoint to defragment its store. etcd needs that to shrink its file. decree frees the space by itself "
     "after `decree compact`, so its servers answer at once and change nothing.\v"
     "Examples:\n"
@@ -75,7 +75,7 @@ static int defrag_check_folder(const char *folder)
 int cmd_defrag(int argc, char **argv)
 {
     static const struct argp argp = {
-        options, defrag_parse_option, NULL, doc, each_endpoint_options, NULL, NULL};
+        defrag_options, defrag_parse_option, NULL, defrag_doc, each_endpoint_options, NULL, NULL};
     struct defrag_arguments arguments = {.settings.client.access.is_unused = etcdutl_is_name()};
 
     command_line_parse(&argp, "decree defrag", argc, argv, &arguments);

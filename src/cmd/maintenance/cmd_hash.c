@@ -19,13 +19,13 @@ struct hash_arguments {
     int64_t revision;
 };
 
-static const struct argp_option options[] = {
+static const struct argp_option hash_options[] = {
     {"rev", FIELD_KEY(hash_arguments, revision), "REV", 0,
      "Hash the store as it was at this revision (default 0: the newest)", 1},
     {0},
 };
 
-static const char doc[] =
+static const char hash_doc[] =
     "Prints a hash of each endpoint's store. Members with the same data have the same hash if it is for the same "
     "revision and their last compaction was at the same revision. Endpoints that do not answer are named on "
     "standard error.\v"
@@ -43,7 +43,7 @@ static const char doc[] =
 
 static error_t hash_parse_option(int key, char *argument, struct argp_state *state)
 {
-    return command_line_default(options, key, argument, state);
+    return command_line_default(hash_options, key, argument, state);
 }
 
 static enum grpc_status hash_ask(void *context, struct client *client,
@@ -121,10 +121,10 @@ static void hash_print_json(FILE *stream, const ProtobufCMessage *message)
     message_json_print(stream, &known.base);
 }
 
-static const char *const heads[] = {"ENDPOINT", "HASH", "REVISION", "COMPACT REVISION"};
-static const struct each_endpoint_view native_view = {
+static const char *const hash_heads[] = {"ENDPOINT", "HASH", "REVISION", "COMPACT REVISION"};
+static const struct each_endpoint_view hash_native_view = {
     .without_format = OUTPUT_SIMPLE,
-    .heads = heads,
+    .heads = hash_heads,
     .columns = 4,
     .name = "HashKV",
     .ask = hash_ask,
@@ -132,9 +132,9 @@ static const struct each_endpoint_view native_view = {
     .print_fields = hash_print_native_fields,
     .print_json = message_json_print,
 };
-static const struct each_endpoint_view etcdctl_view = {
+static const struct each_endpoint_view hash_etcdctl_view = {
     .without_format = OUTPUT_SIMPLE,
-    .heads = heads,
+    .heads = hash_heads,
     .columns = 2,
     .name = "HashKV",
     .subject = "hash",
@@ -147,13 +147,13 @@ static const struct each_endpoint_view etcdctl_view = {
 static int hash_run(const char *command, bool native, int argc, char **argv)
 {
     static const struct argp argp = {
-        options, hash_parse_option, NULL, doc, each_endpoint_options, NULL, NULL};
+        hash_options, hash_parse_option, NULL, hash_doc, each_endpoint_options, NULL, NULL};
     struct hash_arguments arguments = {.settings.client.native = native};
 
     command_line_parse(&argp, command, argc, argv, &arguments);
-    return each_endpoint_show(&arguments.settings,
-                              arguments.settings.client.native ? &native_view : &etcdctl_view,
-                              &arguments);
+    return each_endpoint_show(
+        &arguments.settings,
+        arguments.settings.client.native ? &hash_native_view : &hash_etcdctl_view, &arguments);
 }
 
 int cmd_hash(int argc, char **argv)

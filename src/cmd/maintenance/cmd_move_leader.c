@@ -32,7 +32,7 @@ struct move {
     char endpoints[ENDPOINTS_BYTES]; /* the leader's client URLs, separated by commas */
 };
 
-static const char doc[] =
+static const char move_leader_doc[] =
     "Makes another member the leader, for example before you stop the leader's machine. ID is the member's "
     "hexadecimal id, as `decree member list` prints it, or its name. The command waits until that member leads. No "
     "write is lost, and clients wait for a few milliseconds only.\v"
@@ -230,7 +230,7 @@ static int move_leader_run(struct move *move, const struct move_arguments *argum
 int cmd_move_leader(int argc, char **argv)
 {
     static const struct argp argp = {
-        NULL, move_leader_parse_option, "ID", doc, client_options_alone, NULL, NULL};
+        NULL, move_leader_parse_option, "ID", move_leader_doc, client_options_alone, NULL, NULL};
     struct move_arguments arguments = {0};
     struct move move = {.settings = &arguments.settings};
     int status;

@@ -7,7 +7,7 @@
 #include "snapshot_commands.h"
 #include "tls_system.h"
 
-static const char help[] =
+static const char snapshot_help[] =
     "Usage: decree snapshot save FILE [OPTION...]\n"
     "  or:  decree snapshot status FILE [OPTION...]\n"
     "  or:  decree snapshot restore FILE [OPTION...]\n"
@@ -41,5 +41,5 @@ int cmd_snapshot(int argc, char **argv)
 
     if (tls_system_check(sentence) != 0 && argc > 1 && !command_asks_for_help(argv[argc - 1]))
         return command_fail(exit_status(DECREE_INVALID), "decree snapshot: %s\n", sentence);
-    return command_run_part("snapshot", parts, help, argc, argv);
+    return command_run_part("snapshot", parts, snapshot_help, argc, argv);
 }

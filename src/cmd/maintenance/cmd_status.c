@@ -16,7 +16,7 @@
 
 #define ERRORS_BYTES 4096u
 
-static const char doc[] =
+static const char status_doc[] =
     "Prints the state of each endpoint: version of its API, size of its store, whether it leads, ballot round, end of "
     "its log, and problems. Endpoints that do not answer are named on standard error.\n"
     "\n"
@@ -182,7 +182,7 @@ static error_t status_parse_option(int key, char *argument, struct argp_state *s
 static int status_run(const char *command, bool native, int argc, char **argv)
 {
     static const struct argp argp = {
-        status_options, status_parse_option, NULL, doc, each_endpoint_options, NULL, NULL};
+        status_options, status_parse_option, NULL, status_doc, each_endpoint_options, NULL, NULL};
     struct status_arguments arguments = {.each.client.native = native};
     const struct client_settings *client = &arguments.each.client;
 

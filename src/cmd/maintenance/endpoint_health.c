@@ -40,7 +40,7 @@ struct healths {
     char hint_buffer[CLIENT_HINT_BYTES];
 };
 
-static const char doc[] =
+static const char health_doc[] =
     "Checks whether each endpoint is healthy: it serves a read that needs a leader and a quorum, no alarm is "
     "active, and its /health does not fail, as it does with a full disk. Without --endpoints or --cluster it checks one server only.\v"
     "Examples:\n"
@@ -206,7 +206,7 @@ static void print_all(enum output_format format, const struct health *all, size_
 
 int endpoint_health(int argc, char **argv)
 {
-    static const struct argp argp = {.doc = doc, .children = each_endpoint_options};
+    static const struct argp argp = {.doc = health_doc, .children = each_endpoint_options};
     static struct healths all;
     struct each_endpoint_settings settings = {0};
     int status, worst;

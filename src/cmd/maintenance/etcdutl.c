@@ -18,7 +18,7 @@
 #include "snapshot_commands.h"
 #include "table.h"
 
-static const char help[] =
+static const char etcdutl_usage[] =
     "Usage: etcdutl COMMAND [OPTION...]\n"
     "This is decree under the name of etcd's tool for files. It needs no server.\n"
     "\n"
@@ -135,7 +135,7 @@ static int etcdutl_snapshot(int argc, char **argv)
     static const struct command_part parts[] = {
         {"status", snapshot_status}, {"restore", snapshot_restore}, {NULL, NULL}};
 
-    return command_run_part("snapshot", parts, help, argc, argv);
+    return command_run_part("snapshot", parts, etcdutl_usage, argc, argv);
 }
 
 static int etcdutl_version(int argc, char **argv)
@@ -148,7 +148,7 @@ static int etcdutl_version(int argc, char **argv)
 static int etcdutl_help(int argc, char **argv)
 {
     (void)argc, (void)argv;
-    fputs(help, stdout);
+    fputs(etcdutl_usage, stdout);
     return EXIT_OK;
 }
 

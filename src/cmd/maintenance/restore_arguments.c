@@ -17,7 +17,7 @@
 
 enum { KEY_BUMP = 0x300, KEY_MARK_COMPACTED, KEY_SKIP_HASH_CHECK, KEY_MAP_SIZE, KEY_TO };
 
-static const struct argp_option options[] = {
+static const struct argp_option restore_options[] = {
     {"bump-revision", KEY_BUMP, "N", 0, NULL, 0},
     {"mark-compacted", KEY_MARK_COMPACTED, "BOOL", OPTION_ARG_OPTIONAL, NULL, 0},
     {"skip-hash-check", KEY_SKIP_HASH_CHECK, "BOOL", OPTION_ARG_OPTIONAL, NULL, 0},
@@ -26,7 +26,7 @@ static const struct argp_option options[] = {
     {0},
 };
 
-static const char help[] =
+static const char restore_help[] =
     "Usage: decree snapshot restore FILE [OPTION...]\n"
     "  or:  decree snapshot restore BACKUP_DIR --to TIME|REV [OPTION...]\n"
     "  or:  decree snapshot restore DATA_DIR --accept-damaged-values [OPTION...]\n"
@@ -125,8 +125,8 @@ static error_t restore_parse_option(int key, char *argument, struct argp_state *
     }
 }
 
-static const struct argp argp = {
-    .options = options, .parser = restore_parse_option, .children = client_options_alone};
+static const struct argp restore_argp = {
+    .options = restore_options, .parser = restore_parse_option, .children = client_options_alone};
 
 /*
  * Returns how many words an option of this parser takes, or 0 for other words. Ends the process
@@ -135,12 +135,12 @@ static const struct argp argp = {
 static int restore_option_words(const char *word)
 {
     if (strcmp(word, "--help") == 0 || strcmp(word, "-?") == 0 || strcmp(word, "-h") == 0) {
-        fputs(help, stdout);
+        fputs(restore_help, stdout);
         exit(EXIT_OK);
     }
     if (!etcdctl_is_name() && (strncmp(word, "-wa", 3) == 0 || strncmp(word, "-d", 2) == 0))
         return 0; /* -wal-dir, -data-dir and -d are the server's */
-    return go_flags_words(&argp, word);
+    return go_flags_words(&restore_argp, word);
 }
 
 /* Parses the options of the restore and of clients, and removes them from argv. Returns the number
@@ -167,7 +167,7 @@ static int restore_take_own(struct restore_arguments *arguments, int argc, char 
         }
     }
     argv[kept] = NULL;
-    command_line_parse(&argp, COMMAND, own_count, own, arguments);
+    command_line_parse(&restore_argp, COMMAND, own_count, own, arguments);
     free(own);
     return kept;
 }

@@ -15,10 +15,10 @@
 #include "snapshot_commands.h"
 #include "snapshot_target.h"
 
-#define COMMAND "decree snapshot convert"
+#define CONVERT_COMMAND "decree snapshot convert"
 #define PORTION_BYTES ((size_t)128 << 10)
 
-static const char doc[] =
+static const char convert_doc[] =
     "Writes the snapshot FILE as NEW_FILE in etcd's format, so that etcd can restore a snapshot of a release before "
     "0.3.0. With --native it writes the format of those releases instead, so that they can restore a later snapshot "
     "or one of etcd. This needs no server. Registers and the ordered log are left out.\v"
@@ -51,7 +51,7 @@ static error_t convert_parse_option(int key, char *argument, struct argp_state *
     else if (key == ARGP_KEY_ARG)
         arguments->files[state->arg_num] = argument;
     else if (key == ARGP_KEY_END && (arguments->files[1] == NULL || arguments->files[1][0] == '\0'))
-        argp_error(state, "a file is missing: " COMMAND " FILE NEW_FILE");
+        argp_error(state, "a file is missing: " CONVERT_COMMAND " FILE NEW_FILE");
     else
         return command_line_default(NULL, key, argument, state);
     return 0;
@@ -59,7 +59,7 @@ static error_t convert_parse_option(int key, char *argument, struct argp_state *
 
 static int convert_fail_memory(void)
 {
-    return command_fail(exit_status(DECREE_NOMEM), COMMAND ": out of memory\n");
+    return command_fail(exit_status(DECREE_NOMEM), CONVERT_COMMAND ": out of memory\n");
 }
 
 /* Makes the writer for the wanted format. Returns the size of the new file, or 0 when out of
@@ -115,7 +115,7 @@ static int convert_file(struct conversion *conversion, const struct convert_argu
         status = bytes > 0 && conversion->sha256 != NULL ? convert_write(conversion, bytes)
                                                          : convert_fail_memory();
     } else {
-        status = command_fail(exit_status(error), COMMAND ": %s\n", sentence);
+        status = command_fail(exit_status(error), CONVERT_COMMAND ": %s\n", sentence);
     }
     sha256_free(conversion->sha256);
     snapshot_writer_free(conversion->native);
@@ -127,12 +127,12 @@ static int convert_file(struct conversion *conversion, const struct convert_argu
 int snapshot_convert(int argc, char **argv)
 {
     static const struct argp argp = {
-        NULL, convert_parse_option, "FILE NEW_FILE", doc, client_options_alone, NULL, NULL};
+        NULL, convert_parse_option, "FILE NEW_FILE", convert_doc, client_options_alone, NULL, NULL};
     static struct conversion conversion;
     struct convert_arguments arguments = {.settings.access.is_unused = true};
     int status;
 
-    command_line_parse(&argp, COMMAND, argc, argv, &arguments);
+    command_line_parse(&argp, CONVERT_COMMAND, argc, argv, &arguments);
     status = snapshot_target_open(&conversion.target, arguments.files[1]);
     if (status == EXIT_OK)
         status = snapshot_target_close(&conversion.target, convert_file(&conversion, &arguments));

@@ -28,7 +28,7 @@
 
 enum { KEY_ROTATE = 0x300, KEY_KEEP, KEY_FALLBACK };
 
-static const struct argp_option options[] = {
+static const struct argp_option save_options[] = {
     {"rotate", KEY_ROTATE, "PATTERN", 0,
      "Delete old snapshots in FILE's folder whose names match, such as 'db-*'. Those that --rotate has saved from another "
      "cluster stay, and so does NAME while a file NAME.keep exists. On a full disk, the oldest make room; the newest always stays",
@@ -40,7 +40,7 @@ static const struct argp_option options[] = {
     {0},
 };
 
-static const char doc[] =
+static const char save_doc[] =
     "Saves the store of one server to FILE. The server continues to serve clients, and the snapshot has the state "
     "at the time of the request. A server without a quorum is saved too, with a warning. The file is called FILE.part until "
     "it is complete and synced. A link stays, and its target is replaced. A pipe, a character device and standard "
@@ -352,8 +352,9 @@ static int save_from_fallback(struct saving *saving, const struct save_arguments
 
 int snapshot_save(int argc, char **argv)
 {
-    static const struct argp argp = {
-        options, snapshot_save_parse_option, "FILE", doc, client_options_alone, NULL, NULL};
+    static const struct argp argp = {save_options, snapshot_save_parse_option, "FILE",
+                                     save_doc,     client_options_alone,       NULL,
+                                     NULL};
     static struct endpoints endpoints;
     static struct saving saving;
     struct save_arguments arguments = {.fallback = environment_setting("DECREE_SNAPSHOT_FALLBACK")};

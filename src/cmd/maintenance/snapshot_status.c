@@ -22,7 +22,7 @@
 #include "snapshot_commands.h"
 #include "table.h"
 
-static const char doc[] =
+static const char snapshot_status_doc[] =
     "Checks a snapshot with its checksums, and prints its contents in numbers. This needs no server.\v"
     "Examples:\n"
     "  decree snapshot status backup\n"
@@ -39,14 +39,14 @@ static const char doc[] =
     "Exit status: 0 the snapshot is intact; 64 FILE is not a snapshot, or wrong command line; 74 FILE "
     "cannot be read; 78 FILE is damaged, or has a later version.";
 
-struct status_arguments {
+struct snapshot_status_arguments {
     struct client_settings settings;
     const char *file;
 };
 
 static error_t snapshot_status_parse_option(int key, char *argument, struct argp_state *state)
 {
-    struct status_arguments *arguments = state->input;
+    struct snapshot_status_arguments *arguments = state->input;
 
     switch (key) {
     case ARGP_KEY_INIT:
@@ -230,8 +230,9 @@ static int snapshot_status_print(const struct status_row *row, enum output_forma
 int snapshot_status(int argc, char **argv)
 {
     static const struct argp argp = {
-        NULL, snapshot_status_parse_option, "FILE", doc, client_options_alone, NULL, NULL};
-    struct status_arguments arguments = {.settings.access.is_unused = true};
+        NULL, snapshot_status_parse_option, "FILE", snapshot_status_doc, client_options_alone, NULL,
+        NULL};
+    struct snapshot_status_arguments arguments = {.settings.access.is_unused = true};
     struct status_row row;
     char sentence[SENTENCE_BYTES];
     int error;

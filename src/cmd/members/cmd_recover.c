@@ -41,7 +41,7 @@ struct recover {
     char start_command[COMMAND_BYTES], grow_command[COMMAND_BYTES];
 };
 
-static const struct argp_option options[] = {
+static const struct argp_option recover_options[] = {
     {"data", KEY_DATA, "DIR", 0, "Data directory of the stopped member", 0},
     {"json", FIELD_KEY(recover, json), NULL, 0, "Print the report as one line of JSON", 0},
     {0},
@@ -80,7 +80,7 @@ static error_t recover_parse_option(int key, char *argument, struct argp_state *
             argp_error(state, "--data is missing: the data directory of the surviving member");
         return 0;
     default:
-        return command_line_default(options, key, argument, state);
+        return command_line_default(recover_options, key, argument, state);
     }
 }
 
@@ -312,8 +312,8 @@ static void recover_name_inner(const char *folder)
 
 int cmd_recover(int argc, char **argv)
 {
-    static const struct argp argp = {options, recover_parse_option, "--data DIR", doc, NULL, NULL,
-                                     NULL};
+    static const struct argp argp = {
+        recover_options, recover_parse_option, "--data DIR", doc, NULL, NULL, NULL};
     static struct recover recover;
     char error_text[SENTENCE_BYTES];
     struct repair_marks marks;

@@ -52,7 +52,7 @@ struct access_value {
 
 static const struct argp_option hidden_options[] = {ACCESS_OPTIONS(ACCESS_HIDDEN){0}};
 static const struct argp_option shown_options[] = {ACCESS_OPTIONS(ACCESS_SHOWN){0}};
-static const char *const variables[][2] = {ACCESS_OPTIONS(ACCESS_VARIABLES)};
+static const char *const access_variables[][2] = {ACCESS_OPTIONS(ACCESS_VARIABLES)};
 
 static const char doc[] =
     "All commands that ask a server have these options for connections, TLS and users.\v"
@@ -142,7 +142,7 @@ static bool access_bool(int index, bool value, struct argp_state *state)
         argp_error(state, "--%s must be true or false", shown_options[index].name);
     else
         argp_error(state, "%s must be true or false",
-                   variables[index][set->source == FROM_ETCDCTL]);
+                   access_variables[index][set->source == FROM_ETCDCTL]);
     return value;
 }
 
@@ -261,8 +261,8 @@ static void access_settle(struct client_access *settled, struct argp_state *stat
                                                   ? environment_literal
                                                   : environment_setting;
 
-        access_set(i, lookup(variables[i][0]), FROM_DECREE);
-        access_set(i, lookup(variables[i][1]), FROM_ETCDCTL);
+        access_set(i, lookup(access_variables[i][0]), FROM_DECREE);
+        access_set(i, lookup(access_variables[i][1]), FROM_ETCDCTL);
     }
     access_settle_tls(settled, state);
     access_settle_user(settled, state);

@@ -84,15 +84,15 @@ static bool servers_are_plain(const struct endpoints *servers)
  * decides, or else the options. */
 static bool client_requires_tls(const struct client_settings *settings)
 {
-    struct endpoints given;
+    struct endpoints endpoints;
     const char *reason;
 
-    if (endpoints_parse(endpoints_text(settings), &given, &reason) != 0)
+    if (endpoints_parse(endpoints_text(settings), &endpoints, &reason) != 0)
         return true;
-    if (given.items[0].scheme != 0)
-        return given.items[0].scheme == ENDPOINT_HTTPS;
+    if (endpoints.items[0].scheme != 0)
+        return endpoints.items[0].scheme == ENDPOINT_HTTPS;
     if (settings->access.only_skips_verify && etcdctl_is_name())
-        return !servers_are_plain(&given);
+        return !servers_are_plain(&endpoints);
     return settings->access.wants_tls;
 }
 

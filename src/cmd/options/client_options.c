@@ -76,7 +76,7 @@ static const struct {
                  {OPTION_SRV_NAME, "DISCOVERY_SRV_NAME"},
                  {OPTION_INSECURE_DISCOVERY, "INSECURE_DISCOVERY"}};
 
-static const struct argp_option options[] = {
+static const struct argp_option common_options[] = {
     {0, 0, 0, 0, "Servers, time limits and output:", 90},
     {"endpoints", OPTION_ENDPOINTS, "HOST:PORT,...", 0,
      "Servers to use; if one does not answer, the next is tried. Default: $DECREE_ENDPOINTS, else "
@@ -261,20 +261,20 @@ static error_t client_parse_option(int key, char *argument, struct argp_state *s
     if (key == 'd' && settings->access.is_settled)
         command_line_fail(state, COMMAND_LINE_BAD_FLAG,
                           "--discovery-srv belongs on the command line");
-    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
-        if (options[i].name == NULL || options[i].key != key)
+    for (size_t i = 0; i < sizeof(common_options) / sizeof(common_options[0]); i++) {
+        if (common_options[i].name == NULL || common_options[i].key != key)
             continue;
-        snprintf(name, sizeof(name), "--%s", options[i].name);
+        snprintf(name, sizeof(name), "--%s", common_options[i].name);
         client_set_option(key, argument, name, state);
         return 0;
     }
     return ARGP_ERR_UNKNOWN;
 }
 
-static const struct argp_child children[] = {{&client_access_argp, 0, NULL, 0}, {0}};
+static const struct argp_child common_children[] = {{&client_access_argp, 0, NULL, 0}, {0}};
 
 const struct argp client_options_argp = {
-    .options = options, .parser = client_parse_option, .children = children};
+    .options = common_options, .parser = client_parse_option, .children = common_children};
 const struct argp_child client_options_alone[] = {{&client_options_argp, 0, NULL, 0}, {0}};
 
 int client_options_count(int argc, char **argv)

@@ -15,7 +15,7 @@
 
 #define LIST_BYTES (ENDPOINTS_MAX * ENDPOINT_URL_BYTES)
 
-static const struct argp_option options[] = {
+static const struct argp_option cluster_options[] = {
     {"cluster", FIELD_KEY(each_endpoint_settings, cluster), 0, 0,
      "Ask all members of the cluster, which one of the endpoints lists", 80},
     {0},
@@ -32,12 +32,12 @@ static error_t each_endpoint_parse_option(int key, char *argument, struct argp_s
         fprintf(stderr, "%s: the argument '%s' is ignored, as in etcdctl\n", state->name, argument);
         return 0;
     default:
-        return command_line_default(options, key, argument, state);
+        return command_line_default(cluster_options, key, argument, state);
     }
 }
 
 static const struct argp each_endpoint_argp = {
-    options, each_endpoint_parse_option, NULL, NULL, client_options_alone, NULL, NULL};
+    cluster_options, each_endpoint_parse_option, NULL, NULL, client_options_alone, NULL, NULL};
 const struct argp_child each_endpoint_options[] = {{&each_endpoint_argp, 0, NULL, 0}, {0}};
 
 /* Appends a member's client URLs to the list: one URL in native mode, and otherwise all of them, as

@@ -13,7 +13,7 @@
 
 enum { OPTION_FROM_KEY = 0x200 };
 
-static const struct argp_option options[] = {
+static const struct argp_option range_options[] = {
     {0, 0, 0, 0, "Which keys:", 1},
     {"prefix", 'p', 0, 0, "All keys that begin with KEY. An empty KEY means all keys", 1},
     {"from-key", OPTION_FROM_KEY, 0, 0, "All keys from KEY to the last", 1},
@@ -98,7 +98,7 @@ static error_t range_parse_option(int key, char *argument, struct argp_state *st
     }
 }
 
-const struct argp range_argp = {.options = options, .parser = range_parse_option};
+const struct argp range_argp = {.options = range_options, .parser = range_parse_option};
 const struct argp range_with_values_argp = {.options = options_with_values,
                                             .parser = range_parse_option};
 

@@ -11,8 +11,6 @@
 
 #define URL_BYTES CLUSTER_ENTRY_BYTES
 #define SEPARATORS ", \t\r\n"
-#define HTTP "http://"
-#define HTTPS "https://"
 #define UNIX "unix://"
 #define UNIXS "unixs://"
 

@@ -6,6 +6,9 @@
 
 #include "serve.h"
 
+#define HTTP "http://"
+#define HTTPS "https://"
+
 /*
  * Adds the URLs in `text` to ret_addresses, without duplicates. `label` is the flag's name as the
  * user gave it. After the error INVALID, `sentence` (SENTENCE_BYTES) says what is wrong.

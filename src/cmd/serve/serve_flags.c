@@ -20,7 +20,7 @@
 #define VARIABLE_PREFIX "ETCD_"
 #define FILE_REASON "reason=\"only the configuration file counts\""
 #define PREFIX_BYTES (sizeof(VARIABLE_PREFIX) - 1)
-#define MS_NS INT64_C(1000000)
+#define NS_PER_MS INT64_C(1000000)
 
 /* ---- names ---- */
 
@@ -109,7 +109,7 @@ static bool flag_parse(const struct serve_flags *flags, unsigned flag, const cha
         if (!go_duration_parse(text, &ns) &&
             !(flags->file != NULL && flag_parse_number(flag, text, &ns)))
             return false;
-        *ret_number = ns / MS_NS + (ns % MS_NS > 0) - (ns % MS_NS < 0);
+        *ret_number = ns / NS_PER_MS + (ns % NS_PER_MS > 0) - (ns % NS_PER_MS < 0);
         return true;
     case KIND_SWITCH:
         if (!go_bool_parse(text, &is_on))

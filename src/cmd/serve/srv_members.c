@@ -11,8 +11,7 @@
 #include "etcd_urls.h"
 #include "srv_discovery.h"
 
-#define LABEL "--discovery-srv"
-#define HTTPS "https://"
+#define SRV_FLAG "--discovery-srv"
 
 static bool hosts_share_address(const char *one, const char *other)
 {
@@ -62,7 +61,7 @@ static int srv_find_self(const struct cluster_spec *cluster,
                 continue;
             if (self != 0)
                 return sentence_fail(sentence, DECREE_INVALID,
-                                     LABEL
+                                     SRV_FLAG
                                      ": both %s and %s are this member, which would count twice; "
                                      "remove one of the SRV records",
                                      cluster->members[self - 1].name, cluster->members[i].name);
@@ -109,7 +108,7 @@ int srv_members_find(const char *domain, const char *suffix,
         return DECREE_IO;
     srv_list_members(endpoints, has_tls, list, sizeof(list));
     srv_list_members(endpoints, !has_tls, list, sizeof(list));
-    error = etcd_cluster_parse(LABEL, list, ret_cluster, sentence);
+    error = etcd_cluster_parse(SRV_FLAG, list, ret_cluster, sentence);
     if (error != 0)
         return error;
     for (uint32_t i = 0; i < ret_cluster->count; i++)
@@ -118,7 +117,7 @@ int srv_members_find(const char *domain, const char *suffix,
     if (error == 0 && *ret_self != 0 && ret_cluster->members[*ret_self - 1].is_https != has_tls)
         return sentence_fail(
             sentence, DECREE_INVALID,
-            LABEL
+            SRV_FLAG
             ": scheme mismatch: this member advertises %s, so %s needs a record of _etcd-server%s",
             has_tls ? "https" : "http", ret_cluster->members[*ret_self - 1].name,
             has_tls ? "-ssl" : "");

@@ -10,7 +10,7 @@
 
 /* The most alarms that a file may have. It is twice the number that clients may raise, because
  * members raise alarms too. */
-#define ALARMS_MAX 2048u
+#define ANNEX_ALARMS_MAX 2048u
 
 struct annex_walk {
     struct annex_reader *reader;
@@ -33,7 +33,7 @@ static int annex_damaged(struct annex_walk *walk, const char *reason)
 
 static int take_own_alarm(struct annex_walk *walk, uint64_t number, struct kv_bytes value)
 {
-    if (number != walk->count || number >= ALARMS_MAX || value.size != 9 ||
+    if (number != walk->count || number >= ANNEX_ALARMS_MAX || value.size != 9 ||
         (value.data[8] != ALARM_NOSPACE && value.data[8] != ALARM_CORRUPT))
         return annex_damaged(walk, "an alarm makes no sense");
     walk->reader->alarm_count++;

@@ -8,19 +8,17 @@
 #include "bytes.h"
 
 #define PAGE_BYTES BOLT_PAGE_BYTES
-#define HEAD_BYTES BOLT_HEAD_BYTES
-#define KEY_BYTES_MAX BOLT_WRITTEN_KEY_BYTES_MAX
 #define FIRST_PAGE 3u
 #define FREE_LIST_PAGE 2u
 /* A tree has at most this many levels of branch pages. That is enough, because a branch has room
  * for 12 children even with the longest keys. */
 #define LEVELS_MAX 10u
-#define CHILDREN_MAX (PAGE_BYTES / (HEAD_BYTES + 1) + 1)
-#define ENTRIES_MAX (BOLT_LEAF_BYTES / (HEAD_BYTES + 1))
+#define CHILDREN_MAX (PAGE_BYTES / (BOLT_HEAD_BYTES + 1) + 1)
+#define ENTRIES_MAX (BOLT_LEAF_BYTES / (BOLT_HEAD_BYTES + 1))
 /* When an entry does not fit into a leaf's pages, the leaf grows if more than 1 / UNUSED_PARTS
  * of those pages is still unused. Otherwise a new leaf begins. */
 #define UNUSED_PARTS 8u
-#define BUCKET_BYTES 16u
+#define BUCKET_HEAD_BYTES 16u
 #define META_SUMMED_BYTES 56u
 
 /* The output buffer holds the most that one call can produce: a finished leaf, a part of a large
@@ -34,7 +32,7 @@ struct level { /* the pages of one tree level that have no parent yet */
     uint32_t count, key_bytes;
     uint16_t key_sizes[CHILDREN_MAX];
     uint64_t pages[CHILDREN_MAX];
-    uint8_t keys[PAGE_BYTES + KEY_BYTES_MAX];
+    uint8_t keys[PAGE_BYTES + BOLT_WRITTEN_KEY_BYTES_MAX];
 };
 
 struct open_leaf {
@@ -127,7 +125,7 @@ static uint32_t write_branch(struct bolt_writer *writer, const struct level *lev
         to = output(writer, PAGE_BYTES);
     write_page_head(&to, writer->next_page++, PAGE_BRANCH, count, PAGE_BYTES);
     for (uint32_t i = 0; i < count; i++) {
-        write_u32(&to, (count - i) * HEAD_BYTES + key_bytes);
+        write_u32(&to, (count - i) * BOLT_HEAD_BYTES + key_bytes);
         write_u32(&to, level->key_sizes[i]);
         write_u64(&to, level->pages[i]);
         key_bytes += level->key_sizes[i];
@@ -162,7 +160,7 @@ static void add_child(struct bolt_writer *writer, uint32_t height, struct kv_byt
     level->key_bytes += (uint32_t)key.size;
     level->key_sizes[level->count] = (uint16_t)key.size;
     level->pages[level->count++] = page;
-    if (HEAD_BYTES + level->count * HEAD_BYTES + level->key_bytes <= PAGE_BYTES)
+    if (BOLT_HEAD_BYTES + level->count * BOLT_HEAD_BYTES + level->key_bytes <= PAGE_BYTES)
         return;
     done = level->count - 2;
     key_bytes = write_branch(writer, level, done);
@@ -181,13 +179,13 @@ static void add_child(struct bolt_writer *writer, uint32_t height, struct kv_byt
 static void write_leaf_begin(struct bolt_writer *writer, uint32_t flags)
 {
     const struct open_leaf *leaf = &writer->leaf;
-    struct writer to = output(writer, (size_t)HEAD_BYTES * (1 + leaf->count) + leaf->filled);
+    struct writer to = output(writer, (size_t)BOLT_HEAD_BYTES * (1 + leaf->count) + leaf->filled);
     uint32_t before = 0;
 
     write_page_head(&to, writer->next_page, PAGE_LEAF, leaf->count, leaf->bytes);
     for (uint32_t i = 0; i < leaf->count; i++) {
         write_u32(&to, flags);
-        write_u32(&to, (leaf->count - i) * HEAD_BYTES + before);
+        write_u32(&to, (leaf->count - i) * BOLT_HEAD_BYTES + before);
         write_u32(&to, leaf->key_sizes[i]);
         write_u32(&to, leaf->value_sizes[i]);
         before += leaf->key_sizes[i] + leaf->value_sizes[i];
@@ -210,7 +208,7 @@ static void write_leaf_end(struct bolt_writer *writer)
     writer->next_page += whole_pages(leaf->bytes) / PAGE_BYTES;
     add_child(writer, 0, key, page);
     leaf->count = 0;
-    leaf->bytes = HEAD_BYTES;
+    leaf->bytes = BOLT_HEAD_BYTES;
     leaf->filled = 0;
 }
 
@@ -236,9 +234,9 @@ static bool leaf_is_full(const struct open_leaf *leaf, size_t entry_bytes)
 void bolt_writer_add(struct bolt_writer *writer, struct kv_bytes key, size_t value_bytes)
 {
     struct open_leaf *leaf = &writer->leaf;
-    size_t entry_bytes = HEAD_BYTES + key.size + value_bytes;
+    size_t entry_bytes = BOLT_HEAD_BYTES + key.size + value_bytes;
 
-    assert(key.size > 0 && key.size <= KEY_BYTES_MAX && value_bytes <= INT32_MAX);
+    assert(key.size > 0 && key.size <= BOLT_WRITTEN_KEY_BYTES_MAX && value_bytes <= INT32_MAX);
     assert(writer->large_left == 0);
     if (leaf_is_full(leaf, entry_bytes))
         write_leaf(writer, 0);
@@ -322,7 +320,7 @@ static uint64_t write_bucket_list(struct bolt_writer *writer)
     qsort(writer->buckets, writer->bucket_count, sizeof(writer->buckets[0]), compare_buckets);
     for (uint32_t i = 0; i < writer->bucket_count; i++) {
         const char *name = writer->buckets[i].name;
-        uint8_t value[BUCKET_BYTES] = {0};
+        uint8_t value[BUCKET_HEAD_BYTES] = {0};
         struct writer to;
 
         writer_init(&to, value, sizeof(value));
@@ -341,7 +339,7 @@ static uint64_t write_bucket_list(struct bolt_writer *writer)
 static void write_meta(struct bolt_writer *writer, uint64_t number, uint64_t root)
 {
     struct writer to = output(writer, PAGE_BYTES);
-    const uint8_t *summed = to.at + HEAD_BYTES;
+    const uint8_t *summed = to.at + BOLT_HEAD_BYTES;
     uint64_t sum = UINT64_C(0xCBF29CE484222325);
 
     write_page_head(&to, number, PAGE_META, 0, PAGE_BYTES);
@@ -386,7 +384,7 @@ struct bolt_writer *bolt_writer_new(void)
 
     if (writer != NULL) {
         writer->next_page = FIRST_PAGE;
-        writer->leaf.bytes = HEAD_BYTES;
+        writer->leaf.bytes = BOLT_HEAD_BYTES;
     }
     return writer;
 }

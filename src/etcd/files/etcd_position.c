@@ -16,7 +16,7 @@ static bool begins_with(struct kv_bytes bytes, const char *text)
     return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
 }
 
-static bool is_named(struct kv_bytes bytes, const char *name)
+static bool is_exactly(struct kv_bytes bytes, const char *name)
 {
     return bytes.size == strlen(name) && begins_with(bytes, name);
 }
@@ -24,17 +24,17 @@ static bool is_named(struct kv_bytes bytes, const char *name)
 static bool enters_marks(void *context, struct kv_bytes bucket)
 {
     (void)context;
-    return is_named(bucket, "meta") || is_named(bucket, "cluster");
+    return is_exactly(bucket, "meta") || is_exactly(bucket, "cluster");
 }
 
 static int visit_mark(void *context, struct kv_bytes key, struct kv_bytes value)
 {
     struct search *search = context;
 
-    search->has_term |= is_named(key, "term");
-    search->position.knows_members |= is_named(key, "storageVersion");
-    search->is_old_cluster |= is_named(key, "clusterVersion") && begins_with(value, "3.4.");
-    if (!is_named(key, "consistent_index"))
+    search->has_term |= is_exactly(key, "term");
+    search->position.knows_members |= is_exactly(key, "storageVersion");
+    search->is_old_cluster |= is_exactly(key, "clusterVersion") && begins_with(value, "3.4.");
+    if (!is_exactly(key, "consistent_index"))
         return 0;
     if (value.size != 8 || value.data[0] != 0) {
         search->bolt->reason = "the position in the log makes no sense";
@@ -48,7 +48,8 @@ static int visit_mark(void *context, struct kv_bytes key, struct kv_bytes value)
 static bool enters_data(void *context, struct kv_bytes bucket)
 {
     (void)context;
-    return is_named(bucket, "key") || is_named(bucket, "lease") || is_named(bucket, "authUsers");
+    return is_exactly(bucket, "key") || is_exactly(bucket, "lease") ||
+           is_exactly(bucket, "authUsers");
 }
 
 static int stop_at_entry(void *context, struct kv_bytes key, struct kv_bytes value)

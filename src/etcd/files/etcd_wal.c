@@ -147,7 +147,7 @@ static int take_snapshot(struct etcd_wal *wal, struct kv_bytes data)
     return points_add(&wal->snapshots, point);
 }
 
-static int take_identity(struct etcd_wal *wal, struct kv_bytes data)
+static int take_metadata(struct etcd_wal *wal, struct kv_bytes data)
 {
     uint64_t member_id = etcd_field_number(data, 1), cluster_id = etcd_field_number(data, 2);
 
@@ -162,7 +162,7 @@ static int take_record(struct etcd_wal *wal, uint64_t type, struct kv_bytes data
 {
     switch (type) {
     case TYPE_IDENTITY:
-        return take_identity(wal, data);
+        return take_metadata(wal, data);
     case TYPE_ENTRY:
         return take_entry(wal, data);
     case TYPE_STATE:

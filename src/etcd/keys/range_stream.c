@@ -17,7 +17,7 @@
 #define FIRST_CHUNK_KEYS 10u
 #define CHUNK_BYTES_MAX ((size_t)256 << 10)
 
-enum { FIELD_RESPONSE = 1, FIELD_PAIRS, FIELD_MORE, FIELD_COUNT };
+enum { CHUNK_RESPONSE = 1, CHUNK_PAIRS, CHUNK_MORE, CHUNK_COUNT };
 
 struct range_stream {
     struct deferred_call deferred;
@@ -58,7 +58,7 @@ static void chunk_add_pair(void *context, const struct kv_pair *pair)
 {
     struct chunk *chunk = context;
 
-    pair_write(&chunk->out, FIELD_PAIRS, pair, chunk->keys_only);
+    pair_write(&chunk->out, CHUNK_PAIRS, pair, chunk->keys_only);
     chunk->pairs++;
 }
 
@@ -111,8 +111,8 @@ static void chunk_add_totals(struct chunk *chunk, const struct range_stream *str
     struct response_header header = kv_header(stream->deferred.call, stream->header_revision);
 
     response_header_write(&chunk->out, &header);
-    number_write(&chunk->out, FIELD_MORE, !stream->count_only && stream->count > stream->shown);
-    number_write(&chunk->out, FIELD_COUNT, stream->count);
+    number_write(&chunk->out, CHUNK_MORE, !stream->count_only && stream->count > stream->shown);
+    number_write(&chunk->out, CHUNK_COUNT, stream->count);
 }
 
 /* Reads a slice, and makes the next message of it. A slice without pairs makes no message, unless
@@ -120,7 +120,7 @@ static void chunk_add_totals(struct chunk *chunk, const struct range_stream *str
 static enum etcd_error range_stream_fill(struct range_stream *stream)
 {
     struct chunk chunk = {.keys_only = stream->keys_only};
-    size_t begun = message_begin(&chunk.out, FIELD_RESPONSE);
+    size_t begun = message_begin(&chunk.out, CHUNK_RESPONSE);
     enum etcd_error error = rights_on_keys(stream->deferred.call, AUTH_READ,
                                            bytes_of_buffer(&stream->key),
                                            bytes_of_buffer(&stream->range_end));
@@ -212,7 +212,7 @@ static void range_stream_answer_whole(struct grpc_call *call, const struct range
 {
     struct response_header header = kv_header(call, kv_revision(call_kv(call)));
     struct answer answer = {.call = call, .out = grpc_reply_begin(call)};
-    size_t begun = message_begin(answer.out, FIELD_RESPONSE);
+    size_t begun = message_begin(answer.out, CHUNK_RESPONSE);
     enum kv_error error;
 
     response_header_write(answer.out, &header);

@@ -10,7 +10,6 @@
 
 /* Field numbers of proto/rpc.proto. */
 enum txn_field { TXN_COMPARE = 1, TXN_SUCCESS, TXN_FAILURE };
-enum op_field { OP_RANGE = 1, OP_PUT, OP_DELETE_RANGE, OP_TXN };
 enum compare_field {
     COMPARE_FIELD_RESULT = 1,
     COMPARE_FIELD_TARGET,

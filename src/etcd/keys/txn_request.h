@@ -19,6 +19,9 @@
  * is more. */
 #define TXN_TREE_OPS_MIN 4096u
 
+/* The field numbers of RequestOp and of ResponseOp in proto/rpc.proto. */
+enum op_field { OP_RANGE = 1, OP_PUT, OP_DELETE_RANGE, OP_TXN };
+
 struct txn_request;
 
 /* The details of a txn's operation that are needed for the response, but are not in its command. */

@@ -22,7 +22,6 @@
 /* ---- the response ---- */
 
 enum response_field { RESPONSE_HEADER = 1, RESPONSE_SUCCEEDED, RESPONSE_RESPONSES };
-enum op_field { OP_RANGE = 1, OP_PUT, OP_DELETE_RANGE, OP_TXN };
 
 struct writing {
     struct answer *answer;

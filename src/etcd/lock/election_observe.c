@@ -279,16 +279,16 @@ static void observer_on_rights_changed(struct watch_stream *stream)
     (void)observer_is_permitted(list_owner(stream, struct observer, stream));
 }
 
-static const struct watch_sink SINK = {.send = observer_on_response,
-                                       .fail = observer_on_watch_failed,
-                                       .rights_changed = observer_on_rights_changed};
+static const struct watch_sink OBSERVER_SINK = {.send = observer_on_response,
+                                                .fail = observer_on_watch_failed,
+                                                .rights_changed = observer_on_rights_changed};
 
 static void observer_watch(struct observer *observer, struct watch_request *request)
 {
     observer_unwatch(observer);
     observer->is_watching = true;
     observer->ignores_watch = false;
-    watch_stream_open(&observer->stream, observer->services->watch_hub, &SINK);
+    watch_stream_open(&observer->stream, observer->services->watch_hub, &OBSERVER_SINK);
     request->kind = WATCH_CREATE;
     (void)watch_stream_request(&observer->stream, request);
 }

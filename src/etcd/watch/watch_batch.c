@@ -15,21 +15,21 @@
 #define EVENT_BYTES_MAX (256u * 1024)
 #define LARGE_EVENTS_MAX 16u
 #define HIT_BYTES_MAX (16u * 1024 * 1024)
-#define KEPT_BYTES (1024u * 1024) /* This much memory is kept from one batch to the next. */
+#define BATCH_KEPT_BYTES (1024u * 1024) /* This much memory is kept from one batch to the next. */
 
 static void reset(struct watch_batch *batch)
 {
-    if (batch->event_capacity * sizeof(*batch->events) > KEPT_BYTES) {
+    if (batch->event_capacity * sizeof(*batch->events) > BATCH_KEPT_BYTES) {
         free(batch->events);
         batch->events = NULL;
         batch->event_capacity = 0;
     }
-    if (batch->hit_capacity * sizeof(*batch->hits) > KEPT_BYTES) {
+    if (batch->hit_capacity * sizeof(*batch->hits) > BATCH_KEPT_BYTES) {
         free(batch->hits);
         batch->hits = NULL;
         batch->hit_capacity = 0;
     }
-    byte_buffer_reset(&batch->bytes, KEPT_BYTES);
+    byte_buffer_reset(&batch->bytes, BATCH_KEPT_BYTES);
     batch->event_count = batch->seen_count = batch->seen_bytes = batch->hit_bytes = 0;
     batch->hit_count = 1;
     batch->touched = NULL;
@@ -170,7 +170,7 @@ void watch_event_write_whole(struct byte_buffer *out, const struct kv *kv,
  * previous values of a single revision can be as large as the whole store. */
 static void forget_bytes_if_many(struct watch_batch *batch)
 {
-    if (batch->bytes.size <= 2 * KEPT_BYTES + 4 * batch->bytes_max)
+    if (batch->bytes.size <= 2 * BATCH_KEPT_BYTES + 4 * batch->bytes_max)
         return;
     batch->bytes.size = 0;
     for (size_t i = 0; i < batch->event_count; i++)

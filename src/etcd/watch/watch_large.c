@@ -149,7 +149,7 @@ static int send_out(struct watch_hub *hub, struct watch_stream *stream)
 
 /* Sends the collected response. Returns false if that fails; the watcher then gets these events
  * later. */
-static bool send_response(struct watch_hub *hub, struct watcher *watcher)
+static bool send_large_response(struct watch_hub *hub, struct watcher *watcher)
 {
     struct watch_stream *stream = watcher->stream;
     int error = send_out(hub, stream);
@@ -166,7 +166,7 @@ static bool send_response(struct watch_hub *hub, struct watcher *watcher)
     return false;
 }
 
-static bool add_event(void *context, const struct kv_change *change)
+static bool add_large_event(void *context, const struct kv_change *change)
 {
     struct watch_hub *hub = context;
     struct watcher *watcher = hub->large.served;
@@ -176,7 +176,7 @@ static bool add_event(void *context, const struct kv_change *change)
     if (watcher->fragment && hub->large.event_count > 0 &&
         hub->large.spool.size + hub->large.out.size >= hub->fragment_bytes / 2) {
         watch_response_fragment(&hub->large.out);
-        if (!send_response(hub, watcher))
+        if (!send_large_response(hub, watcher))
             return false;
         watcher->next_sub = change->sub;
         begin_response(hub, watcher);
@@ -205,11 +205,11 @@ static void serve_some(struct watch_hub *hub)
         large->served_all = false;
         begin_response(hub, watcher);
     }
-    if ((kv_changes_some(large->kv, watcher->next, &large->served_place, add_event, hub) &&
+    if ((kv_changes_some(large->kv, watcher->next, &large->served_place, add_large_event, hub) &&
          !large->served_all) ||
         large->served == NULL)
         return;
-    if (large->event_count > 0 && !send_response(hub, watcher))
+    if (large->event_count > 0 && !send_large_response(hub, watcher))
         return;
     watcher->next++;
     watcher->next_sub = 0;

@@ -45,7 +45,8 @@ static void close_journal(struct journal *journal)
     free(journal);
 }
 
-static const struct journal_ops ops = {.append = append, .fetch = fetch, .close = close_journal};
+static const struct journal_ops volatile_ops = {
+    .append = append, .fetch = fetch, .close = close_journal};
 
 int host_open_volatile_journal(struct host *host)
 {
@@ -53,8 +54,9 @@ int host_open_volatile_journal(struct host *host)
 
     if (self == NULL)
         return DECREE_NOMEM;
-    *self = (struct volatile_journal){
-        .base = {.ops = &ops}, .sink = engine_journal_sink(host->engine), .logger = host->logger};
+    *self = (struct volatile_journal){.base = {.ops = &volatile_ops},
+                                      .sink = engine_journal_sink(host->engine),
+                                      .logger = host->logger};
     host->common.journal = &self->base;
     return 0;
 }

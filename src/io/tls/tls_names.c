@@ -138,7 +138,7 @@ static struct span name_text(const GENERAL_NAME *name)
     return span_of(GENERAL_NAME_get0_value(name, NULL));
 }
 
-static bool name_is_readable(const GENERAL_NAME *name)
+static bool general_name_is_readable(const GENERAL_NAME *name)
 {
     struct span text = name_text(name);
 
@@ -217,7 +217,7 @@ const char *tls_names_unreadable(const X509 *certificate)
 
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++)
         if (kind_is_known(sk_GENERAL_NAME_value(names, i)) &&
-            !name_is_readable(sk_GENERAL_NAME_value(names, i)))
+            !general_name_is_readable(sk_GENERAL_NAME_value(names, i)))
             flaw = "has a malformed subject alternative name";
     if (constraints != NULL && constraints_count(constraints) == 0)
         flaw = "has an empty list of name constraints";

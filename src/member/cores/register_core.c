@@ -8,7 +8,7 @@
 #include "register_numbers.h"
 #include "registers_core.h"
 
-#define NO_PLACE UINT32_MAX
+#define NO_WAITER UINT32_MAX
 #define REQUESTS_MAX_DEFAULT 4096u
 #define CALLS_MAX 4096u /* a power of two */
 /* A proposer outside the cluster may send a message that the core never answers. After this
@@ -173,12 +173,12 @@ static bool register_core_find_place(struct register_core *registers)
     if (registers->waiters == NULL)
         registers->waiters = pages_take(registers->pages,
                                         registers->waiters_max * sizeof(*registers->waiters));
-    if (registers->waiters_free == NO_PLACE && registers->waiters != NULL &&
+    if (registers->waiters_free == NO_WAITER && registers->waiters != NULL &&
         registers->waiters_used < registers->waiters_max) {
         registers->waiters_free = registers->waiters_used++;
-        registers->waiters[registers->waiters_free].next_free = NO_PLACE;
+        registers->waiters[registers->waiters_free].next_free = NO_WAITER;
     }
-    return registers->waiters_free != NO_PLACE;
+    return registers->waiters_free != NO_WAITER;
 }
 
 int register_core_request(struct register_core *registers,
@@ -202,7 +202,7 @@ int register_core_request(struct register_core *registers,
         return error;
     place = &registers->waiters[registers->waiters_free];
     registers->waiters_free = place->next_free;
-    *place = (struct register_waiter){.done = done, .argument = argument, .next_free = NO_PLACE};
+    *place = (struct register_waiter){.done = done, .argument = argument, .next_free = NO_WAITER};
     registers->waiters_open++;
     return 0;
 }
@@ -251,7 +251,7 @@ int register_core_open(struct register_core *registers,
     if (core.requests_max == 0)
         core.requests_max = REQUESTS_MAX_DEFAULT;
     registers->waiters_max = core.requests_max;
-    registers->waiters_free = NO_PLACE;
+    registers->waiters_free = NO_WAITER;
     return decree_registers_open(&registers->core, &core);
 }
 
@@ -267,7 +267,7 @@ void register_core_rest(struct register_core *registers)
     registers->waiters = NULL;
     registers->calls = NULL;
     registers->waiters_used = 0;
-    registers->waiters_free = NO_PLACE;
+    registers->waiters_free = NO_WAITER;
 }
 
 bool register_core_rise(struct register_core *registers)

@@ -7,7 +7,7 @@
 
 #define STANDING_VERSION 1u
 #define STANDING_VERSION_SWITCHED 2u
-#define HEADER_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
+#define STANDING_HEADER_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
 #define DIVERGED_SHIFT 6u
 #define SAVES_SUMS 256u
 /* A data directory from an earlier release has no start_bound, so its member is assumed to have
@@ -52,7 +52,7 @@ struct decree_value *standing_encode(const struct standing *standing)
 {
     struct writer writer;
     struct decree_value *value = roster_value_begin(
-        HEADER_BYTES_MAX + roster_bytes_max(&standing->roster), &writer);
+        STANDING_HEADER_BYTES_MAX + roster_bytes_max(&standing->roster), &writer);
 
     if (value == NULL)
         return NULL;

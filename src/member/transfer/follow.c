@@ -3,7 +3,7 @@
 #include "follow.h"
 
 /* The time between two requests for the same slot doubles at most this many times. */
-#define DOUBLINGS_MAX 4u
+#define FOLLOW_DOUBLINGS_MAX 4u
 
 void follow_on_decision(struct follow *follow, const struct decree_message *message)
 {
@@ -54,7 +54,7 @@ void follow_turn(struct follow *follow)
         return;
     if (!repeats)
         follow->doublings = 0;
-    else if (follow->doublings < DOUBLINGS_MAX)
+    else if (follow->doublings < FOLLOW_DOUBLINGS_MAX)
         follow->doublings++;
     follow->asked = first;
     follow->answered = false;

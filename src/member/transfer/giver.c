@@ -11,7 +11,7 @@
  * the machine may have to keep old data for it. */
 #define SILENCE_NS UINT64_C(30000000000)
 /* A stream handles at most this many pieces in one turn, so that it does not hold up the loop. */
-#define PIECES_PER_TURN 4u
+#define GIVEN_PIECES_PER_TURN 4u
 
 enum giving_state {
     GIVING_REQUESTED = 1,
@@ -251,7 +251,7 @@ static void giver_send_some(struct giver *giver, struct giving *giving)
 {
     bool may_make = true;
 
-    for (uint32_t i = 0; i < PIECES_PER_TURN && giving_has_work(giving); i++) {
+    for (uint32_t i = 0; i < GIVEN_PIECES_PER_TURN && giving_has_work(giving); i++) {
         struct decree_value *piece;
 
         if (giving->sent == giving->made && may_make)

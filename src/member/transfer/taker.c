@@ -9,15 +9,15 @@
 #include "repair.h"
 
 /* When the sender is silent for this long, another peer may become the sender. */
-#define MOVING_NS UINT64_C(3000000000)
+#define STREAM_MOVING_NS UINT64_C(3000000000)
 /* When the sender of a state is silent for this long, the transfer is abandoned. */
-#define GIVE_UP_NS UINT64_C(60000000000)
+#define STREAM_GIVE_UP_NS UINT64_C(60000000000)
 /* The window is the number of pieces that are requested at once. It doubles if a whole window
- * arrives in less than QUICK_NS plus 5/4 of the shortest time that a window has taken. */
-#define QUICK_NS UINT64_C(50000000)
-/* The window halves if its pieces take more than SLOW_NS plus 3/2 of the shortest time that a
+ * arrives in less than STREAM_QUICK_NS plus 5/4 of the shortest time that a window has taken. */
+#define STREAM_QUICK_NS UINT64_C(50000000)
+/* The window halves if its pieces take more than STREAM_SLOW_NS plus 3/2 of the shortest time that a
  * window has taken. */
-#define SLOW_NS UINT64_C(200000000)
+#define STREAM_SLOW_NS UINT64_C(200000000)
 /* The wait before a request is repeated doubles at most this many times. */
 #define DOUBLINGS_MAX 2u
 /* The machine gets at most this many pieces in one turn, so that a stream does not hold up the
@@ -141,7 +141,7 @@ static void taker_end(struct taker *taker, int error)
 static bool taker_is_stalled(const struct taker *taker)
 {
     return taking_expects_pieces(&taker->taking) &&
-           taker->view->now_ns - taker->taking.heard_ns >= MOVING_NS;
+           taker->view->now_ns - taker->taking.heard_ns >= STREAM_MOVING_NS;
 }
 
 bool taker_is_moving(const struct taker *taker)
@@ -197,7 +197,7 @@ static void taker_begin_from(struct taker *taker, decree_node_id from, enum take
     taking->request = taker->view->run + ++taker->requests;
     taking->limit = taking->round_end = taking->window = STREAM_PIECES_FIRST;
     taking->heard_ns = taking->round_ns = taker->view->now_ns;
-    taking->quickest_ns = GIVE_UP_NS;
+    taking->quickest_ns = STREAM_GIVE_UP_NS;
     taker_wait_again(taker);
     taker_request(taker);
 }
@@ -249,9 +249,10 @@ static void taker_adapt(struct taker *taker)
     uint64_t took_ns = taker->view->now_ns - taking->round_ns;
 
     taking->quickest_ns = min_u64(taking->quickest_ns, took_ns);
-    if (took_ns < taking->quickest_ns * 5 / 4 + QUICK_NS && taking->window < STREAM_PIECES_MAX)
+    if (took_ns < taking->quickest_ns * 5 / 4 + STREAM_QUICK_NS &&
+        taking->window < STREAM_PIECES_MAX)
         taking->window *= 2;
-    else if (took_ns > taking->quickest_ns * 3 / 2 + SLOW_NS && taking->window > 1)
+    else if (took_ns > taking->quickest_ns * 3 / 2 + STREAM_SLOW_NS && taking->window > 1)
         taking->window /= 2;
     taking->round_end = taking->received + taking->window;
     taking->round_ns = taker->view->now_ns;
@@ -496,7 +497,7 @@ bool taker_turn(struct taker *taker)
         taker_finish(taker);
     if (taking_expects_pieces(taking) &&
         now_ns - taking->heard_ns >=
-            (is_patient ? GIVE_UP_NS : MOVING_NS + 2 * taker->view->election_ns))
+            (is_patient ? STREAM_GIVE_UP_NS : STREAM_MOVING_NS + 2 * taker->view->election_ns))
         taker_abandon(taker);
     for (uint32_t i = 0; is_due && i < PIECES_PER_TURN && taking->state <= TAKER_TAKING; i++)
         is_due = taking->taken < taking->received && taker_take_piece(taker);

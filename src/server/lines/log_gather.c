@@ -170,7 +170,8 @@ void log_gather_counted(struct log_session *session, const uint8_t *bytes, size_
 
 /* ---- lines ---- */
 
-static void begin(struct log_session *session, const struct log_line *line, uint64_t wanted)
+static void begin_gathering(struct log_session *session, const struct log_line *line,
+                            uint64_t wanted)
 {
     struct log_gather *gather = &session->gather;
 
@@ -210,10 +211,10 @@ static void take_request(struct log_session *session, const uint8_t *bytes, size
         log_rights_judge(session, line.verb) == KV_USER_EMPTY)
         log_rights_complain(&gather->complaint, line.verb, KV_USER_EMPTY);
     if (line.verb == LOG_PROP && line.value.counted) {
-        begin(session, &line, 1);
+        begin_gathering(session, &line, 1);
         take_form(session, &line.value);
     } else if (line.verb == LOG_MPROP && line.count >= 1 && line.count <= DECREE_LOG_VALUES_MAX) {
-        begin(session, &line, line.count);
+        begin_gathering(session, &line, line.count);
     } else if (line.verb == LOG_MPROP) {
         /* The session ends, because it is unknown how many values follow. */
         log_session_give_up(session, &gather->complaint);

@@ -66,11 +66,6 @@ unsigned gateway_http_status(enum grpc_status status)
 
 /* ---- answers ---- */
 
-static void put_text(struct byte_buffer *out, const char *text)
-{
-    byte_buffer_append(out, text, strlen(text));
-}
-
 static void answer(struct http_call *call, unsigned status, struct byte_buffer *json)
 {
     if (json->failed)

@@ -10,6 +10,8 @@
 #ifndef DECREE_SERVER_GATEWAY_INSIDE_H
 #define DECREE_SERVER_GATEWAY_INSIDE_H
 
+#include <string.h>
+
 #include "gateway.h"
 #include "json_pieces.h"
 
@@ -76,5 +78,10 @@ bool gateway_answer_large(struct gateway *gateway, struct http_call *call,
 void gateway_answer(struct gateway *gateway, struct http_call *call,
                     const ProtobufCMessageDescriptor *output, const uint8_t *message, size_t size);
 void gateway_fail(struct http_call *call, enum grpc_status status, const char *text);
+
+static inline void put_text(struct byte_buffer *out, const char *text)
+{
+    byte_buffer_append(out, text, strlen(text));
+}
 
 #endif

@@ -50,11 +50,6 @@ static void send_head_once(struct gateway_stream *stream, enum grpc_status statu
                       stream);
 }
 
-static void put_text(struct byte_buffer *out, const char *text)
-{
-    byte_buffer_append(out, text, strlen(text));
-}
-
 /* Sends a line. Returns false if the client has not read the earlier ones. If memory has run out,
  * it breaks the connection, because a missing line would be worse. */
 static bool send_line(struct gateway_stream *stream, const struct byte_buffer *line)

@@ -29,7 +29,7 @@ static void forget(struct gateway_wait *wait)
     free(wait);
 }
 
-static int on_message(void *context, const uint8_t *message, size_t size)
+static int wait_on_message(void *context, const uint8_t *message, size_t size)
 {
     struct gateway_wait *wait = context;
 
@@ -38,7 +38,7 @@ static int on_message(void *context, const uint8_t *message, size_t size)
     return 0;
 }
 
-static void on_ended(void *context, enum grpc_status status, const char *text)
+static void wait_on_ended(void *context, enum grpc_status status, const char *text)
 {
     struct gateway_wait *wait = context;
 
@@ -53,7 +53,7 @@ static void on_ended(void *context, enum grpc_status status, const char *text)
     forget(wait);
 }
 
-static void on_gone(struct http_call *call, void *context)
+static void wait_on_gone(struct http_call *call, void *context)
 {
     struct gateway_wait *wait = context;
 
@@ -62,8 +62,8 @@ static void on_gone(struct http_call *call, void *context)
     forget(wait);
 }
 
-static const struct grpc_local_events LOCAL_EVENTS = {on_message, on_ended};
-static const struct http_stream_events HTTP_EVENTS = {NULL, on_gone};
+static const struct grpc_local_events WAIT_LOCAL_EVENTS = {wait_on_message, wait_on_ended};
+static const struct http_stream_events WAIT_HTTP_EVENTS = {NULL, wait_on_gone};
 
 int gateway_wait(struct gateway *gateway, struct http_call *call,
                  const struct grpc_local_request *request,
@@ -82,11 +82,11 @@ int gateway_wait(struct gateway *gateway, struct http_call *call,
     wait->call = call;
     wait->output = descriptor->output;
     local.context = wait;
-    error = grpc_local_stream(&wait->local, gateway->grpc, &local, &LOCAL_EVENTS);
+    error = grpc_local_stream(&wait->local, gateway->grpc, &local, &WAIT_LOCAL_EVENTS);
     if (error != 0) {
         free(wait);
         return error;
     }
-    http_call_wait(call, &HTTP_EVENTS, wait);
+    http_call_wait(call, &WAIT_HTTP_EVENTS, wait);
     return 0;
 }

@@ -28,7 +28,7 @@
 #include "services.h"
 #include "web.h"
 
-#define TEXT "text/plain; charset=utf-8"
+#define PLAIN_TEXT "text/plain; charset=utf-8"
 
 /* The read of a health check times out after this time. A member notices most problems by itself
  * within six seconds, and checks then fail at once. A check that began just before that still
@@ -120,7 +120,7 @@ static void answer_text(struct examination *examination)
         add_line(examination, "%s%s", "ok\n", "");
     http_call_add_header(examination->call,
                          (struct http_field){"X-Content-Type-Options", "nosniff"});
-    http_call_answer(examination->call, examination->failed ? 503 : 200, TEXT,
+    http_call_answer(examination->call, examination->failed ? 503 : 200, PLAIN_TEXT,
                      show ? examination->lines : "ok\n", show ? strlen(examination->lines) : 3);
 }
 

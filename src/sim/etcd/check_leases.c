@@ -22,13 +22,12 @@
 
 #include <inttypes.h>
 
-#define MS SIM_MILLISECOND
 /* Members count whole milliseconds, so the checks allow this much error. */
-#define ROUNDING_NS (3 * MS)
+#define ROUNDING_NS (3 * SIM_MILLISECOND)
 /* A new leader adds this much time to each lease. */
 #define GRACE_MS 250
 /* For this long, a deposed leader may renew a lease that another leader has revoked. */
-#define PROOF_NS (100 * MS)
+#define PROOF_NS (100 * SIM_MILLISECOND)
 /* A lease of fewer seconds may end without a lease checkpoint in the log. */
 #define CHECKPOINTED_SECONDS 4
 
@@ -51,12 +50,12 @@ static void check_promise(struct etcd_checks *checks, const struct model_lease *
     const struct model_step *steps = checks->model.steps;
 
     if (lease->is_expired && steps[lease->end_step].at_ns + ROUNDING_NS < lease->promised_ns)
-        etcd_checks_fail(checks, "leases",
-                         "lease %" PRId64 " expires in slot %" PRIu64 " at %" PRIu64
-                         " ms; expected that it lasts until %" PRIu64
-                         " ms, as a client was promised",
-                         lease->id, steps[lease->end_step].slot, steps[lease->end_step].at_ns / MS,
-                         lease->promised_ns / MS);
+        etcd_checks_fail(
+            checks, "leases",
+            "lease %" PRId64 " expires in slot %" PRIu64 " at %" PRIu64
+            " ms; expected that it lasts until %" PRIu64 " ms, as a client was promised",
+            lease->id, steps[lease->end_step].slot, steps[lease->end_step].at_ns / SIM_MILLISECOND,
+            lease->promised_ns / SIM_MILLISECOND);
     if (lease->end_step == 0 && lease->remaining > 0 &&
         checks->world->now_ns + check_at_least_ns(checks, 1000 * lease->remaining + GRACE_MS) +
                 ROUNDING_NS <
@@ -66,7 +65,7 @@ static void check_promise(struct etcd_checks *checks, const struct model_lease *
                          " s; expected that the next leader keeps it until %" PRIu64
                          " ms, as a client was promised",
                          steps[lease->checkpoint_step].slot, lease->id, lease->remaining,
-                         lease->promised_ns / MS);
+                         lease->promised_ns / SIM_MILLISECOND);
 }
 
 /* Returns how many leases have had this id since the given step of the model. *ret_lease is the
@@ -222,14 +221,14 @@ static void check_overdue(struct etcd_checks *checks, const struct model_lease *
         etcd_checks_fail(checks, "leases",
                          "lease %" PRId64 " had %" PRId64 " s at %" PRIu64
                          " ms; expected that it has ended",
-                         lease->id, seconds, noted_ns / MS);
+                         lease->id, seconds, noted_ns / SIM_MILLISECOND);
     if (seconds >= CHECKPOINTED_SECONDS &&
         now_ns >
             noted_ns + check_at_most_ns(checks, 500 * seconds + 1000 + GRACE_MS) + checks->slack_ns)
         etcd_checks_fail(checks, "leases",
                          "lease %" PRId64 " had %" PRId64 " s at %" PRIu64
                          " ms; expected a checkpoint after half of them",
-                         lease->id, seconds, noted_ns / MS);
+                         lease->id, seconds, noted_ns / SIM_MILLISECOND);
 }
 
 /* Checks that the leader answers a COMMAND_LEASE_QUESTION in time, because the member that has
@@ -291,7 +290,7 @@ static void check_inherited(struct etcd_checks *checks, struct model_lease *leas
         etcd_checks_fail(checks, "leases",
                          "lease %" PRId64
                          " expires; expected that a new leader keeps it until %" PRIu64 " ms",
-                         lease->id, lease->inherited_ns / MS);
+                         lease->id, lease->inherited_ns / SIM_MILLISECOND);
 }
 
 void check_leases_step(struct etcd_checks *checks)
@@ -339,7 +338,7 @@ static void check_not_too_short(struct etcd_checks *checks, const struct check_c
         etcd_checks_fail(checks, "leases",
                          "node %u reports %" PRId64 " whole seconds of lease %" PRId64
                          "; expected that it lasts until %" PRIu64 " ms, as a client was promised",
-                         call->node, left, lease->id, lease->promised_ns / MS);
+                         call->node, left, lease->id, lease->promised_ns / SIM_MILLISECOND);
 }
 
 void check_lease_told(struct etcd_checks *checks, const struct check_call *call, int64_t id,

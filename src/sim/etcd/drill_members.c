@@ -11,8 +11,8 @@
 
 #include "members.pb-c.h"
 
-#define OF_ETCD(method) "/etcdserverpb.Cluster/Member" method
-#define OF_DECREE(method) "/decree.v1.Members/" method
+#define ETCD_PATH(method) "/etcdserverpb.Cluster/Member" method
+#define DECREE_PATH(method) "/decree.v1.Members/" method
 
 struct exchange {
     struct drill *drill;
@@ -116,7 +116,7 @@ static void exchange_check_list(const struct exchange *exchange)
     bool is_right;
 
     pb_number(&drill->out, 1, true);
-    list = drill_read(exchange_call(exchange, OF_ETCD("List")),
+    list = drill_read(exchange_call(exchange, ETCD_PATH("List")),
                       &etcdserverpb__member_list_response__descriptor);
     is_right = list != NULL && list->n_members == drill->cluster->node_count;
     for (size_t i = 0; is_right && i < list->n_members; i++) {
@@ -157,17 +157,17 @@ static void exchange_remove(const struct exchange *exchange)
     drill->stopped = 1u << exchange->node;
     if (drill_one_in(drill, 2)) {
         exchange_write_id(exchange);
-        exchange_change(exchange, OF_ETCD("Remove"), is_gone);
+        exchange_change(exchange, ETCD_PATH("Remove"), is_gone);
     } else {
         for (unsigned id = 1; id <= drill->cluster->node_count; id++)
             if (id != exchange->node)
                 others = drill_text(drill, "%s,n%u=sim:%u", others, id, id);
         pb_string(&drill->out, 1, others + 1);
-        exchange_change(exchange, OF_DECREE("Set"), is_gone);
+        exchange_change(exchange, DECREE_PATH("Set"), is_gone);
     }
     exchange_await_rest(drill);
     exchange_write_id(exchange);
-    drill_expect_error(exchange_call(exchange, OF_ETCD("Remove")), "member not found");
+    drill_expect_error(exchange_call(exchange, ETCD_PATH("Remove")), "member not found");
 }
 
 static void exchange_add_learner(const struct exchange *exchange)
@@ -178,16 +178,16 @@ static void exchange_add_learner(const struct exchange *exchange)
 
     pb_string(&drill->out, 1, as_etcd ? url : drill_text(drill, "n%u=%s", exchange->node, url));
     pb_number(&drill->out, 2, true);
-    exchange_change(exchange, as_etcd ? OF_ETCD("Add") : OF_DECREE("Add"), is_learner);
+    exchange_change(exchange, as_etcd ? ETCD_PATH("Add") : DECREE_PATH("Add"), is_learner);
     exchange_write_id(exchange);
     pb_string(&drill->out, 2, url);
     pb_string(&drill->out, 2, "https://[::1]:9");
-    exchange_change(exchange, OF_ETCD("Update"), has_two_urls);
+    exchange_change(exchange, ETCD_PATH("Update"), has_two_urls);
     exchange_check_list(exchange);
     pb_string(&drill->out, 1, drill_one_in(drill, 2) ? url : "https://[::1]:9");
-    drill_expect_error(exchange_call(exchange, OF_ETCD("Add")), "Peer URLs already exists");
+    drill_expect_error(exchange_call(exchange, ETCD_PATH("Add")), "Peer URLs already exists");
     exchange_write_id(exchange);
-    drill_expect_error(exchange_call(exchange, OF_ETCD("Promote")), "in sync with leader");
+    drill_expect_error(exchange_call(exchange, ETCD_PATH("Promote")), "in sync with leader");
 }
 
 static void exchange_start(const struct exchange *exchange)
@@ -205,26 +205,26 @@ static void exchange_run(struct exchange *exchange)
     struct drill *drill = exchange->drill;
     const struct roster_quorums quorums = drill->cluster->roster.quorums;
     struct drill_call *observer = drill_begin(drill, drill_node(drill, exchange->node),
-                                              OF_DECREE("Observe"));
+                                              DECREE_PATH("Observe"));
     uint64_t since_ns;
 
     exchange->former = drill_member(drill, exchange->node)->backend.base.member_id;
     if (quorums.prepare != 0 || quorums.vote != 0 || drill_one_in(drill, 4)) {
         drill->stopped = 1u << exchange->node;
         exchange_write_id(exchange);
-        exchange_change(exchange, OF_DECREE("Replace"), is_new);
+        exchange_change(exchange, DECREE_PATH("Replace"), is_new);
         exchange_start(exchange);
     } else {
         exchange_remove(exchange);
         exchange_add_learner(exchange);
         exchange_start(exchange);
         exchange_write_id(exchange);
-        exchange_change(exchange, OF_ETCD("Promote"), is_voter);
+        exchange_change(exchange, ETCD_PATH("Promote"), is_voter);
     }
     exchange_await_rest(drill);
     exchange_check_list(exchange);
     exchange_write_id(exchange);
-    drill_expect_error(exchange_call(exchange, OF_ETCD("Promote")), "only promote a learner");
+    drill_expect_error(exchange_call(exchange, ETCD_PATH("Promote")), "only promote a learner");
     since_ns = drill_now(drill);
     while (observer->local != NULL && !observer_is_current(observer) &&
            drill_waits(drill, since_ns, "that an observer of the members gets the last roster"))

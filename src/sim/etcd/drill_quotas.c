@@ -8,7 +8,7 @@
 #include "drill.h"
 
 #define ALARM_PATH "/etcdserverpb.Maintenance/Alarm"
-#define PUT_BYTES 300u
+#define QUOTA_PUT_BYTES 300u
 #define PUTS_MAX 12u
 
 static void quotas_check_list(struct drill *drill)
@@ -51,12 +51,14 @@ static void quotas_exceed(struct drill *drill, unsigned node)
     while (!kv_is_tidy(backend->stores.kv) && drill_waits(drill, since_ns, "a compaction"))
         continue;
     kv_stats(backend->stores.kv, &stats);
-    kv_backend_set_quota(backend, (int64_t)(stats.record_bytes + fitting * PUT_BYTES));
-    while (taken < PUTS_MAX + stats.record_bytes / PUT_BYTES &&
-           drill_try(drill, writer, drill_put(drill, drill_text(drill, "b%u", taken), PUT_BYTES)))
+    kv_backend_set_quota(backend, (int64_t)(stats.record_bytes + fitting * QUOTA_PUT_BYTES));
+    while (taken < PUTS_MAX + stats.record_bytes / QUOTA_PUT_BYTES &&
+           drill_try(drill, writer,
+                     drill_put(drill, drill_text(drill, "b%u", taken), QUOTA_PUT_BYTES)))
         taken++;
     drill_expect(drill,
-                 taken > 0 && (writer != node || taken <= fitting + stats.record_bytes / PUT_BYTES),
+                 taken > 0 &&
+                     (writer != node || taken <= fitting + stats.record_bytes / QUOTA_PUT_BYTES),
                  "node %u takes %u puts; expected about %u", writer, taken, (unsigned)fitting);
     while (drill->model->alarm_count == 0 && drill_waits(drill, since_ns, "the alarm NOSPACE"))
         continue;
@@ -66,7 +68,7 @@ static void quotas_try_writes(struct drill *drill)
 {
     struct model_op *txn = drill_op(drill, COMMAND_TXN, "", "");
 
-    txn->ops = drill_put(drill, "c", PUT_BYTES);
+    txn->ops = drill_put(drill, "c", QUOTA_PUT_BYTES);
     txn->success_count = drill_one_in(drill, 2);
     txn->failure_count = 1 - txn->success_count;
     (void)drill_try(drill, drill_node(drill, 0), txn->ops);
@@ -95,5 +97,5 @@ void drill_quotas(struct drill *drill)
     drill_clear(drill, node, "b");
     if (drill_goes_on(drill))
         quotas_set_alarm(drill, drill->model->alarms[0], false);
-    drill_perform(drill, node, drill_put(drill, "c", PUT_BYTES));
+    drill_perform(drill, node, drill_put(drill, "c", QUOTA_PUT_BYTES));
 }

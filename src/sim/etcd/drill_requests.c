@@ -20,8 +20,8 @@ enum { ASK_FILE = 3, ASK_SYMBOL = 4, ASK_EXTENSIONS = 6, ASK_SERVICES = 7 };
 #define PATH_OF(path, ...) path,
 #define PATHS_OF(ROWS) ROWS(METHOD_SKIP, PATH_OF, PATH_OF)
 
-static const char *const paths[] = {PATHS_OF(ETCD_METHODS) PATHS_OF(MEMBERS_METHODS)
-                                        PATHS_OF(REGISTER_METHODS) PATHS_OF(ABOUT_METHODS)};
+static const char *const method_paths[] = {PATHS_OF(ETCD_METHODS) PATHS_OF(MEMBERS_METHODS)
+                                               PATHS_OF(REGISTER_METHODS) PATHS_OF(ABOUT_METHODS)};
 
 /* Each row describes an invalid request and the error that it must get. The request has a text, a
  * number, or both. A field number of 0 leaves that part out. */
@@ -180,9 +180,9 @@ void drill_requests(struct drill *drill)
     for (size_t i = 0; method_services[i] != NULL; i++)
         if (drill_one_in(drill, 4))
             requests_explore(drill, method_services[i]);
-    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+    for (size_t i = 0; i < sizeof(method_paths) / sizeof(method_paths[0]); i++)
         if (drill_one_in(drill, 2))
-            requests_cut_short(drill, paths[i]);
+            requests_cut_short(drill, method_paths[i]);
     for (size_t i = 0; i < sizeof(mistakes) / sizeof(mistakes[0]); i++)
         if (drill_one_in(drill, 2))
             requests_make_mistake(drill, &mistakes[i]);

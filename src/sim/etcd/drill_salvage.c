@@ -19,7 +19,7 @@
 #include "image.h"
 #include "kv_salvage.h"
 
-#define ROUNDS 6u
+#define SALVAGE_ROUNDS 6u
 #define PORTION_BYTES 4096u
 
 struct salvage {
@@ -335,7 +335,7 @@ void drill_salvage(struct drill *drill)
     int error = disk_new(&salvage.disk, 1);
 
     assert(error == 0);
-    for (unsigned i = 0; i < ROUNDS && drill_goes_on(drill); i++) {
+    for (unsigned i = 0; i < SALVAGE_ROUNDS && drill_goes_on(drill); i++) {
         salvage.saved_step = (size_t)random_between(&drill->prng, last_step / 4, last_step);
         salvage.garbled = 0;
         salvage.is_named = model_new(&drill->heap, drill->model->key_count + 1);

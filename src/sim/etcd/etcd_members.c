@@ -289,7 +289,7 @@ static void states_free(struct both_states *states)
     free(states);
 }
 
-static struct etcd_member *member_of(struct sim_node *node)
+static struct etcd_member *member_of_node(struct sim_node *node)
 {
     return &((struct etcd_members *)node->cluster->options->guest->context)->all[node->id];
 }
@@ -298,7 +298,7 @@ static struct etcd_member *member_of(struct sim_node *node)
  * commands that a damaged store has delayed, so that list and store are of the same moment. */
 static void *own_save_begin(void *context)
 {
-    struct etcd_member *member = member_of(context);
+    struct etcd_member *member = member_of_node(context);
     const struct model *model = &member->members->checks->model;
     struct sim_state *history = &member->node->history;
     size_t count = history->count;
@@ -453,7 +453,7 @@ static struct decree_machine guest_machine(void *context, struct sim_node *node)
  * the further decisions, and this function adds them again. */
 static int own_load_end(void *context, void *load, bool accept)
 {
-    struct etcd_member *member = member_of(context);
+    struct etcd_member *member = member_of_node(context);
     struct etcd_checks *checks = member->members->checks;
     struct sim_state *history = &member->node->history, before = *history;
     int error;

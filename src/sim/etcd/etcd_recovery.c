@@ -11,7 +11,7 @@
 
 /* After the recovery, the other members of the old cluster start again, and are offered writes for
  * this many election timeouts. They must accept none. */
-#define REFUSAL_ELECTIONS 3u
+#define OLD_MEMBER_ELECTIONS 3u
 
 /* Draws the node that survives. It must have no damaged slab file, because it could not repair that
  * without peers. Returns 0 if all nodes have one. */
@@ -44,7 +44,7 @@ static void recovery_return_old_members(struct etcd_run *etcd, unsigned survivor
         sim_node_restart(&cluster->nodes[id]);
     etcd_run_check_recovered_replica(etcd, survivor);
     if (etcd_run_takes_writes(etcd, sim_cluster_everyone(cluster) & ~(1u << survivor),
-                              REFUSAL_ELECTIONS * etcd->run.options.election))
+                              OLD_MEMBER_ELECTIONS * etcd->run.options.election))
         etcd_checks_fail(&etcd->checks, "recovery",
                          "the old members take a write; expected that only node %u does", survivor);
     for (unsigned id = 1; id <= cluster->node_count && !etcd->run.world.stopped; id++)

@@ -6,7 +6,7 @@
 #include "kv_digest.h"
 #include "random_range.h"
 
-#define JOB_MS_MAX 40u
+#define SLAB_JOB_MS_MAX 40u
 /* A job of the slab files' workers (struct slab_job) makes about this many calls that change the
  * disk. A crash cuts the job off after 0 to JOB_CHANGES - 1 of them, at random. */
 #define JOB_CHANGES 6u
@@ -155,7 +155,7 @@ uint64_t etcd_slabs_turn(struct etcd_member *member, uint64_t now_ms)
             *due_ms = 0;
         }
         if (*due_ms == 0 && member->slabs.queues[i] != NULL)
-            *due_ms = now_ms + random_magnitude(&member->prng, 1, JOB_MS_MAX);
+            *due_ms = now_ms + random_magnitude(&member->prng, 1, SLAB_JOB_MS_MAX);
         if (*due_ms != 0 && *due_ms < next_ms)
             next_ms = *due_ms;
     }

@@ -195,8 +195,8 @@ static bool compare_holds(const struct evaluation *run, const struct model_compa
     return has_pair ? holds : pair_holds(&(struct model_pair){.key = ""}, compare);
 }
 
-static enum kv_error check_put(const struct evaluation *run, const struct model_op *op,
-                               bool is_in_txn)
+static enum kv_error check_model_put(const struct evaluation *run, const struct model_op *op,
+                                     bool is_in_txn)
 {
     bool lacks_lease = op->lease != 0 && model_lease_at(run->model, op->lease, run->step) == NULL;
 
@@ -211,7 +211,7 @@ static void check_op(struct evaluation *run, const struct model_op *op, bool is_
     bool holds = true;
 
     if (op->kind == COMMAND_PUT && run->put_error == KV_OK)
-        run->put_error = check_put(run, op, is_in_txn);
+        run->put_error = check_model_put(run, op, is_in_txn);
     if (op->kind == COMMAND_RANGE && run->range_error == KV_OK && op->number > 0)
         run->range_error = op->number > run->revision    ? KV_FUTURE_REVISION
                            : op->number < run->compacted ? KV_COMPACTED

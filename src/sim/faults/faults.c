@@ -792,7 +792,7 @@ struct fault_kind {
     size_t every; /* the offset in struct sim_options of the mean time between two such faults */
 };
 
-static const struct fault_kind kinds[] = {
+static const struct fault_kind fault_kinds[] = {
     {fault_crash, offsetof(struct sim_options, crash)},
     {fault_blink, offsetof(struct sim_options, crash)},
     {fault_power, offsetof(struct sim_options, power)},
@@ -810,12 +810,12 @@ static const struct fault_kind kinds[] = {
     {fault_diverge, offsetof(struct sim_options, diverge)},
 };
 
-#define KIND_COUNT (sizeof(kinds) / sizeof(kinds[0]))
+#define KIND_COUNT (sizeof(fault_kinds) / sizeof(fault_kinds[0]))
 
 static uint64_t kind_every_ns(const struct faults *faults, size_t kind)
 {
     return *(const uint64_t *)(const void *)((const char *)faults->cluster->options +
-                                             kinds[kind].every);
+                                             fault_kinds[kind].every);
 }
 
 static void on_fault(void *context, uint64_t kind, void *memory)
@@ -826,7 +826,7 @@ static void on_fault(void *context, uint64_t kind, void *memory)
     assert(kind < KIND_COUNT);
     if (faults->ended)
         return;
-    kinds[kind].action(faults);
+    fault_kinds[kind].action(faults);
     world_at(faults->cluster->world,
              faults_now(faults) + faults_time(faults, kind_every_ns(faults, (size_t)kind)),
              on_fault, faults, kind, NULL);

@@ -178,7 +178,7 @@ static void guest_expect_position(struct user_machine *machine, size_t step,
                   given->slot);
 }
 
-static int guest_apply(void *context, struct decree_entry *entries, uint32_t count)
+static int disk_guest_apply(void *context, struct decree_entry *entries, uint32_t count)
 {
     struct user_node *guest = context;
     struct user_machine *machine = &guest->machine;
@@ -217,8 +217,8 @@ static int guest_apply(void *context, struct decree_entry *entries, uint32_t cou
     return 0;
 }
 
-static int guest_convert(void *context, uint32_t from, uint32_t to,
-                         const struct decree_position *position)
+static int disk_guest_convert(void *context, uint32_t from, uint32_t to,
+                              const struct decree_position *position)
 {
     struct user_node *guest = context;
     struct user_machine *machine = &guest->machine;
@@ -261,7 +261,7 @@ static int guest_sync(void *context)
     return 0;
 }
 
-static int guest_save_begin(void *context, uint64_t *ret_bytes)
+static int disk_guest_save_begin(void *context, uint64_t *ret_bytes)
 {
     struct user_node *guest = context;
     struct user_machine *machine = &guest->machine;
@@ -277,7 +277,7 @@ static int guest_save_begin(void *context, uint64_t *ret_bytes)
 
 /* Returns the next portion of a save. One portion in four is empty. An empty portion ends the
  * engine's current job, which lets commands be applied in the middle of the save. */
-static int guest_save_next(void *context, uint8_t *data, size_t size, size_t *ret_size)
+static int disk_guest_save_next(void *context, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
     struct byte_buffer bytes = {0};
@@ -295,7 +295,7 @@ static int guest_save_next(void *context, uint8_t *data, size_t size, size_t *re
     return more;
 }
 
-static void guest_save_end(void *context)
+static void disk_guest_save_end(void *context)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
 
@@ -303,7 +303,7 @@ static void guest_save_end(void *context)
     user_machine_save_end(machine);
 }
 
-static int guest_load_begin(void *context)
+static int disk_guest_load_begin(void *context)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
 
@@ -323,7 +323,7 @@ static int guest_judge_load(struct user_node *guest, const char *call, int error
     return error;
 }
 
-static int guest_load_next(void *context, const uint8_t *data, size_t size)
+static int disk_guest_load_next(void *context, const uint8_t *data, size_t size)
 {
     struct user_node *guest = context;
 
@@ -332,7 +332,7 @@ static int guest_load_next(void *context, const uint8_t *data, size_t size)
                             user_machine_load_next(&guest->machine, data, size, true));
 }
 
-static int guest_load_end(void *context, const struct decree_position *position)
+static int disk_guest_load_end(void *context, const struct decree_position *position)
 {
     struct user_node *guest = context;
     struct user_machine *machine = &guest->machine;
@@ -430,14 +430,14 @@ static void guest_configure(void *context, struct sim_node *node, struct engine_
                                                      guest,
                                                      guest_open,
                                                      guest_close,
-                                                     guest_apply,
+                                                     disk_guest_apply,
                                                      guest_sync,
-                                                     guest_save_begin,
-                                                     guest_save_next,
-                                                     guest_save_end,
-                                                     guest_load_begin,
-                                                     guest_load_next,
-                                                     guest_load_end,
+                                                     disk_guest_save_begin,
+                                                     disk_guest_save_next,
+                                                     disk_guest_save_end,
+                                                     disk_guest_load_begin,
+                                                     disk_guest_load_next,
+                                                     disk_guest_load_end,
                                                      NULL};
     config->hooks.on_decision = guest_on_decision;
     config->disk.machine = &guest->disk.calls;
@@ -464,7 +464,7 @@ static void guest_start(void *context, struct sim_node *node)
     guest->refuses = false;
     guest->entered = 0;
     guest->machine = (struct user_machine){
-        .sim = sim, .node = node->id, .is_old = user_upgrade_start(sim, node, guest_convert)};
+        .sim = sim, .node = node->id, .is_old = user_upgrade_start(sim, node, disk_guest_convert)};
     user_disk_make(&guest->machine, &guest->disk.folder);
 }
 

@@ -67,7 +67,7 @@ static int trace_body(void *trace, const char *bytes, size_t size)
 }
 
 /* Feeds the input to the reader, `step` bytes at a time, and then ends the connection. */
-static enum http1_outcome trace_read(struct trace *trace, const char *input, size_t step)
+static enum http1_read_outcome trace_read(struct trace *trace, const char *input, size_t step)
 {
     static const struct http1_reader_calls calls = {trace_begin, trace_url,  trace_name,
                                                     trace_value, trace_head, trace_body};
@@ -94,14 +94,14 @@ static void expect_trace(const char *input, const char *expected)
     struct trace trace;
 
     for (int whole = 0; whole < 2; whole++) {
-        enum http1_outcome outcome = trace_read(&trace, input, whole ? SIZE_MAX : 1);
+        enum http1_read_outcome outcome = trace_read(&trace, input, whole ? SIZE_MAX : 1);
 
         assert_string_equal(trace.text, expected);
         assert_true(outcome <= HTTP1_READ_WHOLE);
     }
 }
 
-static void expect_end(const char *input, enum http1_outcome expected)
+static void expect_end(const char *input, enum http1_read_outcome expected)
 {
     struct trace trace;
 

@@ -9,10 +9,10 @@
 #include "backup_text.h"
 #include "os.h"
 
-/* If `decree backup --follow` is running, the command waits up to AWAIT_MS for the backup to catch
- * up with the cluster. It checks the backup every AWAIT_STEP_MS. */
-#define AWAIT_MS 5000
-#define AWAIT_STEP_MS 200
+/* If `decree backup --follow` is running, the command waits up to CATCH_UP_MS for the backup to catch
+ * up with the cluster. It checks the backup every CATCH_UP_STEP_MS. */
+#define CATCH_UP_MS 5000
+#define CATCH_UP_STEP_MS 200
 /* If the backup's last frame is older than this, `decree backup --follow` is taken not to be
  * running. */
 #define FRESH_MS 10000
@@ -45,7 +45,7 @@ static enum grpc_status cluster_ask_position(struct client *client, uint64_t *re
 
 static int cluster_await_follower(struct backup_folder *folder, int64_t revision)
 {
-    for (int64_t until_ms = backup_steady_ms() + AWAIT_MS;; uv_sleep(AWAIT_STEP_MS)) {
+    for (int64_t until_ms = backup_steady_ms() + CATCH_UP_MS;; uv_sleep(CATCH_UP_STEP_MS)) {
         int error = backup_folder_read(folder);
 
         if (error != 0 || backup_moments_end(&folder->moments).revision >= revision ||

@@ -21,7 +21,7 @@
 #define PAUSE_MS_MIN 10000
 #define PAUSE_MS_MAX 86400000
 #define PAUSE_PER_ROUND 100
-#define PORTION_BYTES ((size_t)128 << 10)
+#define SCRUB_PORTION_BYTES ((size_t)128 << 10)
 
 struct scrubber {
     struct backup_folder folder;
@@ -29,7 +29,7 @@ struct scrubber {
     uint64_t *faulty;
     size_t faulty_count;
     atomic_uint_fast64_t fault; /* the file number that backup_scrub_take_fault() returns next */
-    uint8_t portion[PORTION_BYTES];
+    uint8_t portion[SCRUB_PORTION_BYTES];
 };
 
 static struct scrubber the_scrubber;
@@ -53,8 +53,8 @@ static int scrub_check_sum(struct scrubber *scrubber, int file, uint64_t size)
 
     if (sha256 == NULL)
         return ENOMEM;
-    for (uint64_t at = 0; fault == 0 && at < size; at += PORTION_BYTES) {
-        size_t part = size - at < PORTION_BYTES ? (size_t)(size - at) : PORTION_BYTES;
+    for (uint64_t at = 0; fault == 0 && at < size; at += SCRUB_PORTION_BYTES) {
+        size_t part = size - at < SCRUB_PORTION_BYTES ? (size_t)(size - at) : SCRUB_PORTION_BYTES;
 
         fault = scrub_read(file, scrubber->portion, part, at);
         sha256_add(sha256, scrubber->portion, part);

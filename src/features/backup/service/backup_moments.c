@@ -8,7 +8,7 @@
 
 /* A stream of changes is confirmed as up to date by a quorum (BACKUP_CHECKED) at most once in this
  * time. */
-#define CHECK_MS 1000
+#define CONFIRMATION_GAP_MS 1000
 /* A span is a period in which the backup saw each change as it happened. It ends if no frame is
  * confirmed as up to date (BACKUP_CHECKED) for longer than this. */
 #define CHECKS_APART_MS_MAX 5000
@@ -96,7 +96,7 @@ static void moments_count_time(struct backup_moments *moments, int64_t time_ms)
     int64_t passed_ms = time_ms - moments->checked_ms;
 
     if (!moments->has_new_stream && passed_ms > 0)
-        moments->followed_ms += passed_ms < CHECK_MS ? passed_ms : CHECK_MS;
+        moments->followed_ms += passed_ms < CONFIRMATION_GAP_MS ? passed_ms : CONFIRMATION_GAP_MS;
     moments->checked_ms = time_ms;
 }
 

@@ -23,7 +23,7 @@ struct diagnose_arguments {
     bool skips_probe;
 };
 
-static const char doc[] =
+static const char diagnose_doc[] =
     "Asks all members what is wrong, and prints that in sentences: how many more failures the cluster survives, "
     "members that are down, links that are cut or flap, slow or full disks, certificates that end, calls that fail, greedy "
     "clients, keys that grow, forgotten leases, watchers that lag, and alarms. It needs no quorum.\v"
@@ -39,7 +39,7 @@ static const char doc[] =
     "Exit status: 0 nothing is wrong, or there are only notes; 1 a warning or worse, or the members refused; 64 wrong "
     "command line; 69 no member answered.";
 
-static const struct argp_option options[] = {
+static const struct argp_option diagnose_options[] = {
     {"no-probe", FIELD_KEY(diagnose_arguments, skips_probe), 0, 0,
      "Only read, and do not make the members write", 1},
     {0},
@@ -47,7 +47,7 @@ static const struct argp_option options[] = {
 
 static error_t diagnose_parse_option(int key, char *argument, struct argp_state *state)
 {
-    return command_line_default(options, key, argument, state);
+    return command_line_default(diagnose_options, key, argument, state);
 }
 
 /* Sends one command through the log, to test that the cluster decides it. A server of release
@@ -178,9 +178,9 @@ static int diagnose_run(struct survey *survey, bool skips_probe)
 
 int cmd_diagnose(int argc, char **argv)
 {
-    static const struct argp argp = {.options = options,
+    static const struct argp argp = {.options = diagnose_options,
                                      .parser = diagnose_parse_option,
-                                     .doc = doc,
+                                     .doc = diagnose_doc,
                                      .children = survey_options};
     struct diagnose_arguments arguments = {.survey.client.native = true};
     struct survey *survey = NULL;

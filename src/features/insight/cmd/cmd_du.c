@@ -14,11 +14,11 @@
 #include "usage_scan.h"
 
 /* The default timeout is long, because the server reads all keys with the prefix. */
-#define TIMEOUT_MS 600000u
+#define DU_TIMEOUT_MS 600000u
 /* The member has this long to show that it is up to date. That is enough for an election. */
 #define CONFIRM_MS 3000u
 
-enum { KEY_DEPTH = 0x100, KEY_LIMIT, KEY_SEPARATOR };
+enum { KEY_DEPTH = 0x100, KEY_FOLDER_LIMIT, KEY_SEPARATOR };
 
 struct du_arguments {
     struct client_settings client; /* This field must be first; see command_line_default(). */
@@ -26,7 +26,7 @@ struct du_arguments {
     bool has_prefix;
 };
 
-static const char doc[] =
+static const char du_doc[] =
     "Prints how many keys the store has, the bytes that they take now, and the bytes of their history, as a tree of "
     "the largest folders. Then it lists the largest keys, and those that were rewritten most. One member reads its "
     "keys for that, between its other work. With authentication on, the user must be allowed to read them.\v"
@@ -40,9 +40,9 @@ static const char doc[] =
     "\n"
     "Exit status: 0 success; 1 the server refused the request; 64 wrong command line; 69 no server answered.";
 
-static const struct argp_option options[] = {
+static const struct argp_option du_options[] = {
     {"depth", KEY_DEPTH, "N", 0, "Levels of folders, up to 16 (default 3)", 1},
-    {"limit", KEY_LIMIT, "N", 0, "Folders in the whole tree, up to 1000 (default 30)", 1},
+    {"limit", KEY_FOLDER_LIMIT, "N", 0, "Folders in the whole tree, up to 1000 (default 30)", 1},
     {"separator", KEY_SEPARATOR, "CHARACTER", 0, "End of a folder's name (default /)", 1},
     {0},
 };
@@ -57,7 +57,7 @@ static error_t du_parse_option(int key, char *argument, struct argp_state *state
         request->depth = (uint32_t)command_line_number(argument, "--depth", 1, USAGE_DEPTH_MAX,
                                                        state);
         return 0;
-    case KEY_LIMIT:
+    case KEY_FOLDER_LIMIT:
         request->limit = (uint32_t)command_line_number(argument, "--limit", 1, USAGE_LIMIT_MAX,
                                                        state);
         return 0;
@@ -73,7 +73,7 @@ static error_t du_parse_option(int key, char *argument, struct argp_state *state
         request->prefix = client_bytes(argument);
         return 0;
     default:
-        return command_line_default(options, key, argument, state);
+        return command_line_default(du_options, key, argument, state);
     }
 }
 
@@ -207,7 +207,7 @@ static void du_warn_if_behind(const struct client *answered)
 int cmd_du(int argc, char **argv)
 {
     static const struct argp argp = {
-        options, du_parse_option, "[PREFIX]", doc, client_options_alone, NULL, NULL};
+        du_options, du_parse_option, "[PREFIX]", du_doc, client_options_alone, NULL, NULL};
     struct du_arguments arguments = {.client.native = true,
                                      .request = DECREE__V1__USAGE_REQUEST__INIT};
     ProtobufCMessage *report = NULL;
@@ -217,7 +217,7 @@ int cmd_du(int argc, char **argv)
 
     command_line_parse(&argp, "decree du", argc, argv, &arguments);
     if (arguments.client.timeout_ms == 0) {
-        arguments.client.timeout_ms = TIMEOUT_MS;
+        arguments.client.timeout_ms = DU_TIMEOUT_MS;
         client_options_use_pings(&arguments.client); /* Pings detect a server that has stopped. */
     }
     status = client_connect(&arguments.client, &client);

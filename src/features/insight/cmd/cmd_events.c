@@ -19,7 +19,7 @@
 #define SKEW_MS 10000u
 #define MINUTE_MS 60000u
 
-enum { KEY_SINCE = 0x100, KEY_LIMIT };
+enum { KEY_SINCE = 0x100, KEY_EVENT_LIMIT };
 
 struct events_arguments {
     struct survey_settings survey; /* This field must be first; see command_line_default(). */
@@ -41,7 +41,7 @@ struct timeline {
     size_t first, count; /* the entries before first are not shown */
 };
 
-static const char doc[] =
+static const char events_doc[] =
     "Prints what the members remember, oldest first: leaders, peers that were lost and came back, slow disks, alarms, "
     "repairs, starts and stops. Then it prints what is wrong now, and since when. Each member keeps 384 events across "
     "restarts, and needs no quorum to show them. With authentication on, the command needs root.\v"
@@ -56,9 +56,9 @@ static const char doc[] =
     "\n"
     "Exit status: 0 a member answered; 1 the members refused; 64 wrong command line; 69 no member answered.";
 
-static const struct argp_option options[] = {
+static const struct argp_option events_options[] = {
     {"since", KEY_SINCE, "TIME", 0, "Show only the last 15m, 2h and so on, up to 24h", 1},
-    {"limit", KEY_LIMIT, "N", 0,
+    {"limit", KEY_EVENT_LIMIT, "N", 0,
      "Show the last N events; 0 is all (default 50, or all with --since or --json)", 1},
     {"figures", FIELD_KEY(events_arguments, has_figures), 0, 0,
      "Also show load, disk and size for each minute of the last hour", 1},
@@ -73,12 +73,12 @@ static error_t events_parse_option(int key, char *argument, struct argp_state *s
     case KEY_SINCE:
         arguments->since_ms = command_line_duration(argument, state);
         return 0;
-    case KEY_LIMIT:
+    case KEY_EVENT_LIMIT:
         arguments->limit = (size_t)command_line_number(argument, "--limit", 0, UINT32_MAX, state);
         arguments->has_limit = true;
         return 0;
     default:
-        return command_line_default(options, key, argument, state);
+        return command_line_default(events_options, key, argument, state);
     }
 }
 
@@ -396,8 +396,10 @@ static int events_run(const struct events_arguments *arguments, struct survey *s
 
 int cmd_events(int argc, char **argv)
 {
-    static const struct argp argp = {
-        .options = options, .parser = events_parse_option, .doc = doc, .children = survey_options};
+    static const struct argp argp = {.options = events_options,
+                                     .parser = events_parse_option,
+                                     .doc = events_doc,
+                                     .children = survey_options};
     struct events_arguments arguments = {.survey.client.native = true};
     struct survey *survey = NULL;
     int status;

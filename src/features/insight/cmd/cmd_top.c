@@ -29,7 +29,7 @@ struct top_arguments {
     bool is_once;
 };
 
-static const char doc[] =
+static const char top_doc[] =
     "Shows the load of all members by client, user, method and prefix, the slowest requests, and watchers that lag. "
     "On a terminal it repeats that until q or Ctrl-C; otherwise it prints once. With authentication on, it needs "
     "root.\v"
@@ -45,7 +45,7 @@ static const char doc[] =
     "\n"
     "Exit status: 0 a member answered; 1 the members refused; 64 wrong command line; 69 no member answered.";
 
-static const struct argp_option options[] = {
+static const struct argp_option top_options[] = {
     {"by", KEY_BY, "TABLE", 0,
      "Show one table: member, flow, client, connection, user, method, prefix, slowest or watcher",
      1},
@@ -99,7 +99,7 @@ static error_t top_parse_option(int key, char *argument, struct argp_state *stat
         arguments->limit = (size_t)command_line_number(argument, "--limit", 1, ROWS_MAX, state);
         return 0;
     default:
-        return command_line_default(options, key, argument, state);
+        return command_line_default(top_options, key, argument, state);
     }
 }
 
@@ -220,8 +220,10 @@ static int top_run(const struct top_arguments *arguments, struct survey *survey)
 
 int cmd_top(int argc, char **argv)
 {
-    static const struct argp argp = {
-        .options = options, .parser = top_parse_option, .doc = doc, .children = survey_options};
+    static const struct argp argp = {.options = top_options,
+                                     .parser = top_parse_option,
+                                     .doc = top_doc,
+                                     .children = survey_options};
     struct top_arguments arguments = {.survey.client.native = true,
                                       .window_ms = WINDOW_MS_DEFAULT,
                                       .interval_ms = INTERVAL_MS_DEFAULT};

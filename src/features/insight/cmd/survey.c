@@ -12,7 +12,7 @@
 /* By default, each member gets this long to answer. */
 #define TIMEOUT_MS 3000u
 
-static const struct argp_option options[] = {
+static const struct argp_option scope_options[] = {
     {"only-endpoints", FIELD_KEY(survey_settings, is_local), 0, 0,
      "Ask only the endpoints, and not all members", 80},
     {0},
@@ -28,11 +28,11 @@ static error_t survey_parse_option(int key, char *argument, struct argp_state *s
         settings->client.format != OUTPUT_SIMPLE && settings->client.format != OUTPUT_TABLE &&
         settings->client.format != OUTPUT_JSON)
         argp_error(state, "this command prints text, or JSON with --json");
-    return command_line_default(options, key, argument, state);
+    return command_line_default(scope_options, key, argument, state);
 }
 
 static const struct argp survey_argp = {
-    options, survey_parse_option, NULL, NULL, client_options_alone, NULL, NULL};
+    scope_options, survey_parse_option, NULL, NULL, client_options_alone, NULL, NULL};
 const struct argp_child survey_options[] = {{&survey_argp, 0, NULL, 0}, {0}};
 
 /* ---- one member ---- */

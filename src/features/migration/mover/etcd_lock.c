@@ -9,9 +9,6 @@
 #include "kv_auth.h"
 #include "remote_users.h"
 
-#define TEXT(text) ((struct kv_bytes){(const uint8_t *)(text), strlen(text)})
-#define ROOT TEXT("root")
-#define OWN_USER TEXT(REMOTE_OWN_USER)
 #define FIRST_BATCH 16u
 #define RECORD_VERSION 1u
 /* This limits the record of the rights that the migration takes from etcd's users to a size that
@@ -25,12 +22,6 @@ struct changes {
     size_t count, room;
     bool failed;
 };
-
-static bool is_name(struct kv_bytes name, struct kv_bytes other)
-{
-    return name.size == other.size &&
-           (name.size == 0 || memcmp(name.data, other.data, name.size) == 0);
-}
 
 static bool has_role(const struct kv *users, struct kv_bytes name, struct kv_bytes role)
 {

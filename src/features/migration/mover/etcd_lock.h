@@ -24,8 +24,20 @@
 #ifndef DECREE_ETCD_ETCD_LOCK_H
 #define DECREE_ETCD_ETCD_LOCK_H
 
+#include <string.h>
+
 #include "fence_owner.h"
 #include "remote.h"
+
+#define TEXT(text) ((struct kv_bytes){(const uint8_t *)(text), strlen(text)})
+#define ROOT TEXT("root")
+#define OWN_USER TEXT(REMOTE_OWN_USER)
+
+static inline bool is_name(struct kv_bytes name, struct kv_bytes other)
+{
+    return name.size == other.size &&
+           (name.size == 0 || memcmp(name.data, other.data, name.size) == 0);
+}
 
 /* etcd 3.4 and 3.5 check no rights while any alarm is raised, and obey only one kind of alarm at a
  * time (alarm_fence.h). This is the first minor version without these faults. */

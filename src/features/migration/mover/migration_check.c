@@ -76,7 +76,7 @@ static void check_endpoints(struct migration_check *check)
     (void)remote_connect_to(remote, first);
 }
 
-static bool check_alarms(struct migration_check *check)
+static bool check_etcd_alarms(struct migration_check *check)
 {
     Etcdserverpb__AlarmRequest request = ETCDSERVERPB__ALARM_REQUEST__INIT;
     Etcdserverpb__AlarmResponse *response = remote_ask(check->remote, &request.base);
@@ -94,7 +94,7 @@ static bool check_alarms(struct migration_check *check)
 }
 
 /* Checks that etcd's users fit into decree's limits. Only root may list them, so this checks the operator's rights too. */
-static bool check_users(struct migration_check *check)
+static bool check_etcd_users(struct migration_check *check)
 {
     struct kv *users = kv_new(NULL);
     bool is_read = users != NULL && remote_users_read(check->remote, users);
@@ -109,7 +109,7 @@ static bool check_users(struct migration_check *check)
 /* Reports if an earlier migration has left etcd locked, that is, with its users' roles taken away.
  * It also reports the clients that a new lock could not stop. etcd lets nobody take the role of the
  * user root, so a lock stops root only by changing its password. */
-static bool check_lock(struct migration_check *check)
+static bool check_locking(struct migration_check *check)
 {
     struct remote *remote = check->remote;
     bool locks_root = strcmp(remote->source->user, "root") == 0;
@@ -285,7 +285,8 @@ bool migration_check_run(struct migration_check *check)
     check_endpoints(check);
     if (check->obstacles > 0)
         return true;
-    if (!check_users(check) || !check_lock(check) || !measure(check, &size) || !check_alarms(check))
+    if (!check_etcd_users(check) || !check_locking(check) || !measure(check, &size) ||
+        !check_etcd_alarms(check))
         return false;
     check_requests(check);
     for (size_t i = 0; i < check->member_count; i++)

@@ -19,8 +19,6 @@
 #define REPLAYING "sending decree's changes to etcd"
 #define COMPARING "comparing the hashes"
 #define SAMPLE_KEYS 16
-#define RETRY_MS 1000u
-#define MISMATCHES_MAX 3u
 #define SHORT_LEASE_SECONDS 15
 #define LONG_LEASES_IN_PAUSE_MAX 256u
 /* After making etcd change its leader, the mover waits this long. The former leader may have begun
@@ -267,7 +265,7 @@ static bool note_comparing(struct mover *mover)
 /* Compares the hashes of decree's store and etcd's. It downloads a snapshot of etcd and hashes
  * that, instead of asking etcd for the hash. While etcd computes a hash, it may answer no
  * renewals, so short leases would expire. */
-static bool prove(struct mover *mover)
+static bool prove_return(struct mover *mover)
 {
     struct store_hash here, there;
 
@@ -282,7 +280,7 @@ static bool prove(struct mover *mover)
     if (here.hash == there.hash && here.revision == there.revision)
         return mover_note_proof(mover, here, mover->state.order);
     return mover_fail(
-        mover, ++mover->work.mismatches < MISMATCHES_MAX ? MOVER_TRIES_AGAIN : MOVER_GIVES_UP,
+        mover, ++mover->work.mismatches < MOVER_MISMATCHES_MAX ? MOVER_TRIES_AGAIN : MOVER_GIVES_UP,
         "at revision %" PRId64 ", the hash is %" PRIu32 " in etcd and %" PRIu32
         " in decree" MOVER_RESTORE,
         here.revision, there.hash, here.hash);
@@ -421,7 +419,7 @@ static bool refuse_long_opening(struct mover *mover)
     struct mover_work *work = &mover->work;
 
     work->locked_revision = 0;
-    work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
+    work->next_try_ms = mover_now_ms(mover) + MOVER_RETRY_MS;
     return mover_fail(mover, ++work->tries >= MOVER_TRIES_MAX ? MOVER_GIVES_UP : MOVER_TRIES_AGAIN,
                       "giving etcd's users their roles again would take about %" PRIu64
                       " ms; raise --max-pause",
@@ -452,7 +450,7 @@ static bool hand_over(struct mover *mover)
                             (struct kv_bytes){0});
     mover_count_pause(mover, began_ms);
     work->locked_revision = 0;
-    work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
+    work->next_try_ms = mover_now_ms(mover) + MOVER_RETRY_MS;
     return mover_fail(mover, verdict, "the hand-over was taken back: %s", trouble);
 }
 
@@ -496,7 +494,7 @@ static bool go_back(struct mover *mover)
     if (!run_round(mover))
         return false;
     if (!work->is_proven)
-        return prove(mover);
+        return prove_return(mover);
     if (mover_now_ms(mover) < work->next_try_ms) {
         mover_rest(mover, 50);
         return true;
@@ -511,7 +509,7 @@ static bool go_back(struct mover *mover)
 /* Begins a new attempt (migration.h). From then on, mover_may_act() fails for a former leader that
  * still works on the migration, so it sends etcd no more changes. Calls that it has already sent
  * may still arrive. */
-static bool begin_own_attempt(struct mover *mover)
+static bool begin_own_return(struct mover *mover)
 {
     if (!mover_enter(mover, (enum migration_phase)mover->state.phase, mover->revision))
         return false;
@@ -550,7 +548,7 @@ bool move_back_step(struct mover *mover)
     if (mover->state.phase == MIGRATION_CLOSED)
         return mover_enter(mover, MIGRATION_RETURNING, 0);
     if (!mover->work.has_own_attempt)
-        return begin_own_attempt(mover);
+        return begin_own_return(mover);
     if (now_ms < mover->remote.doubt_until_ms) {
         mover_rest(mover, mover->remote.doubt_until_ms - now_ms);
         return true;

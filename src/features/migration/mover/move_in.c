@@ -15,12 +15,10 @@
 #define CHORES_MS 500u
 /* A watch that is behind etcd counts as broken after this long without a message. */
 #define SILENCE_MS 5000u
-#define RETRY_MS 1000u
 #define GAP_ROUNDS_MAX 16u
 /* The migration is given up after this many copies of etcd in a row whose hashes did not match
  * etcd's. */
 #define COPIES_MAX 3u
-#define MISMATCHES_MAX 3u
 
 /* ---- the watch ---- */
 
@@ -324,12 +322,13 @@ static bool prove(struct mover *mover)
         mover->progress.activity = (char *)(uintptr_t)FOLLOWING;
         return mover_note_proof(mover, here, order);
     }
-    return mover_fail(
-        mover, ++mover->work.mismatches < MISMATCHES_MAX ? MOVER_TRIES_AGAIN : MOVER_COPIES_AGAIN,
-        "at revision %" PRId64 ", the hash is %" PRIu32 " in etcd and %" PRIu32
-        " in decree; check that etcd's "
-        "members agree, with `etcdctl endpoint hashkv`",
-        there.revision, there.hash, here.hash);
+    return mover_fail(mover,
+                      ++mover->work.mismatches < MOVER_MISMATCHES_MAX ? MOVER_TRIES_AGAIN
+                                                                      : MOVER_COPIES_AGAIN,
+                      "at revision %" PRId64 ", the hash is %" PRIu32 " in etcd and %" PRIu32
+                      " in decree; check that etcd's "
+                      "members agree, with `etcdctl endpoint hashkv`",
+                      there.revision, there.hash, here.hash);
 }
 
 /* ---- the cut-over ---- */
@@ -538,7 +537,7 @@ static bool cut_over(struct mover *mover)
         verdict = mover->verdict;
         memcpy(trouble, mover->trouble, sizeof(trouble));
         (void)release_streams(mover);
-        work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
+        work->next_try_ms = mover_now_ms(mover) + MOVER_RETRY_MS;
         return mover_fail(mover, verdict, "%s", trouble);
     }
     began_ms = mover_now_ms(mover);
@@ -560,7 +559,7 @@ static bool cut_over(struct mover *mover)
     memcpy(trouble, mover->trouble, sizeof(trouble));
     work->paused_since_ms = began_ms;
     (void)withdraw(mover);
-    work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
+    work->next_try_ms = mover_now_ms(mover) + MOVER_RETRY_MS;
     return mover_fail(mover, verdict, "the cut-over %s taken back: %s",
                       mover->state.phase == MIGRATION_FENCED ? "is being" : "was", trouble);
 }
@@ -632,7 +631,8 @@ static bool follow(struct mover *mover)
             return false;
         work->chores_ms = mover_now_ms(mover) - began_ms;
         work->next_chores_ms = mover_now_ms(mover) + CHORES_MS +
-                               (work->chores_ms < RETRY_MS ? work->chores_ms : RETRY_MS);
+                               (work->chores_ms < MOVER_RETRY_MS ? work->chores_ms
+                                                                 : MOVER_RETRY_MS);
     }
     if ((mover->progress.equal_order != mover->state.order || mover->progress.equal_revision == 0 ||
          (mover->state.wants_cut_over != 0 && !work->is_proven)) &&
@@ -660,7 +660,7 @@ static bool await_unlocked(struct mover *mover)
     while (fence_open_lock(mover, &is_unlocked) && mover_is_current(mover)) {
         if (is_unlocked)
             return true;
-        mover_rest(mover, RETRY_MS);
+        mover_rest(mover, MOVER_RETRY_MS);
     }
     return false;
 }

@@ -33,6 +33,8 @@
 #define MOVER_BATCH_BYTES ((size_t)256 << 10)
 /* A cut-over to decree, or a hand-over back to etcd, is given up after this many failed tries. */
 #define MOVER_TRIES_MAX 5u
+#define MOVER_RETRY_MS 1000u
+#define MOVER_MISMATCHES_MAX 3u
 #define MOVER_HASH_MS 3600000u
 
 /* A lease that has already ended in etcd gets this TTL in decree, if a change that is still to be

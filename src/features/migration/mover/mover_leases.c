@@ -119,8 +119,8 @@ union lease_request {
     Etcdserverpb__LeaseTimeToLiveRequest question;
 };
 
-static void make_request(enum lease_action action, const struct lease_row *row,
-                         union lease_request *request)
+static void make_lease_request(enum lease_action action, const struct lease_row *row,
+                               union lease_request *request)
 {
     if (action == LEASES_GRANT) {
         etcdserverpb__lease_grant_request__init(&request->grant);
@@ -191,7 +191,7 @@ bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct
         if (!remote_connect(&mover->remote))
             return mover_fail_remote(mover);
         for (size_t i = 0; i < count; i++) {
-            make_request(action, &rows->all[at + i], &requests[i]);
+            make_lease_request(action, &rows->all[at + i], &requests[i]);
             calls[i].request = &requests[i].base;
         }
         (void)(action <= LEASES_REVOKE ? remote_act : remote_exchange)(&mover->remote, calls,

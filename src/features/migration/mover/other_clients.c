@@ -21,7 +21,7 @@
 #define READS_MAX 3u
 /* Before a cut-over, clients' streams are held back for at most this time, however long --max-pause
  * is, because renewals of leases wait meanwhile. */
-#define HELD_MS_MAX 1000u
+#define STREAMS_HELD_MS_MAX 1000u
 #define FIND "; `ss -tnp` on that host shows those that stay connected"
 #define ADVICE "; point all clients at decree first, or accept the risk with --ignore-clients"
 #define CALLS                               \
@@ -219,9 +219,9 @@ bool other_clients_have_no_streams(struct mover *mover)
 {
     return mover->state.ignores_clients != 0 || !mover_has_new_peers(mover) ||
            (mover_propose(mover, MIGRATION_STREAMS, true, 0, 0, (struct kv_bytes){0}) &&
-            await_all(mover, mover_now_ms(mover) + (mover->state.pause_ms / 2 < HELD_MS_MAX
+            await_all(mover, mover_now_ms(mover) + (mover->state.pause_ms / 2 < STREAMS_HELD_MS_MAX
                                                         ? mover->state.pause_ms / 2
-                                                        : HELD_MS_MAX)));
+                                                        : STREAMS_HELD_MS_MAX)));
 }
 
 bool other_clients_stay_away(struct mover *mover, uint64_t paused_at_ms)

@@ -14,10 +14,6 @@
 #include "remote_users.h"
 #include "users_difference.h"
 
-#define TEXT(text) ((struct kv_bytes){(const uint8_t *)(text), sizeof(text) - 1})
-#define ROOT TEXT("root")
-#define OWN_USER TEXT(REMOTE_OWN_USER)
-
 struct plan {
     struct mover *mover;
     struct etcd_lock lock;
@@ -26,11 +22,6 @@ struct plan {
     struct command_auth *changes;
     size_t count, room;
 };
-
-static bool is_name(struct kv_bytes name, struct kv_bytes other)
-{
-    return name.size == other.size && memcmp(name.data, other.data, name.size) == 0;
-}
 
 static void edit(struct kv *kv, enum auth_action action, struct kv_bytes user, struct kv_bytes role)
 {

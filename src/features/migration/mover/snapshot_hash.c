@@ -28,7 +28,7 @@ struct sighting {
     uint64_t place;
 };
 
-struct hashing {
+struct snapshot_hashing {
     struct mover *mover;
     struct bolt_file file;
     struct etcd_database database;
@@ -45,7 +45,7 @@ struct hashing {
 
 static int read_noting(void *context, uint64_t at, uint8_t *data, size_t size)
 {
-    struct hashing *hashing = context;
+    struct snapshot_hashing *hashing = context;
     struct mover *mover = hashing->mover;
 
     mover->progress.done_bytes += mover->progress.done_bytes + size <= mover->progress.total_bytes
@@ -60,7 +60,8 @@ static int read_noting(void *context, uint64_t at, uint8_t *data, size_t size)
     return hashing->file.read(hashing->file.context, at, data, size);
 }
 
-static bool walk(struct hashing *hashing, int (*take)(void *taker, const struct kv_change *change))
+static bool walk_snapshot(struct snapshot_hashing *hashing,
+                          int (*take)(void *taker, const struct kv_change *change))
 {
     const struct etcd_database_options options = {
         .skips_users = true, .take = take, .taker = hashing};
@@ -85,7 +86,7 @@ static bool walk(struct hashing *hashing, int (*take)(void *taker, const struct 
 
 static int note_change(void *context, const struct kv_change *change)
 {
-    struct hashing *hashing = context;
+    struct snapshot_hashing *hashing = context;
 
     if (!ARRAY_RESERVE(hashing->sightings, hashing->room, hashing->count + 1, 1024))
         return DECREE_NOMEM;
@@ -107,7 +108,7 @@ static int sighting_order(const void *one, const void *other)
 
 /* Marks the last change of each key that exists, and returns the number of these keys. Keys are
  * told apart by their checksums. A collision could only make equal stores look different. */
-static size_t mark_current(struct hashing *hashing)
+static size_t mark_current(struct snapshot_hashing *hashing)
 {
     size_t keys = 0;
 
@@ -125,7 +126,7 @@ static size_t mark_current(struct hashing *hashing)
     return keys;
 }
 
-static void hash_entry(struct hashing *hashing, const struct kv_change *change)
+static void hash_entry(struct snapshot_hashing *hashing, const struct kv_change *change)
 {
     struct etcd_entry entry;
 
@@ -135,7 +136,7 @@ static void hash_entry(struct hashing *hashing, const struct kv_change *change)
             crc32c_add(&hashing->crc, entry.parts[i].data, entry.parts[i].size);
 }
 
-static void hash_keyless_before(struct hashing *hashing, int64_t revision)
+static void hash_keyless_before(struct snapshot_hashing *hashing, int64_t revision)
 {
     if (hashing->keyless == 0 || hashing->keyless > revision)
         return;
@@ -146,7 +147,7 @@ static void hash_keyless_before(struct hashing *hashing, int64_t revision)
 
 static int hash_change(void *context, const struct kv_change *change)
 {
-    struct hashing *hashing = context;
+    struct snapshot_hashing *hashing = context;
     uint64_t place = hashing->place++;
 
     if (place >= hashing->count)
@@ -161,9 +162,9 @@ static int hash_change(void *context, const struct kv_change *change)
 /* Computes the hash from the snapshot's file. If the snapshot is compacted and has no keys, etcd is
  * asked for the hash instead. In that case HashKV follows another rule (etcd_hash.h), which this
  * file does not implement. */
-static bool hash_file(struct hashing *hashing, struct store_hash *ret_hash)
+static bool hash_file(struct snapshot_hashing *hashing, struct store_hash *ret_hash)
 {
-    if (!walk(hashing, note_change))
+    if (!walk_snapshot(hashing, note_change))
         return false;
     hashing->is_current = calloc(hashing->count / 8 + 1, 1);
     if (hashing->is_current == NULL)
@@ -172,7 +173,7 @@ static bool hash_file(struct hashing *hashing, struct store_hash *ret_hash)
         return mover_hash_etcd(hashing->mover, ret_hash);
     crc32c_init(&hashing->crc);
     crc32c_add(&hashing->crc, (const uint8_t *)"key", 3);
-    if (!walk(hashing, hash_change))
+    if (!walk_snapshot(hashing, hash_change))
         return false;
     hash_keyless_before(hashing, INT64_MAX);
     *ret_hash = (struct store_hash){hashing->database.revision, hashing->compacted,
@@ -182,7 +183,7 @@ static bool hash_file(struct hashing *hashing, struct store_hash *ret_hash)
 
 bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash)
 {
-    struct hashing hashing = {.mover = mover};
+    struct snapshot_hashing hashing = {.mover = mover};
     bool is_done = first_copy_download(mover, &hashing.file) && hash_file(&hashing, ret_hash);
 
     first_copy_drop_download(mover);

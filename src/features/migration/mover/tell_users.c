@@ -10,7 +10,7 @@
 #include "mover_inside.h"
 #include "remote_users.h"
 
-#define IDLE_MS 10000u
+#define TELLER_IDLE_MS 10000u
 #define PAUSE_MS 20u
 
 struct telling {
@@ -93,7 +93,7 @@ bool mover_tell_users(struct mover *mover)
     if (!mover_visit(mover, look_at_questions, &telling) || !mover_look(mover))
         return false;
     if (telling.asked == telling.answered) {
-        mover_rest(mover, IDLE_MS);
+        mover_rest(mover, TELLER_IDLE_MS);
         return true;
     }
     if (mover->attempt != mover->state.attempt)

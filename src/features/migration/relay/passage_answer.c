@@ -9,7 +9,7 @@
 #include "relay_fence.h"
 #include "simple_token.h"
 
-static struct kv_bytes field_of(const uint8_t *message, size_t size, uint32_t field)
+static struct kv_bytes bytes_of_field(const uint8_t *message, size_t size, uint32_t field)
 {
     struct kv_bytes found = {0};
     struct wire_item item;
@@ -31,15 +31,15 @@ static bool passage_adopt_token(struct passage *passage)
     uint8_t record[SIMPLE_TOKEN_RECORD_BYTES];
     const struct command login = {
         .op = COMMAND_AUTH,
-        .caller = {CALLER_USER, field_of(passage->request.data, passage->request.size, 1),
+        .caller = {CALLER_USER, bytes_of_field(passage->request.data, passage->request.size, 1),
                    kv_auth_revision(kv)},
         .u.auth = {.action = AUTH_LOGIN, .secret = {record, sizeof(record)}}};
 
     if (!passage->is_busy && !passage->is_confirmed && kv_auth_is_enabled(kv) &&
         !auth_tokens_are_jwts(&services->auth->tokens) &&
         simple_token_adopt(services->ports,
-                           field_of(passage->queue.data + GRPC_ROOM_BYTES,
-                                    passage->queue.size - GRPC_ROOM_BYTES, 2),
+                           bytes_of_field(passage->queue.data + GRPC_ROOM_BYTES,
+                                          passage->queue.size - GRPC_ROOM_BYTES, 2),
                            record))
         passage->is_busy = kv_offer(services->backend, &login, passage_on_backend, passage) == 0;
     return !passage->is_busy;

@@ -79,7 +79,7 @@ static void note_renewal(struct relay_hearing *hearing)
 
 /* ---- steps ---- */
 
-static void judge_request(struct relay_hearing *hearing, struct byte_buffer *message)
+static void hear_request(struct relay_hearing *hearing, struct byte_buffer *message)
 {
     const struct relay_users *users = hearing->relay->port.users;
     const struct grpc_call *call = hearing->call;
@@ -103,7 +103,7 @@ static void judge_request(struct relay_hearing *hearing, struct byte_buffer *mes
 bool relay_hearing_step(struct relay_hearing *hearing, struct byte_buffer *message)
 {
     if (!hearing->is_judged)
-        judge_request(hearing, message);
+        hear_request(hearing, message);
     if (hearing->verdict != ETCD_OK || (hearing->is_judged && hearing->leases.count == 0))
         return true;
     if (hearing->is_judged && hearing->question == NULL &&

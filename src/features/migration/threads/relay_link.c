@@ -18,7 +18,7 @@
 #define PROBE_MS 4000u
 /* This is the interval of pings to etcd. etcd drops a client that pings more often than every 5
  * s. */
-#define PING_MS 6000u
+#define RELAY_PING_MS 6000u
 /* The connection to a member of etcd is closed if its probes fail for this long while another
  * member serves. Such a member is cut off or frozen, and the calls to it have timed out by then.
  * Closing the connection makes clients resume their streams at another member. */
@@ -268,7 +268,7 @@ static void connection_retire(struct relay_connection *connection)
     connection->url = NULL;
 }
 
-static void on_ready(void *context)
+static void on_connection_ready(void *context)
 {
     struct relay_connection *connection = context;
 
@@ -277,7 +277,7 @@ static void on_ready(void *context)
     probe(connection);
 }
 
-static void on_closed(void *context, const char *reason)
+static void on_connection_closed(void *context, const char *reason)
 {
     struct relay_connection *connection = context;
     struct relay_link *link = connection->owner;
@@ -293,7 +293,7 @@ static void on_closed(void *context, const char *reason)
 static void dial(struct relay_link *link, size_t index)
 {
     struct relay_connection *connection = calloc(1, sizeof(*connection));
-    const struct grpc_client_sink sink = {connection, on_ready, on_closed};
+    const struct grpc_client_sink sink = {connection, on_connection_ready, on_connection_closed};
     const char *url = link->source->urls[index];
     char reason[LINK_TEXT_BYTES] = "out of memory";
     struct endpoint endpoint;
@@ -339,7 +339,7 @@ static void connection_probe_in_turn(struct relay_connection *connection, bool o
  * Pings are sent only while a call is open, because etcd accepts none otherwise. */
 static void connection_ping_in_turn(struct relay_connection *connection)
 {
-    if (connection_now_ms(connection) - connection->pinged_ms < PING_MS)
+    if (connection_now_ms(connection) - connection->pinged_ms < RELAY_PING_MS)
         return;
     connection->pinged_ms = connection_now_ms(connection);
     if (grpc_client_is_silent(connection->client))

@@ -12,7 +12,7 @@
 
 enum option_key { KEY_DIR = 'd', KEY_KEEP = 'k', KEY_QUIET = 'q', KEY_TIMEOUT = 't' };
 
-static const struct argp_option options[] = {
+static const struct argp_option master_flags[] = {
     {"dir", KEY_DIR, "DIR", 0,
      "Folder for the processes' data (default: a new folder, which is deleted if the script succeeds)",
      0},
@@ -93,7 +93,8 @@ static error_t master_parse_option(int key, char *argument, struct argp_state *s
     }
 }
 
-static const struct argp argp = {options, master_parse_option, "[SCRIPT]", doc, NULL, NULL, NULL};
+static const struct argp argp = {master_flags, master_parse_option, "[SCRIPT]", doc, NULL, NULL,
+                                 NULL};
 
 int cmd_master(int argc, char **argv)
 {

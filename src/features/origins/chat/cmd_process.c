@@ -16,7 +16,7 @@
 #include "origins_command_rows.h"
 #include "process_server.h"
 
-enum option_key { KEY_DIR = 'd', KEY_PARENT = 0x100, KEY_LOG_LEVEL };
+enum process_key { KEY_PROCESS_DIR = 'd', KEY_PARENT = 0x100, KEY_LOG_LEVEL };
 
 struct process_arguments {
     struct process_options process;
@@ -26,8 +26,8 @@ struct process_arguments {
     unsigned given;
 };
 
-static const struct argp_option options[] = {
-    {"dir", KEY_DIR, "DIR", 0,
+static const struct argp_option process_flags[] = {
+    {"dir", KEY_PROCESS_DIR, "DIR", 0,
      "Folder in which the processes find each other and keep their data (default $" RUN_FOLDER_VARIABLE
      ", else "
      "./" RUN_FOLDER_DEFAULT ")",
@@ -40,7 +40,7 @@ static const struct argp_option options[] = {
     {0},
 };
 
-static const char doc[] =
+static const char process_doc[] =
     "Runs process ID of a replicated chat log with N processes; ID is from 0 to N - 1. Each process has all roles "
     "of the paper \"Paxos Made Moderately Complex\": replica, leader and acceptor. It accepts lines of text on PORT "
     "of 127.0.0.1; port 0 is any free port. The processes find each other through a folder, which also has their "
@@ -89,7 +89,7 @@ static error_t process_parse_option(int key, char *argument, struct argp_state *
     struct process_arguments *arguments = state->input;
 
     switch (key) {
-    case KEY_DIR:
+    case KEY_PROCESS_DIR:
         arguments->folder = argument;
         return 0;
     case KEY_PARENT:
@@ -113,11 +113,12 @@ static error_t process_parse_option(int key, char *argument, struct argp_state *
                        arguments->process.id);
         return 0;
     default:
-        return command_line_default(options, key, argument, state);
+        return command_line_default(process_flags, key, argument, state);
     }
 }
 
-static const struct argp argp = {options, process_parse_option, "ID N PORT", doc, NULL, NULL, NULL};
+static const struct argp process_argp = {
+    process_flags, process_parse_option, "ID N PORT", process_doc, NULL, NULL, NULL};
 
 /* Makes this process die with its parent. Returns false if the parent has ended already. */
 static bool follow_parent(pid_t parent)
@@ -133,7 +134,7 @@ int cmd_process(int argc, char **argv)
     char sentence[SENTENCE_BYTES];
     int error;
 
-    command_line_parse(&argp, "decree process", argc, argv, &arguments);
+    command_line_parse(&process_argp, "decree process", argc, argv, &arguments);
     if (arguments.parent != 0 && !follow_parent(arguments.parent))
         return EXIT_FAILED;
     logger_stderr_init(&logger, arguments.level, LOG_FORMAT_TEXT);

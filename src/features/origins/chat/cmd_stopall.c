@@ -15,22 +15,22 @@
 #include "pid_file.h"
 #include "run_folder.h"
 
-enum option_key { KEY_DIR = 'd' };
+enum stopall_key { KEY_STOPALL_DIR = 'd' };
 
 struct stopall {
     const char *folder;
     uint32_t found, failed;
 };
 
-static const struct argp_option options[] = {
-    {"dir", KEY_DIR, "DIR", 0,
+static const struct argp_option stopall_options[] = {
+    {"dir", KEY_STOPALL_DIR, "DIR", 0,
      "Stop only the processes of this folder (default: those of $" RUN_FOLDER_VARIABLE ", else "
      "./" RUN_FOLDER_DEFAULT ", and of all your masters)",
      0},
     {0},
 };
 
-static const char doc[] =
+static const char stopall_doc[] =
     "Stops the processes that `decree process` and `decree master` have started, and prints them. It stops a "
     "process only if it can identify it by the pid file in its folder: the file belongs to you, its writer still "
     "holds the lock on it, started at the recorded time, and is decree. Pid files of ended processes are deleted. "
@@ -48,7 +48,7 @@ static error_t stopall_parse_option(int key, char *argument, struct argp_state *
     struct stopall *stopall = state->input;
 
     switch (key) {
-    case KEY_DIR:
+    case KEY_STOPALL_DIR:
         stopall->folder = argument;
         return 0;
     case ARGP_KEY_ARG:
@@ -59,7 +59,8 @@ static error_t stopall_parse_option(int key, char *argument, struct argp_state *
     }
 }
 
-static const struct argp argp = {options, stopall_parse_option, NULL, doc, NULL, NULL, NULL};
+static const struct argp stopall_argp = {
+    stopall_options, stopall_parse_option, NULL, stopall_doc, NULL, NULL, NULL};
 
 static void stop_process(struct stopall *stopall, const char *folder, uint32_t id)
 {
@@ -130,7 +131,7 @@ int cmd_stopall(int argc, char **argv)
 {
     struct stopall stopall = {0};
 
-    command_line_parse(&argp, "decree stopall", argc, argv, &stopall);
+    command_line_parse(&stopall_argp, "decree stopall", argc, argv, &stopall);
     stop_folder(&stopall, run_folder_name(stopall.folder));
     if (stopall.folder == NULL)
         stop_masters(&stopall);

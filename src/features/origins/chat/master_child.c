@@ -16,7 +16,7 @@
 
 #define FRAME_BYTES_MAX (1u << 30)
 #define READ_BYTES 65536u
-#define ROOM_FIRST 4096u
+#define BUFFER_BYTES_FIRST 4096u
 
 /* ---- the end ---- */
 
@@ -70,7 +70,7 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer
     struct child *child = handle->data;
 
     (void)suggested;
-    if (ARRAY_RESERVE(child->buffer, child->room, child->used + READ_BYTES, ROOM_FIRST))
+    if (ARRAY_RESERVE(child->buffer, child->room, child->used + READ_BYTES, BUFFER_BYTES_FIRST))
         *ret_buffer = uv_buf_init(child->buffer + child->used,
                                   (unsigned)(child->room - child->used - 1));
     else

@@ -27,7 +27,7 @@ struct log_arguments {
 
 enum option_key { KEY_LOG_LEVEL = 0x100, KEY_LOG_FORMAT, KEY_KEEP_ITEMS, KEY_KEEP_BYTES };
 
-static const struct argp_option options[] = {
+static const struct argp_option log_flags[] = {
     {"join", FIELD_KEY(log_arguments, join), NULL, 0,
      "Join a running cluster, after the request CHANGE has added this member. groups lists this member and at least "
      "one that runs. Ignored once the data directory belongs to a member",
@@ -127,7 +127,7 @@ static error_t log_parse_option(int key, char *argument, struct argp_state *stat
                        state->arg_num == 0 ? "the configuration file" : "the address for clients");
         return 0;
     default:
-        return command_line_default(options, key, argument, state);
+        return command_line_default(log_flags, key, argument, state);
     }
 }
 
@@ -140,7 +140,7 @@ static const struct argp_child children[] = {
 };
 
 static const struct argp argp = {
-    options, log_parse_option, "CONFIG.json IP:PORT", doc, children, NULL, NULL};
+    log_flags, log_parse_option, "CONFIG.json IP:PORT", doc, children, NULL, NULL};
 
 static int log_complain(int error, const char *sentence)
 {

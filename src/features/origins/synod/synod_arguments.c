@@ -43,7 +43,7 @@ enum option_key {
     KEY_EXIT
 };
 
-static const struct argp_option options[] = {
+static const struct argp_option synod_flags[] = {
     {NULL, 0, NULL, 0, "This node and the others:", 1},
     {"self", KEY_SELF, "[HOST]:PORT", 0,
      "This node's address, which must be the same in the others' -others. Without a host it is 127.0.0.1 (default "
@@ -213,7 +213,7 @@ static error_t synod_parse_option(int key, char *text, struct argp_state *state)
     }
 }
 
-static const struct argp argp = {options, synod_parse_option, NULL, doc, NULL, NULL, NULL};
+static const struct argp argp = {synod_flags, synod_parse_option, NULL, doc, NULL, NULL, NULL};
 
 int synod_arguments_parse(struct synod_arguments *ret_arguments, int argc, char **argv,
                           unsigned argp_flags, char *sentence)

@@ -150,20 +150,20 @@ struct get {
     bool wait, json;
 };
 
-enum option_key { KEY_KIND = 0x100, KEY_TIMEOUT };
+enum get_key { KEY_GET_KIND = 0x100, KEY_GET_TIMEOUT };
 
-static const struct argp_option options[] = {
-    {"kind", KEY_KIND, "http|grpc|tcp", 0, "Protocol of the node (default: detected)", 1},
+static const struct argp_option synod_get_options[] = {
+    {"kind", KEY_GET_KIND, "http|grpc|tcp", 0, "Protocol of the node (default: detected)", 1},
     {"certs", FIELD_KEY(get, tls.certs_dir), "DIR", 0,
      "Use TLS, with this folder of `decree cert member`", 1},
     {"wait", FIELD_KEY(get, wait), NULL, 0, "Wait until the node runs and a value is chosen", 1},
-    {"timeout", KEY_TIMEOUT, "TIME", 0,
+    {"timeout", KEY_GET_TIMEOUT, "TIME", 0,
      "Time limit, such as 5s, 500ms or 1m (default 5s; with --wait, none)", 1},
     {"json", FIELD_KEY(get, json), NULL, 0, "Print a JSON object", 1},
     {0},
 };
 
-static const char doc[] =
+static const char synod_get_doc[] =
     "Prints the chosen value, as known to one node of `decree synod`.\v"
     "Examples:\n"
     "  decree synod get :5001\n"
@@ -179,12 +179,12 @@ static error_t synod_get_parse_option(int key, char *text, struct argp_state *st
     struct get *get = state->input;
 
     switch (key) {
-    case KEY_KIND:
+    case KEY_GET_KIND:
         get->kind = peer_network_find(text);
         if (get->kind == 0)
             argp_error(state, "--kind must be http, grpc or tcp, not '%s'", text);
         return 0;
-    case KEY_TIMEOUT:
+    case KEY_GET_TIMEOUT:
         get->timeout_ms = command_line_duration(text, state);
         return 0;
     case ARGP_KEY_ARG:
@@ -196,11 +196,12 @@ static error_t synod_get_parse_option(int key, char *text, struct argp_state *st
         argp_error(state, "the address of a node is missing, such as :5001");
         return 0;
     default:
-        return command_line_default(options, key, text, state);
+        return command_line_default(synod_get_options, key, text, state);
     }
 }
 
-static const struct argp argp = {options, synod_get_parse_option, "ADDRESS", doc, NULL, NULL, NULL};
+static const struct argp synod_get_argp = {
+    synod_get_options, synod_get_parse_option, "ADDRESS", synod_get_doc, NULL, NULL, NULL};
 
 static void ask_once(const struct get *get, const struct endpoint *endpoint, uint64_t timeout_ms,
                      struct synod_answer *ret_answer)
@@ -287,7 +288,7 @@ int synod_get(int argc, char **argv)
     const char *reason;
     char sentence[SENTENCE_BYTES], text[SYNOD_NAME_BYTES + 16];
 
-    command_line_parse_as(&argp, ARGP_LONG_ONLY, "decree synod get", argc, argv, &get);
+    command_line_parse_as(&synod_get_argp, ARGP_LONG_ONLY, "decree synod get", argc, argv, &get);
     assert(get.address != NULL);
     if (synod_address_parse(&node, get.address, sentence) != 0)
         return command_fail(EXIT_USAGE, "decree synod get: %s\n", sentence);

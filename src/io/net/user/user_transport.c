@@ -24,7 +24,6 @@
 /* If the user sets a larger frame_bytes_max, it is reduced to this size. Every peer accepts a batch
  * or a message of this size. */
 #define FRAME_BYTES_MOST (32u << 20)
-#define HEAD_BYTES USER_FRAME_HEAD_BYTES
 /* This many peers can be tracked at a time, which covers all members and some nodes that are not
  * members. */
 #define PEERS_MAX 48u
@@ -198,13 +197,14 @@ static uint32_t user_send_pieces(struct decree_transport *user, decree_node_id t
                                    .batch_size = batch_size,
                                    .cluster_id = user->config.cluster_id,
                                    .number = ++user->batches};
-    uint32_t room = user->options.frame_bytes_max - HEAD_BYTES, pieces = 0;
+    uint32_t room = user->options.frame_bytes_max - USER_FRAME_HEAD_BYTES, pieces = 0;
 
     while (head.offset < batch_size) {
         uint32_t left = batch_size - head.offset, size = left < room ? left : room;
 
-        user_frame_write(&head, bytes + head.offset, HEAD_BYTES + size);
-        user->options.send(user->options.context, to, bytes + head.offset, HEAD_BYTES + size);
+        user_frame_write(&head, bytes + head.offset, USER_FRAME_HEAD_BYTES + size);
+        user->options.send(user->options.context, to, bytes + head.offset,
+                           USER_FRAME_HEAD_BYTES + size);
         head.offset += size;
         pieces++;
     }
@@ -213,15 +213,15 @@ static uint32_t user_send_pieces(struct decree_transport *user, decree_node_id t
 
 static void user_send_batch(struct decree_transport *user, struct outgoing *outgoing)
 {
-    uint32_t size = batch_size_of(outgoing, user->options.frame_bytes_max - HEAD_BYTES);
-    uint8_t *bytes = malloc(HEAD_BYTES + (size_t)size);
+    uint32_t size = batch_size_of(outgoing, user->options.frame_bytes_max - USER_FRAME_HEAD_BYTES);
+    uint8_t *bytes = malloc(USER_FRAME_HEAD_BYTES + (size_t)size);
     uint32_t messages = 0;
 
     for (uint32_t used = 0; used < size; messages++) {
         struct frame *frame = outgoing_pop(outgoing);
 
         if (bytes != NULL)
-            frame_copy(frame, bytes + HEAD_BYTES + used);
+            frame_copy(frame, bytes + USER_FRAME_HEAD_BYTES + used);
         used += frame->size;
         frame_free(frame);
     }

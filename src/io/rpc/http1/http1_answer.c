@@ -16,7 +16,7 @@
 
 #include <decree/error.h>
 
-static struct http1_connection *connection_of(struct http_call *call)
+static struct http1_connection *connection_of_call(struct http_call *call)
 {
     return (struct http1_connection *)call;
 }
@@ -87,7 +87,7 @@ static void give(struct http1_connection *connection, unsigned status, const cha
 static void http1_carry_answer(struct http_call *call, unsigned status, const char *content_type,
                                const void *body, size_t size)
 {
-    struct http1_connection *connection = connection_of(call);
+    struct http1_connection *connection = connection_of_call(call);
 
     assert(connection->phase == HTTP1_ASKED);
     give(connection, status, content_type, body, size);
@@ -123,12 +123,12 @@ void http1_answer_wrong(struct http1_connection *connection)
 
 static void http1_carry_drop_body(struct http_call *call)
 {
-    byte_buffer_reset(&connection_of(call)->body, BUDGET_FREE_BYTES);
+    byte_buffer_reset(&connection_of_call(call)->body, BUDGET_FREE_BYTES);
 }
 
 static bool http1_carry_resume(struct http_call *call)
 {
-    struct http1_connection *connection = connection_of(call);
+    struct http1_connection *connection = connection_of_call(call);
 
     if (!connection->closing)
         return true;
@@ -142,7 +142,7 @@ static bool http1_carry_resume(struct http_call *call)
 static void http1_carry_stream_begin(struct http_call *call, unsigned status,
                                      const char *content_type)
 {
-    struct http1_connection *connection = connection_of(call);
+    struct http1_connection *connection = connection_of_call(call);
 
     assert(connection->phase == HTTP1_ASKED);
     if (connection->is_http10)
@@ -156,7 +156,7 @@ static void http1_carry_stream_begin(struct http_call *call, unsigned status,
 
 static int http1_carry_stream_write(struct http_call *call, const void *data, size_t size)
 {
-    struct http1_connection *connection = connection_of(call);
+    struct http1_connection *connection = connection_of_call(call);
     size_t unsent = http1_connection_unsent(connection);
     char head[24];
 
@@ -179,7 +179,7 @@ static int http1_carry_stream_write(struct http_call *call, const void *data, si
 
 static void http1_carry_stream_end(struct http_call *call)
 {
-    struct http1_connection *connection = connection_of(call);
+    struct http1_connection *connection = connection_of_call(call);
 
     assert(connection->phase == HTTP1_STREAMING);
     if (!connection->is_http10 && !call->is_head)
@@ -189,8 +189,8 @@ static void http1_carry_stream_end(struct http_call *call)
 
 static void http1_carry_stream_break(struct http_call *call)
 {
-    assert(connection_of(call)->phase == HTTP1_STREAMING);
-    http1_connection_close(connection_of(call));
+    assert(connection_of_call(call)->phase == HTTP1_STREAMING);
+    http1_connection_close(connection_of_call(call));
 }
 
 const struct http_carrier http1_carrier = {

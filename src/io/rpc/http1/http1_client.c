@@ -24,7 +24,6 @@
 #define ANSWER_KEPT_BYTES 65536u
 #define IN_FLIGHT_MAX 64u
 #define HEAD_BYTES_MAX 2048u
-#define STOP (-1)
 
 struct client_request {
     struct list_link link;
@@ -156,7 +155,7 @@ static int answer_on_head(void *context, struct http1_head *head)
 
     byte_buffer_reset(&client->answer, ANSWER_KEPT_BYTES);
     if (list_alone(&client->sent))
-        return STOP;
+        return HTTP1_STOP;
     head->omits_body = client_request_first(&client->sent)->is_head;
     return 0;
 }
@@ -166,9 +165,9 @@ static int answer_on_body(void *context, const char *bytes, size_t size)
     struct http1_client *client = context;
 
     if (size > client->options.answer_bytes_max - client->answer.size)
-        return STOP;
+        return HTTP1_STOP;
     byte_buffer_append(&client->answer, bytes, size);
-    return client->answer.failed ? STOP : 0;
+    return client->answer.failed ? HTTP1_STOP : 0;
 }
 
 static void answer_finish(struct http1_client *client)

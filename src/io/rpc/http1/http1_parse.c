@@ -15,8 +15,7 @@
 #include <string.h>
 
 /* A request's buffer keeps at most this much memory between two requests, for reuse. */
-#define KEPT_BYTES_MAX 4096u
-#define STOP (-1) /* A callback returns this to stop the parser. */
+#define REQUEST_KEPT_BYTES_MAX 4096u
 
 __attribute__((format(printf, 3, 4))) static int wrong(struct http1_connection *connection,
                                                        unsigned status, const char *format, ...)
@@ -24,15 +23,15 @@ __attribute__((format(printf, 3, 4))) static int wrong(struct http1_connection *
     va_list arguments;
 
     if (connection->wrong_status != 0)
-        return STOP;
+        return HTTP1_STOP;
     va_start(arguments, format);
     vsnprintf(connection->wrong, sizeof(connection->wrong), format, arguments);
     va_end(arguments);
     connection->wrong_status = status;
-    return STOP;
+    return HTTP1_STOP;
 }
 
-/* Appends bytes of the request line or the headers. Returns 0 or STOP. */
+/* Appends bytes of the request line or the headers. Returns 0 or HTTP1_STOP. */
 static int add_to_head(struct http1_connection *connection, const void *bytes, size_t size)
 {
     uint32_t limit = connection->server->limits.header_bytes_max;
@@ -61,7 +60,7 @@ static int on_begin(void *context)
 
     connection->begun = true;
     connection->since_ms = uv_now(connection->server->loop);
-    byte_buffer_reset(&connection->head, KEPT_BYTES_MAX);
+    byte_buffer_reset(&connection->head, REQUEST_KEPT_BYTES_MAX);
     assert(connection->body.size == 0);
     connection->call.request = (struct http_request){0};
     connection->header_bytes = 0;
@@ -77,7 +76,7 @@ static int on_url(void *context, const char *bytes, size_t size)
 }
 
 /* Begins a new header: checks the limit on their number, and appends a NUL to end the URL or the
- * previous header's value. Returns 0 or STOP. */
+ * previous header's value. Returns 0 or HTTP1_STOP. */
 static int begin_header(struct http1_connection *connection)
 {
     uint32_t limit = connection->server->limits.header_count_max;
@@ -96,13 +95,13 @@ static int on_header_name(void *context, const char *bytes, size_t size)
     if (connection->part == HTTP1_DONE)
         return 0;
     if (connection->part != HTTP1_NAME && begin_header(connection) != 0)
-        return STOP;
+        return HTTP1_STOP;
     connection->part = HTTP1_NAME;
     start = connection->head.size;
     if (memchr(bytes, ' ', size) != NULL)
         return wrong(connection, 400, "a space in the name of a header");
     if (add_text(connection, bytes, size) != 0)
-        return STOP;
+        return HTTP1_STOP;
     for (size_t i = start; i < connection->head.size; i++)
         if (connection->head.data[i] >= 'A' && connection->head.data[i] <= 'Z')
             connection->head.data[i] = (uint8_t)(connection->head.data[i] + ('a' - 'A'));
@@ -116,7 +115,7 @@ static int on_header_value(void *context, const char *bytes, size_t size)
     if (connection->part == HTTP1_DONE)
         return 0;
     if (connection->part != HTTP1_VALUE && add_to_head(connection, "", 1) != 0)
-        return STOP;
+        return HTTP1_STOP;
     connection->part = HTTP1_VALUE;
     return add_text(connection, bytes, size);
 }
@@ -128,7 +127,7 @@ static bool has_body(const struct http1_head *head)
     return head->is_chunked || (head->content_length > 0 && head->content_length != UINT64_MAX);
 }
 
-/* Checks a request before its body arrives. Returns 0 or STOP. */
+/* Checks a request before its body arrives. Returns 0 or HTTP1_STOP. */
 static int judge(struct http1_connection *connection)
 {
     const struct http1_head *head = &connection->reader.head;
@@ -159,7 +158,7 @@ static int on_headers_complete(void *context, struct http1_head *head)
     http_call_set_target(call, head->method, (char *)connection->head.data);
     connection->is_http10 = head->minor == 0;
     if (judge(connection) != 0)
-        return has_body(head) ? STOP : 0;
+        return has_body(head) ? HTTP1_STOP : 0;
     if (has_body(head) && http_call_header(call, "expect") != NULL)
         byte_buffer_append(&connection->out, CONTINUE, sizeof(CONTINUE) - 1);
     return 0;

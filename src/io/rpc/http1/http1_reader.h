@@ -19,7 +19,7 @@
 
 enum http1_kind { HTTP1_REQUESTS = 1, HTTP1_ANSWERS };
 
-enum http1_outcome {
+enum http1_read_outcome {
     HTTP1_READ_MORE = 1, /* all bytes are taken, and no message has ended */
     HTTP1_READ_WHOLE,    /* a message has ended with the last byte taken */
     /* A callback has stopped the reader. This outcome and the next two are final. */
@@ -37,7 +37,9 @@ struct http1_head {
     bool omits_body; /* the callback head() sets this for the answer to a HEAD request */
 };
 
-/* Callbacks return 0, or -1 to stop the reader. */
+/* Callbacks return 0, or this to stop the reader. */
+#define HTTP1_STOP (-1)
+
 typedef int http1_text_call(void *context, const char *bytes, size_t size);
 
 struct http1_reader_calls {
@@ -52,10 +54,10 @@ struct http1_reader {
     const struct http1_reader_calls *calls;
     void *context;
     enum http1_kind kind;
-    enum http1_outcome outcome; /* the outcome of the last feed */
-    struct http1_head head;     /* valid from the callback head() on */
-    bool keeps_alive;           /* after HTTP1_READ_WHOLE: another message may follow */
-    const char *fault;          /* after HTTP1_READ_INVALID: the parser's explanation */
+    enum http1_read_outcome outcome; /* the outcome of the last feed */
+    struct http1_head head;          /* valid from the callback head() on */
+    bool keeps_alive;                /* after HTTP1_READ_WHOLE: another message may follow */
+    const char *fault;               /* after HTTP1_READ_INVALID: the parser's explanation */
     size_t framing_bytes, body_pieces;
     _Alignas(uint64_t) unsigned char parser[HTTP1_PARSER_BYTES];
 };

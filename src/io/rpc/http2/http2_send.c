@@ -15,7 +15,7 @@
 #include "http2_connection.h"
 
 /* An answer with this many unsent bytes counts as BULK. */
-#define BULK_BYTES ((size_t)256 << 10)
+#define BULK_ANSWER_BYTES ((size_t)256 << 10)
 
 static size_t unsent_bytes(const struct http2_stream *stream)
 {
@@ -34,7 +34,7 @@ void http2_send_note(struct http2_stream *stream)
     list_remove(&stream->send_link);
     if (!stream->answered && !stream->begun && !stream->is_reset)
         return;
-    stream->is_bulk |= unsent_bytes(stream) >= BULK_BYTES;
+    stream->is_bulk |= unsent_bytes(stream) >= BULK_ANSWER_BYTES;
     if (stream->is_reset || (stream->answered && unsent_bytes(stream) == 0))
         list = HTTP2_SEND_ENDING;
     else if (unsent_bytes(stream) == 0)

@@ -3,7 +3,7 @@
  * any key. It reads only those records that belong to leases. */
 #include "image_load_inside.h"
 
-static const char NO_SENSE[] = "a leaf of the index makes no sense";
+static const char BAD_LEAF[] = "a leaf of the index makes no sense";
 
 /* ---- keys of leases ---- */
 
@@ -40,7 +40,7 @@ static const char *complete_leaf(struct image_index *index)
 
 /* Advances to the leaf's next key that still waits for its list of revisions. If no such key is
  * left, it completes the leaf. */
-static const char *find_lacking(struct image_index *index)
+static const char *find_lacking_key(struct image_index *index)
 {
     const struct key_index *key_indexes = leaf_key_indexes(index->leaf);
 
@@ -105,7 +105,7 @@ static const char *add_leaf(struct image_index *index, unsigned count, struct re
     words = read_bytes(reader, count * sizeof(uint64_t));
     if (reader->failed || count > LEAF_KEYS_MAX || !image_index_is_complete(index) ||
         !is_next_separator(index, separator) || !check_keys(index, hints, words, count))
-        return NO_SENSE;
+        return BAD_LEAF;
     index->leaf = leaf_load(&index->kv->allocator, count, prefix, tail);
     for (unsigned i = 0; i < count; i++) {
         index->leaf->hints[i] = image_get_u32(hints + i * sizeof(uint32_t));
@@ -115,7 +115,7 @@ static const char *add_leaf(struct image_index *index, unsigned count, struct re
     index_append_leaf(&index->kv->index, index->leaf, separator);
     index->key_count += count;
     index->at = 0;
-    return find_lacking(index);
+    return find_lacking_key(index);
 }
 
 /* ---- revisions ---- */
@@ -130,14 +130,14 @@ static const char *add_revision(struct image_index *index, uint64_t mark)
     if (!complete)
         return NULL;
     index->at++;
-    return find_lacking(index);
+    return find_lacking_key(index);
 }
 
-static const char *add_revisions(struct image_index *index, struct reader *reader)
+static const char *load_revisions(struct image_index *index, struct reader *reader)
 {
     uint32_t count = read_u32(reader);
     const uint8_t *marks = read_bytes(reader, count * sizeof(uint64_t));
-    const char *reason = reader->failed || count == 0 ? NO_SENSE : NULL;
+    const char *reason = reader->failed || count == 0 ? BAD_LEAF : NULL;
 
     for (uint32_t i = 0; reason == NULL && i < count; i++)
         reason = add_revision(index, image_get_u64(marks + i * sizeof(uint64_t)));
@@ -156,7 +156,7 @@ const char *image_index_add(struct image_index *index, const uint8_t *data, size
     while (reason == NULL && reader_left(&reader) > 0) {
         unsigned count = read_u8(&reader);
 
-        reason = count == 0 ? add_revisions(index, &reader) : add_leaf(index, count, &reader);
+        reason = count == 0 ? load_revisions(index, &reader) : add_leaf(index, count, &reader);
     }
     return reason;
 }

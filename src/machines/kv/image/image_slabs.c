@@ -18,10 +18,10 @@
 #include "key_index.h"
 #include "store_files.h"
 
-#define WALK_NS 40u        /* the estimated time to visit a record in a slab */
-#define WALK_RECORDS 2048u /* One call visits at most this many records. */
-#define BYTES_PER_NS 4u    /* the estimated speed of copying and summing */
-#define SLABS_AHEAD 8u     /* This many slabs are read from their files in advance. */
+#define WALK_NS 40u            /* the estimated time to visit a record in a slab */
+#define WALK_RECORDS 2048u     /* One call visits at most this many records. */
+#define SUMMED_BYTES_PER_NS 4u /* the estimated speed of copying and summing */
+#define SLABS_AHEAD 8u         /* This many slabs are read from their files in advance. */
 
 /* The bitmap `lacking` marks the records that the image leaves out. It has one bit for this many
  * bytes of a slab. No record is shorter, so no two records share a bit. */
@@ -375,7 +375,7 @@ static void write_records(struct image_slabs *slabs, struct image_out *out)
         slabs->from += part;
         room -= part;
     }
-    out->work_ns += (IMAGE_RECORDS_BYTES - room) / BYTES_PER_NS;
+    out->work_ns += (IMAGE_RECORDS_BYTES - room) / SUMMED_BYTES_PER_NS;
     image_out_complete(out, IMAGE_RECORDS);
     if (find_run(slabs) == 0)
         begin_next_slab(slabs);

@@ -10,7 +10,7 @@
 
 #include "index_leaf.h"
 
-#define HINT_BYTES 8u
+#define INNER_HINT_BYTES 8u
 #define WORDS_PER_CACHE_LINE 8u
 
 struct separator {
@@ -62,25 +62,26 @@ void inner_free(struct inner *inner, struct allocator *allocator)
     allocator_free(allocator, inner, sizeof(*inner));
 }
 
-static uint64_t hint_of(struct kv_bytes key, uint32_t prefix)
+static uint64_t inner_hint_of(struct kv_bytes key, uint32_t prefix)
 {
     uint64_t hint = 0;
 
-    if (key.size >= (size_t)prefix + HINT_BYTES) { /* Compilers turn these shifts into one load. */
+    if (key.size >=
+        (size_t)prefix + INNER_HINT_BYTES) { /* Compilers turn these shifts into one load. */
         const uint8_t *at = key.data + prefix;
 
         return (uint64_t)at[0] << 56 | (uint64_t)at[1] << 48 | (uint64_t)at[2] << 40 |
                (uint64_t)at[3] << 32 | (uint64_t)at[4] << 24 | (uint64_t)at[5] << 16 |
                (uint64_t)at[6] << 8 | at[7];
     }
-    for (uint32_t i = 0; i < HINT_BYTES; i++)
+    for (uint32_t i = 0; i < INNER_HINT_BYTES; i++)
         hint = hint << 8 | ((size_t)prefix + i < key.size ? key.data[prefix + i] : 0u);
     return hint;
 }
 
 /* Returns -1 or 1 if the key is before or after all keys with the separators' common prefix, and 0
  * if it has that prefix. */
-static int prefix_compare(const struct inner *inner, struct kv_bytes key)
+static int inner_prefix_compare(const struct inner *inner, struct kv_bytes key)
 {
     struct kv_bytes prefix;
 
@@ -115,9 +116,9 @@ static unsigned first_above(const struct inner *inner, uint64_t hint)
 
 unsigned inner_search(const struct inner *inner, struct kv_bytes key)
 {
-    uint64_t hint = hint_of(key, inner->prefix);
+    uint64_t hint = inner_hint_of(key, inner->prefix);
     unsigned low = 1, high;
-    int order = prefix_compare(inner, key);
+    int order = inner_prefix_compare(inner, key);
 
     assert(inner->count > 0);
     if (order != 0)
@@ -149,7 +150,7 @@ static void measure_prefix(struct inner *inner)
         return;
     inner->prefix = prefix;
     for (unsigned i = 1; i < inner->count; i++)
-        inner->hints[i] = hint_of(separator_key(inner->separators[i]), prefix);
+        inner->hints[i] = inner_hint_of(separator_key(inner->separators[i]), prefix);
 }
 
 static void move_children(struct inner *to, unsigned to_at, const struct inner *from,
@@ -168,7 +169,7 @@ void inner_insert(struct inner *inner, unsigned at, struct separator *separator,
     assert(at <= inner->count);
     assert(inner->count < INNER_CHILDREN_MAX);
     move_children(inner, at + 1, inner, at, inner->count - at);
-    inner->hints[at] = hint_of(separator_key(separator), inner->prefix);
+    inner->hints[at] = inner_hint_of(separator_key(separator), inner->prefix);
     inner->alive[at] = alive;
     inner->separators[at] = separator;
     inner->children[at] = child;

@@ -12,7 +12,6 @@
 #define APART_BYTES 12u
 /* The attempt to reconstruct a damaged value gives up after checksumming about this many bytes. */
 #define SEARCHED_BYTES_MAX (UINT64_C(1) << 29)
-#define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 
 uint32_t slab_item_table_bytes(const struct slab_item *item)
 {
@@ -97,7 +96,7 @@ void slab_table_prefetch_item(const struct slab_table *table, uint32_t name)
 
 static uint32_t item_check(uint64_t checksum, uint32_t name, uint32_t at)
 {
-    return (uint32_t)((checksum ^ ((uint64_t)name << 32 | at)) * ODD_FACTOR >> 32);
+    return (uint32_t)((checksum ^ ((uint64_t)name << 32 | at)) * SLAB_ODD_FACTOR >> 32);
 }
 
 /* Checks the item at the index `at`, and gets its bytes after the check field. Returns false if

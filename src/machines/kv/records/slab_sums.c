@@ -7,11 +7,9 @@
 #include "quick_checksum.h"
 #include "scrub.h"
 
-#define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-
 uint64_t slab_join_sums(uint64_t head_sum, uint64_t value_sum)
 {
-    uint64_t sum = (head_sum ^ value_sum) * ODD_FACTOR;
+    uint64_t sum = (head_sum ^ value_sum) * SLAB_ODD_FACTOR;
 
     return sum ^ sum >> 32;
 }

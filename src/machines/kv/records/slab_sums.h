@@ -16,6 +16,8 @@
 
 #include "store.h"
 
+#define SLAB_ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+
 /* Both return the checksum of a record. slab_apart_sum() is for one whose value is stored outside
  * its table, and slab_record_sum() is for any record. */
 uint64_t slab_apart_sum(struct kv_bytes head, struct kv_bytes value);

@@ -199,7 +199,7 @@ static void build_some(struct kv *kv, uint64_t records)
     kv_reindex_end(kv);
 }
 
-static bool has_bad_table(const struct store *store)
+static bool has_any_bad_table(const struct store *store)
 {
     for (uint32_t i = 0; store->damaged_slabs > 0 && i < store->slab_count; i++)
         if (store->slabs[i].filed != NULL && store->slabs[i].filed->damage == SLAB_BAD_TABLE)
@@ -211,7 +211,7 @@ bool kv_reindex_some(struct kv *kv)
 {
     assert(kv->is_incomplete);
     if (kv->reindex == NULL) {
-        if (has_bad_table(&kv->store))
+        if (has_any_bad_table(&kv->store))
             return false;
         (void)kv_reindex_begin(kv, 0);
     }
