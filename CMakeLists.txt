@@ -69,6 +69,14 @@ if(DECREE_TLS)
   target_link_libraries(decree PRIVATE OpenSSL::SSL OpenSSL::Crypto)
 endif()
 if(BUILD_SHARED_LIBS AND NOT APPLE)
+  # A static library is a part of the parent's program, and is hardened as that is.
+  string(TOUPPER "${CMAKE_BUILD_TYPE}" decree_type)
+  separate_arguments(decree_flags UNIX_COMMAND "${CMAKE_C_FLAGS} ${CMAKE_C_FLAGS_${decree_type}}")
+  execute_process(OUTPUT_VARIABLE decree_hardening
+    COMMAND "${Python3_EXECUTABLE}" "${PROJECT_SOURCE_DIR}/scripts/hardening" "${CMAKE_C_COMPILER}" ${decree_flags})
+  string(REGEX MATCH "([^\n]*)\n([^\n]*)" decree_hardening "${decree_hardening}")
+  target_compile_options(decree PRIVATE "SHELL:${CMAKE_MATCH_1}")
+  target_link_options(decree PRIVATE "SHELL:${CMAKE_MATCH_2}")
   # It is never unloaded, because OpenSSL keeps a callback into it.
   target_link_options(decree PRIVATE "LINKER:-z,nodelete" "LINKER:--version-script=${PROJECT_SOURCE_DIR}/decree.map")
 endif()

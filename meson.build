@@ -5,7 +5,7 @@ project('decree', 'c',
   version: '0.4.0', # include/decree/version.h has it too
   license: 'MIT',
   meson_version: '>=1.0',
-  default_options: ['c_std=c11', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false'])
+  default_options: ['c_std=c11', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
 
 # ---- the parts that are built; see meson_options.txt ----
 
@@ -38,6 +38,17 @@ if get_option('b_ndebug') != 'false'
   add_project_arguments('-UNDEBUG', language: 'c') # a member that breaks an invariant must stop
 endif
 
+# Fortified calls would hide their accesses from a sanitizer, so such a build does not name its optimiser here.
+optimiser = get_option('optimization') == 'plain' or get_option('b_sanitize') != 'none' ? [] : '-O' + get_option('optimization')
+hardening = run_command(files('scripts/hardening'), cc.cmd_array(), optimiser, get_option('c_args'), check: true).stdout().split('\n')
+add_project_arguments(hardening[0].split(), language: 'c')
+add_project_link_arguments(hardening[1].split(), language: 'c')
+
+# Each layer passes its sources through this script. A unit names its sources by their paths from the build folder.
+with_units = is_top and get_option('units')
+units = [files('scripts/units'), with_units ? 'on' : 'off']
+add_project_arguments(with_units ? '-iquote.' : [], language: 'c')
+
 # See scripts/profile-build. Its load has no simulator, for example, and its profile may be of earlier sources. So functions
 # without counts are optimised as usual, and all code that has run counts as hot. gcc's warnings of overflows are then about
 # paths that it has copied, and that cannot be taken.
@@ -58,6 +69,8 @@ cold_args = []
 if get_option('b_sanitize') != 'none' and get_option('optimization') == '1'
   cold_args = cc.get_id() == 'gcc' ? ['-Og'] : ['-O0']
 endif
+# The commands wait for servers and files, so only a build for a release gives them the whole optimiser.
+cmd_args = get_option('optimization') == '2' and not get_option('b_lto') ? ['-Og'] : cold_args
 cold_rules = library_rules + {'c_args': library_args + cold_args}
 
 # No fuzzer runs the simulator, so their build compiles it only for clang's warnings.
@@ -206,11 +219,12 @@ endif
 if with_tests
   # The tests take longer to compile and to link than to run. lld cannot read what gcc leaves for the link to optimise.
   has_lld = not get_option('b_lto') and not meson.is_cross_build() and cc.has_link_argument('-fuse-ld=lld')
-  cmocka_dep = declare_dependency(dependencies: cmocka_dep, link_args: has_lld ? ['-fuse-ld=lld'] : [],
+  fast_link_args = has_lld ? ['-fuse-ld=lld'] : []
+  cmocka_dep = declare_dependency(dependencies: cmocka_dep, link_args: fast_link_args,
     compile_args: get_option('optimization') == '2' ? ['-Og'] : cold_args)
   subdir('web/lab')
   subdir('tests')
 endif
 
 summary({'os': os_form, 'transports': transports, 'tls': with_tls, 'http_parser': http_parser, 'program': with_program,
-  'pages': get_option('pages'), 'python': with_python, 'tests': with_tests}, bool_yn: true, list_sep: ', ')
+  'pages': get_option('pages'), 'units': with_units, 'python': with_python, 'tests': with_tests}, bool_yn: true, list_sep: ', ')

@@ -42,15 +42,17 @@ def build_library(folder: Path) -> bytes:
         print("decree is built without TLS, because the headers of OpenSSL 3 are missing (libssl-dev).", file=sys.stderr)
     subprocess.run([sys.executable, SOURCE / "scripts/plain-sources", folder, "--sim", "--cc", shlex.join(compiler()),
                     *(["--tls"] if has_tls else [])], check=True)
+    hardening = subprocess.check_output([sys.executable, SOURCE / "scripts/hardening", *compiler()], text=True).split("\n")
 
     def compile_one(source: Path) -> str:
-        subprocess.run([*compiler(), "-c", source.name], cwd=folder, check=True)
+        subprocess.run([*compiler(), *hardening[0].split(), "-c", source.name], cwd=folder, check=True)
         return source.with_suffix(".o").name
 
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         objects = list(pool.map(compile_one, sorted(folder.glob("*.c"))))
     # Link the library so that it is never unloaded, because OpenSSL keeps a callback into it.
     rules = [] if sys.platform == "darwin" else ["-Wl,-z,nodelete", "-Xlinker", f"--version-script={SOURCE}/decree.map"]
+    rules += hardening[1].split()
     subprocess.run([*compiler(), "-shared", "-o", SONAME, *objects, *rules, *shlex.split(os.environ.get("LDFLAGS", "")),
                     "-luv", "-pthread", *(["-lssl", "-lcrypto"] if has_tls else [])], cwd=folder, check=True)
     return (folder / SONAME).read_bytes()
@@ -66,8 +68,8 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
 
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
-    patterns = ["LICENSE", "decree.map", "pyproject.toml", "scripts/plain-sources", "include/decree/*.h", "src/**/*.[ch]",
-                "python/pyproject.toml", "python/pip_*.py", "python/decree/*.py", "python/decree/py.typed"]
+    patterns = ["LICENSE", "decree.map", "pyproject.toml", "scripts/plain-sources", "scripts/hardening", "include/decree/*.h",
+                "src/**/*.[ch]", "python/pyproject.toml", "python/pip_*.py", "python/decree/*.py", "python/decree/py.typed"]
     files = {str(path.relative_to(SOURCE)): path.read_bytes() for pattern in patterns for path in sorted(SOURCE.glob(pattern))}
     sdist_directory = os.path.abspath(sdist_directory)
     with contextlib.chdir(SOURCE / "python"):

@@ -1,3 +1,8 @@
+# The folders add their tests in C to this list, of which suite/ makes the programs.
+unit_tests = []
+# The mark of further seeds that CI runs under the sanitizers, although `make test` leaves them out.
+thorough_unless_sanitized = get_option('b_sanitize') == 'none' ? ['thorough'] : []
+
 subdir('base')
 subdir('io/loop')
 subdir('io/tls')
@@ -26,12 +31,13 @@ subdir('cross')
 subdir('features')
 subdir('fuzz')
 subdir('lab')
+subdir('cmd')
+subdir('suite')
 subdir('mutants')
 subdir('model')
 subdir('tidy')
 subdir('scripts')
 subdir('bench')
-subdir('cmd')
 subdir('examples')
 subdir('link')
 subdir('e2e')

@@ -4,7 +4,10 @@ if not with_calls
   calls_dep = []
   subdir_done()
 endif
-calls_lib = static_library('calls', 'arena.c', 'fair_queue.c', 'grpc.c', 'grpc_counters.c', 'grpc_local.c', 'grpc_methods.c',
-  'grpc_parse.c', 'grpc_status.c', 'grpc_token.c',
+calls_sources = [
+  'arena.c', 'fair_queue.c', 'grpc.c', 'grpc_counters.c', 'grpc_local.c', 'grpc_methods.c', 'grpc_parse.c', 'grpc_status.c',
+  'grpc_token.c',
+]
+calls_lib = static_library('calls', run_command(units, ' '.join(calls_sources), check: true).stdout().split('\n'),
   dependencies: [base_dep, protobuf_c_dep], kwargs: library_rules)
 calls_dep = declare_dependency(link_with: calls_lib, include_directories: include_directories('.'), dependencies: [base_dep, protobuf_c_dep])

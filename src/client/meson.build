@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: MIT
-client_lib = static_library('client', 'client.c', 'client_calls.c', 'client_session.c', 'client_watch.c',
-  'client_contend.c', 'client_login.c', 'client_stream.c', 'http_get.c', 'srv_discovery.c',
+client_sources = [
+  'client.c', 'client_calls.c', 'client_contend.c', 'client_login.c', 'client_session.c', 'client_stream.c', 'client_watch.c',
+  'http_get.c', 'srv_discovery.c',
+]
+client_lib = static_library('client', run_command(units, ' '.join(client_sources), check: true).stdout().split('\n'),
   include_directories: include_directories('.'), dependencies: [base_dep, proto_dep, rpc_dep, meson.get_compiler('c').find_library('resolv')],
   c_args: cold_args)
 client_dep = declare_dependency(link_with: client_lib, include_directories: include_directories('.'),

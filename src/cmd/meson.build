@@ -3,54 +3,52 @@ version_header = configure_file(input: 'version.h.in', output: 'version.h',
   configuration: {'DECREE_VERSION': meson.project_version()})
 cmd_rooms = [include_directories('.', 'auth', 'cert', 'check', 'children', 'completions', 'demo', 'folder', 'keys', 'lab', 'lease',
   'maintenance', 'members', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'text', 'watch'), features_cmd_rooms]
-# The tests and the mutants link these into a program of their own.
-cmd_sim_sources = files('sim/cmd_sim.c', 'sim/finding.c', 'sim/finding_folder.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c',
-  'sim/soak.c', 'sim/soak_arguments.c', 'sim/soak_plan.c', 'sim/soak_report.c', 'sim/soak_worker.c')
-cmd_sources = cmd_sim_sources + features_cmd + files(
+cmd_sources = [
   'command_feature.c', 'command_hints.c', 'commands.c', 'exit_status.c',
   'auth/auth_part.c', 'auth/auth_print.c', 'auth/cmd_auth.c', 'auth/cmd_role.c', 'auth/cmd_user.c', 'auth/new_password.c',
   'cert/cert_arguments.c', 'cert/cert_holder.c', 'cert/cert_init.c', 'cert/cert_issue.c', 'cert/cert_print.c',
   'cert/cert_rotate.c', 'cert/cert_store.c', 'cert/cmd_cert.c',
-  'children/pid_file.c', 'children/run_folder.c',
   'check/check_tally.c', 'check/cmd_check.c',
+  'children/pid_file.c', 'children/run_folder.c',
   'completions/cmd_completion.c', 'completions/completion_words.c',
   'demo/cmd_demo.c', 'demo/demo_cluster.c', 'demo/demo_load.c',
   'folder/base_file.c', 'folder/base_store.c', 'folder/etcd_file.c', 'folder/etcd_folder.c', 'folder/etcd_snapshot.c',
-  'folder/folder_layout.c', 'folder/snapshot_annex.c', 'folder/recovery_trial.c',
-  'folder/folder_remains.c', 'folder/folder_salvage.c', 'folder/lost_commands.c', 'folder/file_store.c', 'folder/given_snapshot.c', 'folder/snapshot_target.c',
-  'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c',
+  'folder/file_store.c', 'folder/folder_layout.c', 'folder/folder_remains.c', 'folder/folder_salvage.c',
+  'folder/given_snapshot.c', 'folder/lost_commands.c', 'folder/recovery_trial.c', 'folder/snapshot_annex.c',
+  'folder/snapshot_target.c',
+  'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c', 'keys/key_request.c',
   'lab/cmd_lab.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_session.c',
-  'maintenance/cmd_alarm.c', 'maintenance/cmd_endpoint.c', 'maintenance/cmd_hash.c',
-  'maintenance/cmd_move_leader.c', 'maintenance/cmd_snapshot.c', 'maintenance/cmd_status.c',
-  'maintenance/endpoint_health.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
-  'maintenance/cmd_defrag.c', 'maintenance/restore_arguments.c', 'maintenance/snapshot_status.c',
-  'maintenance/etcdutl.c', 'maintenance/snapshot_convert.c',
-  'maintenance/snapshot_series.c',
+  'maintenance/cmd_alarm.c', 'maintenance/cmd_defrag.c', 'maintenance/cmd_endpoint.c', 'maintenance/cmd_hash.c',
+  'maintenance/cmd_move_leader.c', 'maintenance/cmd_snapshot.c', 'maintenance/cmd_status.c', 'maintenance/endpoint_health.c',
+  'maintenance/etcdutl.c', 'maintenance/restore_arguments.c', 'maintenance/snapshot_convert.c',
+  'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c', 'maintenance/snapshot_series.c',
+  'maintenance/snapshot_status.c',
   'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c', 'members/member_hints.c',
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
   'mirror/cmd_make_mirror.c',
-  'options/busy_port.c', 'options/client_connection.c', 'options/client_options.c', 'options/command_line.c', 'options/duration.c',
-  'options/each_endpoint.c', 'options/input.c', 'options/number.c',
-  'options/client_access.c', 'options/client_hints.c', 'options/password_input.c', 'options/range_arguments.c', 'options/user_program.c',
-  'options/command_words.c', 'options/etcdctl_name.c', 'options/go_flags.c', 'options/line_words.c',
-  'keys/key_request.c',
-  'print/go_quote.c', 'print/message_fields.c', 'print/message_json.c', 'print/output.c',
-  'print/output_finish.c', 'print/progress.c', 'print/screen.c', 'print/short_text.c', 'print/table.c',
+  'options/busy_port.c', 'options/client_access.c', 'options/client_connection.c', 'options/client_hints.c',
+  'options/client_options.c', 'options/command_line.c', 'options/command_words.c', 'options/duration.c',
+  'options/each_endpoint.c', 'options/etcdctl_name.c', 'options/go_flags.c', 'options/input.c', 'options/line_words.c',
+  'options/number.c', 'options/password_input.c', 'options/range_arguments.c', 'options/user_program.c',
+  'print/go_quote.c', 'print/message_fields.c', 'print/message_json.c', 'print/output.c', 'print/output_finish.c',
+  'print/progress.c', 'print/screen.c', 'print/short_text.c', 'print/table.c',
   'registers/cmd_register.c',
-  'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/etcd_config_file.c', 'serve/etcd_urls.c',
-  'serve/flag_rows.c', 'serve/serve_flags.c', 'serve/serve_folder.c', 'serve/serve_arguments.c', 'serve/serve_security.c', 'serve/serve_settings.c',
-  'serve/etcd_lines.c', 'serve/log_file.c', 'serve/log_outputs.c', 'serve/srv_members.c',
-  'serve/replica_marks.c', 'serve/replica_start.c', 'serve/serve_members.c', 'serve/shared_flags.c', 'serve/tls_flags.c',
+  'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/etcd_config_file.c', 'serve/etcd_lines.c', 'serve/etcd_urls.c',
+  'serve/flag_rows.c', 'serve/log_file.c', 'serve/log_outputs.c', 'serve/replica_marks.c', 'serve/replica_start.c',
+  'serve/serve_arguments.c', 'serve/serve_flags.c', 'serve/serve_folder.c', 'serve/serve_members.c', 'serve/serve_security.c',
+  'serve/serve_settings.c', 'serve/shared_flags.c', 'serve/srv_members.c', 'serve/tls_flags.c',
+  'sim/cmd_sim.c', 'sim/finding.c', 'sim/finding_folder.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c', 'sim/soak.c',
+  'sim/soak_arguments.c', 'sim/soak_plan.c', 'sim/soak_report.c', 'sim/soak_worker.c',
   'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',
   'watch/cmd_watch.c',
-)
+]
 cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_dep, yaml_dep, thread_dep, argp_dep, features_cmd_needs,
   meson.get_compiler('c').find_library('m', required: false)]
 
 # All but main() and the pages is a library, so that the tests can have it too.
-cmd_lib = static_library('cmd', cmd_sources, version_header, include_directories: cmd_rooms, dependencies: cmd_dependencies,
-  c_args: cold_args)
+cmd_lib = static_library('cmd', run_command(units, ' '.join(cmd_sources), check: true).stdout().split('\n'),
+  features_cmd, version_header, include_directories: cmd_rooms, dependencies: cmd_dependencies, c_args: cmd_args)
 no_pages_lib = static_library('no_pages', no_pages_c, dependencies: server_dep)
 cmd_dep = declare_dependency(link_with: [cmd_lib, no_pages_lib], include_directories: cmd_rooms, dependencies: cmd_dependencies)
 cmd_main = files('main.c')

@@ -1,15 +1,16 @@
 # SPDX-License-Identifier: MIT
 # Each feature adds its sources, its rooms and its needs to these lists. The layer that a list names compiles them with its own.
-features_store = files('features_of_store.c') # src/machines/kv/
+# The paths of sources begin in this folder.
+features_store = ['features_of_store.c'] # src/machines/kv/
 features_store_rooms = []
-features_services = files('features_of_services.c') # src/etcd/
+features_services = ['features_of_services.c'] # src/etcd/
 features_services_rooms = []
-features_server = files('features_of_server.c') # src/server/
+features_server = ['features_of_server.c'] # src/server/
 features_server_rooms = []
 features_server_needs = []
-features_sim = files('features_of_simulator.c') # src/sim/etcd/
+features_sim = ['features_of_simulator.c'] # src/sim/etcd/
 features_sim_rooms = []
-features_cmd = files('features_of_commands.c') # src/cmd/
+features_cmd = ['features_of_commands.c'] # src/cmd/
 features_cmd_rooms = []
 features_cmd_needs = []
 features_api = [] # src/api/
@@ -24,3 +25,7 @@ if with_program
   subdir('insight')
   subdir('origins')
 endif
+
+foreach list : ['features_store', 'features_services', 'features_server', 'features_sim', 'features_cmd']
+  set_variable(list, files(run_command(units, ' '.join(get_variable(list)), check: true).stdout().split('\n')))
+endforeach

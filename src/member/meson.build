@@ -1,19 +1,22 @@
 # SPDX-License-Identifier: MIT
 # The member without I/O, for the host and for the simulator. It knows the ports alone.
 engine_inc = include_directories('.', 'apply', 'change', 'checkpoint', 'compare', 'cores', 'engine', 'peers', 'repair', 'roster', 'transfer')
-engine_lib = static_library('engine', 'messages.c',
-  'apply/applier.c', 'apply/applier_state.c', 'apply/machine_job.c', 'engine/engine_machine.c',
+engine_sources = [
+  'messages.c',
+  'apply/applier.c', 'apply/applier_state.c', 'apply/machine_job.c',
   'change/steward.c', 'change/switcher.c', 'change/versions.c',
   'checkpoint/loader.c', 'checkpoint/saver.c',
   'compare/compare.c', 'compare/scrubber.c',
   'cores/log_core.c', 'cores/lsn_map.c', 'cores/register_backup.c', 'cores/register_core.c',
-  'engine/engine.c', 'engine/engine_checkpoints.c', 'engine/engine_effects.c', 'engine/engine_members.c', 'engine/engine_open.c',
-  'engine/engine_rest.c', 'engine/engine_room.c', 'engine/engine_versions.c',
+  'engine/engine.c', 'engine/engine_checkpoints.c', 'engine/engine_effects.c', 'engine/engine_machine.c',
+  'engine/engine_members.c', 'engine/engine_open.c', 'engine/engine_rest.c', 'engine/engine_room.c', 'engine/engine_versions.c',
   'peers/abilities.c', 'peers/greet.c', 'peers/lineage.c', 'peers/marks.c', 'peers/peers.c', 'peers/preference.c',
   'peers/stall.c',
   'repair/abstention.c', 'repair/holder.c', 'repair/member_repair.c', 'repair/shortage.c',
   'roster/cluster_spec.c', 'roster/roster.c', 'roster/roster_bytes.c', 'roster/roster_change.c', 'roster/standing.c',
   'transfer/follow.c', 'transfer/giver.c', 'transfer/taker.c', 'transfer/transfer.c',
+]
+engine_lib = static_library('engine', run_command(units, ' '.join(engine_sources), check: true).stdout().split('\n'),
   include_directories: [public_inc, engine_inc],
   dependencies: [base_dep, paxos_dep, register_dep, port_dep], kwargs: library_rules)
 engine_dep = declare_dependency(link_with: engine_lib, include_directories: [public_inc, engine_inc],

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # The simulator: whole nodes in a virtual world, and the checkers that judge what they do.
-sim_sources = files(
+sim_sources = [
   'sim_choice.c', 'sim_damage_scenario.c', 'sim_give_way_scenario.c', 'sim_lead_scenario.c', 'sim_member_scenario.c', 'sim_options.c', 'sim_register_scenario.c', 'sim_run.c',
   'sim_scenario.c',
   'check/check_broadcast.c', 'check/check_configurations.c',
@@ -21,9 +21,10 @@ sim_sources = files(
   'user/user_options.c', 'user/user_report.c', 'user/user_run.c', 'user/user_trials.c', 'user/user_upgrade.c',
   'world/disk.c', 'world/disk_file.c', 'world/disk_names.c', 'world/network.c', 'world/packet_control.c',
   'world/sim_wire.c', 'world/world.c',
-)
+]
 sim_inc = include_directories('.', 'check', 'cluster', 'draw', 'faults', 'registers', 'world')
-sim_lib = static_library('sim', sim_sources, include_directories: sim_inc,
+sim_lib = static_library('sim', run_command(units, ' '.join(sim_sources), check: true).stdout().split('\n'),
+  include_directories: sim_inc,
   dependencies: [base_dep, paxos_dep, register_dep, broadcast_dep, port_dep, journal_dep, net_dep, start_dep],
   kwargs: library_rules + {'c_args': library_args + sim_args})
 sim_dep = declare_dependency(link_with: sim_lib, include_directories: sim_inc,

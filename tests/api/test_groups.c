@@ -769,7 +769,7 @@ static int teardown(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(int argc, char **argv)
+int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_groups_are_apart_and_survive_a_restart),
@@ -792,8 +792,6 @@ int main(int argc, char **argv)
         TEST(test_an_order_that_meets_a_failed_sync_is_answered),
     };
 
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     if (uv_mutex_init(&lock) != 0 || uv_cond_init(&news) != 0)
         return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

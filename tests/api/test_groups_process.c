@@ -661,7 +661,7 @@ static int teardown(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(int argc, char **argv)
+int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_wiped_process_founds_no_group_that_a_peer_has_closed),
@@ -680,8 +680,6 @@ int main(int argc, char **argv)
         TEST(test_the_log_has_no_line_for_each_group),
     };
 
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     if (uv_mutex_init(&lock) != 0 || uv_cond_init(&news) != 0)
         return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

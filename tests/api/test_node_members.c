@@ -436,7 +436,7 @@ static void earlier_programs_have_shorter_options(void **state)
         }                                                                                  \
     }
 
-int main(int argc, char **argv)
+int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON(replaces_all_members, HUB, PLAIN),
@@ -466,7 +466,5 @@ int main(int argc, char **argv)
         ON(earlier_programs_have_shorter_options, HUB, PLAIN),
     };
 
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

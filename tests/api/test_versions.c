@@ -574,7 +574,7 @@ static void wrong_options_and_impossible_saves_are_refused(void **state)
     expect_state(0);
 }
 
-int main(int argc, char **argv)
+int main(void)
 {
     static struct kind memory, disk = {.is_on_disk = true}, group = {.is_group = true},
                                disk_group = {.is_on_disk = true, .is_group = true},
@@ -604,7 +604,5 @@ int main(int argc, char **argv)
         WITH(wrong_options_and_impossible_saves_are_refused, memory),
     };
 
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: MIT
-test('client', executable('test_client', 'test_client.c', 'fake_server.c', dependencies: [client_dep, fake_host_dep, cmocka_dep]),
-  suite: ['client', 'threads'], timeout: 60)
+unit_tests += {'folder': 'client', 'suite': 'client', 'marks': 'threads', 'program': 'fake_hosts', 'names': ['client'],
+  'with': files('fake_server.c'), 'needs': [client_dep, fake_host_dep]}

@@ -21,3 +21,6 @@ foreach name, part : {
       'PYTHONDONTWRITEBYTECODE': '1', 'PYTHONPATH': meson.project_source_root() / 'tests'},
     args: ['-m', 'pytest', '-q', '-rA', '-p', 'no:cacheprovider', files(part[0]), '-k', part[1]])
 endforeach
+
+test('link-hardened', import('python').find_installation(), suite: ['link', 'unsanitized'],
+  args: [files('hardened.py'), get_option('optimization') in ['0', 'plain'] ? '--unoptimised' : [], decree_exe, decree_shared])

@@ -6,6 +6,7 @@ import sys
 
 import pytest
 
+from hardened import lacks
 from linking import BUILD, HERE, SOURCE, exported, make_repository, needed, run
 from ports import free_ports
 
@@ -66,6 +67,12 @@ target_link_libraries(member PRIVATE decree::decree)
     assert "certs" in run("build/member", "n2", f"n2=127.0.0.1:{free_ports(1)[0]}", "tls", status=1, cwd=tmp_path)
 
 
+def test_fetch_content_plans_a_hardened_shared_library(tmp_path):
+    run("cmake", "-S", SOURCE, "-B", tmp_path, "-G", "Ninja", "-DBUILD_SHARED_LIBS=ON", "-DCMAKE_BUILD_TYPE=Release")
+    *compiling, linking = run("ninja", "-C", tmp_path, "-t", "commands", "decree").splitlines()[:-1]
+    assert all("-fstack-protector-strong" in command for command in compiling) and "-Wl,-z,relro -Wl,-z,now" in linking
+
+
 def test_pip_installs_the_repository_with_the_library_inside(tmp_path, monkeypatch):
     pytest.importorskip("ensurepip", reason="pip is not installed (python3-venv)")
     monkeypatch.delenv("DECREE_LIBRARY", raising=False)
@@ -79,3 +86,4 @@ def test_pip_installs_the_repository_with_the_library_inside(tmp_path, monkeypat
     library, = tmp_path.glob("venv/lib/*/site-packages/decree/libdecree.so.0")
     assert run("venv/bin/python", "-c", program, cwd=tmp_path) == f"1 {library}\n"
     assert needed(library) >= {"uv", "ssl"} and exported(library) == exported(BUILD / "libdecree.so")
+    assert lacks(library, optimised=False) == []

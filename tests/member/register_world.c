@@ -231,7 +231,7 @@ void world_ask(struct world *world, struct node *node)
         assert_int_equal(error, DECREE_FULL);
 }
 
-void world_step(struct world *world)
+void world_turn(struct world *world)
 {
     struct node *node = &world->nodes[prng_below(&world->prng, world->node_count)];
     uint64_t choice = prng_below(&world->prng, 100);

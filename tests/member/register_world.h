@@ -71,7 +71,7 @@ void world_ask(struct world *world, struct node *node);
 /* Syncs up to so many of the node's records. */
 void world_sync(struct node *node, uint32_t count);
 
-void world_step(struct world *world);
+void world_turn(struct world *world);
 
 /* From here on all works, until *count is as wanted. */
 void world_settle(struct world *world, const uint32_t *count, uint32_t wanted);

@@ -22,7 +22,7 @@ static uint32_t run(uint32_t node_count, uint64_t seed, uint32_t steps, uint32_t
     for (uint32_t i = 0; i < steps; i++) {
         if (i == crash_at)
             world_crash(world, &world->nodes[seed % node_count]);
-        world_step(world);
+        world_turn(world);
     }
     count = world_answered(world);
     for (uint32_t i = 0; i < node_count; i++)
@@ -57,7 +57,7 @@ static void test_many_crashes(void **state)
         for (uint32_t i = 0; i < 3000; i++) {
             if (prng_below(&world->prng, 100) == 0)
                 world_crash(world, &world->nodes[prng_below(&world->prng, 3)]);
-            world_step(world);
+            world_turn(world);
         }
         assert_true(world->crashes > 10);
         assert_true(world_answered(world) > 0);

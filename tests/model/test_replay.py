@@ -52,12 +52,8 @@ def build_mutant(name, folder):
     """Builds a mutant as tests/mutants/run.py does, but with the program `trace`."""
     mutant = next(each for table in ("mutants.txt", "members.txt") for each in parse(ROOT / "tests/mutants" / table)
                   if each.name == name)
-    objects, flags = mutants.compile_mutant(BUILD, ROOT, mutant, mutants.compile_commands(BUILD), folder)
-    wraps = re.findall(r"^WRAP\(\w+, (\w+)", (ROOT / "tests/model/trace.c").read_text(), re.MULTILINE)
-    subprocess.run(["cc", *flags, "-o", f"{folder}/trace", *objects, *(f"-Wl,--wrap={name}" for name in wraps),
-                    "-Wl,--start-group", "tests/model/libmodel_trace.a", "tests/sim/libsimulate_main.a", *mutants.LIBRARIES,
-                    "-Wl,--end-group", *mutants.SYSTEM_LIBRARIES], cwd=BUILD, check=True)
-    return Path(folder, "trace")
+    link = mutants.link_command(BUILD, "tests/model/trace")
+    return Path(mutants.build_mutant(BUILD, ROOT, mutant, mutants.compile_commands(BUILD), link, folder))
 
 
 class Replay(unittest.TestCase):

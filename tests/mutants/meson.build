@@ -5,22 +5,36 @@ mutants_folders = [meson.project_build_root(), meson.project_source_root()]
 # The simulator has to find each mutant of these tables within the seeds that tests/sim runs.
 foreach table, seeds : {'checkpoints': 500, 'divergence': 500, 'drills': 100, 'engine': 500, 'etcd': 1000, 'journal': 500, 'members': 500,
     'migration_seeds': 320, 'mutants': 1000, 'registers': 500, 'roster': 500, 'settings': 500, 'slabs': 200, 'start': 500}
-  test('mutants-' + table, mutants_python, suite: ['mutants', 'thorough'], timeout: 600, depends: [simulate, simulate_main],
+  test('mutants-' + table, mutants_python, suite: ['mutants', 'thorough'], timeout: 600, depends: simulate,
     args: [files('run.py'), mutants_folders, files(table + '.txt'), '1..@0@'.format(seeds)])
 endforeach
 
-# A test program has to find each mutant of these tables.
-foreach table, program : {'applier': test_sim_applier, 'delta': delta_test, 'groups': test_groups_sim, 'leases': lessor_pair,
-    'migration': test_mover,
-    'offers': test_engine_offers, 'reuse': test_journal_reuse, 'slab_files': slab_files_test,
-    'relay': test_relay_rights, 'replicas': test_replica_plan, 'shares': test_shares, 'shortage': test_shortage,
-    'owner': test_owner_plan, 'streams': test_engine_streams, 'synod': test_synod, 'users': auth_stories, 'versions': test_sim_versions}
-  test('mutants-' + table, mutants_python, suite: ['mutants', 'thorough'], timeout: 600, depends: program,
-    args: [files('run_test.py'), mutants_folders, files(table + '.txt'), program.full_path().replace(mutants_folders[0] + '/', '')])
+# A file of tests, in the program of its suite, has to find each mutant of these tables.
+foreach table, finder : {
+  'applier': ['sim', ['test_user_disk.c', '--case', 'a_sound*']],
+  'delta': ['kv', 'delta_test.c'],
+  'groups': ['groups', 'test_groups_sim.c'],
+  'leases': ['etcd', 'test_lessor_pair.c'],
+  'migration': ['server', 'test_mover.c'],
+  'offers': ['member', 'test_engine_offers.c'],
+  'owner': ['member', 'test_owner_plan.c'],
+  'relay': ['etcd', 'test_relay_rights.c'],
+  'replicas': ['member', 'test_replica_plan.c'],
+  'reuse': ['journal', 'test_reuse.c'],
+  'shares': ['etcd', 'test_shares.c'],
+  'shortage': ['member', 'test_shortage.c'],
+  'slab_files': ['kv', 'kv_slab_files_test.c'],
+  'streams': ['member', 'test_engine_streams.c'],
+  'synod': ['paxos', 'test_synod.c'],
+  'users': ['kv', 'auth_test.c'],
+  'versions': ['sim', ['test_user_versions.c', '--case', 'a_sound*']],
+}
+  test('mutants-' + table, mutants_python, suite: ['mutants', 'thorough'], timeout: 600, depends: suite_programs[finder[0]],
+    args: [files('run_test.py'), mutants_folders, files(table + '.txt'), ' '.join(['tests/suite' / finder[0], finder[1]])])
 endforeach
 
 # These few show in `make test` that the simulator finds mistakes.
-test('mutants-sample', mutants_python, suite: 'mutants', timeout: 600, depends: [simulate, simulate_main],
+test('mutants-sample', mutants_python, suite: 'mutants', timeout: 600, depends: simulate,
   args: [files('run.py'), mutants_folders, files('mutants.txt'), '1..1000', 'skip_sync_before_p2b', 'count_vote_twice'])
 test('mutants-affected', mutants_python, suite: 'mutants', timeout: 60, args: ['-B', files('test_affected.py')])
 test('mutants-changes', mutants_python, suite: 'mutants', timeout: 60, args: ['-B', files('../mutation/test_changes.py')])

@@ -2,15 +2,14 @@
 """run.py BUILD ROOT TABLE SEEDS [NAME...] -- break the code on purpose and see whether the simulator notices.
 
 Each mutant of the table is compiled from the broken copy of its files alone and linked before the libraries, so
-that its functions win over theirs; a broken header takes all files of its folder with it. BUILD is the Meson build
-folder, from whose compile_commands.json the flags come. Exit status 0: each mutant was found.
+that its functions win over theirs; a broken header takes all files of its folder with it, and a file its unit. BUILD is the
+Meson build folder, from which the commands come. Exit status 0: each mutant was found.
 """
 import concurrent.futures
 import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -18,22 +17,27 @@ import time
 
 from mutant_table import mutate, parse
 
-LIBRARIES = ["src/sim/etcd/libsim_etcd.a", "src/etcd/libetcd.a", "src/machines/kv/libkv.a", "src/calls/libcalls.a",
-             "src/sim/libsim.a", "src/member/start/libstart.a",
-             "src/member/libengine.a", "src/paxos/libpaxos.a", "src/machines/broadcast/libbroadcast.a",
-             "src/register/libregister.a", "src/journal/libjournal.a", "src/io/net/libnet.a", "src/io/rpc/librpc.a",
-             "src/proto/libproto.a", "src/os/libos.a", "src/base/libbase.a"]
-SYSTEM_LIBRARIES = ["-ljansson", "-luv", "-lnghttp2", "-lprotobuf-c", "-lxxhash", "-lssl", "-lcrypto", "-lpthread"]
-FAST_LINKER = ["-fuse-ld=lld"] if shutil.which("ld.lld") else []
 TIMEOUT_S = 960
 
 
 def compile_commands(build):
+    """For each source, the command that compiles it, and all sources that this command compiles; see scripts/units."""
     commands = {}
     for entry in json.load(open(os.path.join(build, "compile_commands.json"), encoding="utf-8")):
-        source = os.path.realpath(os.path.join(entry["directory"], entry["file"]))
-        commands.setdefault(source, entry["command"])
+        path = os.path.realpath(os.path.join(build, entry["file"]))
+        sources = [path]
+        if os.path.dirname(path) == os.path.realpath(os.path.join(build, "units")):
+            names = re.findall(r'"(.*)"', open(path, encoding="utf-8").read())
+            sources = [os.path.realpath(os.path.join(build, name)) for name in names]
+        for source in sources:
+            commands.setdefault(source, (entry["command"], tuple(sources)))
     return commands
+
+
+def link_command(build, program):
+    """How Ninja links the program."""
+    commands = subprocess.run(["ninja", "-C", build, "-t", "commands", "-s", program], capture_output=True, text=True, check=True)
+    return shlex.split(commands.stdout.strip().split("\n")[-1])
 
 
 def compile_one(build, command, source, target):
@@ -65,30 +69,31 @@ def headers_of(root, texts):
 
 
 def compile_mutant(build, root, mutant, commands, folder):
-    """Returns the objects, and the flags that the linker needs for them."""
+    """Returns the objects."""
     texts = mutate(root, mutant)
-    objects, sanitize = [], set()
-    for file in sources_of(root, texts) + headers_of(root, texts):
+    units = {commands[os.path.realpath(os.path.join(root, file))] for file in sources_of(root, texts)}
+    sources = [os.path.relpath(source, os.path.realpath(root)) for _, unit in units for source in unit]
+    for file in sources + headers_of(root, texts):
         with open(os.path.join(folder, os.path.basename(file)), "w", encoding="utf-8") as out:
             out.write(texts.get(file) or open(os.path.join(root, file), encoding="utf-8").read())
-    for file in sources_of(root, texts):
-        command = commands[os.path.realpath(os.path.join(root, file))]
-        sanitize |= set(re.findall(r"-fsanitize=\S+", command))
-        target = os.path.join(folder, os.path.basename(file) + ".o")
-        result = compile_one(build, command, os.path.join(folder, os.path.basename(file)), target)
+    objects = []
+    for command, unit in sorted(units):
+        path = os.path.join(folder, f"unit-{len(objects)}.c")
+        with open(path, "w", encoding="utf-8") as out:
+            out.writelines(f'#include "{os.path.basename(source)}"\n' for source in unit)
+        result = compile_one(build, command, path, path + ".o")
         if result.returncode != 0:
-            raise RuntimeError(f"{mutant.name}: {file} does not compile:\n{result.stderr}")
-        objects.append(target)
-    return objects, sorted(sanitize)
+            raise RuntimeError(f"{mutant.name} does not compile:\n{result.stderr}")
+        objects.append(path + ".o")
+    return objects
 
 
-def build_mutant(build, root, mutant, commands, folder):
-    objects, flags = compile_mutant(build, root, mutant, commands, folder)
-    program = os.path.join(folder, "simulate")
-    result = subprocess.run(
-        ["cc", *FAST_LINKER, *flags, "-o", program, *objects, "-Wl,--whole-archive", "tests/sim/libsimulate_main.a",
-         "-Wl,--no-whole-archive", "-Wl,--start-group", *LIBRARIES, "-Wl,--end-group", *SYSTEM_LIBRARIES],
-        cwd=build, capture_output=True, text=True)
+def build_mutant(build, root, mutant, commands, link, folder):
+    """Returns the path of a program that is linked as `link` says, but with the broken objects before all others."""
+    at = link.index("-o") + 1
+    program = os.path.join(folder, "mutant")
+    objects = compile_mutant(build, root, mutant, commands, folder)
+    result = subprocess.run([*link[:at], program, *objects, *link[at + 1:]], cwd=build, capture_output=True, text=True)
     if result.returncode != 0:
         raise RuntimeError(f"{mutant.name} does not link:\n{result.stderr}")
     return program
@@ -117,10 +122,10 @@ def judge(program, mutant, seeds):
     raise RuntimeError(f"the simulator ends with status {result.returncode}: {result.stderr}")
 
 
-def run_one(build, root, mutant, commands, seeds):
+def run_one(build, root, mutant, commands, link, seeds):
     begun = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="decree-mutant-") as folder:
-        found = judge(build_mutant(build, root, mutant, commands, folder), mutant, seeds)
+        found = judge(build_mutant(build, root, mutant, commands, link, folder), mutant, seeds)
     return found, time.monotonic() - begun
 
 
@@ -131,10 +136,10 @@ def main():
     if os.path.basename(table) in ("etcd.txt", "drills.txt"):  # their options add to those of the mode
         for mutant in mutants:
             mutant.options = ["--etcd", "--drill", "0", "--seeds", seeds, *mutant.options]
-    commands = compile_commands(build)
+    commands, link = compile_commands(build), link_command(build, "tests/sim/simulate")
     missed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        runs = [(mutant, pool.submit(run_one, build, root, mutant, commands, seeds)) for mutant in mutants]
+        runs = [(mutant, pool.submit(run_one, build, root, mutant, commands, link, seeds)) for mutant in mutants]
         for mutant, run in runs:
             try:
                 found, seconds = run.result()

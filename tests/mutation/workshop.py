@@ -18,7 +18,7 @@ SOURCE = Path(__file__).resolve().parents[2]
 OTHER_SUITES = {"bench", "link", "model", "mutants", "scripts", "slow", "tidy", "ui"}
 
 # If a variable had no value without its assignment, the optimiser could ignore the switch that drops the assignment.
-OPTIONS = ["-Ddebug=false", "-Dtests=enabled", "-Dc_args=-w -ftrivial-auto-var-init=pattern"]
+OPTIONS = ["-Ddebug=false", "-Dtests=enabled", "-Dunits=false", "-Dc_args=-w -ftrivial-auto-var-init=pattern"]
 
 
 class Workshop:

@@ -1,8 +1,2 @@
-stress = executable('test_stress', 'test_stress.c', dependencies: cores_dep)
-test('stress', stress, suite: 'paper', timeout: 60)
-
-foreach name : ['consensus', 'invariants', 'rules']
-  test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [cores_dep, cmocka_dep]),
-    suite: 'paper', timeout: 60)
-endforeach
+unit_tests += {'folder': 'paper', 'suite': 'paper', 'names': ['consensus', 'invariants', 'rules', 'stress'], 'needs': cores_dep}
 test('table', import('python').find_installation(), suite: 'paper', args: [files('test_table.py'), meson.project_source_root()])

@@ -3,10 +3,6 @@ cores_lib = static_library('cores', 'alone.c', 'cores.c', 'cores_members.c', 'co
 cores_dep = declare_dependency(link_with: cores_lib, include_directories: include_directories('.'),
   dependencies: paxos_dep)
 
-foreach name : ['acceptor', 'catchup', 'commander', 'election', 'log', 'message', 'numbers', 'open', 'outbox', 'peer_settings',
-  'reads', 'reconfigure', 'replica', 'requests', 'scout', 'stuck_leader', 'window']
-  test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [cores_dep, cmocka_dep]),
-    suite: 'paxos', timeout: 60)
-endforeach
-test_synod = executable('test_synod', 'test_synod.c', dependencies: [cores_dep, cmocka_dep])
-test('synod', test_synod, suite: 'paxos', timeout: 60)
+unit_tests += {'folder': 'paxos', 'suite': 'paxos',
+  'names': ['acceptor', 'catchup', 'commander', 'election', 'log', 'message', 'numbers', 'open', 'outbox', 'peer_settings',
+    'reads', 'reconfigure', 'replica', 'requests', 'scout', 'stuck_leader', 'synod', 'window'], 'needs': cores_dep}

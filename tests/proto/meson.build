@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: MIT
-test('proto-numbers', executable('test_numbers', 'test_numbers.c', dependencies: [proto_dep, cmocka_dep]),
-  suite: 'proto', timeout: 60)
+unit_tests += {'folder': 'proto', 'suite': 'proto', 'program': 'calls', 'name': 'proto-@0@', 'names': ['numbers'],
+  'needs': proto_dep}

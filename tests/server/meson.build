@@ -1,26 +1,18 @@
 # SPDX-License-Identifier: MIT
-foreach name : ['gateway_body', 'gateway_large', 'jwt_token', 'kv_stores', 'line_server', 'method_table', 'ports']
-  test('server-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [server_dep, cmocka_dep]),
-    suite: 'server', timeout: 60)
-endforeach
+unit_tests += {'folder': 'server', 'suite': 'server', 'name': 'server-@0@',
+  'names': ['gateway_body', 'gateway_large', 'jwt_token', 'kv_stores', 'late', 'lessor', 'line_server', 'method_table', 'ports',
+    'tokens', 'watch_history'], 'with': files('memory_backend.c'), 'needs': [server_dep, kv_help_dep]}
+unit_tests += {'folder': 'server', 'suite': 'server', 'name': 'server-@0@', 'timeout': 180,
+  'names': ['json_pieces', 'memory_budget']}
+unit_tests += {'folder': 'server', 'suite': 'server', 'names': ['log_backend']}
 
-foreach name : ['late', 'lessor', 'tokens']
-  test('server-' + name, executable('test_' + name, 'test_' + name + '.c', 'memory_backend.c',
-    dependencies: [server_dep, cmocka_dep]), suite: 'server', timeout: 60)
-endforeach
-
-# They name their sources, so that `make tsan` does not compile the whole server.
-foreach name, sources : {
-    'audit_log': files('../../src/server/auth/audit_log.c'),
-    'auth_workers': files('../../src/server/auth/auth_workers.c'),
-    'late_syncs': files('../../src/io/slabs/late_syncs.c'),
-    'safe_map': files('../../src/io/slabs/safe_map.c', '../../src/io/slabs/sudden_end.c'),
-    'space_meter': files('../../src/server/space_meter.c'),
-    'start_report': files('../../src/server/start_report.c', '../../src/server/notify.c')}
-  test('server-' + name, executable('test_' + name, 'test_' + name + '.c', sources, include_directories: [server_rooms, etcd_rooms],
-      dependencies: [kv_dep, node_dep, cmocka_dep]),
-    suite: ['server', 'threads'], timeout: 60)
-endforeach
+# These name their sources, so that `make tsan` does not compile the whole server.
+unit_tests += {'folder': 'server', 'suite': 'server', 'marks': 'threads', 'program': 'server_threads', 'name': 'server-@0@',
+  'names': ['audit_log', 'auth_workers', 'late_syncs', 'safe_map', 'space_meter', 'start_report'],
+  'with': files('../../src/server/auth/audit_log.c', '../../src/server/auth/auth_workers.c', '../../src/io/slabs/late_syncs.c',
+    '../../src/io/slabs/safe_map.c', '../../src/io/slabs/sudden_end.c', '../../src/server/space_meter.c',
+    '../../src/server/start_report.c', '../../src/server/notify.c'),
+  'needs': [kv_dep, node_dep, declare_dependency(include_directories: [server_rooms, etcd_rooms])]}
 
 memory_server = executable('memory_server', 'memory_server.c', 'memory_backend.c', dependencies: server_dep,
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'])
@@ -41,12 +33,4 @@ foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_fi
     },
     args: ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cacheprovider',
       files('test_' + name + '.py')])
-endforeach
-test('server-watch_history', executable('test_watch_history', 'test_watch_history.c', 'memory_backend.c',
-  dependencies: [server_dep, kv_help_dep, cmocka_dep]), suite: 'server', timeout: 60)
-test('log_backend', executable('test_log_backend', 'test_log_backend.c', dependencies: [server_dep, kv_help_dep, cmocka_dep]),
-  suite: 'server', timeout: 60)
-foreach name : ['json_pieces', 'memory_budget']
-  test('server-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [server_dep, cmocka_dep]),
-    suite: 'server', timeout: 180)
 endforeach

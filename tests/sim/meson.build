@@ -1,34 +1,24 @@
 # SPDX-License-Identifier: MIT
-simulate_main = static_library('simulate_main', 'simulate.c', cmd_sim_sources, '../../src/io/system/go_values.c',
-  '../../src/cmd/exit_status.c', '../../src/cmd/options/number.c', '../../src/cmd/text/text_file.c',
-  include_directories: [cmd_rooms, host_rooms],
-  dependencies: [sim_etcd_dep, jansson_dep, uv_dep, argp_dep])
-simulate = executable('simulate', link_whole: simulate_main, dependencies: [sim_etcd_dep, jansson_dep, uv_dep, argp_dep])
+simulate_main = static_library('simulate_main', 'simulate.c', dependencies: cmd_dep)
+simulate = executable('simulate', link_whole: simulate_main, dependencies: cmd_dep, link_args: fast_link_args)
 
-foreach name : ['broadcast_checkers', 'check_register', 'checkers', 'disk', 'linearizability', 'run', 'world']
-  test('sim-' + name, executable('test_sim_' + name, 'test_' + name + '.c', dependencies: [sim_dep, cmocka_dep]),
-    suite: 'sim', timeout: 60)
-endforeach
-test('sim-user', executable('test_sim_user', 'test_user.c', 'flawed_machine.c', dependencies: [sim_dep, cmocka_dep, thread_dep]),
-  suite: 'sim', timeout: 180)
-test('sim-user-disk', executable('test_sim_user_disk', 'test_user_disk.c', 'ledger.c', dependencies: [sim_dep, cmocka_dep]),
-  suite: 'sim', timeout: 180)
-# The mutants need only the sound machine.
-test_sim_applier = executable('test_sim_applier', 'test_user_disk.c', 'ledger.c', c_args: '-DCASES="a_sound*"',
-  dependencies: [sim_dep, cmocka_dep])
-test('sim-user-versions', executable('test_sim_user_versions', 'test_user_versions.c', 'purse.c', dependencies: [sim_dep, cmocka_dep]),
-  suite: ['sim', 'thorough'], timeout: 300)
-test_sim_versions = executable('test_sim_versions', 'test_user_versions.c', 'purse.c', c_args: '-DCASES="a_sound*"',
-  dependencies: [sim_dep, cmocka_dep])
-test('sim-etcd-checkers', executable('test_sim_etcd_checkers', 'test_etcd_checkers.c', dependencies: [sim_etcd_dep, cmocka_dep]),
-  suite: 'sim', timeout: 60)
+unit_tests += {'folder': 'sim', 'suite': 'sim', 'name': 'sim-@0@',
+  'names': ['broadcast_checkers', 'check_register', 'checkers', 'disk', 'linearizability', 'run', 'world'], 'needs': sim_dep}
+unit_tests += {'folder': 'sim', 'suite': 'sim', 'name': 'sim-user', 'timeout': 180, 'names': ['user'],
+  'with': files('flawed_machine.c'), 'needs': thread_dep}
+unit_tests += {'folder': 'sim', 'suite': 'sim', 'name': 'sim-user-disk', 'timeout': 180, 'names': ['user_disk'],
+  'with': files('ledger.c')}
+unit_tests += {'folder': 'sim', 'suite': 'sim', 'marks': 'thorough', 'name': 'sim-user-versions', 'timeout': 300,
+  'names': ['user_versions'], 'with': files('purse.c')}
+unit_tests += {'folder': 'sim', 'suite': 'sim', 'name': 'sim-etcd-checkers', 'names': ['etcd_checkers'], 'needs': sim_etcd_dep}
 
 # Of many runs only the first are repeated with the sanitizers.
 unsanitized = ['sim', 'unsanitized']
 # `make test` has the first seeds of each kind, and `make test-all` also these.
 further_seeds = unsanitized + 'thorough'
 
-test('sim-seeds-1..250', simulate, args: ['--seeds', '1..250'], suite: 'sim', timeout: 360, priority: 1)
+test('sim-seeds-1..50', simulate, args: ['--seeds', '1..50'], suite: 'sim', timeout: 180)
+test('sim-seeds-51..250', simulate, args: ['--seeds', '51..250'], suite: ['sim', thorough_unless_sanitized], timeout: 360, priority: 1)
 # This run once failed when the next decision needed peers that lacked the slots of the leader's last DECIDE record.
 test('sim-seed-50063847', simulate, args: ['--seed', '50063847'], suite: unsanitized, timeout: 180)
 # This run once failed when the sender of a checkpoint was cut off, and the other peers had an equal one.
@@ -37,14 +27,30 @@ foreach range : ['251..500', '501..750', '751..1000']
   test('sim-seeds-' + range, simulate, args: ['--seeds', range], suite: further_seeds, timeout: 180)
 endforeach
 
-# Journals that are cut all the time, in partitions and with broken disks: members miss what they need, and load it.
-foreach range, suites : {'1..25': unsanitized, '26..100': further_seeds}
-  test('sim-checkpoints-' + range, simulate, suite: suites, timeout: 180, args: ['--seeds', range, '--checkpoint-bytes', '16k',
-    '--tail-bytes', '0', '--segment-bytes', '16k', '--checkpoint-crash', '30%', '--partition', '300ms'])
+# Runs with chosen options. Each has the seeds of `make test`, the further seeds, and its options.
+frequent_cuts = ['--checkpoint-bytes', '16k', '--tail-bytes', '0', '--segment-bytes', '16k']
+cuts_under_faults = frequent_cuts + ['--checkpoint-crash', '30%', '--partition', '300ms']
+foreach name, run : {
+  # Journals that are cut all the time, in partitions and with broken disks: members miss what they need, and load it.
+  'checkpoints': ['1..10', '11..100', cuts_under_faults],
+  # Segments whose files are reused, and direct writes of sectors.
+  'reuse': ['1..4', '5..12', [frequent_cuts, '--spare-bytes', '128k', '--direct-writes', '50%', '--value-bytes', '2500']],
+  # Machines with local checkpoints pass their states as streams. Some starts lack that ability, as in a rolling upgrade.
+  'streams': ['1..8', '9..30', [cuts_under_faults, '--exchange', '90%']],
+  # Frequent repairs. In some runs the checkpoint is older than the first slot, because the registers have filled the journal.
+  'repairs': ['1..10', '11..40', ['--nodes', '3', '--founders', '0', '--damage', '100ms', '--change', '0', '--wipe', '0',
+    '--register-clients', '8', '--value-bytes', '3000', '--operations', '200', '--checkpoint-bytes', '16k']],
+  'divergence': ['1..10', '11..40', ['--diverge', '300ms', '--checkpoint-bytes', '16k']],
+  'wire-1': ['1..4', '5..60', ['--wire', '1']],
+  'wire-2': ['1..4', '5..60', ['--wire', '2']],
+  # Slab files rot at most starts, beside all other faults of the seeds.
+  'etcd-slab-rot': ['1..8', '9..20', ['--etcd', '--slab-rot', '70%', '--slab-bytes', '100k', '--checkpoint-bytes', '4k',
+    '--crash', '300ms']],
+}
+  foreach range, suites : {run[0]: unsanitized, run[1]: further_seeds}
+    test('sim-' + name + '-' + range, simulate, args: ['--seeds', range, run[2]], suite: suites, timeout: 180)
+  endforeach
 endforeach
-# The same with segments whose files are reused, and with direct writes of sectors.
-test('sim-reuse-1..12', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..12', '--checkpoint-bytes', '16k',
-  '--tail-bytes', '0', '--segment-bytes', '16k', '--spare-bytes', '128k', '--direct-writes', '50%', '--value-bytes', '2500'])
 
 foreach name : ['quorum_loss', 'constrained_election', 'chained', 'chained_five', 'howard_abraham', 'etcd_8129', 'cloudflare',
     'large_packets', 'slow_links',
@@ -53,43 +59,32 @@ foreach name : ['quorum_loss', 'constrained_election', 'chained', 'chained_five'
     'last_member', 'repair_waits', 'stale_roster',
     'follower_removed', 'late_founder', 'unheard_member', 'slow_heartbeats', 'two_sites', 'flapping_site', 'last_resort',
     'leader_sends_small', 'leader_gets_small', 'first_sends_small', 'no_better_leader', 'crawling_links']
-  test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seeds', '1..3'], suite: unsanitized, timeout: 120)
+  test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seed', '1'], suite: unsanitized, timeout: 120)
+  test('sim-scenario-' + name + '-2..3', simulate, args: ['--scenario', name, '--seeds', '2..3'], suite: further_seeds, timeout: 120)
 endforeach
 
 foreach name : ['old_folder', 'late_witness', 'no_witness']
-  test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seeds', '1..24'], suite: unsanitized, timeout: 300)
+  test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seeds', '1..6'], suite: unsanitized, timeout: 120)
+  test('sim-scenario-' + name + '-7..24', simulate, args: ['--scenario', name, '--seeds', '7..24'], suite: further_seeds, timeout: 300)
 endforeach
 
 # A deletion is chosen inside a rival's run, which its proposer completes. The lower versions must be gone before the answer.
 test('sim-deletion-in-a-run', simulate, args: ['--registers', '--seed', '8205057'], suite: unsanitized, timeout: 120)
 
-foreach wire : ['1', '2']
-  test('sim-wire-' + wire + '-1..8', simulate, args: ['--wire', wire, '--seeds', '1..8'], suite: unsanitized, timeout: 180)
-  test('sim-wire-' + wire + '-9..60', simulate, args: ['--wire', wire, '--seeds', '9..60'], suite: further_seeds, timeout: 180)
-endforeach
-
-# Frequent repairs. In some runs the checkpoint is older than the first slot, because the registers have filled the journal.
-test('sim-repairs-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..40', '--nodes', '3', '--founders', '0',
-  '--damage', '100ms', '--change', '0', '--wipe', '0', '--register-clients', '8', '--value-bytes', '3000', '--operations', '200',
-  '--checkpoint-bytes', '16k'])
-test('sim-divergence-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..40', '--diverge', '300ms',
-  '--checkpoint-bytes', '16k'])
 # All subsets of damaged pairs: three records at three nodes, two at four and at five.
 foreach nodes, seeds : {'3': '0..511', '4': '0..255', '5': '0..1023'}
   test('sim-damaged-records-' + nodes, simulate, args: ['--scenario', 'damaged_records', '--nodes', nodes, '--seeds', seeds],
     suite: further_seeds, timeout: 120)
 endforeach
 test('sim-svg', import('python').find_installation(), suite: unsanitized, timeout: 180, args: [files('test_svg.py'), simulate])
-simulate_broken = executable('simulate_broken', 'broken_runs.c', link_whole: simulate_main, dependencies: [sim_etcd_dep, jansson_dep, uv_dep, argp_dep],
+simulate_broken = executable('simulate_broken', 'broken_runs.c', link_whole: simulate_main, dependencies: cmd_dep,
   link_args: '-Wl,--wrap=sim_run')
 test('sim-soak', import('python').find_installation(), suite: unsanitized + 'thorough', timeout: 300, args: [files('test_soak.py'), simulate_broken],
   env: {'PYTHONPATH': meson.project_source_root() / 'tests/e2e'})
 
 test('sim-etcd-seeds-1..30', simulate, args: ['--etcd', '--seeds', '1..30'], suite: 'sim', timeout: 180)
-foreach range : ['31..90', '91..150']
-  test('sim-etcd-seeds-' + range, simulate, args: ['--etcd', '--seeds', range], suite: unsanitized, timeout: 180)
-endforeach
-foreach range : ['151..325', '326..500']
+test('sim-etcd-seeds-31..60', simulate, args: ['--etcd', '--seeds', '31..60'], suite: unsanitized, timeout: 180)
+foreach range : ['61..150', '151..325', '326..500']
   test('sim-etcd-seeds-' + range, simulate, args: ['--etcd', '--seeds', range], suite: further_seeds, timeout: 180)
 endforeach
 
@@ -160,7 +155,9 @@ test('sim-etcd-seed-1544', simulate, suite: 'sim', timeout: 180, args: ['--etcd'
 # Accepted damage brought back a lease, and the journal had a put that had failed for lack of it.
 test('sim-etcd-seed-40033', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '40033', '--drill', '8', even_pace])
 
-test('register-seeds-1..170', simulate, args: ['--registers', '--seeds', '1..170'], suite: 'sim', timeout: 180, priority: 1)
+test('register-seeds-1..40', simulate, args: ['--registers', '--seeds', '1..40'], suite: 'sim', timeout: 180)
+test('register-seeds-41..170', simulate, args: ['--registers', '--seeds', '41..170'], suite: ['sim', thorough_unless_sanitized],
+  timeout: 180, priority: 1)
 foreach range : ['171..340', '341..500']
   test('register-seeds-' + range, simulate, args: ['--registers', '--seeds', range], suite: further_seeds, timeout: 180)
 endforeach
@@ -178,10 +175,3 @@ test('register-scenario-killed_in_turn', simulate, args: ['--registers', '--scen
 foreach wire : ['1', '2']
   test('register-seeds-wire-' + wire, simulate, args: ['--registers', '--wire', wire, '--seeds', '501..520'], suite: further_seeds, timeout: 180)
 endforeach
-
-# Machines with local checkpoints pass their states as streams. Some starts lack that ability, as in a rolling upgrade.
-test('sim-streams-1..30', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..30', '--exchange', '90%',
-  '--checkpoint-bytes', '16k', '--tail-bytes', '0', '--segment-bytes', '16k', '--checkpoint-crash', '30%', '--partition', '300ms'])
-# Slab files rot at most starts, beside all other faults of the seeds.
-test('sim-etcd-slab-rot-1..20', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..20', '--slab-rot', '70%',
-  '--slab-bytes', '100k', '--checkpoint-bytes', '4k', '--crash', '300ms'])

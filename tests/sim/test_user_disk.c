@@ -15,6 +15,7 @@
 #include "applier.h"
 #include "ledger.h"
 
+/* This also serves test_user_versions.c, which is in the same program. */
 int fsync(int descriptor)
 {
     return decree_sim_fsync(descriptor);
@@ -222,8 +223,5 @@ int main(void)
         cmocka_unit_test(wrong_options_are_explained),
     };
 
-#ifdef CASES
-    cmocka_set_test_filter(CASES);
-#endif
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

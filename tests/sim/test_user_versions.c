@@ -23,11 +23,6 @@ struct plan {
 
 static struct decree_sim_result result;
 
-int fsync(int descriptor)
-{
-    return decree_sim_fsync(descriptor);
-}
-
 static void *make(void *context, struct decree_sim *sim, uint32_t node, const char *folder)
 {
     const struct plan *plan = context;
@@ -171,8 +166,5 @@ int main(void)
         cmocka_unit_test(programs_without_a_common_beginning_are_refused),
     };
 
-#ifdef CASES
-    cmocka_set_test_filter(CASES);
-#endif
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -76,6 +76,11 @@ class TidyTest(unittest.TestCase):
     def test_names(self):
         self.assert_finds("names", {"kv/bytes.h": ""}, "same name")
 
+    def test_private(self):
+        for text in ("static int a;", "static void\na(void)\n{", "struct a {", "#define a 1", "enum {\n    b,\n    a = 2\n};"):
+            self.assert_finds("private", {"src/kv/x.c": text, "src/kv/y.c": text}, "x.c also has the private name a")
+            self.assertEqual(self.offences("private", {"src/kv/x.c": text, "src/kv/keys/y.c": text}), [])
+
     def test_banned(self):
         self.assert_finds("banned", {"kv/kv.c": "void f(void)\n{\n    strcpy(a, b);\n}\n"}, "kv/kv.c:3: strcpy()")
         self.assert_finds("banned", {"tests/kv/t.c": "nanosleep(&a, 0);\n"}, "nanosleep() is banned")

@@ -332,6 +332,27 @@ def check_names(root):
         seen[name] = path
 
 
+PRIVATE_NAME = re.compile(r"^static [^=(;{]*?(\w+)\s*[(\[=;]|^(?:\w+ )*?(?:struct|enum|union) (\w+ \{)|^#define (\w+)", re.M)
+# Each of these is compiled alone, or in the place of a file like it.
+IN_NO_UNIT = re.compile(r"checksum|/os_(linux|posix)|/http1_parser_|/channel_plain|/peer_certificates|/features_of_")
+
+
+def check_private(root):
+    """The sources of a room are compiled together, so a private name may exist once in it. The compiler would notice two
+    only if they are in the same unit, and would make one variable of two."""
+    seen = {}
+    for path in sources(root, ".c"):
+        if path.startswith("src/") and not IN_NO_UNIT.search(path):
+            text = without_comments(read(root, path))
+            names = {"".join(match) for match in PRIVATE_NAME.findall(text)} - set(re.findall(r"^#undef (\w+)", text, re.M))
+            for constants in re.findall(r"^enum (?:\w+ )?\{(.*?)\}", text, re.M | re.S):
+                names.update(re.findall(r"(?:^|,)\s*(\w+)", constants))
+            for name in sorted(names):
+                first = seen.setdefault((os.path.dirname(path), name), path)
+                if first != path:
+                    yield f"{path}: {first} also has the private name {name.rstrip(' {')}"
+
+
 def check_banned(root):
     for path in sources(root, ".c", ".h"):
         text = without_comments(read(root, path))

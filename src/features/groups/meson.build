@@ -3,18 +3,23 @@
 
 # What the groups of a process share, without threads and sockets.
 sharing_needs = [engine_dep, journal_dep, net_dep]
-sharing_pure = files('sharing/bundle.c', 'sharing/disk_notes.c', 'sharing/founding.c', 'sharing/group_lead.c', 'sharing/group_sleep.c',
-  'sharing/lead_spread.c', 'sharing/shared_links.c', 'sharing/shared_log.c')
-sharing_lib = static_library('sharing', sharing_pure, 'sharing/group.c', 'sharing/group_clerk.c', 'sharing/group_folders.c',
-  'sharing/group_journal.c', 'sharing/log_fold.c', 'sharing/parked_fs.c', 'sharing/shared_replay.c', 'sharing/sharing.c', 'sharing/waking_line.c',
-  dependencies: sharing_needs, kwargs: library_rules)
+sharing_pure = ['sharing/bundle.c', 'sharing/disk_notes.c', 'sharing/founding.c', 'sharing/group_lead.c', 'sharing/group_sleep.c',
+  'sharing/lead_spread.c', 'sharing/shared_links.c', 'sharing/shared_log.c']
+sharing_pure = run_command(units, ' '.join(sharing_pure), check: true).stdout().split('\n')
+sharing_sources = [
+  'sharing/group.c', 'sharing/group_clerk.c', 'sharing/group_folders.c', 'sharing/group_journal.c', 'sharing/log_fold.c',
+  'sharing/parked_fs.c', 'sharing/shared_replay.c', 'sharing/sharing.c', 'sharing/waking_line.c',
+]
+sharing_lib = static_library('sharing', run_command(units, ' '.join(sharing_sources), check: true).stdout().split('\n'),
+  sharing_pure, dependencies: sharing_needs, kwargs: library_rules)
 # Only tests/tidy uses it.
-sharing_pure_lib = static_library('sharing_pure', objects: [sharing_lib.extract_objects(sharing_pure), journal_lib.extract_objects('record.c')])
+sharing_pure_lib = static_library('sharing_pure', objects: [sharing_lib.extract_objects(sharing_pure), journal_lib.extract_objects(journal_records)])
 sharing_dep = declare_dependency(link_with: sharing_lib, include_directories: 'sharing', dependencies: sharing_needs)
 
 # The groups of a process on threads and sockets.
 groups_needs = [sharing_dep, host_dep]
-groups_lib = static_library('groups', 'threads/crew.c', 'threads/groups_host.c', 'threads/hosted_group.c',
+groups_sources = ['threads/crew.c', 'threads/groups_host.c', 'threads/hosted_group.c']
+groups_lib = static_library('groups', run_command(units, ' '.join(groups_sources), check: true).stdout().split('\n'),
   dependencies: groups_needs, kwargs: cold_rules)
 groups_dep = declare_dependency(link_with: groups_lib, include_directories: 'threads', dependencies: groups_needs)
 

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: MIT
 # What everything on a libuv loop shares.
-loop_lib = static_library('loop', 'address_list.c', 'dial.c', 'fork_guard.c', 'listen_address.c', 'listen_path.c', 'loop_part.c', 'socket_progress.c',
-  'name_lookup.c', 'side_work.c', 'spin_policy.c', 'spinner.c', 'task_loop.c', 'waker.c',
+loop_sources = [
+  'address_list.c', 'dial.c', 'fork_guard.c', 'listen_address.c', 'listen_path.c', 'loop_part.c', 'name_lookup.c',
+  'side_work.c', 'socket_progress.c', 'spin_policy.c', 'spinner.c', 'task_loop.c', 'waker.c',
+]
+loop_lib = static_library('loop', run_command(units, ' '.join(loop_sources), check: true).stdout().split('\n'),
   dependencies: [base_dep, os_dep, uv_dep], kwargs: library_rules)
 loop_dep = declare_dependency(link_with: loop_lib, include_directories: include_directories('.'), dependencies: [os_dep, uv_dep])

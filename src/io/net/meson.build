@@ -1,30 +1,31 @@
 # SPDX-License-Identifier: MIT
 # The codec, and the transports over it.
 net_rooms = include_directories('.', 'call', 'memory', 'tcp', 'user')
-net_sources = files(
+net_sources = [
   'chunk.c', 'codec.c', 'decode.c', 'drop_log.c', 'encode.c', 'encoded_queue.c', 'fields.c', 'link_pace.c', 'link_silence.c', 'peer_link.c',
   'peer_link_tls.c', 'peer_links.c', 'peer_network.c', 'roster_fetch.c', 'send_queue.c', 'value_block.c',
   'memory/memory_hub.c',
   'user/user_frame.c', 'user/user_transport.c',
-)
+]
 if with_calls
-  net_sources += files('peer_proto.c', 'call/call_answers.c', 'call/call_server.c', 'call/call_transport.c')
+  net_sources += ['peer_proto.c', 'call/call_answers.c', 'call/call_server.c', 'call/call_transport.c']
 endif
 
 # Each transport has an open function and sources. peer_network.c gets the function, or NULL.
 network_opens = configuration_data()
 foreach name, network : {
-  'tcp': ['tcp_open', files('tcp/tcp.c', 'tcp/tcp_inbound.c', 'tcp/tcp_listener.c', 'tcp/tcp_question.c',
-                           'tcp/tcp_votes.c', 'tcp/tcp_wire.c')],
-  'http': ['http_transport_open', files('call/http_transport.c')],
-  'grpc': ['grpc_transport_open', files('call/grpc_transport.c')],
+  'tcp': ['tcp_open', ['tcp/tcp.c', 'tcp/tcp_inbound.c', 'tcp/tcp_listener.c', 'tcp/tcp_question.c',
+                           'tcp/tcp_votes.c', 'tcp/tcp_wire.c']],
+  'http': ['http_transport_open', ['call/http_transport.c']],
+  'grpc': ['grpc_transport_open', ['call/grpc_transport.c']],
 }
   network_opens.set('NETWORK_OPEN_' + name.to_upper(), name in transports ? network[0] : 'NULL')
   net_sources += name in transports ? network[1] : []
 endforeach
 configure_file(output: 'network_opens.h', configuration: network_opens)
 
-net_lib = static_library('net', net_sources, include_directories: net_rooms,
+net_lib = static_library('net', run_command(units, ' '.join(net_sources), check: true).stdout().split('\n'),
+  include_directories: net_rooms,
   dependencies: [base_dep, port_dep, proto_dep, rpc_dep, loop_dep, thread_dep], kwargs: library_rules)
 net_dep = declare_dependency(link_with: net_lib, include_directories: net_rooms,
   dependencies: [base_dep, port_dep, paxos_dep, proto_dep, rpc_dep, loop_dep, thread_dep])

@@ -5,8 +5,8 @@ rpc_rooms = include_directories('.', 'grpc', 'http', 'http1', 'http2', 'json')
 # Every build has the client of HTTP/1.1, with which a new member asks its peers for the roster.
 rpc_parsers = {'llhttp': 'http1/http1_parser_llhttp.c', 'http-parser': 'http1/http1_parser_legacy.c',
   'none': 'http1/http1_parser_roster.c'}
-rpc_sources = files('client_socket.c', 'endpoints.c', 'http1/http1_call.c', 'http1/http1_client.c', 'http1/http1_reader.c', rpc_parsers[http_parser])
-rpc_call_sources = files(
+rpc_sources = ['client_socket.c', 'endpoints.c', 'http1/http1_call.c', 'http1/http1_client.c', 'http1/http1_reader.c', rpc_parsers[http_parser]]
+rpc_call_sources = [
   'http_port.c', 'request_budget.c',
   'grpc/grpc_client.c', 'grpc/grpc_port.c', 'grpc/reply.c',
   'http/http_call.c',
@@ -17,12 +17,13 @@ rpc_call_sources = files(
   'http2/http2_web_answer.c', 'http2/http2_web_call.c', 'http2/http2_web_client.c',
   'http2/http2_web_head.c', 'http2/http2_reader.c', 'http2/http2_receive.c', 'http2/http2_send.c', 'http2/http2_writer.c',
   'json/json_number.c', 'json/json_parse.c', 'json/protobuf_json_read.c', 'json/protobuf_json_write.c',
-)
+]
 rpc_needs = [base_dep, loop_dep, tls_dep]
 if with_calls
   rpc_sources += rpc_call_sources
   rpc_needs += [calls_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep]
 endif
 
-rpc_lib = static_library('rpc', rpc_sources, include_directories: rpc_rooms, dependencies: rpc_needs, kwargs: library_rules)
+rpc_lib = static_library('rpc', run_command(units, ' '.join(rpc_sources), check: true).stdout().split('\n'),
+  include_directories: rpc_rooms, dependencies: rpc_needs, kwargs: library_rules)
 rpc_dep = declare_dependency(link_with: rpc_lib, include_directories: rpc_rooms, dependencies: rpc_needs)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
-test_groups_sim = executable('test_groups_sim', 'test_groups_sim.c', 'sim_process.c', dependencies: [sharing_dep, sim_dep])
-test('groups_sim', test_groups_sim, suite: 'groups', timeout: 120, priority: 1)
-foreach name : ['lead_spread', 'log_fold', 'shared_entries', 'shared_links']
-  test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [sharing_dep, cmocka_dep]), suite: 'groups')
-endforeach
+unit_tests += {'folder': 'features/groups', 'suite': 'groups', 'args': ['1', '10'], 'names': ['groups_sim'],
+  'with': files('sim_process.c'), 'needs': [sharing_dep, sim_dep]}
+unit_tests += {'folder': 'features/groups', 'suite': 'groups', 'marks': thorough_unless_sanitized, 'name': '@0@-11..40',
+  'args': ['11', '40'], 'timeout': 120, 'priority': 1, 'names': ['groups_sim']}
+unit_tests += {'folder': 'features/groups', 'suite': 'groups',
+  'names': ['lead_spread', 'log_fold', 'shared_entries', 'shared_links']}

@@ -3,13 +3,10 @@
  * and back. Each topic has a file test_mover_TOPIC.c. */
 #include "mover_tests.h"
 
-/* An argument is a pattern for the names of the tests to run. */
-int main(int argc, char **argv)
+int main(void)
 {
     int failed = 0;
 
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     failed += run_fence_tests();
     failed += run_clients_tests();
     failed += run_leases_tests();

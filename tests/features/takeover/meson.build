@@ -1,3 +1,2 @@
 # SPDX-License-Identifier: MIT
-test('takeover_plan', executable('test_takeover_plan', 'test_takeover_plan.c', dependencies: [takeover_plan_dep, cmocka_dep]),
-  suite: 'member', timeout: 60)
+unit_tests += {'folder': 'features/takeover', 'suite': 'member', 'names': ['takeover_plan'], 'needs': takeover_plan_dep}

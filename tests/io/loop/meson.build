@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: MIT
-# For tests of programs that connect: names and addresses that behave as the test wants.
+# Names and addresses that behave as the test wants. This replaces getaddrinfo(), so its users share the program fake_hosts.
 fake_host_dep = declare_dependency(include_directories: include_directories('.'), dependencies: loop_dep,
   sources: files('fake_resolver.c', 'silent_address.c'))
 
-foreach name : ['dial', 'loop_part', 'spinner']
-  test('loop-' + name, executable('test_loop_' + name, 'test_' + name + '.c',
-    dependencies: [base_dep, loop_dep, name == 'dial' ? fake_host_dep : [], cmocka_dep]), suite: 'loop', timeout: 60)
-endforeach
+unit_tests += {'folder': 'io/loop', 'suite': 'loop', 'name': 'loop-@0@', 'names': ['loop_part', 'spinner'],
+  'needs': [base_dep, loop_dep]}
+unit_tests += {'folder': 'io/loop', 'suite': 'loop', 'program': 'fake_hosts', 'name': 'loop-@0@', 'names': ['dial'],
+  'needs': [base_dep, fake_host_dep]}

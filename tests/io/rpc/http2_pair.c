@@ -260,7 +260,7 @@ static void theirs_open(void)
 
 /* ---- both ---- */
 
-const struct pair *pair_open(void)
+const struct pair *pair_begin(void)
 {
     memset(&pair, 0, sizeof(pair));
     side_init(&pair.ours);

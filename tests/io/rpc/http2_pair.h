@@ -42,7 +42,7 @@ struct pair {
 };
 
 /* Opens both servers, and sends them the client's preface. Only one pair exists at a time. */
-const struct pair *pair_open(void);
+const struct pair *pair_begin(void);
 
 /* Sends a frame to both servers, and updates the outcomes. decree's server reads the bytes before
  * `cut` and the others separately. */

@@ -470,7 +470,7 @@ static bool converse(struct talk *talk, bool is_traced, struct totals *totals)
 
 static bool run_seed(uint64_t seed, bool is_traced, struct totals *totals)
 {
-    struct talk talk = {.pair = pair_open(), .next_id = 1};
+    struct talk talk = {.pair = pair_begin(), .next_id = 1};
     bool is_right;
 
     prng_init(&talk.prng, seed);

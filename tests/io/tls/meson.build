@@ -5,15 +5,9 @@ tls_fixture_dep = declare_dependency(include_directories: include_directories('.
 
 channel_bed_dep = declare_dependency(dependencies: [tls_fixture_dep, cmocka_dep],
   link_with: static_library('channel_bed', 'channel_bed.c', dependencies: [tls_fixture_dep, cmocka_dep]))
-foreach name : ['channel', 'channel_handshake']
-  test('tls-' + name, executable('test_tls_' + name, 'test_' + name + '.c', dependencies: channel_bed_dep),
-    suite: ['tls', 'threads'], timeout: 60)
-endforeach
 
-foreach name : ['files', 'reload', 'session']
-  test('tls-' + name, executable('test_tls_' + name, 'test_' + name + '.c', 'tls_trial.c',
-    dependencies: [tls_fixture_dep, cmocka_dep]), suite: name == 'reload' ? ['tls', 'threads'] : 'tls', timeout: 60)
-endforeach
-
-test('tls-exit', executable('test_tls_exit', 'test_exit.c', dependencies: tls_fixture_dep), suite: 'tls', timeout: 60)
+unit_tests += {'folder': 'io/tls', 'suite': 'tls', 'marks': 'threads', 'name': 'tls-@0@',
+  'names': ['channel', 'channel_handshake', 'reload'], 'with': files('tls_trial.c'), 'needs': channel_bed_dep}
+unit_tests += {'folder': 'io/tls', 'suite': 'tls', 'name': 'tls-@0@', 'names': ['exit', 'files', 'session']}
+# This program loads the library by itself, so it must not be linked with OpenSSL.
 test('tls-unload', executable('test_tls_unload', 'test_unload.c'), args: decree_shared, suite: ['tls', 'unsanitized'], timeout: 60)

@@ -511,7 +511,7 @@ static void run_history(uint64_t seed, uint64_t keys, unsigned steps)
     assert_non_null(history.kv);
     assert_non_null(history.victim);
     assert_non_null(history.twin);
-    model_init(&history.model);
+    kv_model_init(&history.model);
     for (unsigned i = 0; i < steps; i++) {
         step(&history);
         check_digests(&history, i % 4 * SCRUB_RECORD_WORK);
@@ -530,7 +530,7 @@ static void run_history(uint64_t seed, uint64_t keys, unsigned steps)
     end_reader(&history);
     check_last_digests(&history);
     check_tidied(&history);
-    model_release(&history.model);
+    kv_model_release(&history.model);
     kv_free(history.victim);
     kv_free(history.twin);
     kv_free(history.kv);

@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-void model_init(struct model *model)
+void kv_model_init(struct model *model)
 {
     *model = (struct model){.revision = 1, .compacted = -1};
 }
 
-void model_release(struct model *model)
+void kv_model_release(struct model *model)
 {
     free(model->changes);
 }

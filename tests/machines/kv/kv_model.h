@@ -32,8 +32,8 @@ struct model {
     struct model_lease leases[MODEL_LEASES_MAX];
 };
 
-void model_init(struct model *model);
-void model_release(struct model *model);
+void kv_model_init(struct model *model);
+void kv_model_release(struct model *model);
 
 /* What the key was at a revision, or NULL. */
 const struct model_change *model_get(const struct model *model, struct kv_bytes key,
