@@ -6,6 +6,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from pathlib import Path
 
 SCRIPT = os.path.abspath(sys.argv.pop(1))
 
@@ -28,6 +29,8 @@ class ResultsTest(unittest.TestCase):
                     file.write(text)
             done = subprocess.run([SCRIPT, *options, "build"], cwd=folder, capture_output=True, text=True)
             self.assertEqual((done.returncode, done.stderr), (0, ""))
+            listed = Path(folder, "build", "left-out.txt")
+            self.left_out = listed.read_text(encoding="utf-8").splitlines() if listed.exists() else None
             return done.stdout.splitlines()
 
     def test_a_process_that_passes_alone_is_flaky(self):
@@ -48,8 +51,8 @@ class ResultsTest(unittest.TestCase):
     def test_tests_that_did_not_run_are_named_with_their_command(self):
         known = {"kill": ["e2e"], "memory": ["e2e", "thorough"], "kv": ["go", "thorough"], "chart": ["slow"]}
         lines = self.run_script("--left-out", known=known, testlog=log(("e2e", "kill", "OK", 1, ""), ("go", "kv", "OK", 2, "")))
-        self.assertEqual([line.split("`")[1] for line in lines[0::2]], ["make test-all", "make slow"])
-        self.assertEqual(lines[1::2], ["  memory", "  chart"])
+        self.assertRegex("\n".join(lines), r"^2 longer tests .* build/left-out.txt.$")
+        self.assertEqual(self.left_out, ["make test-all: memory", "make slow: chart"])
 
     def test_skipped_tests_have_a_reason(self):
         printed = "PASSED a.py::b\nSKIPPED [2] ../a.py:7: fish is not installed (fish)\n"
