@@ -36,6 +36,8 @@ libdir = $$($(CC) -print-multiarch 2>/dev/null | sed -n 's,^.,--libdir=lib/&,p')
 override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
 # Meson would take a relative DESTDIR from the build folder.
 staging = DESTDIR="$(if $(DESTDIR),$(shell realpath -ms "$(DESTDIR)"))"
+# The build without units, for the tools that need an object or a command for each file.
+APART = $(BUILD)-apart
 # What runs the tests of a build folder.
 RUN_TESTS = scripts/run-tests
 
@@ -98,13 +100,11 @@ slow:
 # The model within its larger bounds, and many runs of the simulator against it: docs/internals/model.md.
 model:
 	scripts/install-deps build test thorough
-	$(MAKE) $(BUILD)/build.ninja
-	ninja -C $(BUILD) build.ninja
-	meson configure $(BUILD) -Dtests=enabled
-	ninja -C $(BUILD) tests/model/trace tests/sim/simulate
+	$(MAKE) $(APART)/build.ninja
+	ninja -C $(APART) tests/model/trace tests/sim/simulate
 	python3 tests/model/search.py --large
-	python3 tests/model/replay.py $(BUILD) --seeds 1..300 --wipe 0 --damage 0 --old-copy 0
-	python3 tests/model/test_replay.py $(BUILD) . --all
+	python3 tests/model/replay.py $(APART) --seeds 1..300 --wipe 0 --damage 0 --old-copy 0
+	python3 tests/model/test_replay.py $(APART) . --all
 
 # Random small bugs measure the tests: docs/internals/tests.md. MUTATION_OPTIONS=--help lists the options.
 mutation:
@@ -117,10 +117,8 @@ cross: CROSS_GROUP = cross
 cross-quick: CROSS ?= --seeds 2 headers-quick powerpc
 cross cross-quick:
 	scripts/install-deps build cross-quick $(CROSS_GROUP)
-	$(MAKE) $(BUILD)/build.ninja
-	ninja -C $(BUILD) build.ninja
-	meson configure $(BUILD) -Dtests=enabled
-	tests/cross/run.py --build $(BUILD) $(CROSS)
+	$(MAKE) $(APART)/build.ninja
+	tests/cross/run.py --build $(APART) --cache $(BUILD)-cross $(CROSS)
 
 asan:
 	scripts/install-deps build test
@@ -160,10 +158,8 @@ soak:
 sim-coverage: SEEDS ?= 1..300
 sim-coverage:
 	scripts/install-deps build test
-	$(MAKE) $(BUILD)/build.ninja
-	ninja -C $(BUILD) build.ninja
-	meson configure $(BUILD) -Dtests=enabled
-	scripts/sim-coverage $(BUILD) --seeds $(SEEDS)
+	$(MAKE) $(APART)/build.ninja
+	scripts/sim-coverage $(APART) --seeds $(SEEDS)
 
 install:
 	$(call check_rights,install)
@@ -215,12 +211,15 @@ format:
 	scripts/format
 
 clean:
-	rm -rf $(BUILD) $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb $(BUILD)-cross $(BUILD)-mutation $(BUILD)-guest
+	rm -rf $(BUILD) $(APART) $(BUILD)-lint $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb $(BUILD)-cross $(BUILD)-mutation $(BUILD)-guest
 	rm -rf build-ci build-ci-*
 	rm -f decree_*.deb libdecree*.deb python3-decree_*.deb
 
 # Line numbers are enough for backtraces, and the rest of the debug information takes a fifth of a build.
 $(BUILD)/build.ninja:
 	CFLAGS="-g1 $(CFLAGS)" meson setup $(BUILD) -Ddebug=false --prefix="$(PREFIX)" $(MESON_OPTIONS) || { scripts/install-deps --missing build; exit 1; }
+
+$(APART)/build.ninja:
+	meson setup $(APART) -Ddebug=false -Dc_args=-g1 -Dunits=false -Dtests=enabled $(MESON_OPTIONS)
 
 .PHONY: all demo lab test test-all slow model mutation cross cross-quick asan tsan fuzz fuzz-setup bench soak sim-coverage install install-steps uninstall deb deb-check guest lint format clean

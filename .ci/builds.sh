@@ -10,7 +10,7 @@ BUILD=build-ci
 PASSED=.ci/test-all-passed
 # Builds the programs that the chosen tests need, and runs none: Meson starts `true` in the place of each test.
 ONLY_BUILD="meson test --wrapper true --logbase built --quiet -C"
-# The builds with a sanitizer call the compiler through this wrapper. The other builds call it directly, as users do.
+# These builds call the compiler through this wrapper. Those on bare systems call it directly, as users do.
 QUOTED=$(printf %q "$PWD/.ci/quoted-includes")
 # .ci/run sets this to extra test options for `make asan`.
 asan_options=
@@ -25,8 +25,30 @@ setup() {
     [ -f "$1/build.ninja" ] || CC_LD=lld quietly meson setup "$@" -Ddebug=false -Dc_args=-g1 -Dtests=enabled
 }
 
+# This build has no units. So it shows that each file compiles alone, and a mutant costs only the compilation of its file.
 setup_strictly() {
-    CC=gcc setup $BUILD -Dwerror=true
+    CC="$QUOTED gcc" setup $BUILD -Dwerror=true -Dunits=false
+}
+
+# A user's build continues after a warning, and a test is skipped without its package. Neither may happen here.
+demand_all() {
+    ! grep -E '(:[0-9]+|ld[.a-z]*): warning: |^skipped: .*(no pages|not installed|is missing|needs lib)' "$scratch/counted" ||
+        { echo "The two commands must give no warning, and must install all that the tests need."; return 1; }
+}
+
+# two_commands ARGUMENT... -- the arguments are those of scripts/bare-debian.
+two_commands() {
+    local commands='make demo && make test' status=0
+    counted scripts/bare-debian "$@" sh -c "$commands" || status=$?
+    if [ $status -eq 69 ]; then
+        not_run "$(tail -n 1 "$scratch/counted"); the two commands run on this system instead"
+        [ ! -e "$scratch/clone" ] || return 0
+        git clone -q . "$scratch/clone"
+        status=0
+        counted env -C "$scratch/clone" sh -c "$commands" || status=$?
+    fi
+    [ $status -eq 0 ]
+    demand_all
 }
 
 # Builds the tests of `make asan`. Warnings do not fail this build, because the sanitizers' checks make gcc warn of impossible
