@@ -12,6 +12,12 @@ import store_scenes
 SCENES = {**scenes.SCENES, **store_scenes.SCENES, **library_scenes.SCENES}
 
 
+def scene_of(name, release):
+    scene = SCENES[name]()
+    scene.release = tuple(map(int, release.split(".")))
+    return scene
+
+
 def pack(folder, archive):
     """Packs the data of a folder into an archive, without logs, sockets and pid files.
 

@@ -2,6 +2,7 @@
 """library_scenes.py -- the scenes of programs that embed the library, from release 0.3.0 on. scenes.py explains their parts."""
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 
@@ -113,6 +114,7 @@ class Replicated(Talk):
 
     def start(self, folder):
         self.open(sys.executable, "-X", "utf8", os.path.join(HERE, "shelf.py"), os.path.join(folder, "n1"),
+                  *["exact"] * (self.release >= (0, 4)),
                   PYTHONPATH=os.path.join(os.environ["DECREE_SOURCE"], "python"), PYTHONDONTWRITEBYTECODE="1",
                   DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so.0"))
 
@@ -125,8 +127,15 @@ class Replicated(Talk):
         self.kill()
         return values
 
+    def check_files(self, folder, values):
+        if self.release >= (0, 4):
+            assert (folder / "n1/python.witness").read_bytes()[:4] == b"\x01\x00yp"
+            for pattern in "*.checkpoint", "*.journal":
+                assert any(b"class:decree.offset" in path.read_bytes() for path in folder.rglob(pattern))
+
     def check(self, values):
         assert self.ask("check -").split() == values["names"]
+        assert self.release < (0, 4) or self.ask("warnings -") == "[]", "a start warns if python.witness does not confirm it"
 
     def add(self, values):
         values["names"].append(f"today{len(values['names'])}")
@@ -136,4 +145,78 @@ class Replicated(Talk):
         values["token"] = token
 
 
-SCENES = {"groups": Groups, "disk": Disk, "replicated": Replicated}
+def varints(data, count):
+    """Returns the first numbers of the data."""
+    numbers, number, shift = [], 0, 0
+    for byte in data:
+        number, shift = number | (byte & 127) << shift, shift + 7
+        if byte < 128:
+            numbers.append(number)
+            number = shift = 0
+    return numbers[:count]
+
+
+class Switched(Talk):
+    """The base of the scenes whose machine has switched to version 2, from release 0.4.0 on. A checkpoint has that version, and
+    the journal has a later command."""
+
+    program = os.path.join(BUILD, "tests", "compat", "editor")
+
+    def start(self, folder):
+        self.open(self.program, self.kind, folder)
+
+    def write(self, folder):
+        self.start(folder)
+        for line in "add old", "switch", "add saved", "read", "save", "add latest", "read":
+            self.ask(line)
+        self.kill()
+        return {"text": "old converted saved;latest;"}
+
+    def check_files(self, folder, values):
+        for member in self.members:
+            # These are the formats of the standing and of the roster, and the version of the machine; see standing.h.
+            numbers = varints((folder / member / "members").read_bytes()[16:100], 8)
+            assert (numbers[0], numbers[6], numbers[7]) == (2, 2, 2), numbers
+            assert b"DVER\x0c\0\0\0\x02\0\0\0" in max((folder / member).glob("*.checkpoint")).read_bytes()
+
+    def check(self, values):
+        assert self.ask("read") == f"2 {self.loaded} {values['text']}|" * len(self.members)
+
+    def add(self, values):
+        self.ask("add today")
+        values["text"] += "today;"
+
+
+class SwitchedDisk(Switched):
+    kind, members, loaded = "disk", ["journal"], 0
+
+
+class SwitchedGroups(Switched):
+    """Two processes that share a group. Each has noted the disk of the other in its file groups/process."""
+
+    kind, members, loaded = "groups", ["n1/groups/shared.group", "n2/groups/shared.group"], 2
+
+    def check_files(self, folder, values):
+        super().check_files(folder, values)
+        first, second = ((folder / name / "groups/process").read_bytes() for name in ("n1", "n2"))
+        assert first[0] == second[0] == 1 and first[1:9] in second[9:] and second[1:9] in first[9:]
+
+    def start(self, folder):
+        if (pathlib.Path(folder) / "n1").exists() and not (pathlib.Path(folder) / "wiped").exists():
+            self.expose_lost_disk(pathlib.Path(folder))
+        super().start(folder)
+
+    def expose_lost_disk(self, folder):
+        """Runs a copy of n1 with an empty n2. Only the release's note at n1 can tell n2 that it has lost a disk."""
+        def is_in_doubt():
+            return notes.exists() and notes.read_bytes()[9] & 2
+
+        notes = folder / "wiped/n2/groups/process"
+        shutil.copytree(folder / "n1", folder / "wiped/n1")
+        super().start(folder / "wiped")
+        wait_until(is_in_doubt, TIMEOUT, "n2 knows that it had another disk")
+        self.kill()
+
+
+SCENES = {"groups": Groups, "disk": Disk, "replicated": Replicated, "switched_disk": SwitchedDisk,
+          "switched_groups": SwitchedGroups}

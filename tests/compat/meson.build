@@ -7,8 +7,10 @@ programs_of_releases = {
   '0.2.0': first_programs + ['use_members', 'use_sim', 'use_snapshots'],
   # No struct of 0.2.0 has changed since, so a later release needs only programs for its new functions.
   '0.3.0': ['use_disk', 'use_extras', 'use_groups', 'use_storage'],
+  '0.4.0': ['use_machine'],
 }
 notebook = executable('notebook', 'notebook.c', include_directories: '0.3.0/include', link_with: decree_shared)
+editor = executable('editor', 'editor.c', include_directories: '0.4.0/include', link_with: decree_shared)
 
 # The addresses of a synod, of added members and of a followed etcd are a part of their data, so they need all ports for themselves.
 with_addresses = '(synod or changed or migration)'
@@ -16,22 +18,26 @@ with_addresses = '(synod or changed or migration)'
 possible_scenes = with_python and get_option('b_sanitize') == 'none' ? '' : ' and not replicated'
 
 foreach release, names : programs_of_releases
-  # They are compiled with the headers of the release, and linked with what is built here.
+  # They are compiled with the headers of the release into one program, and linked with what is built here.
+  released_sources = ['released.c']
+  released_uses = '-DUSES='
   foreach name : names
-    stem = 'released_' + release.underscorify() + '_' + name
-    with_shared = executable(stem, name + '.c', include_directories: release / 'include', link_with: decree_shared,
-      dependencies: [cmocka_dep, thread_dep])
-    with_static = executable(stem + '_static', objects: with_shared.extract_objects(name + '.c'), link_with: decree_archive,
-      link_language: 'c', dependencies: [cmocka_dep, decree_needs])
-    test('compat-' + release + '-' + name, with_shared, suite: ['compat', 'threads'], timeout: 60)
-    test('compat-' + release + '-' + name + '-static', with_static, suite: ['compat', 'unsanitized'], timeout: 60)
+    released_sources += name + '.c'
+    released_uses += 'USE(' + name + ')'
   endforeach
+  stem = 'released_' + release.underscorify()
+  with_shared = executable(stem, released_sources, c_args: released_uses, include_directories: release / 'include',
+    link_with: decree_shared, dependencies: [cmocka_dep, thread_dep])
+  with_static = executable(stem + '_static', objects: with_shared.extract_objects(released_sources), link_with: decree_archive,
+    link_language: 'c', dependencies: [cmocka_dep, decree_needs])
+  test('compat-' + release + '-programs', with_shared, suite: ['compat', 'threads'], timeout: 120)
+  test('compat-' + release + '-programs-static', with_static, suite: ['compat', 'unsanitized'], timeout: 120)
   test('compat-' + release + '-declarations', compat_python, suite: 'compat', timeout: 60,
     args: [files('test_declarations.py'), meson.current_source_dir() / release, meson.project_source_root() / 'include', cc.cmd_array()])
 
   # Data folders that the release has written, opened by today's programs.
   test('compat-' + release + '-data', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 360,
-    depends: [decree_exe, decree_shared, example_own_transport, notebook], env: e2e_environment,
+    depends: [decree_exe, decree_shared, example_own_transport, notebook, editor], env: e2e_environment,
     args: [pytest, files('test_data.py'), '-k', '(' + release + ' or there_are) and not ' + with_addresses + possible_scenes])
 endforeach
 test('compat-data-addresses', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 360, depends: decree_exe, env: e2e_environment,

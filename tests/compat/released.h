@@ -18,6 +18,11 @@
 #include <string.h>
 #include <unistd.h>
 
+/* Each use_NAME.c has a function of that name, which runs its cases. meson.build defines USES as a list of USE(use_NAME). */
+#define USE(name) int name(void);
+USES
+#undef USE
+
 /* A struct of the program's size between bytes that the library must neither use nor change: 0xa5
  * is neither a null pointer nor a valid one. */
 #define FENCED(type)          \
@@ -37,8 +42,8 @@
             assert_int_equal((fenced).behind[i_], 0xa5); \
     } while (0)
 
-/* The outcome of one request, which another thread reports. */
-struct outcome {
+    /* The outcome of one request, which another thread reports. */
+    struct outcome {
     sem_t ready;
     int error;
     uint64_t number;

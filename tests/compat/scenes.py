@@ -10,6 +10,8 @@ A scene has these parts; folder is where its data are, and values are what must 
     add(values)                        writes more, and changes values accordingly
     stop()
 
+A scene's attribute `release` names the release that has written the data, such as (0, 4, 0).
+
 make_data.py calls write; test_data.py calls the others. store_scenes.py and library_scenes.py have further scenes.
 """
 import base64

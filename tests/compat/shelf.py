@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: MIT
-"""shelf.py FOLDER -- a Replicated class, for the scene of that name. Each line of the input gets one line as its answer.
+"""shelf.py FOLDER [exact] -- a Replicated class, for the scene of that name. Each line of the input gets one line as its answer.
 
     add NAME      puts the samples on the shelf and into a dict, and takes a lock, all under this name
     check -       compares all of that with the samples, and prints the names
     lock NAME     takes a lock, and prints its token
     fill BYTES    makes a call that only fills the journal
+    warnings -    prints the warnings that the package has logged
+
+With "exact", the samples include values that only release 0.4.0 and later ones keep exactly.
 
 The releases' data have these classes, methods and samples, so none of them may change.
 """
@@ -13,6 +16,7 @@ import dataclasses
 import datetime
 import decimal
 import enum
+import logging.handlers
 import sys
 import uuid
 
@@ -38,6 +42,9 @@ SAMPLES = [None, True, -7, 1 << 100, 0.1, float("inf"), "Zürich\0", b"\0\xff", 
            collections.deque([1, 2], 5), decimal.Decimal("1.50"), uuid.UUID(int=4711), datetime.date(2001, 2, 3),
            datetime.time(4, 5, 6), datetime.datetime(2001, 2, 3, tzinfo=datetime.timezone.utc), datetime.timedelta(1, 2, 3),
            Book("Paxos", Color.RED), Place(1, 2)]
+EXACT_SAMPLES = [datetime.time(2, 30, fold=1), -float("nan"), uuid.UUID(int=4712, is_safe=uuid.SafeUUID.safe),
+                 datetime.datetime(2001, 2, 3, tzinfo=datetime.timezone(datetime.timedelta(hours=1), "CET"))]
+LOGGED = logging.handlers.BufferingHandler(1000)
 
 
 class Shelf:
@@ -77,11 +84,18 @@ def fill(shelf, count):
     return shelf.fill("x" * int(count))
 
 
-def main(folder):
+def warnings(*_):
+    return [record.getMessage() for record in LOGGED.buffer]
+
+
+def main(folder, exact=None):
+    if exact:
+        SAMPLES.extend(EXACT_SAMPLES)
+    logging.basicConfig(handlers=[logging.StreamHandler(), LOGGED])
     with decree.Replicated(Shelf(), types=[Book, Color, Place], data_dir=folder, journal_bytes=1 << 20) as shelf:
         for line in sys.stdin:
             verb, word = line.split()
-            print({"add": add, "check": check, "lock": lock, "fill": fill}[verb](shelf, word), flush=True)
+            print({"add": add, "check": check, "lock": lock, "fill": fill, "warnings": warnings}[verb](shelf, word), flush=True)
 
 
 if __name__ == "__main__":

@@ -4,11 +4,14 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import shutil
+import struct
 import subprocess
 
 from scenes import TIMEOUT, Serve, call, dump, run, text  # must come first: it puts the modules of tests/e2e on the path
 
+import rpc
 from etcd_members import Member
 from nodes import DECREE, WITH_PARENT, Cluster
 from registers import Registers
@@ -51,6 +54,13 @@ def assert_found(found, values):
     assert found == {key: values[key] for key in found}
 
 
+def fill_journal(node):
+    """Fills the journal without changing the store, by a large txn whose compare fails."""
+    put = messages.PutRequest(key=b"never", value=(b"filling" + bytes(16 * BLOCK - 7)) * 8)
+    assert not call(node, "KV", "Txn", compare=[messages.Compare(key=b"never", result=0, target=0, version=1)],
+                    success=[messages.RequestOp(request_put=put)]).succeeded
+
+
 class Alone:
     """The base of the scenes with a single member."""
 
@@ -62,12 +72,6 @@ class Alone:
         self.node = self.cluster.nodes[0]
 
     stop = Serve.stop
-
-    def fill_journal(self):
-        """Fills the journal without changing the store, by a large txn whose compare fails."""
-        put = messages.PutRequest(key=b"never", value=(b"filling" + bytes(16 * BLOCK - 7)) * 8)
-        assert not call(self.node, "KV", "Txn", compare=[messages.Compare(key=b"never", result=0, target=0, version=1)],
-                        success=[messages.RequestOp(request_put=put)]).succeeded
 
     def check(self, values):
         assert dump(self.node) == values["keys"]
@@ -109,7 +113,7 @@ class Slabs(Alone):
         for i in range(0, 96, 3):
             old = client.delete(b"large/%02d" % i).header.revision
         ask(self.node, "compact", old, "--physical")
-        wait_until(lambda: self.fill_journal() or sum(self.hole_counts(folder).values()) > 300, TIMEOUT, "it has holes", 0.2)
+        wait_until(lambda: fill_journal(self.node) or sum(self.hole_counts(folder).values()) > 300, TIMEOUT, "it has holes", 0.2)
         client.put(b"large/01", b"replaced")
         client.delete(b"large/02")
         values = {"keys": dump(self.node), "old_keys": dump(self.node, old), "old_revision": old,
@@ -131,7 +135,7 @@ class Slabs(Alone):
         if text(b"large/04") in (key[0] for key in values["keys"]):
             self.node.client.delete(b"large/04")
             before = files(self.folder, "*.checkpoint")[-1]
-            wait_until(lambda: self.fill_journal() or max(files(self.folder, "*.checkpoint"), default=before) > before,
+            wait_until(lambda: fill_journal(self.node) or max(files(self.folder, "*.checkpoint"), default=before) > before,
                        TIMEOUT, "there is a new checkpoint")
         super().add(values)
 
@@ -148,7 +152,7 @@ class Reused(Alone):
         numbers = itertools.count()
 
         def has_reached_one():
-            self.fill_journal()
+            fill_journal(self.node)
             word = b"mark %04d" % next(numbers)
             self.node.client.put(b"mark", word)
             try:
@@ -286,7 +290,8 @@ class Migration(Alone):
 
 class Annex:
     """A snapshot in etcd's format with decree's own buckets, and a member that was restored from it with a bumped revision.
-    So it has base.log, base.registers, and version 3 of base.snapshot. Today's program restores the snapshot once more."""
+    So it has base.log and base.registers. Its base.snapshot is a snapshot of version 3, and from release 0.4.0 on an image.
+    Today's program restores the snapshot once more."""
 
     def start(self, folder):
         self.folder = pathlib.Path(folder)
@@ -326,7 +331,7 @@ class Annex:
         return values
 
     def check_files(self, folder, values):
-        assert head(folder / "restored/n1/base.snapshot") == (b"decreeK\n", 3)
+        assert head(folder / "restored/n1/base.snapshot") == ((b"decreeK\n", 3) if self.release < (0, 4) else (b"decreeI\n", 1))
         assert files(folder, "base.log") and files(folder, "base.registers")
 
     def check(self, values):
@@ -345,6 +350,15 @@ class Annex:
         self.node.client.put(b"after", b"the release")
         Registers(self.node).set(b"color", b"a shade of today")
         values["restored"] = self.serve.find(self.node, values["restored"]["old_revision"])
+
+
+def proofs_of_frames(path):
+    """Yields the digest or proof of each frame in a backup's file of changes; see backup_file.h."""
+    data, at = path.read_bytes(), 48
+    while at + 44 <= len(data):
+        size, proof = struct.unpack_from("<I32xQ", data, at)
+        yield proof
+        at += 44 + size + 8
 
 
 class Backups(Alone):
@@ -393,8 +407,16 @@ class Backups(Alone):
         self.stop()
         return values
 
+    def check_files(self, folder, values):
+        if self.release >= (0, 4):
+            assert head(folder / "backups/00000000.end")[0] == b"decreeE\n"
+            proofs = [proof for path in files(folder, "*.changes") for proof in proofs_of_frames(path)]
+            assert any(proofs) and all(proof % 2 == 0 for proof in proofs), "the frames have digests, which are even"
+
     def check(self, values):
-        run("backup", "verify", self.folder / "backups")
+        verified = subprocess.run([DECREE, "backup", "verify", self.folder / "backups"], capture_output=True, text=True,
+                                  timeout=TIMEOUT, check=True)
+        assert self.release < (0, 4) or verified.stderr == "", "without the end mark, verify warns"
         found = self.changes()
         for line in values["deletions"]:
             assert any(each.items() >= line.items() for each in found), found
@@ -417,5 +439,126 @@ class Backups(Alone):
             assert len(json.loads(run("backup", "list", self.folder / "backups", "--json"))["histories"]) == 1
 
 
+class Listed(Alone):
+    """A restored member whose base.snapshot is a list of slab files, from release 0.4.0 on. It has not started yet, because a
+    start replaces that list. The snapshot was saved with --rotate, so it names its cluster in the bucket decreeCluster."""
+
+    def rotate(self, name):
+        ask(self.node, "snapshot", "save", self.folder / name, "--rotate=db-*", "--keep=1")
+
+    def write(self, folder):
+        self.start(folder)
+        Serve().write_keys(self.node)
+        for i in range(80):
+            self.node.client.put(b"large/%02d" % i, b"%02d" % i * 32000)
+        self.rotate("db-1")
+        values = {"keys": dump(self.node)}
+        self.stop()
+        shutil.rmtree(self.node.data)
+        run("snapshot", "restore", self.folder / "db-1", "--name", "n1", "--data", self.node.data)
+        return values
+
+    def check_files(self, folder, values):
+        assert head(folder / "n1/base.snapshot") == (b"decreeI\n", 3)
+        assert files(folder, "*.slabs") and not files(folder, "*.checkpoint")
+        assert b"decreeCluster" in (folder / "db-1").read_bytes()
+
+    def add(self, values):
+        """The restored member is another cluster with later revisions, so only the bucket keeps db-1 from being rotated."""
+        super().add(values)
+        if not (self.folder / "db-2").exists():
+            self.rotate("db-2")
+            assert (self.folder / "db-1").exists()
+
+
+def answer(request):
+    """Returns the result of a request, or None if it fails."""
+    try:
+        return request()
+    except rpc.Failure:
+        return None
+
+
+class Damaged:
+    """n3 has taken its state from n1, which had a damaged value, from release 0.4.0 on. So n3 has stored that value with the sum
+    of the true one. Today's program must notice that, and mend the value from n2. The folder of n1 is gone.
+
+    The request for such a state (hint 3) and the state itself (image 4) are sent but never stored. So test_upgrade.py calls
+    pass_damage() with members of different releases."""
+
+    arguments = ["--journal-bytes", str(5 * MIB)]
+    pairs = {b"large/%02d" % i: (b"%02d" % i).ljust(64000, b".") for i in range(90)}
+    victim = b"large/07"
+
+    def spoil(self, node):
+        path, = (path for path in files(node.data, "*.slabs") if self.pairs[self.victim] in path.read_bytes())
+        with open(path, "r+b") as file:
+            file.seek(file.read().find(self.pairs[self.victim]) + 100)
+            file.write(b"/")
+
+    def pass_damage(self, cluster):
+        """Leaves n1 and n3 running, both with the damaged value."""
+        giver, sound, taker = cluster.started().nodes
+        giver.client.put(b"early", b"with the third")
+        wait_until(lambda: answer(lambda: taker.client.range(b"early")), TIMEOUT, "the third member has joined")
+        taker.kill()
+        wait_until(lambda: answer(lambda: giver.client.put(b"late", b"without the third")), TIMEOUT, "two members serve")
+        for key, value in self.pairs.items():
+            giver.client.put(key, value)
+        wait_until(lambda: fill_journal(giver) or re.search(r"journal_cut \S+ deleted_bytes=[1-9]", giver.text_of_log()),
+                   TIMEOUT, "the journal is cut")
+        sound.client.range(b"late")
+        sound.kill()
+        giver.kill()
+        self.spoil(giver)
+        cluster.start(giver, taker)
+        wait_until(lambda: answer(lambda: taker.client.put(b"together", b"with damage")), TIMEOUT, "both take a write")
+        self.assert_damaged(taker)
+
+    def assert_damaged(self, node):
+        found = wait_until(lambda: answer(lambda: node.client.range(b"large/08", serializable=True)), TIMEOUT, "it answers")
+        assert found.kvs[0].value == self.pairs[b"large/08"]
+        try:
+            node.client.range(self.victim, serializable=True)
+            raise AssertionError("the damaged value was read")
+        except rpc.Failure as failure:
+            assert "a file of this member is damaged" in failure.text
+
+    def assert_mended(self, node):
+        found = wait_until(lambda: answer(lambda: node.client.range(b"large/", b"large0")), TIMEOUT, "the value is mended")
+        assert {pair.key: pair.value for pair in found.kvs} == self.pairs
+        assert "members_differ" not in node.text_of_log() and "diverged" not in node.text_of_log()
+
+    def write(self, folder):
+        cluster = Cluster(folder, 3, self.arguments)
+        self.pass_damage(cluster)
+        cluster.close()
+        shutil.rmtree(cluster.nodes[0].data)
+        return {"together": "with damage"}
+
+    def check_files(self, folder, values):
+        stored = b"".join(path.read_bytes() for path in files(folder / "n3", "*.slabs"))
+        assert self.pairs[self.victim][:100] + b"/" in stored and self.pairs[self.victim] not in stored
+
+    def start(self, folder):
+        is_first = not hasattr(self, "cluster")
+        self.cluster = Cluster(folder, 3, self.arguments)
+        _, sound, self.node = self.cluster.nodes
+        self.cluster.start(self.node)
+        if is_first:
+            self.assert_damaged(self.node)
+        self.cluster.start(sound)
+
+    stop = Serve.stop
+
+    def check(self, values):
+        self.assert_mended(self.node)
+        assert self.node.client.range(b"together").kvs[0].value.decode() == values["together"]
+
+    def add(self, values):
+        values["together"] += " and today"
+        self.node.client.put(b"together", values["together"].encode())
+
+
 SCENES = {"slabs": Slabs, "reused": Reused, "nested": Nested, "takeover": TakenOver, "migration": Migration, "annex": Annex,
-          "backups": Backups}
+          "backups": Backups, "listed": Listed, "damaged": Damaged}

@@ -18,7 +18,7 @@ def test_data_of_a_release(archive, tmp_path):
     with open(os.path.join(os.path.dirname(archive), name + ".json"), encoding="utf-8") as file:
         values = json.load(file)
     archives.unpack(archive, tmp_path)
-    scene = archives.SCENES[name]()
+    scene = archives.scene_of(name, archive.split(os.sep)[-3])
     if hasattr(scene, "check_files"):
         scene.check_files(tmp_path, values)
     for _ in range(2):
@@ -30,7 +30,9 @@ def test_data_of_a_release(archive, tmp_path):
 
 
 def test_there_are_data():
-    expected = {"0.1.0": set(scenes.SCENES) - {"changed"}, "0.2.0": scenes.SCENES, "0.3.0": archives.SCENES}
+    since_0_4 = {"listed", "damaged", "switched_disk", "switched_groups"}
+    expected = {"0.1.0": set(scenes.SCENES) - {"changed"}, "0.2.0": scenes.SCENES, "0.3.0": set(archives.SCENES) - since_0_4,
+                "0.4.0": archives.SCENES}
     for release, names in expected.items():
         found = {os.path.basename(path)[:-len(".tar.xz")] for path in ARCHIVES if path.split(os.sep)[-3] == release}
         assert found == set(names)

@@ -2,7 +2,7 @@
 """test_upgrade.py -- a rolling upgrade: three members of each release, replaced one by one by today's program, while clients
 write, read, watch, renew a lease and set registers.
 
-DECREE_RELEASED names a folder with the programs, such as 0.3.0/decree. Without it, they are built from git's history into the
+DECREE_RELEASED names a folder with the programs, such as 0.4.0/decree. Without it, they are built from git's history into the
 build folder.
 """
 import os
@@ -23,11 +23,12 @@ from load import Load, brought_up_to_date
 from nodes import DECREE, STEADY, Cluster
 from registers import RegisterLoad
 from rpc import messages
+from store_scenes import Damaged
 from test_backup import Follower, begin_anew, histories, put
 from wait import wait_until
 from watches import Stream, grpc
 
-COMMITS = {"0.1.0": "c2cacbc", "0.2.0": "61494883", "0.3.0": "29becf36"}
+COMMITS = {"0.4.0": "9dd3c2d9", "0.3.0": "29becf36", "0.2.0": "61494883", "0.1.0": "c2cacbc"}
 BEFORE_0_3 = ["0.1.0", "0.2.0"]  # these lack slab files, and etcd's hashes and snapshots
 ETCD_HASH = 2587454935  # etcd's hash of a store with one put
 OF_A_RESTART = {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"}
@@ -183,7 +184,7 @@ def test_rolling_upgrade(released, tmp_path, transport):
         cluster.close()
 
 
-@pytest.mark.parametrize("released", ["0.3.0"], indirect=True)
+@pytest.mark.parametrize("released", ["0.4.0", "0.3.0"], indirect=True)
 def test_the_way_back_after_all_members_were_upgraded(released, tmp_path):
     cluster = Cluster(tmp_path, 3, [*STEADY, "--journal-bytes", str(1 << 20)])
     for node in cluster.nodes:
@@ -254,6 +255,25 @@ def test_checkpoints_pass_between_releases(released, tmp_path):
         cluster.close()
 
 
+@pytest.mark.parametrize("released", ["0.4.0"], indirect=True)
+@pytest.mark.parametrize("old_member", [0, 2], ids=["from_the_release", "to_the_release"])
+def test_a_state_with_a_damaged_value_passes_between_releases(released, tmp_path, old_member):
+    scene = Damaged()
+    cluster = Cluster(tmp_path, 3, scene.arguments)
+    giver, sound, taker = cluster.nodes
+    cluster.nodes[old_member].program = released
+    try:
+        scene.pass_damage(cluster)
+        cluster.start(sound)
+        scene.assert_mended(giver)
+        scene.assert_mended(taker)
+    except BaseException:
+        cluster.print_logs()
+        raise
+    finally:
+        cluster.close()
+
+
 def test_hashes_and_snapshots_across_releases(released, tmp_path, request):
     def run(program, *words):
         return subprocess.run([program, *map(str, words)], capture_output=True, text=True, timeout=120, check=True).stdout
@@ -292,7 +312,7 @@ def test_hashes_and_snapshots_across_releases(released, tmp_path, request):
         run(DECREE, "snapshot", "convert", "--native", tmp_path / "backup", tmp_path / "converted")
         run(released, "snapshot", "restore", tmp_path / "converted", "--data", tmp_path / "back")
         if request.node.callspec.params["released"] not in BEFORE_0_3:
-            # A rotated snapshot has a bucket that names its cluster, which the release does not know.
+            # A rotated snapshot has a bucket that names its cluster, which release 0.3.0 does not know.
             run(DECREE, "snapshot", "save", tmp_path / "db-1", "--rotate=db-*", "--keep=1",
                 "--endpoints", cluster.nodes[0].endpoint)
             run(released, "snapshot", "restore", tmp_path / "db-1", "--data", tmp_path / "rotated")

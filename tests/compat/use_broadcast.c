@@ -140,7 +140,7 @@ static void test_messages_over_the_programs_own_transport(void **state)
         decree_transport_free(members[i].transport);
 }
 
-int main(void)
+int use_broadcast(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_messages_over_the_programs_own_transport),

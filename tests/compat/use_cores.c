@@ -206,7 +206,7 @@ static void test_names_values_and_ballots(void **state)
     decree_value_unref(value);
 }
 
-int main(void)
+int use_cores(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_paxos),

@@ -6,10 +6,13 @@
 
 #include <decree/sim.h>
 
+/* The other cases of the program keep their real syncs. */
+static bool is_simulated;
+
 int fsync(
     int descriptor) /* NOLINT(readability-inconsistent-declaration-parameter-name): the C library's name is reserved */
 {
-    return decree_sim_fsync(descriptor);
+    return is_simulated ? decree_sim_fsync(descriptor) : fdatasync(descriptor);
 }
 
 static int refuse_to_open(void *context, struct decree_position *ret_position)
@@ -118,12 +121,16 @@ static void test_the_simulator_runs_it(void **state)
     assert_fence(result);
 }
 
-int main(void)
+int use_disk(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_node_continues_behind_the_position),
         cmocka_unit_test(test_the_simulator_runs_it),
     };
+    int failures;
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    is_simulated = true;
+    failures = cmocka_run_group_tests(tests, NULL, NULL);
+    is_simulated = false;
+    return failures;
 }

@@ -193,7 +193,7 @@ static void test_the_library_is_later_than_the_headers(void **state)
     assert_true(decree_version_number() > DECREE_VERSION_NUMBER);
 }
 
-int main(void)
+int use_extras(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_blocking_calls_and_hand_over),

@@ -84,7 +84,7 @@ static void test_groups_are_made_recovered_and_removed(void **state)
     remove_folder(folder);
 }
 
-int main(void)
+int use_groups(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_groups_are_made_recovered_and_removed)};

@@ -108,7 +108,7 @@ static void test_status(void **state)
     decree_log_close(log);
 }
 
-int main(void)
+int use_log(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_items),

@@ -167,7 +167,7 @@ static void test_the_library_is_later_than_the_headers(void **state)
     assert_string_not_equal(decree_version(), DECREE_VERSION_STRING);
 }
 
-int main(void)
+int use_members(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_member_is_added_and_a_folder_recovered),

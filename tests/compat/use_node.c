@@ -186,7 +186,7 @@ static void test_a_folder_is_opened_again(void **state)
     remove_folder(folder);
 }
 
-int main(void)
+int use_node(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_three_members_in_memory),

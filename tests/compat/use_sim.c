@@ -118,7 +118,7 @@ static void test_runs(void **state)
     assert_fence(result);
 }
 
-int main(void)
+int use_sim(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_runs)};
 

@@ -57,7 +57,7 @@ static void test_new_registers_rewrite_nothing(void **state)
     decree_registers_close(registers);
 }
 
-int main(void)
+int use_snapshots(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_guest_reads_what_a_member_saves),

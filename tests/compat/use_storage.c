@@ -218,7 +218,7 @@ static void test_the_check_passes_it_unless_it_forgets(void **state)
     assert_fence(trial);
 }
 
-int main(void)
+int use_storage(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_a_node_is_recovered_on_it, remove_all),
