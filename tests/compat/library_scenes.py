@@ -207,12 +207,12 @@ class SwitchedGroups(Switched):
         super().start(folder)
 
     def expose_lost_disk(self, folder):
-        """Runs a copy of n1 with an empty n2. Only the release's note at n1 can tell n2 that it has lost a disk."""
+        """Runs an empty n2 with a copy of n1 that lacks the group. So only the release's note shows that n2 has lost a disk."""
         def is_in_doubt():
             return notes.exists() and notes.read_bytes()[9] & 2
 
         notes = folder / "wiped/n2/groups/process"
-        shutil.copytree(folder / "n1", folder / "wiped/n1")
+        shutil.copytree(folder / "n1", folder / "wiped/n1", ignore=shutil.ignore_patterns("shared.group"))
         super().start(folder / "wiped")
         wait_until(is_in_doubt, TIMEOUT, "n2 knows that it had another disk")
         self.kill()

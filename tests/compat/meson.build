@@ -34,14 +34,14 @@ foreach release, names : programs_of_releases
   test('compat-' + release + '-programs-static', with_static, suite: ['compat', 'unsanitized'], timeout: 120)
   test('compat-' + release + '-declarations', compat_python, suite: 'compat', timeout: 60,
     args: [files('test_declarations.py'), meson.current_source_dir() / release, meson.project_source_root() / 'include', cc.cmd_array()])
-
-  # Data folders that the release has written, opened by today's programs.
-  test('compat-' + release + '-data', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 360,
-    depends: [decree_exe, decree_shared, example_own_transport, notebook, editor], env: e2e_environment,
-    args: [pytest, files('test_data.py'), '-k', '(' + release + ' or there_are) and not ' + with_addresses + possible_scenes])
 endforeach
-test('compat-data-addresses', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 360, depends: decree_exe, env: e2e_environment,
-  args: [files('../e2e/sandbox.py'), pytest, files('test_data.py'), '-k', with_addresses])
+
+# Data folders that the releases have written, opened by today's programs.
+test('compat-data', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 600, priority: 1, env: e2e_environment,
+  depends: [decree_exe, decree_shared, example_own_transport, notebook, editor],
+  args: [pytest, files('test_data.py'), '-k', 'not ' + with_addresses + possible_scenes])
+test('compat-data-addresses', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 360, priority: 1, depends: decree_exe,
+  env: e2e_environment, args: [files('../e2e/sandbox.py'), pytest, files('test_data.py'), '-k', with_addresses])
 test('compat-symbols', compat_python, suite: 'compat', timeout: 60, args: [files('test_symbols.py'), decree_shared])
 
 # A release and today's program in one cluster. To build a release takes minutes, so only `make slow` runs this.

@@ -65,9 +65,9 @@ def call(node, service, method, **fields):
     return node.client.call(f"/etcdserverpb.{service}/{method}", request(**fields), response, 20)
 
 
-def dump(node, revision=0):
-    """All keys at a revision, the last one by default. Of large values only the checksum is kept."""
-    answer = node.client.range(b"\0", b"\0", revision=revision)
+def dump(node, revision=0, end=b"\0"):
+    """All keys at a revision, the last one by default, or those before `end`. Of large values only the checksum is kept."""
+    answer = node.client.range(b"\0", end, revision=revision)
     return [[text(kv.key), text(kv.value) if len(kv.value) < 100 else hashlib.sha256(kv.value).hexdigest(), kv.create_revision,
              kv.mod_revision, kv.version, kv.lease] for kv in answer.kvs]
 
@@ -281,12 +281,15 @@ class Changed:
                 "register": self.ask(node, "register", "history", "crowded", *self.root)}
 
     def check(self, values):
-        for node in self.voters:
-            assert self.find(node) == values
-            for user in ("ann:early", "bob:late"):
-                assert self.ask(node, "get", "key/015", "--user", user) == "key/015\nit is back\n"
-            for user in ([], ["--user", "ann:early"], ["--user", "root:wrong"]):
-                assert not self.succeeds(node, "put", "key/015", "forbidden", *user)
+        with ThreadPoolExecutor(len(self.voters)) as pool:
+            list(pool.map(lambda node: self.check_voter(node, values), self.voters))
+
+    def check_voter(self, node, values):
+        assert self.find(node) == values
+        for user in ("ann:early", "bob:late"):
+            assert self.ask(node, "get", "key/015", "--user", user) == "key/015\nit is back\n"
+        for user in ([], ["--user", "ann:early"], ["--user", "root:wrong"]):
+            assert not self.succeeds(node, "put", "key/015", "forbidden", *user)
 
     def add(self, values):
         self.ask(self.voters[0], "put", "late", "of today", *self.root)
@@ -405,7 +408,7 @@ class Segments:
 
     def add(self, values):
         self.node.client.put(b"large/00", b"of today" * 1000)
-        values["keys"] = [key for key in dump(self.node) if key[0] != text(b"torn")]
+        values["keys"][:1] = dump(self.node, end=b"large/01")
 
 
 class Alarm:

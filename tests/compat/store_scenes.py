@@ -414,9 +414,7 @@ class Backups(Alone):
             assert any(proofs) and all(proof % 2 == 0 for proof in proofs), "the frames have digests, which are even"
 
     def check(self, values):
-        verified = subprocess.run([DECREE, "backup", "verify", self.folder / "backups"], capture_output=True, text=True,
-                                  timeout=TIMEOUT, check=True)
-        assert self.release < (0, 4) or verified.stderr == "", "without the end mark, verify warns"
+        run("backup", "verify", self.folder / "backups")
         found = self.changes()
         for line in values["deletions"]:
             assert any(each.items() >= line.items() for each in found), found

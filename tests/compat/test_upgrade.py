@@ -209,6 +209,12 @@ def test_the_way_back_after_all_members_were_upgraded(released, tmp_path):
         cluster.close()
 
 
+def has_checkpoints(released):
+    """From release 0.4.0 on, only --help-all shows the flag."""
+    return any("--journal-bytes" in subprocess.run([released, "serve", flag], capture_output=True, text=True).stdout
+               for flag in ("--help", "--help-all"))
+
+
 def fall_behind_and_catch_up(cluster, away, program):
     """Lets one member fall behind until the others have cut what it has missed from their journals. Then it must catch up."""
     def deleted_bytes(node):
@@ -230,7 +236,7 @@ def fall_behind_and_catch_up(cluster, away, program):
 
 
 def test_checkpoints_pass_between_releases(released, tmp_path):
-    if "--journal-bytes" not in subprocess.run([released, "serve", "--help"], capture_output=True, text=True).stdout:
+    if not has_checkpoints(released):
         pytest.skip("this release has no checkpoints")
     cluster = Cluster(tmp_path, 3, [*STEADY, "--journal-bytes", str(4 << 20)])
     first, second, third = cluster.nodes
@@ -363,7 +369,7 @@ def large_folder(released, tmp_path, count):
         cluster.started()
         for number in range(count):
             node.client.put(b"%03d" % number, large_value(number))
-        if "--journal-bytes" in subprocess.run([released, "serve", "--help"], capture_output=True, text=True).stdout:
+        if has_checkpoints(released):
             wait_until(lambda: "info checkpoint " in node.text_of_log(), 60, "the release has written its checkpoint")
             node.kill()
             cluster.started()  # deletes the journal that the checkpoint has replaced
