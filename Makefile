@@ -76,13 +76,15 @@ lab:
 		"  $(BUILD)/decree serve    starts a store, with its console at http://127.0.0.1:2379/console" \
 		"The folder $(BUILD)/web/ui/lab holds the lab for any static web server."
 
-# Without the npm registry, the results list the tests of the pages as skipped.
+# Without the npm registry, the results list the tests of the pages as skipped. Many of these tests mostly wait, so more of them run
+# at a time than elsewhere.
 test:
 	scripts/install-deps build test lab browser
 	$(MAKE) $(BUILD)/build.ninja
 	ninja -C $(BUILD) build.ninja
 	meson configure $(BUILD) -Dtests=enabled -Dpages=$$(web/ui/install-modules >&2 && echo build || echo none)
 	ninja -C $(BUILD)
+	MESON_TESTTHREADS=$${MESON_TESTTHREADS:-$$(($$(nproc) + 7))} \
 	LEFT_OUT=$(if $(TEST_OPTIONS),no,yes) $(RUN_TESTS) $(BUILD) --no-suite thorough $(TEST_OPTIONS)
 
 test-all:

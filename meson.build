@@ -69,9 +69,9 @@ cold_args = []
 if get_option('b_sanitize') != 'none' and get_option('optimization') == '1'
   cold_args = cc.get_id() == 'gcc' ? ['-Og'] : ['-O0']
 endif
-# The commands wait for servers and files, so only a build for a release gives them the whole optimiser.
-cmd_args = get_option('optimization') == '2' and not get_option('b_lto') ? ['-Og'] : cold_args
 cold_rules = library_rules + {'c_args': library_args + cold_args}
+# The commands mostly wait for servers and files, so the build of `make` saves the optimiser's time on them.
+cmd_args = with_units and get_option('optimization') == '2' and not get_option('b_lto') ? ['-Og'] : cold_args
 
 # No fuzzer runs the simulator, so their build compiles it only for clang's warnings.
 with_libfuzzer = '-fsanitize=fuzzer-no-link' in get_option('c_args')
