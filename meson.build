@@ -48,6 +48,8 @@ add_project_link_arguments(hardening[1].split(), language: 'c')
 with_units = is_top and get_option('units')
 units = [files('scripts/units'), with_units ? 'on' : 'off']
 add_project_arguments(with_units ? '-iquote.' : [], language: 'c')
+# With these, scripts/archive can drop the parts of a unit that a member does not need.
+section_args = with_units ? ['-ffunction-sections', '-fdata-sections'] : []
 
 # See scripts/profile-build. Its load has no simulator, for example, and its profile may be of earlier sources. So functions
 # without counts are optimised as usual, and all code that has run counts as hot. gcc's warnings of overflows are then about
@@ -61,7 +63,7 @@ if is_top and get_option('b_pgo') == 'use' and cc.get_id() == 'gcc'
 endif
 
 # For each layer of libdecree. The arguments of a target come last, so they outweigh those of a parent project.
-library_args = is_top ? [] : ['-UNDEBUG', '-fvisibility=default', '-w']
+library_args = is_top ? section_args : ['-UNDEBUG', '-fvisibility=default', '-w']
 library_rules = {'pic': true, 'c_args': library_args, 'override_options': ['c_std=c11', 'unity=off']}
 
 # With a sanitizer, the optimiser takes half of a file's time. Code in which the tests spend little time goes without it.
@@ -171,7 +173,7 @@ endforeach
 foreach name, layers : archive_members
   archive_command += ['--member', name, layers]
 endforeach
-archive_command += ['--cc', cc.cmd_array(), get_option('b_lto') ? '-flto' : [], profile_args]
+archive_command += ['--cc', cc.cmd_array(), get_option('b_lto') ? '-flto' : [], profile_args, section_args]
 archive_command += cc.get_id() == 'gcc' ? '-flinker-output=nolto-rel' : []
 foreach argument : get_option('c_link_args')
   foreach prefix : ['-m', '--target=', '--sysroot=', '-flto', '-ffile-prefix-map=']

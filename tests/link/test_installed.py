@@ -64,6 +64,11 @@ def test_cores_and_version_need_no_other_library(libdir, tmp_path):
     assert run(tmp_path / "a.out") == f"{RELEASE} {major * 1000000 + minor * 1000 + patch} p1a"
 
 
+def test_the_simulator_needs_no_other_library(libdir, tmp_path):
+    run("cc", *pkg_config(libdir, "--cflags", "decree"), SOURCE / "examples/sim_bank.c", libdir / "libdecree.a", cwd=tmp_path)
+    assert needed(tmp_path / "a.out") == {"c"}
+
+
 def test_cmake(libdir, tmp_path):
     run("cmake", "-GNinja", "-S", HERE / "cmake", "-B", tmp_path, f"-DRELEASE={RELEASE}", f"-DCMAKE_PREFIX_PATH={libdir}/cmake",
         "-DCMAKE_FIND_USE_CMAKE_SYSTEM_PATH=OFF", PKG_CONFIG_LIBDIR=libdir / "pkgconfig", PKG_CONFIG_PATH="")
