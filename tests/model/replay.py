@@ -201,13 +201,13 @@ def parse_seeds(text: str) -> range:
 def main() -> int:
     parser = argparse.ArgumentParser(
         description="Checks runs of the simulator against the model. All other options are those of `decree sim`.",
-        epilog="example: replay.py build --seeds 1..100 --nodes 5 --members 50ms", allow_abbrev=False)
+        epilog="example: replay.py build-apart --seeds 1..100 --nodes 5 --members 50ms", allow_abbrev=False)
     parser.add_argument("build", type=Path, help="the build folder, with the program tests/model/trace")
     parser.add_argument("--seeds", "--seed", type=parse_seeds, default=range(1, 21), metavar="A..B", help="default: 1..20")
     arguments, options = parser.parse_known_args()
     program = arguments.build / "tests/model/trace"
     if not program.exists():
-        parser.error(f"{program} does not exist; build it: ninja -C {arguments.build} tests/model/trace")
+        parser.error(f"{program} does not exist; `make model` builds it, in build-apart")
     if any(re.fullmatch(r"(--scenario=)?all|--(for|count|replay).*", option) for option in options):
         parser.error("each seed must be one run: name one scenario at most, and no soak")
     with tempfile.TemporaryDirectory(prefix="decree-model-") as folder:
