@@ -14,6 +14,10 @@ from wait import wait_until
 forget_other_servers()
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "thorough: takes long, and `make test` has another case of the same part")
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
     report = (yield).get_result()

@@ -7,7 +7,7 @@ e2e_environment = {
   'DECREE_SOURCE': meson.project_source_root(),
   'PYTHONDONTWRITEBYTECODE': '1',
 }
-pytest = ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cacheprovider']
+pytest = files('../run_pytest.py')
 
 failing_disk = shared_module('failing_disk', 'failing_disk.c', dependencies: cc.find_library('dl', required: false),
   gnu_symbol_visibility: 'default', override_options: ['b_sanitize=none', 'b_lto=false'])
@@ -19,7 +19,7 @@ file_errors = shared_module('file_errors', 'file_errors.c', dependencies: cc.fin
 silent_resolver = shared_module('silent_resolver', 'silent_resolver.c', dependencies: cc.find_library('dl', required: false),
   override_options: ['b_sanitize=none', 'b_lto=false'])
 
-# Each name stands for the file test_NAME.py. `make test` runs these.
+# Each name stands for the file test_NAME.py. `make test` runs these, except for the cases with the mark `thorough`.
 e2e_usual = ['abuse', 'admin_outputs', 'as_etcd', 'auth_commands', 'backup', 'cert', 'command_line', 'compacted', 'etcd_names',
   'etcdctl', 'etcdctl_scripts', 'failing_disk', 'files', 'finding_servers', 'from_etcd', 'full_disk', 'gateway', 'helps', 'http2',
   'insight', 'kill', 'lock', 'log', 'login', 'lost_links', 'machines', 'maintenance', 'member_command', 'metrics', 'migrate',
@@ -41,17 +41,29 @@ e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders
   'small_disks', 'start_scripts', 'synod_partition', 'users_certificates']
 e2e_sandboxed += ['freeing_room']
 e2e_sandboxed += ['changing_limit']
-# These take longest, so they begin first.
-e2e_first = ['backup', 'backup_faults', 'etcdctl_habits', 'kill', 'lease', 'lock', 'memory', 'readme', 'register', 'synod', 'takeover']
+# These take longest, so they begin first, in this order.
+e2e_first = ['remedies', 'readme', 'backup', 'migrate', 'insight', 'full_disk', 'synod', 'partition', 'snapshot', 'lock', 'kill',
+  'backup_faults', 'etcdctl_habits', 'lease', 'memory', 'register', 'takeover']
+e2e_priorities = {}
+foreach name : e2e_first
+  e2e_priorities += {name: e2e_first.length() - e2e_priorities.keys().length()}
+endforeach
 
 foreach name : e2e_usual + e2e_thorough
-  test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'] + (name in e2e_thorough ? ['thorough'] : []),
-    timeout: name in ['backup_doubts', 'backup_faults', 'memory', 'small_disks', 'unread_lists'] ? 900 : 180,
-    priority: name in e2e_first ? 1 : 0,
-    depends: [decree_exe, decree_archive, decree_shared, failing_disk, silent_resolver, wrong_clock],
-    env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path(),
-      'WRONG_CLOCK': wrong_clock.full_path()},
-    args: [name in e2e_sandboxed ? files('sandbox.py') : [], pytest, files('test_' + name + '.py')])
+  # Each part has the end of its name, its further suites, and the choice of its cases.
+  parts = [['', name in e2e_thorough ? ['thorough'] : [], []]]
+  if name in e2e_usual and import('fs').read('test_' + name + '.py').contains('mark.thorough')
+    parts = [['', [], ['-m', 'not thorough']], ['-long', ['thorough'], ['-m', 'thorough']]]
+  endif
+  foreach part : parts
+    test('e2e-' + name + part[0], e2e_python, suite: ['e2e', 'processes'] + part[1],
+      timeout: name in ['backup_doubts', 'backup_faults', 'memory', 'small_disks', 'unread_lists'] ? 900 : 180,
+      priority: e2e_priorities.get(name, 0),
+      depends: [decree_exe, decree_archive, decree_shared, failing_disk, silent_resolver, wrong_clock],
+      env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path(),
+        'WRONG_CLOCK': wrong_clock.full_path()},
+      args: [name in e2e_sandboxed ? files('sandbox.py') : [], pytest, files('test_' + name + '.py'), part[2]])
+  endforeach
 endforeach
 
 test('e2e-manual', e2e_python, suite: ['e2e', 'thorough'], timeout: 180, depends: [manual, decree_shared], env: e2e_environment,

@@ -141,6 +141,8 @@ class Cluster:
 
     def settled_leader(self):
         """The leader, once no ballot is higher: at a start two nodes may stand, and the second deposes the first."""
+        if not any(node.ballots()[1] for node in self.nodes if node.is_running()):
+            return None  # A look at the logs is cheaper than a call, for which gRPC makes a new channel until the node listens.
         leader = self.leader()
         ballots = [node.ballots() for node in self.nodes if node.is_running()]
         followed = {ballot for _, last in ballots for ballot in last}

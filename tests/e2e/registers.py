@@ -1,27 +1,12 @@
 # SPDX-License-Identifier: MIT
 """registers.py -- clients of decree.v1.Register and of paxoskv's service, made of Google's gRPC and protobuf; a proposer
 as paxoskv has one; and writers that keep a book of what was acknowledged."""
-import importlib
 import itertools
-import subprocess
-import sys
-import tempfile
 import threading
 
 import rpc
+from rpc import load_messages
 from wait import wait_until
-
-
-def load_messages(*names):
-    with tempfile.TemporaryDirectory() as folder:
-        subprocess.run(["protoc", f"--proto_path={rpc.PROTO}", f"--python_out={folder}", *(f"{name}.proto" for name in names)],
-                       check=True)
-        sys.path.insert(0, folder)
-        try:
-            return [importlib.import_module(f"{name}_pb2") for name in names]
-        finally:
-            sys.path.remove(folder)
-
 
 register, paxoskv = load_messages("register", "paxoskv")
 

@@ -14,17 +14,16 @@ PROTO = os.path.join(os.environ["DECREE_SOURCE"], "src", "proto")
 
 def load_messages(*names):
     with tempfile.TemporaryDirectory() as folder:
-        subprocess.run(["protoc", f"--proto_path={PROTO}", f"--python_out={folder}", "auth.proto", "kv.proto", "rpc.proto",
-                        "lock.proto", "election.proto"], check=True)
+        subprocess.run(["protoc", f"--proto_path={PROTO}", f"--python_out={folder}", *(f"{name}.proto" for name in names)],
+                       check=True)
         sys.path.insert(0, folder)
-        sys.dont_write_bytecode = True
         try:
             return [importlib.import_module(name + "_pb2") for name in names]
         finally:
             sys.path.remove(folder)
 
 
-messages, locks, elections = load_messages("rpc", "lock", "election")
+messages, locks, elections, *_ = load_messages("rpc", "lock", "election", "auth", "kv")
 
 
 class Failure(Exception):

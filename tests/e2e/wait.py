@@ -3,16 +3,19 @@
 import time
 
 
-def wait_until(question, seconds, what, pause=0.02):
-    """Asks again and again until the answer is true, and returns it; fails with `what` after so many seconds."""
-    end = time.monotonic() + seconds
+def wait_until(question, seconds, what, pause=None):
+    """Asks again and again until the answer is true, and returns it; fails with `what` after so many seconds.
+
+    Many questions start a program. So the usual pause grows with the wait, from 10 to 100 ms."""
+    begin = time.monotonic()
     while True:
         answer = question()
         if answer:
             return answer
-        if time.monotonic() > end:
+        waited = time.monotonic() - begin
+        if waited > seconds:
             raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(pause)
+        time.sleep(min(0.01 + waited / 8, 0.1) if pause is None else pause)
 
 
 def holds_for(question, seconds, what):

@@ -1,0 +1,23 @@
+# SPDX-License-Identifier: MIT
+"""run_pytest.py ARGUMENT... -- does what `python3 -m pytest` does, but starts and ends sooner.
+
+Importing modules and rewriting asserts make many objects that live to the end. The collector of garbage would search them
+again and again, so it begins only with the first case, and leaves them out. No test needs a plugin from another package.
+"""
+import gc
+import os
+import sys
+
+
+class LateCollector:
+    @staticmethod
+    def pytest_collection_finish() -> None:
+        gc.freeze()
+        gc.enable()
+
+
+if __name__ == "__main__":
+    gc.disable()
+    os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
+    import pytest
+    sys.exit(pytest.main(["-q", "-rA", "--show-capture=stdout", "-p", "no:cacheprovider", *sys.argv[1:]], [LateCollector]))
