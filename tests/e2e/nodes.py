@@ -61,6 +61,7 @@ class Node:
 
     def terminate(self, seconds=60):
         """SIGTERM; the exit status."""
+        self.client.close()  # An idle client of gRPC reads nothing, so the node would wait two seconds for it to leave.
         self.process.terminate()
         return self.wait(seconds)
 
