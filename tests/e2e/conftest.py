@@ -70,14 +70,38 @@ def cluster(make_cluster):
     return make_cluster().started()
 
 
-@pytest.fixture
-def steady(make_cluster):
-    """A cluster whose leader goes on while it lives: the disk or the machine may stand still for seconds."""
-    cluster = make_cluster(arguments=STEADY).started()
+def settled(cluster):
     # The first configuration ends the first leader's ballot, so an election follows it.
     wait_until(lambda: all("state=settled" in node.text_of_log() for node in cluster.nodes), 60, "the cluster has its identity")
     cluster.wait_for_leader()
     return cluster
+
+
+@pytest.fixture
+def steady(make_cluster):
+    """A cluster whose leader goes on while it lives: the disk or the machine may stand still for seconds."""
+    return settled(make_cluster(arguments=STEADY).started())
+
+
+def share(tmp_path_factory, request, count):
+    cluster, failures = Cluster(tmp_path_factory.mktemp("shared"), count, STEADY), request.session.testsfailed
+    try:
+        yield settled(cluster.started())
+    finally:
+        if request.session.testsfailed > failures:
+            cluster.print_logs()
+        cluster.close()
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory, request):
+    """One steady cluster for all cases of a file that leave its members alone, and do not mind the keys of other cases."""
+    yield from share(tmp_path_factory, request, 3)
+
+
+@pytest.fixture(scope="module")
+def shared_single(tmp_path_factory, request):
+    yield from share(tmp_path_factory, request, 1)
 
 
 @pytest.fixture

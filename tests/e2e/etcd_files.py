@@ -27,7 +27,8 @@ class Etcd:
         self.process = subprocess.Popen(
             [program("etcd"), "--data-dir", folder, "--listen-client-urls", f"http://{self.endpoint}", "--advertise-client-urls",
              f"http://{self.endpoint}", "--listen-peer-urls", f"http://{peer}", "--initial-advertise-peer-urls", f"http://{peer}",
-             "--initial-cluster", f"default=http://{peer}", "--unsafe-no-fsync", "--bcrypt-cost", "4", "--max-txn-ops", "1000"],
+             "--initial-cluster", f"default=http://{peer}", "--unsafe-no-fsync", "--bcrypt-cost", "4", "--max-txn-ops", "1000",
+             "--heartbeat-interval", "10", "--election-timeout", "100"],
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def await_start(self):

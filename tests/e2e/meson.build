@@ -52,7 +52,7 @@ endforeach
 foreach name : e2e_usual + e2e_thorough
   # Each part has the end of its name, its further suites, and the choice of its cases.
   parts = [['', name in e2e_thorough ? ['thorough'] : [], []]]
-  if name in e2e_usual and import('fs').read('test_' + name + '.py').contains('mark.thorough')
+  if name in e2e_usual and import('fs').read('test_' + name + '.py').contains('thorough')
     parts = [['', [], ['-m', 'not thorough']], ['-long', ['thorough'], ['-m', 'thorough']]]
   endif
   foreach part : parts

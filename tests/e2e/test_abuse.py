@@ -24,24 +24,24 @@ def send(port, data):
 
 
 @pytest.mark.parametrize("port", ["client_port", "peer_port"])
-def test_random_bytes(cluster, port):
+def test_random_bytes(shared, port):
     choice = random.Random(1)
-    client = cluster.nodes[0].client
+    client = shared.nodes[0].client
     client.put(b"a", b"b")
     preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
     for size in (1, 3, 16, 100, 5000, 200000):
         noise = choice.randbytes(size)
         for data in (noise, bytes(size), b"\xff" * size, preface + noise, b"GET / HTTP/1.1\r\nHost: x\r\n\r\n" + noise):
-            send(getattr(cluster.nodes[0], port), data)
-    assert all(node.is_running() for node in cluster.nodes)
-    cluster.wait_for_leader()
+            send(getattr(shared.nodes[0], port), data)
+    assert all(node.is_running() for node in shared.nodes)
+    shared.wait_for_leader()
     assert client.range(b"a").kvs[0].value == b"b"
-    for node in cluster.nodes:
+    for node in shared.nodes:
         node.client.put(b"a", b"b")
 
 
-def test_limits_and_unknown_methods_have_their_codes(single):
-    client = single.nodes[0].client
+def test_limits_and_unknown_methods_have_their_codes(shared):
+    client = shared.nodes[0].client
     cases = [
         ("INVALID_ARGUMENT", lambda: client.put(b"", b"x")),
         ("INVALID_ARGUMENT", lambda: client.put(b"k", bytes(1700 * 1024))),
@@ -75,7 +75,7 @@ def test_many_connections(single):
     wait_until(lambda: node.client.put(b"a", b"c"), 60, "the node is well afterwards")
 
 
-def test_the_table_of_descriptors_need_not_grow_in_a_flood_of_connections(single):
-    with open(f"/proc/{single.nodes[0].process.pid}/status", encoding="ascii") as file:
+def test_the_table_of_descriptors_need_not_grow_in_a_flood_of_connections(shared):
+    with open(f"/proc/{shared.nodes[0].process.pid}/status", encoding="ascii") as file:
         room = next(int(line.split()[1]) for line in file if line.startswith("FDSize"))
     assert room >= min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], 20000)

@@ -125,18 +125,20 @@ def flags_of_etcd():
 
 
 def test_each_flag_of_etcd_is_known_and_its_default_is_taken(etcd):
+    """The error names the first flag that is unknown or has a wrong value."""
     flags = flags_of_etcd()
-    all_flags = [f"--{name}={value}" for name, value in flags.items()]
-    assert refusal(etcd, *all_flags, "--no-such-flag") == "etcd: unrecognized option '--no-such-flag'"
-    for name in flags:
-        assert "unrecognized option '--no-such-flag'" in refusal(etcd, f"-{name}={flags[name]}", "--no-such-flag")
+    for dashes in "--", "-":
+        all_flags = [f"{dashes}{name}={value}" for name, value in flags.items()]
+        assert refusal(etcd, *all_flags, "--no-such-flag") == "etcd: unrecognized option '--no-such-flag'"
 
 
 def test_each_flag_of_a_newer_etcd_is_known(etcd):
-    for name in ETCD_3_6:
-        said = refusal(etcd, f"--{name}=no/such/value", "--no-such-flag")
-        assert f"--{name} " in said or "'--no-such-flag'" in said, said
-        assert f"'--{name}" not in said, said
+    """A flag is known if the error is about its value, or about a later flag."""
+    left = list(ETCD_3_6)
+    while "'--no-such-flag'" not in (said := refusal(etcd, *(f"--{name}=no/such/value" for name in left), "--no-such-flag")):
+        named = [name for name in left if said.startswith(f"etcd: --{name} ")]
+        assert named and "'--" not in said, said
+        left.remove(named[0])
 
 
 def test_what_decree_can_not_do_is_refused_by_name(etcd):
@@ -345,6 +347,7 @@ def test_metrics_at_a_port_of_their_own(etcd, start):
 
 # ---- limits and compaction ----
 
+@pytest.mark.thorough
 def test_large_requests_if_that_is_wanted(etcd, start, tmp_path):
     hosts, _ = bootstrap(start, etcd, "--max-request-bytes", "10485760", "--max-txn-ops", "200")
     large = tmp_path / "large"

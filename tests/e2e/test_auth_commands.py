@@ -8,6 +8,7 @@ import urllib.request
 import pytest
 
 from client_commands import Commands
+from marks import thorough
 from nodes import Cluster
 
 HASH_OF_SECRET = "$2a$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW"
@@ -43,7 +44,7 @@ def root(endpoint):
     return Commands("--endpoints", endpoint, "--user", "root:rootsecret")
 
 
-@pytest.mark.parametrize("form", ["simple", "json", "fields"])
+@pytest.mark.parametrize("form", ["simple", *thorough("json", "fields")])
 def test_outputs_are_those_of_etcdctl(root, endpoint, form):
     etcdctl = Commands("--endpoints", endpoint, "--user", "root:rootsecret", program="etcdctl")
     # Leave out two commands for -w fields, because etcdctl lacks that format for them.

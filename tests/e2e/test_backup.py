@@ -12,6 +12,7 @@ import subprocess
 
 import pytest
 
+from marks import thorough
 from nodes import DECREE, WITH_PARENT, free_ports
 from test_checkpoint import SMALL_JOURNAL, value_of, write
 from test_lease import granted
@@ -199,6 +200,7 @@ def test_gaps_full_disks_other_histories_and_damage(make_cluster, follower, tmp_
     assert follower.hash("latest") == node.client.hash_kv(last).hash
 
 
+@pytest.mark.thorough
 def test_a_refusal_and_a_damaged_value_are_named_as_such(make_cluster, follower):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = cluster.nodes[0]
@@ -231,12 +233,13 @@ def histories(follower):
 # Each case has two histories with the same number of revisions. A step (key, value) is a put, (key, None) is a deletion, and
 # a number compacts at that revision.
 @pytest.mark.parametrize("first, second, is_same", [
-    ([(b"a", b"1"), (b"ready", b"")], [(b"a", b"2"), (b"ready", b"")], False),
-    ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b"")], False),
-    ([(b"a", b"1"), (b"b", b"1"), 3], [(b"c", b"1"), (b"d", b"1"), 3], False),
-    ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b""), 4], False),
     ([(b"a", b"1"), (b"b", b"1"), (b"a", None)], [(b"a", b"1"), (b"b", b"1"), (b"a", None), 4], True),
-], ids=["other_keys", "only_the_past_differs", "compacted", "the_difference_is_compacted", "the_same_but_compacted"])
+    *thorough(
+        ([(b"a", b"1"), (b"ready", b"")], [(b"a", b"2"), (b"ready", b"")], False),
+        ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b"")], False),
+        ([(b"a", b"1"), (b"b", b"1"), 3], [(b"c", b"1"), (b"d", b"1"), 3], False),
+        ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b""), 4], False)),
+], ids=["the_same_but_compacted", "other_keys", "only_the_past_differs", "compacted", "the_difference_is_compacted"])
 def test_a_chain_continues_only_its_own_history(make_cluster, follower, first, second, is_same):
     cluster = make_cluster(1).started()
     node = cluster.nodes[0]
@@ -273,6 +276,7 @@ def test_verify_finds_the_histories_that_0_3_0_has_joined(tmp_path):
     assert "mix two histories" in decree("backup", "verify", tmp_path / "joined", status=78)
 
 
+@pytest.mark.thorough
 def test_lost_files_are_noticed_and_replaced(make_cluster, follower):
     node = make_cluster(1).started().nodes[0]
     follower.start(node.endpoint)
@@ -293,6 +297,7 @@ def test_lost_files_are_noticed_and_replaced(make_cluster, follower):
     decree("backup", "verify", follower.folder)
 
 
+@pytest.mark.thorough
 def test_status_0_means_that_the_latest_moment_restores(make_cluster, follower):
     cluster = make_cluster(1).started()
     node = cluster.nodes[0]
@@ -322,6 +327,7 @@ def test_status_0_means_that_the_latest_moment_restores(make_cluster, follower):
     decree("backup", "status", follower.folder, "--max-age", "1h")
 
 
+@pytest.mark.thorough
 def test_nothing_is_deleted_for_a_date_or_for_a_damaged_snapshot(make_cluster, follower):
     node = make_cluster(1).started().nodes[0]
     put(node, b"needle" * 9)
@@ -398,6 +404,7 @@ def test_undo_puts_back_only_what_is_absent(make_cluster, follower):
     assert undo("--other-cluster", status=1).count("is refused") == 4 and len(pairs()) == 94
 
 
+@pytest.mark.thorough
 def test_undo_refuses_a_stale_or_foreign_backup(make_cluster, follower):
     cluster = make_cluster(1).started()
     node = cluster.nodes[0]

@@ -25,6 +25,11 @@ def decree(*arguments, endpoints=None, data=b"", expect=0, env=None):
     return result.stdout if expect == 0 else result.stderr
 
 
+@pytest.fixture
+def endpoint(shared_single):
+    return shared_single.endpoints
+
+
 def test_writing_reading_and_deleting(cluster):
     at = dict(endpoints=cluster.endpoints)
     assert decree("put", "city", "Paris", **at) == b"OK\n"
@@ -46,8 +51,8 @@ def test_writing_reading_and_deleting(cluster):
     assert decree("del", "user/1", **at) == b"0\n"
 
 
-def test_bytes_go_through_as_they_are(single):
-    at = dict(endpoints=single.endpoints)
+def test_bytes_go_through_as_they_are(endpoint):
+    at = dict(endpoints=endpoint)
     value = bytes(range(256)) * 40
     decree("put", "bytes", data=value, **at)
     assert decree("get", "bytes", "--print-value-only", **at) == value + b"\n"
@@ -82,8 +87,8 @@ def test_the_next_endpoint_is_tried(cluster):
     assert b"connection refused" in decree("status", endpoints=cluster.endpoints, expect=69)
 
 
-def test_failures_have_exit_statuses_and_sentences(single):
-    at = dict(endpoints=single.endpoints)
+def test_failures_have_exit_statuses_and_sentences(endpoint):
+    at = dict(endpoints=endpoint)
     nobody = f"127.0.0.1:{free_ports(1)[0]}"
     assert b"Unavailable" in decree("get", "a", endpoints=nobody, expect=69)
     assert b"future revision" in decree("get", "a", "--rev", "999", expect=1, **at)
@@ -114,10 +119,10 @@ def test_failures_have_exit_statuses_and_sentences(single):
         assert words in decree(*arguments, expect=64), arguments
 
 
-def test_an_answer_that_cannot_be_written_is_a_failure(single):
-    decree("put", "a", "b", endpoints=single.endpoints)
+def test_an_answer_that_cannot_be_written_is_a_failure(endpoint):
+    decree("put", "a", "b", endpoints=endpoint)
     with open("/dev/full", "wb") as full:
-        result = subprocess.run([DECREE, "get", "a", "--endpoints", single.endpoints], stdout=full, stderr=subprocess.PIPE,
+        result = subprocess.run([DECREE, "get", "a", "--endpoints", endpoint], stdout=full, stderr=subprocess.PIPE,
                                 timeout=30)
     assert result.returncode == 1
     assert b"cannot write the answer" in result.stderr
@@ -157,12 +162,12 @@ def test_a_server_that_goes_while_it_is_written_to():
             assert (process.returncode, out) == (69, b"") and b"Unavailable" in err, (process.returncode, out, err)
 
 
-def test_a_reader_that_goes_ends_a_command_quietly(single):
-    at = dict(endpoints=single.endpoints)
+def test_a_reader_that_goes_ends_a_command_quietly(endpoint):
+    at = dict(endpoints=endpoint)
     for i in range(20):
         decree("put", f"many/{i}", data=100000 * b"x", **at)
     for arguments in (["get", "many/", "--prefix"], ["get", "many/", "--prefix", "--json"], ["watch", "many/", "--prefix", "--rev=1"]):
-        with subprocess.Popen([DECREE, *arguments, "--endpoints", single.endpoints], stdout=subprocess.PIPE,
+        with subprocess.Popen([DECREE, *arguments, "--endpoints", endpoint], stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE) as process:
             process.stdout.read(1)
             process.stdout.close()
@@ -170,12 +175,12 @@ def test_a_reader_that_goes_ends_a_command_quietly(single):
             assert (process.wait(30), said) == (-signal.SIGPIPE, b"")
 
 
-def test_descriptors_that_are_closed(single):
+def test_descriptors_that_are_closed(endpoint):
     """They fail; no socket gets their numbers, which libuv would not survive."""
     def closed(redirection, *arguments):
-        return subprocess.run(["sh", "-c", f'exec "$0" "$@" {redirection}', DECREE, *arguments, "--endpoints", single.endpoints],
+        return subprocess.run(["sh", "-c", f'exec "$0" "$@" {redirection}', DECREE, *arguments, "--endpoints", endpoint],
                               capture_output=True, timeout=30)
-    decree("put", "a", "b", endpoints=single.endpoints)
+    decree("put", "a", "b", endpoints=endpoint)
     assert closed("<&-", "get", "a").stdout == b"a\nb\n"
     assert closed("2>&-", "get", "a").stdout == b"a\nb\n"
     assert b"cannot read the value" in closed("<&-", "put", "a").stderr
@@ -185,21 +190,21 @@ def test_descriptors_that_are_closed(single):
         assert subprocess.run([DECREE, "get", "--help"], stdout=full, stderr=subprocess.PIPE, timeout=30).returncode == 1
 
 
-def test_a_value_from_a_terminal_ends_with_one_end_of_file(single):
+def test_a_value_from_a_terminal_ends_with_one_end_of_file(endpoint):
     master, slave = os.openpty()
-    process = subprocess.Popen([DECREE, "put", "a", "--endpoints", single.endpoints], stdin=slave, stdout=subprocess.PIPE,
+    process = subprocess.Popen([DECREE, "put", "a", "--endpoints", endpoint], stdin=slave, stdout=subprocess.PIPE,
                                stderr=subprocess.PIPE)
     assert b"Ctrl-D" in process.stderr.readline()
     os.write(master, b"typed\n\x04")
     assert process.communicate(timeout=30) == (b"OK\n", b"")
     os.close(master)
     os.close(slave)
-    assert decree("get", "a", endpoints=single.endpoints) == b"a\ntyped\n\n"
+    assert decree("get", "a", endpoints=endpoint) == b"a\ntyped\n\n"
 
 
-def test_options_may_come_first(single):
+def test_options_may_come_first(endpoint):
     """Many write them so for etcdctl."""
-    at = ["--endpoints", single.endpoints]
+    at = ["--endpoints", endpoint]
     assert decree(*at, "put", "a", "b") == b"OK\n"
     assert json.loads(decree("-w", "json", *at, "--timeout=9s", "get", "a"))["count"] == 1
     assert decree(*at, "register", "set", "r", "1") == b"version 0\n"

@@ -42,14 +42,23 @@ def without_revisions(answer):
     return [without_revisions(element) for element in answer] if isinstance(answer, list) else answer
 
 
-@pytest.fixture
-def filled(single):
-    at = dict(endpoints=single.endpoints)
+def fill(cluster):
+    at = dict(endpoints=cluster.endpoints)
     run(DECREE, "put", "a", 'quo"te\n\x7f', **at)
     run(DECREE, "put", "b", data=b"\xff\x00\xc3\xa9", **at)
     run(DECREE, "put", "a", "again", **at)
     run(DECREE, "put", "c", "", **at)
-    return single
+    return cluster
+
+
+@pytest.fixture
+def filled(single):
+    return fill(single)
+
+
+@pytest.fixture(scope="module")
+def unchanged(shared_single):
+    return fill(shared_single)
 
 
 @pytest.mark.parametrize("form", ["simple", "json", "fields"])
@@ -60,8 +69,8 @@ def filled(single):
     ("get", "a", "--rev", "2"), ("get", "a", "--consistency", "s"), ("del", "nothing", "--prev-kv"), ("lease", "list"),
     ("lease", "timetolive", "1234", "--keys"), ("lease", "timetolive", "1234"),
 ])
-def test_the_same_words_give_the_same_bytes(filled, words, form):
-    ours, theirs = both(filled, *words, "-w", form)
+def test_the_same_words_give_the_same_bytes(unchanged, words, form):
+    ours, theirs = both(unchanged, *words, "-w", form)
     assert ours == theirs
 
 
@@ -73,8 +82,8 @@ def test_changes_are_answered_in_the_same_json(filled, words):
     assert [*ours] == [name for name in theirs if name in ours]
 
 
-def test_members_in_fields(filled):
-    ours, theirs = both(filled, "member", "list", "-w", "fields")
+def test_members_in_fields(unchanged):
+    ours, theirs = both(unchanged, "member", "list", "-w", "fields")
     assert ours == theirs
 
 

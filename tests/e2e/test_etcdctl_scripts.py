@@ -13,7 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from nodes import DECREE, Cluster
+from marks import thorough
+from nodes import DECREE
 
 TABLE = Path(__file__).with_name("etcdctl_scripts.txt")
 FUNCTIONS = r"""
@@ -34,7 +35,7 @@ def play(cluster, programs):
     return text
 
 
-@pytest.mark.parametrize("name", ["etcdctl", "decree"])
+@pytest.mark.parametrize("name", ["etcdctl", *thorough("decree")])
 def test_lines_print_what_etcdctl_prints(make_cluster, tmp_path, name):
     def server():
         return make_cluster(1, ["--max-txn-ops", "200"]).started()
@@ -54,16 +55,13 @@ def test_lines_print_what_etcdctl_prints(make_cluster, tmp_path, name):
 
 
 @pytest.fixture(scope="module")
-def ask(tmp_path_factory):
-    cluster = Cluster(tmp_path_factory.mktemp("shared"), 1).started()
-
+def ask(shared_single):
     def run(line, data=b"", program=DECREE, **variables):
         return subprocess.run([program, *line.split()], input=data, capture_output=True, timeout=60,
-                              env=dict(os.environ, ETCDCTL_ENDPOINTS=cluster.endpoints, **variables))
+                              env=dict(os.environ, ETCDCTL_ENDPOINTS=shared_single.endpoints, **variables))
 
     run("put k v")
-    yield run
-    cluster.close()
+    return run
 
 
 @pytest.mark.parametrize("encoding, end", [("utf-8", "\r"), ("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-16-be", "\n")])
@@ -127,6 +125,7 @@ def section(text, title):
     return "".join(re.findall(rf"^{title}:\n(.*?)(?=^\S|\Z)", text, re.MULTILINE | re.DOTALL))
 
 
+@pytest.mark.thorough
 def test_all_that_the_installed_etcdctl_names_is_taken_or_listed(ask):
     def help_of(command):
         return subprocess.check_output(["etcdctl", *command.split(), "--help"], text=True, timeout=60)

@@ -10,6 +10,7 @@ import subprocess
 import pytest
 
 import rpc
+from marks import thorough
 from nodes import DECREE
 from ports import free_ports
 from test_refusals import expect_row
@@ -35,7 +36,7 @@ def serve(make_cluster, *arguments, **variables):
 
 
 @pytest.mark.parametrize("magic, number", [
-    (EXT4, errno.ENODATA), (EXT4, errno.ETIMEDOUT), (EXT4, errno.EINVAL), (FUSE, errno.ENOLINK)])
+    (EXT4, errno.ENODATA), (FUSE, errno.ENOLINK), *thorough((EXT4, errno.ETIMEDOUT), (EXT4, errno.EINVAL))])
 def test_each_error_of_the_journal_ends_the_member(make_cluster, tmp_path, magic, number):
     cluster, node = serve(make_cluster, DISK_MAGIC=magic, DISK_TRIGGER=str(tmp_path / "fail"), DISK_FILES=".journal")
     (tmp_path / "fail").write_text(str(number))
@@ -86,7 +87,7 @@ def test_an_exhausted_quota_only_delays_a_checkpoint(make_cluster, tmp_path):
     assert node.terminate() == 0
 
 
-@pytest.mark.parametrize("magic, name", [(FUSE, "fuse"), (OVERLAYFS, "overlayfs"), ("0x12345", "0x12345")])
+@pytest.mark.parametrize("magic, name", [(FUSE, "fuse"), *thorough((OVERLAYFS, "overlayfs"), ("0x12345", "0x12345"))])
 def test_each_put_is_synced_where_direct_writes_may_not_be_durable(make_cluster, tmp_path, magic, name):
     syncs = tmp_path / "syncs"
     _, node = serve(make_cluster, DISK_MAGIC=magic, DISK_SYNCS=str(syncs))
@@ -117,6 +118,7 @@ def test_a_failed_sync_ends_a_synod(tmp_path):
     assert process.returncode == 74
 
 
+@pytest.mark.thorough
 def test_a_file_system_without_shared_mappings_serves(make_cluster):
     cluster, node = serve(make_cluster, *SMALL_JOURNAL, DISK_MAPS="private")
     fill(cluster)
@@ -140,6 +142,7 @@ def test_a_mapping_without_memory_does_not_blame_the_file_system(make_cluster):
     assert os.strerror(errno.ENOMEM) + "; free memory" in node.text_of_log() and "file system" not in node.text_of_log()
 
 
+@pytest.mark.thorough
 def test_a_slab_file_that_cannot_be_opened_is_no_damage(make_cluster):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = fill(cluster)
@@ -178,6 +181,7 @@ def test_a_read_error_is_no_damage_and_ends_with_its_cause(make_cluster, tmp_pat
     assert values(node) == ALL
 
 
+@pytest.mark.thorough
 def test_a_member_whose_start_could_not_read_its_keys_continues_without_its_peer(make_cluster, tmp_path):
     trigger = tmp_path / "fail"
     cluster = make_cluster(2, SMALL_JOURNAL).started()
@@ -207,7 +211,7 @@ def test_a_member_serves_while_its_file_system_does_not_tell_its_free_space(make
     assert node.terminate() == 0
 
 
-@pytest.mark.parametrize("disk", [{"DISK_MAGIC": BTRFS}, {"DISK_MAGIC": OVERLAYFS, "DISK_NOCOW": "1"}])
+@pytest.mark.parametrize("disk", [{"DISK_MAGIC": BTRFS}, *thorough({"DISK_MAGIC": OVERLAYFS, "DISK_NOCOW": "1"})])
 def test_on_btrfs_space_is_freed_by_rewrites_and_not_by_holes(make_cluster, disk):
     _, node = serve(make_cluster, *SMALL_JOURNAL, **disk)
     for number in range(70):

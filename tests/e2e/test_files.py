@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from marks import thorough
 from nodes import DECREE, WITH_PARENT
 from wait import wait_until
 
@@ -26,6 +27,9 @@ SAVERS = {
     "mac": lambda text: text.replace("\n", "\r").encode(),
 }
 saved_in_each_way = pytest.mark.parametrize("save", SAVERS.values(), ids=SAVERS)
+# For the cases that start servers, `make test` tries only the first way.
+saved_for_servers = pytest.mark.parametrize(
+    "save", [SAVERS["notepad"], *thorough(SAVERS["powershell"], SAVERS["mac"])], ids=SAVERS)
 LOG = '{"selfid": 1, "groups": [{"id": 1, "ip": "127.0.0.1", "port": 7001}],\n"path": "d"}'
 
 
@@ -89,7 +93,7 @@ def test_configurations_of_installers(servers, path):
     assert Path("data/member/identity").exists() and "_PORT" not in log and "_SERVICE" not in log
 
 
-@saved_in_each_way
+@saved_for_servers
 def test_yaml_and_log_configuration(servers, save):
     Path("c").write_bytes(save("# first\nname: Köln\ndata-dir: d\n"))
     assert "ready name=Köln " in servers.start("./etcd", "--config-file", "c")
@@ -104,7 +108,7 @@ def test_chat_script(save):
     assert decree("master", stdin=save(script)) == "café “noir”\n"
 
 
-@saved_in_each_way
+@saved_for_servers
 def test_keys_and_passwords(servers, save):
     for name in "server.pem", "server-key.pem":
         Path(name).write_bytes(save(Path("certs/n1", name).read_text().replace("\n", "\n \u00a0")))
@@ -255,6 +259,7 @@ def test_unix_sockets(servers):
     assert not any(path.is_socket() for path in Path().iterdir())
 
 
+@pytest.mark.thorough
 def test_long_names_join_restart_and_recover(servers):
     first, second, third = "東" * 84 + "1", "東" * 84 + "2", "db@é:" + "x" * 247
     for i, name in enumerate([first, second]):

@@ -134,6 +134,7 @@ def test_status_prints_the_numbers_of_etcd(etcd, tmp_path):
     assert json.loads(ours) == json.loads(theirs)
 
 
+@pytest.mark.thorough
 def test_users_keep_their_passwords_and_rights(etcd, restore, tmp_path):
     for line in ["user add root:secret", "user grant-role root root", "user add reader:word", "user add device --no-password",
                  "role add apps", "role grant-permission apps read app/ --prefix", "role grant-permission apps write app/own",

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """test_full_disk.py -- a full disk: nothing acknowledged is lost, and space is all it takes to go on."""
+import contextlib
 import json
 import os
 import shutil
@@ -11,6 +12,7 @@ import pytest
 
 import rpc
 from load import Load
+from marks import thorough
 from nodes import DECREE
 from registers import Registers
 from test_checkpoint import compact
@@ -28,11 +30,12 @@ def small_disk(make_disk):
 def fill(folder):
     path = os.path.join(folder, "ballast")
     with open(path, "wb", buffering=0) as file:
-        try:
+        with contextlib.suppress(OSError):  # This is quicker than writing, but fails if a member takes room meanwhile.
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(folder).free)
+        file.seek(0, os.SEEK_END)
+        with contextlib.suppress(OSError):
             while True:
                 file.write(bytes(65536))
-        except OSError:
-            pass
     return path
 
 
@@ -88,6 +91,7 @@ def test_a_member_that_refuses_puts_for_its_disk_is_checked_as_under_the_alarm(m
     assert refused.stderr.splitlines()[1].startswith("The disk of this member") and "prefix" not in refused.stderr
 
 
+@pytest.mark.thorough
 def test_no_finding_outlives_a_lack_of_room(make_cluster, small_disk):
     cluster = make_cluster(1)
     node = cluster.nodes[0]
@@ -140,6 +144,7 @@ def test_a_full_disk_stops_a_single_node_and_space_revives_it(make_cluster, smal
     assert node.client.range(b"after").kvs[0].value == b"y"
 
 
+@pytest.mark.thorough
 def test_a_large_put_behind_stuck_writes_is_told_of_the_full_disk(make_cluster, small_disk):
     cluster = make_cluster(1)
     node = cluster.nodes[0]
@@ -168,6 +173,7 @@ def free_half_and_write(node):
         wait_until(lambda: try_put(node, b"again/%d" % number), 60, "the member has freed the space")
 
 
+@pytest.mark.thorough
 def test_a_bulk_load_leaves_the_room_to_free_room(make_cluster, small_disk):
     cluster = make_cluster(1)
     node = cluster.nodes[0]
@@ -245,31 +251,37 @@ def test_a_full_disk_stops_the_registers_of_a_single_node_too(make_cluster, smal
     assert registers.get(b"after")[1] == b"y"
 
 
-def test_rotated_snapshots_make_room_but_the_newest_stays(make_cluster, small_disk):
+@pytest.fixture
+def tiny_disk(make_disk):
+    """Has room for a few small snapshots, and is soon filled."""
+    return make_disk("4m")
+
+
+def test_rotated_snapshots_make_room_but_the_newest_stays(make_cluster, tiny_disk):
     node = make_cluster(1).started().nodes[0]
 
     def save(name, status=0, flags=("--rotate=db-*", "--keep=4"), hint=""):
         done = subprocess.run([DECREE, "snapshot", "save", name, *flags, "--endpoints", node.endpoint, "--timeout=20s"],
-                              cwd=small_disk, capture_output=True, text=True)
+                              cwd=tiny_disk, capture_output=True, text=True)
         assert done.returncode == status and hint in done.stderr, done.stderr
-        return " ".join(sorted(set(os.listdir(small_disk)) - {"other", "db-notes", "db-link", "ballast"}))
+        return " ".join(sorted(set(os.listdir(tiny_disk)) - {"other", "db-notes", "db-link", "ballast"}))
 
     node.client.put(b"a", bytes(196000))
     save("other")
-    (small_disk / "db-notes").write_text("no snapshot")
-    (small_disk / "db-link").symlink_to("other")
+    (tiny_disk / "db-notes").write_text("no snapshot")
+    (tiny_disk / "db-link").symlink_to("other")
     for name, age in (("db-killed.part", 700), ("db-busy.part", 0)):
-        (small_disk / name).touch()
-        os.utime(small_disk / name, (time.time() - age,) * 2)
+        (tiny_disk / name).touch()
+        os.utime(tiny_disk / name, (time.time() - age,) * 2)
     assert [save(f"db-{name}") for name in "z1234"][-1] == "db-1 db-2 db-3 db-4 db-busy.part"
-    (small_disk / "db-busy.part").unlink()
+    (tiny_disk / "db-busy.part").unlink()
     for flags in (["--keep=1"], ["--rotate=db-*"], ["--rotate=db-*", "--keep=0"], ["--rotate=./db-*", "--keep=1"]):
         save("db-5", 64, flags)
-    (small_disk / "db-null").symlink_to("/dev/null")
+    (tiny_disk / "db-null").symlink_to("/dev/null")
     assert save("db-null", 0, ["--rotate=db-*", "--keep=1"]) == "db-1 db-2 db-3 db-4 db-null"
-    (small_disk / "db-null").unlink()
+    (tiny_disk / "db-null").unlink()
 
-    fill(small_disk)
+    fill(tiny_disk)
     assert save("db-5", 74, []) == "db-1 db-2 db-3 db-4"
     assert save("db-5") == "db-2 db-3 db-4 db-5"
     node.client.put(b"b", bytes(100000))
@@ -277,55 +289,55 @@ def test_rotated_snapshots_make_room_but_the_newest_stays(make_cluster, small_di
     node.client.put(b"c", bytes(1000000))
     assert save("db-7", 74, hint="room for two") == "db-6"
     assert save("new-1", 74, ["--rotate=new-*", "--keep=1"], "no old snapshot") == "db-6"
-    assert {"other", "db-notes", "db-link"} <= set(os.listdir(small_disk))
-    subprocess.run([DECREE, "snapshot", "status", small_disk / "db-6"], check=True)
+    assert {"other", "db-notes", "db-link"} <= set(os.listdir(tiny_disk))
+    subprocess.run([DECREE, "snapshot", "status", tiny_disk / "db-6"], check=True)
 
 
-def test_a_save_names_the_files_that_take_its_room(make_cluster, small_disk):
+def test_a_save_names_the_files_that_take_its_room(make_cluster, tiny_disk):
     node = make_cluster(1).started().nodes[0]
 
     def save(name):
         return subprocess.run([DECREE, "snapshot", "save", name, "--rotate=db-*", "--keep=9", "--endpoints", node.endpoint],
-                              cwd=small_disk, capture_output=True, text=True, timeout=120)
+                              cwd=tiny_disk, capture_output=True, text=True, timeout=120)
 
     node.client.put(b"key", b"needle")
     assert [save(f"db-{number}").returncode for number in range(1, 5)] == [0] * 4
-    (small_disk / "db-2.keep").touch()
-    os.truncate(small_disk / "db-3", 9000)
-    (small_disk / "db-4").write_bytes((small_disk / "db-4").read_bytes().replace(b"needle", b"noodle"))
-    (small_disk / "db-5.part").write_text("begun")
-    fill(small_disk)
+    (tiny_disk / "db-2.keep").touch()
+    os.truncate(tiny_disk / "db-3", 9000)
+    (tiny_disk / "db-4").write_bytes((tiny_disk / "db-4").read_bytes().replace(b"needle", b"noodle"))
+    (tiny_disk / "db-5.part").write_text("begun")
+    fill(tiny_disk)
     done = save("db-6")
     assert done.returncode == 74 and "the files above take room" in done.stderr
     assert {line.split()[1] for line in done.stderr.splitlines() if " stays, because " in line} == {
         "./db-2", "./db-3", "./db-4", "./db-5.part"}
-    assert (small_disk / "db-1").exists()
+    assert (tiny_disk / "db-1").exists()
 
 
-def test_a_link_to_a_full_disk_costs_no_snapshot_on_another(make_cluster, small_disk, tmp_path):
+def test_a_link_to_a_full_disk_costs_no_snapshot_on_another(make_cluster, tiny_disk, tmp_path):
     node = make_cluster(1).started().nodes[0]
-    (small_disk / "far").touch()
-    fill(small_disk)
-    (tmp_path / "db-3").symlink_to(small_disk / "far")
+    (tiny_disk / "far").touch()
+    fill(tiny_disk)
+    (tmp_path / "db-3").symlink_to(tiny_disk / "far")
     statuses = [subprocess.run([DECREE, "snapshot", "save", tmp_path / name, "--rotate=db-*", "--keep=9",
                                 "--endpoints", node.endpoint], timeout=120).returncode for name in ("db-1", "db-2", "db-3")]
     assert statuses == [0, 0, 74]
     assert sorted(file.name for file in tmp_path.glob("db-*")) == ["db-1", "db-2", "db-3"]
 
 
-@pytest.mark.parametrize(("begins", "flags"), [("empty", []), ("empty", ["--native"]), ("empty, then recovered", []),
-                                               ("restored", []), ("recovered", [])])
-def test_a_full_disk_costs_no_snapshot_of_the_store_before(make_cluster, small_disk, begins, flags):
+@pytest.mark.parametrize(("begins", "flags"), [
+    ("restored", []), *thorough(("empty", []), ("empty", ["--native"]), ("empty, then recovered", []), ("recovered", []))])
+def test_a_full_disk_costs_no_snapshot_of_the_store_before(make_cluster, tiny_disk, begins, flags):
     """A native snapshot does not name its cluster, like one of release 0.3.0. Only its revision protects it."""
     cluster = make_cluster(1).started()
     node = cluster.nodes[0]
 
     def save(name, status, *more):
         done = subprocess.run([DECREE, "snapshot", "save", name, "--rotate=db-*", "--keep=3", "--endpoints", node.endpoint,
-                               *more], cwd=small_disk, capture_output=True, text=True, timeout=120)
+                               *more], cwd=tiny_disk, capture_output=True, text=True, timeout=120)
         assert done.returncode == status, done.stderr
         assert status == 0 or "Move them away" in done.stderr
-        return " ".join(sorted(file.name for file in small_disk.glob("db-*")))
+        return " ".join(sorted(file.name for file in tiny_disk.glob("db-*")))
 
     for _ in range(3):
         node.client.put(b"small", b"value")
@@ -335,7 +347,7 @@ def test_a_full_disk_costs_no_snapshot_of_the_store_before(make_cluster, small_d
     if begins != "recovered":
         shutil.rmtree(node.data)
     if begins == "restored":
-        subprocess.run([DECREE, "snapshot", "restore", small_disk / "db-1", "--data", node.data, "--name", node.name,
+        subprocess.run([DECREE, "snapshot", "restore", tiny_disk / "db-1", "--data", node.data, "--name", node.name,
                         "--cluster", cluster.spec], check=True)
     if begins == "empty, then recovered":
         cluster.started()
@@ -343,8 +355,8 @@ def test_a_full_disk_costs_no_snapshot_of_the_store_before(make_cluster, small_d
     if begins.endswith("recovered"):
         subprocess.run([DECREE, "recover", "--data", node.data], check=True)
     cluster.started()
-    fill(small_disk)
+    fill(tiny_disk)
     assert save("db-4", 74) == "db-1 db-2 db-3"
     for name in ("db-1", "db-2"):
-        (small_disk / name).unlink()
+        (tiny_disk / name).unlink()
     assert save("db-4", 0) == "db-3 db-4"

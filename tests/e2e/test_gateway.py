@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -26,17 +27,17 @@ def connect(node):
     return client
 
 
-def test_curl_at_each_node(steady):
-    for node in steady.nodes:
+def test_curl_at_each_node(shared):
+    for node in shared.nodes:
         status, answer = curl(node, "/v3/kv/put", '{"key": "Y2l0eQ==", "value": "T3Nsbw=="}')
         assert status == 200 and "revision" in json.loads(answer)["header"]
-        for other in steady.nodes:
+        for other in shared.nodes:
             status, answer = curl(other, "/v3/kv/range", '{"key": "Y2l0eQ=="}')
             assert json.loads(answer)["kvs"][0]["value"] == "T3Nsbw=="
         assert curl(node, "/version")[0] == 200
         assert curl(node, "/health") == (200, '{"health":"true","reason":""}')
         assert curl(node, "/readyz")[0] == 200
-    assert sum("\netcd_server_is_leader 1\n" in curl(node, "/metrics")[1] for node in steady.nodes) == 1
+    assert sum("\netcd_server_is_leader 1\n" in curl(node, "/metrics")[1] for node in shared.nodes) == 1
 
 
 def test_health_without_a_quorum(cluster):
@@ -44,20 +45,20 @@ def test_health_without_a_quorum(cluster):
     for node in cluster.nodes[1:]:
         node.kill()
     wait_until(lambda: curl(left, "/health")[0] == 503, 60, "the node that is left notices")
-    assert '"health":"false"' in curl(left, "/health")[1]
     assert curl(left, "/health?serializable=true")[0] == 200
     assert curl(left, "/livez") == (200, "ok\n")
-    assert curl(left, "/readyz")[0] == 503
-    status, answer = curl(left, "/v3/kv/put", '{"key": "YQ=="}')
-    assert status == 503
-    assert json.loads(answer)["code"] == 14
+    with ThreadPoolExecutor() as pool:  # Each of these waits for a timeout of the node.
+        health, ready, put = pool.map(curl, [left] * 3, ["/health", "/readyz", "/v3/kv/put"], [None, None, '{"key": "YQ=="}'])
+    assert '"health":"false"' in health[1]
+    assert ready[0] == put[0] == 503
+    assert json.loads(put[1])["code"] == 14
     cluster.start(*cluster.nodes[1:])
     wait_until(lambda: curl(left, "/health")[0] == 200, 60, "there is a quorum again")
 
 
-def test_etcd3gw(cluster):
+def test_etcd3gw(shared):
     from etcd3gw.exceptions import Etcd3Exception
-    first, second = connect(cluster.nodes[0]), connect(cluster.nodes[1])
+    first, second = connect(shared.nodes[0]), connect(shared.nodes[1])
     value = os.urandom(10_000)
     assert first.put(b"\x00\xff/bytes", value)
     assert second.get(b"\x00\xff/bytes") == [value]
@@ -78,8 +79,8 @@ def test_etcd3gw(cluster):
         first.get("x", revision=10_000)
 
 
-def test_etcd3gw_watches(single):
-    client = connect(single.nodes[0])
+def test_etcd3gw_watches(shared):
+    client = connect(shared.nodes[0])
     events, cancel = client.watch_prefix("w/")
     client.put("w/1", "a")
     client.put("else", "x")
