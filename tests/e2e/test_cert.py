@@ -67,7 +67,8 @@ def hosts(path):
 
 def lasts_days(path, days):
     def is_valid_after(seconds):
-        return subprocess.run(["openssl", "x509", "-in", path, "-checkend", str(seconds)], capture_output=True).returncode == 0
+        return subprocess.run(["openssl", "x509", "-in", path, "-checkend", str(seconds)], capture_output=True,
+                              env=dict(os.environ, SSL_CERT_FILE=os.devnull)).returncode == 0  # The system's CAs load slowly.
 
     return is_valid_after(days * 86400 - 600) and not is_valid_after(days * 86400 + 600)
 

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: MIT
 """test_certificate_forms.py -- decree and a real etcd judge the same unusual chains of certificates, and agree."""
 import http.client
+import os
 import re
 import ssl
 import subprocess
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
 from etcd_files import program
 from nodes import DECREE, free_ports
@@ -17,7 +20,7 @@ CONSTRAINED = CA + ";nameConstraints=permitted~DNS:example.test,permitted~IP:127
 POLICY = "certificatePolicies=1.2.3.4"
 DEMANDING = f"{CA};policyConstraints=requireExplicitPolicy:0;{POLICY}"
 PSS = "sign=-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:"
-KEYS = {"P-256": "EC -pkeyopt ec_paramgen_curve:P-256", "secp256k1": "EC -pkeyopt ec_paramgen_curve:secp256k1", "RSA": "RSA",
+KEYS = {"secp256k1": "EC -pkeyopt ec_paramgen_curve:secp256k1", "RSA": "RSA",
         "Ed25519": "ED25519", "Ed448": "ED448", "large exponent": "RSA -pkeyopt rsa_keygen_pubexp:4294967297"}
 
 # A form is a chain, from the trusted certificate to the leaf. Each has the lines of openssl's extensions, with ; between them
@@ -104,22 +107,36 @@ OWN_WORDS = {"capitals trusted", "copy trusted", "old", "rejected", "renewed", "
 
 
 def openssl(*words):
-    return subprocess.run(["openssl", *map(str, words)], check=True, capture_output=True, text=True).stdout
+    """`openssl x509` would spend most of its time loading the system's CAs, which it does not need."""
+    return subprocess.run(["openssl", *map(str, words)], check=True, capture_output=True, text=True,
+                          env=dict(os.environ, SSL_CERT_FILE=os.devnull)).stdout
 
 
 def setting(lines, name, default):
     return next((line.removeprefix(name + "=") for line in lines if line.startswith(name + "=")), default)
 
 
+def make_key(key, public, kind):
+    """The usual kind, P-256, is made in this process, because a start of openssl costs much more than such a key."""
+    if kind:
+        openssl("genpkey", "-algorithm", *KEYS[kind].split(), "-out", key)
+        openssl("pkey", "-in", key, "-pubout", "-out", public)
+    else:
+        made = ec.generate_private_key(ec.SECP256R1())
+        key.touch(0o600)
+        key.write_bytes(made.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
+        public.write_bytes(made.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo))
+
+
 def sign(path, subject, lines, issuer, days):
     """Makes PATH.pem for PATH.key, which is new unless it exists."""
-    key, request, extensions = (path.with_suffix(ending) for ending in (".key", ".csr", ".ext"))
+    key, public, extensions = (path.with_suffix(ending) for ending in (".key", ".pub", ".ext"))
     if not key.exists():
-        openssl("genpkey", "-algorithm", *KEYS[setting(lines, "key", "P-256")].split(), "-out", key)
+        make_key(key, public, setting(lines, "key", None))
     extensions.write_text("".join(line.replace("~", ";") + "\n" for line in lines if not line.startswith(("key=", "sign="))))
-    openssl("req", "-new", "-key", key, "-subj", subject, "-out", request)
-    signer = ["-key", key] if issuer is None else ["-CA", issuer.with_suffix(".pem"), "-CAkey", issuer.with_suffix(".key")]
-    openssl("x509", "-req", "-in", request, *signer, *setting(lines, "sign", "").split(), "-days", days,
+    signer = ["-key", key] if issuer is None else [
+        "-force_pubkey", public, "-CA", issuer.with_suffix(".pem"), "-CAkey", issuer.with_suffix(".key")]
+    openssl("x509", "-new", "-subj", subject, *signer, *setting(lines, "sign", "").split(), "-days", days,
             "-extfile", extensions, "-out", path.with_suffix(".pem"))
     return path.with_suffix(".pem").read_text()
 
@@ -156,7 +173,10 @@ def issue(folder, name, chain):
 @pytest.fixture(scope="module")
 def files(tmp_path_factory):
     folder = tmp_path_factory.mktemp("forms")
-    (folder / "ca.pem").write_text("".join(issue(folder, name, chain) for name, chain in FORMS.items()))
+    trusted = {name: issue(folder, name, chain) for name, chain in FORMS.items()}
+    (folder / "ca.pem").write_text("".join(trusted.values()))
+    for name in FORMS:  # OpenSSL is slow to load all of them, so a case of one form trusts only that and the ordinary one.
+        (folder / f"{name}.trusted").write_text("".join(trusted[each] for each in dict.fromkeys(["ordinary", name])))
     # Go cannot read entries with settings of trust.
     plain = re.sub("(?s)-----BEGIN TRUSTED.*?END TRUSTED CERTIFICATE-----\n", "", (folder / "ca.pem").read_text())
     (folder / "go.pem").write_text(plain)
@@ -184,7 +204,7 @@ def is_served(port, files, name):
 def serve(files, tmp_path):
     processes = []
 
-    def serve(command, name="ordinary"):
+    def serve(command, trusted, name="ordinary"):
         port, peer = free_ports(2)
         with open(tmp_path / f"{port}.log", "wb") as log:
             processes.append(subprocess.Popen(
@@ -193,7 +213,7 @@ def serve(files, tmp_path):
                  "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}",
                  "--initial-cluster", f"default=http://127.0.0.1:{peer}",
                  "--cert-file", files / f"{name}.pem", "--key-file", files / f"{name}.key", "--client-cert-auth",
-                 "--trusted-ca-file", files / ("ca.pem" if command[0] == DECREE else "go.pem")], stdout=log, stderr=log))
+                 "--trusted-ca-file", files / trusted], stdout=log, stderr=log))
         wait_until(lambda: is_served(port, files, "ordinary"), 60, "the server answers")
         return port
 
@@ -205,26 +225,26 @@ def serve(files, tmp_path):
 
 @pytest.mark.parametrize("server", ["etcd", "decree"])
 def test_clients_are_judged_alike(server, serve, files):
-    port = serve([program("etcd")] if server == "etcd" else [DECREE, "serve"])
+    port = serve([program("etcd")], "go.pem") if server == "etcd" else serve([DECREE, "serve"], "ca.pem")
     names = [name for name in FORMS if server == "decree" or name not in REFUSED_BY_NEW_GO]
     assert [name for name in names if is_served(port, files, name) != (name in ACCEPTED)] == []
 
 
-def put(port, files):
-    return subprocess.run([DECREE, "put", "a", "b", "--endpoints", f"https://127.0.0.1:{port}", "--cacert", files / "ca.pem",
+def put(port, files, trusted):
+    return subprocess.run([DECREE, "put", "a", "b", "--endpoints", f"https://127.0.0.1:{port}", "--cacert", files / trusted,
                            "--cert", files / "ordinary.pem", "--key", files / "ordinary.key"],
                           capture_output=True, text=True, check=False)
 
 
 @pytest.mark.parametrize("name", ACCEPTED)
 def test_servers_are_accepted(name, serve, files):
-    done = put(serve([DECREE, "serve"], name), files)
+    done = put(serve([DECREE, "serve"], f"{name}.trusted", name), files, f"{name}.trusted")
     assert done.stdout == "OK\n", done.stderr
 
 
 @pytest.mark.parametrize("name", CAUSES)
 def test_the_log_names_the_cause(name, serve, files, tmp_path):
-    port = serve([DECREE, "serve"])
+    port = serve([DECREE, "serve"], f"{name}.trusted")
     assert not is_served(port, files, name)
     log = tmp_path / f"{port}.log"
     wait_until(lambda: "the client's certificate" in log.read_text(), 30, "the refusal is logged")
@@ -232,5 +252,5 @@ def test_the_log_names_the_cause(name, serve, files, tmp_path):
 
 
 def test_a_member_warns_of_its_own_certificate(serve, tmp_path):
-    port = serve([DECREE, "serve"], "a negative serial number")
+    port = serve([DECREE, "serve"], "a negative serial number.trusted", "a negative serial number")
     assert re.search("certificate_unfit.*negative serial number", (tmp_path / f"{port}.log").read_text())
