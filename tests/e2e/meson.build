@@ -43,7 +43,7 @@ e2e_sandboxed += ['freeing_room']
 e2e_sandboxed += ['changing_limit']
 # These take longest, so they begin first, in this order.
 e2e_first = ['remedies', 'readme', 'backup', 'migrate', 'insight', 'full_disk', 'synod', 'partition', 'snapshot', 'lock', 'kill',
-  'backup_faults', 'etcdctl_habits', 'lease', 'memory', 'register', 'takeover']
+  'backup_doubts', 'backup_faults', 'checkpoint', 'lease', 'memory', 'register', 'takeover']
 e2e_priorities = {}
 foreach name : e2e_first
   e2e_priorities += {name: e2e_first.length() - e2e_priorities.keys().length()}
