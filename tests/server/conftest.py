@@ -21,6 +21,8 @@ resource.setrlimit(resource.RLIMIT_NOFILE, (DESCRIPTORS, DESCRIPTORS))
 
 
 class Server:
+    stop_signal = signal.SIGTERM
+
     def __init__(self, *options, descriptors=None):
         command = [os.environ["MEMORY_SERVER"], *options]
         if descriptors:
@@ -39,8 +41,12 @@ class Server:
 
     def stop(self):
         assert self.process.poll() is None, "the server died"
-        self.process.send_signal(signal.SIGTERM)
+        self.process.send_signal(self.stop_signal)
         assert self.process.wait(20) == 0
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "thorough: takes long, and `make test` has another case of the same part")
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -59,6 +65,7 @@ def start():
     yield start_one
     try:
         for server in servers:
+            server.stop_signal = signal.SIGINT  # An idle client of gRPC would stay for the whole grace of SIGTERM.
             server.stop()
     finally:
         for server in servers:

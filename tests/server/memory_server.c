@@ -17,7 +17,8 @@
  *
  * budget: bytes of incoming requests. pause: the milliseconds between two turns of the backend.
  *
- * SIGUSR2 switches memory_backend.lags, and prints its new value.
+ * SIGUSR2 switches memory_backend.lags, and prints its new value. SIGINT ends the server as SIGTERM
+ * does, but it hardly waits for clients that stay connected.
  */
 #include <errno.h>
 #include <jansson.h>
@@ -32,6 +33,7 @@
 #include "sentence.h"
 
 #define GRACE_MS 1000u
+#define SHORT_GRACE_MS 10u
 
 static unsigned long allocations_until_failure; /* 0: none fails */
 
@@ -76,7 +78,7 @@ static void *resize_of_store(void *context, void *memory, size_t size)
 
 struct program {
     uv_loop_t loop;
-    uv_signal_t terminate, lag, depose;
+    uv_signal_t terminate, interrupt, lag, depose;
     uv_prepare_t tidying;
     uv_idle_t awake; /* while there is more to tidy */
     struct memory_backend backend;
@@ -119,11 +121,12 @@ static void on_terminate(uv_signal_t *signal, int number)
 {
     struct program *program = signal->data;
 
-    (void)number;
-    uv_close((uv_handle_t *)signal, NULL);
+    uv_close((uv_handle_t *)&program->terminate, NULL);
+    uv_close((uv_handle_t *)&program->interrupt, NULL);
     uv_close((uv_handle_t *)&program->lag, NULL);
     uv_close((uv_handle_t *)&program->depose, NULL);
-    etcd_front_close(program->front, GRACE_MS, on_front_closed, program);
+    etcd_front_close(program->front, number == SIGINT ? SHORT_GRACE_MS : GRACE_MS, on_front_closed,
+                     program);
 }
 
 static void on_depose(uv_signal_t *signal, int number)
@@ -261,6 +264,7 @@ int main(int argc, char **argv)
     program->tidying.data = program;
     uv_prepare_start(&program->tidying, on_tidying);
     handle_signal(program, &program->terminate, on_terminate, SIGTERM);
+    handle_signal(program, &program->interrupt, on_terminate, SIGINT);
     handle_signal(program, &program->depose, on_depose, SIGUSR1);
     handle_signal(program, &program->lag, on_lag, SIGUSR2);
     json_set_alloc_funcs(__wrap_malloc, free); /* The linker wraps no call in a shared library. */

@@ -17,13 +17,33 @@ unit_tests += {'folder': 'server', 'suite': 'server', 'marks': 'threads', 'progr
 memory_server = executable('memory_server', 'memory_server.c', 'memory_backend.c', dependencies: server_dep,
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'])
 
-# These take long, and `make test` has another test of the same service.
+# Each name stands for the file test_NAME.py. A start of pytest with gRPC costs as much as a small file, so files share one.
+server_groups = {
+  'kv': ['calls', 'compression', 'leaderless', 'like_etcd', 'range_stream', 'slices', 'turns'],
+  'watch': ['watch', 'watch_large', 'cluster', 'maintenance', 'metrics', 'reflection'],
+  'lease': ['lease', 'election', 'lock_like_etcd'],
+  'rights': ['rights', 'auth', 'jwt'],
+  'hostile': ['hostile', 'every_field', 'gateway_requests', 'gateway_streams', 'no_memory', 'web_access'],
+}
+# These take long, and `make test` has another test of the same service. So do the cases with the mark `thorough`.
 server_thorough = ['flow', 'gateway', 'lock', 'snapshot', 'watch_like_etcd']
-server_python = import('python').find_installation()
-foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_field', 'flow', 'gateway', 'gateway_requests', 'gateway_streams', 'hostile', 'jwt', 'lease', 'leaderless', 'like_etcd', 'lock', 'lock_like_etcd', 'maintenance', 'metrics', 'no_memory', 'range_stream', 'slices', 'snapshot', 'reflection', 'rights', 'turns', 'watch', 'watch_large', 'watch_like_etcd', 'web_access']
-  test('server-' + name, server_python, suite: ['server', 'processes'] + (name in server_thorough ? ['thorough'] : []),
-    timeout: 120, depends: memory_server,
-    priority: name in ['lease', 'lock'] ? 1 : 0, # what takes long begins first
+server_runs = []
+server_marked = []
+foreach group, names : server_groups
+  paths = []
+  foreach name : names
+    paths += files('test_' + name + '.py')
+    server_marked += import('fs').read('test_' + name + '.py').contains('mark.thorough') ? paths[-1] : []
+  endforeach
+  server_runs += [[group, [], [paths, '-m', 'not thorough']]]
+endforeach
+server_runs += [['long', ['thorough'], [server_marked, '-m', 'thorough']]]
+foreach name : server_thorough
+  server_runs += [[name, ['thorough'], files('test_' + name + '.py')]]
+endforeach
+foreach run : server_runs
+  test('server-' + run[0], import('python').find_installation(), suite: ['server', 'processes'] + run[1],
+    timeout: 300, depends: memory_server, priority: 1,
     env: {
       'MEMORY_SERVER': memory_server.full_path(),
       'RPC_TESTS': meson.project_source_root() / 'tests' / 'io' / 'rpc',
@@ -31,6 +51,5 @@ foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_fi
       'DECREE_SOURCE': meson.project_source_root(),
       'PYTHONDONTWRITEBYTECODE': '1',
     },
-    args: ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cacheprovider',
-      files('test_' + name + '.py')])
+    args: [files('../run_pytest.py'), run[2]])
 endforeach

@@ -156,6 +156,7 @@ def test_keep_alive_of_what_is_not_there(client, keep_alive):
     assert keep_alive.renew(7).TTL == 100
 
 
+@pytest.mark.thorough
 def test_the_stream_ends_after_the_last_answer(client, keep_alive):
     grant(client, 100, 7)
     for _ in range(5000):
@@ -165,6 +166,7 @@ def test_the_stream_ends_after_the_last_answer(client, keep_alive):
     assert keep_alive.call.code() == grpc.StatusCode.OK
 
 
+@pytest.mark.thorough
 def test_without_a_leader_nothing_ends_and_the_log_renews(start):
     server = start("leaderless=1")
     client, stream = rpc.Client(f"127.0.0.1:{server.port}"), KeepAlive(server.port)
@@ -191,6 +193,7 @@ def test_very_many_end_together(client):
     wait_until(lambda: not leases(client), SECONDS, "all are gone")
 
 
+@pytest.mark.thorough
 def test_a_frozen_leader_lets_live_what_it_did_not_see(server, client, keep_alive):
     from wait import pass_time
     grant(client, 4, 7)

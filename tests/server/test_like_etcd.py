@@ -20,6 +20,8 @@ from ports import free_ports
 
 SEEDS = range(1, 1 + int(os.environ.get("LIKE_ETCD_SEEDS", 5)))
 STEPS = 300
+# Long work is divided into slices of so many keys, by default of more than any test has.
+SLICES = ["step=0", "step=1", "step=3"]
 KEYS = [b"a", b"b", b"bb", b"c", b"ca", b"d", b"\xff"]
 Range, Put, Delete, Txn = (messages.RangeRequest, messages.PutRequest, messages.DeleteRangeRequest, messages.TxnRequest)
 
@@ -50,9 +52,8 @@ def etcd():
             process.wait()
 
 
-@pytest.fixture(params=["step=0", "step=1", "step=3"])
+@pytest.fixture(params=SLICES)
 def server(start, request):
-    """Long work is divided into slices of so many keys, by default of more than any test has."""
     return start(request.param)
 
 
@@ -197,19 +198,21 @@ def relative(message, base):
     return message
 
 
-@pytest.mark.parametrize("seed", SEEDS)
-def test_random_requests(client, etcd, seed):
-    for one in (client, etcd):
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=[pytest.mark.thorough] if seed > 2 else []) for seed in SEEDS])
+def test_random_requests(start, etcd, seed):
+    clients, bases = {option: rpc.Client(f"127.0.0.1:{start(option).port}") for option in SLICES}, {}
+    for one in (*clients.values(), etcd):
         one.delete(b"\0", b"\0")
-    bases = {one: one.put(b"begin", b"").header.revision for one in (client, etcd)}
-    for one in (client, etcd):
+        bases[one] = one.put(b"begin", b"").header.revision
         one.delete(b"begin")
-    draw = Draw(seed)
+    draw, now = Draw(seed), 1
     for step in range(STEPS):
-        now = client.range(b"x").header.revision - bases[client]
         request = draw.request(now)
-        ours, theirs = (answer(one, request, bases[one]) for one in (client, etcd))
-        assert ours == theirs, f"seed {seed}, step {step}: {request}"
+        theirs = answer(etcd, request, bases[etcd])
+        for option, client in clients.items():
+            assert answer(client, request, bases[client]) == theirs, f"seed {seed}, {option}, step {step}: {request}"
+        if not isinstance(theirs, str):
+            now = theirs.header.revision
 
 
 def outcome(client, path, request, response):

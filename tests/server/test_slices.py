@@ -81,6 +81,7 @@ def test_only_the_clients_deadline_ends_what_may_take_long(server, client):
     snapshot.close()
 
 
+@pytest.mark.thorough
 def test_readers_do_not_hold_up_compaction_for_ever(server, client):
     """The readers follow each other without a gap, and the compaction still completes."""
     for first in range(0, 20000, 100):

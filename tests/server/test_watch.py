@@ -393,6 +393,7 @@ def test_who_reads_too_late_is_told(server, client, new_stream):
         assert slow.events(len(survivors)).keys() == survivors
 
 
+@pytest.mark.thorough
 def test_many_watches(server, client, new_stream):
     streams = [new_stream() for _ in range(10)]
     for stream in streams:
@@ -418,6 +419,7 @@ def test_many_watches(server, client, new_stream):
     assert past.idle() == revision
 
 
+@pytest.mark.thorough
 def test_many_watches_of_one_key(client, stream):
     for _ in range(1000):
         stream.ask(key=b"k")
@@ -443,6 +445,7 @@ def test_more_events_than_a_batch_holds(client, stream):
     assert stream.events(600) == {i: [("put", b"k", b"w", revision + 1)] for i in range(600)}
 
 
+@pytest.mark.thorough
 def test_random_histories(client, new_stream):
     """Watches that come at any time, from anywhere, see what a plain model says."""
     chance = random.Random(4)

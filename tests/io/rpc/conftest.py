@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+import plain_malloc  # noqa: F401, for its effect
 from needs import forget_other_servers
 
 forget_other_servers()
@@ -40,6 +41,10 @@ class Server:
         assert self.process.poll() is None, "the server died"
         self.process.send_signal(signal.SIGTERM)
         assert self.process.wait(20) == 0
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "thorough: takes long, and `make test` has another case of the same part")
 
 
 @pytest.fixture

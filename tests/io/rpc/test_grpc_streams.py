@@ -9,6 +9,7 @@ import grpc
 import pytest
 
 import h2
+from wait import wait_until
 
 PIECE = bytes(10000)
 
@@ -32,8 +33,7 @@ class Client:
         return dict(zip(("gone", "writable", "open"), map(int, self.fetch("/counters").split())))
 
     def wait(self, name, value):
-        while self.counters()[name] != value:
-            pass
+        wait_until(lambda: self.counters()[name] == value, 120, f"the counter {name} is {value}", pause=0.002)
 
 
 @pytest.fixture
@@ -73,8 +73,9 @@ def test_each_message_comes_back(client):
     client.wait("open", 0)
 
 
-def test_many_messages_at_once(client):
-    messages = [b"%d" % i for i in range(20000)]
+@pytest.mark.parametrize("count", [500, pytest.param(20000, marks=pytest.mark.thorough)])
+def test_many_messages_at_once(client, count):
+    messages = [b"%d" % i for i in range(count)]
     assert list(client.Echo(iter(messages), timeout=60)) == messages
 
 
@@ -146,8 +147,8 @@ def test_zero_window(server, client):
         connection.send(h2.PREFACE + h2.frame(h2.SETTINGS, 0, 0, struct.pack(">HI", 4, 0)))
         for stream in range(1, 101, 2):
             connection.send(h2.request(stream, path="/test.Test/Flood", body=h2.message(b"100000")))
-        while client.counters()["open"] < 15:  # each holds a mebibyte, all of them 16: the others wait
-            pass
+        # Each stream holds a mebibyte, and all of them 16, so the others wait.
+        wait_until(lambda: client.counters()["open"] >= 15, 120, "15 streams are open")
         assert client.say(b"x") == b"x"
         assert server.resident_bytes() < before + 30000000
         for stream in range(1, 101, 2):
@@ -176,8 +177,7 @@ def test_messages_that_are_not_taken_hold_the_client_back(server, client):
     before = server.resident_bytes()
     call = client.Hold(messages(), timeout=60)
     client.wait("open", 1)
-    while len(sent) < 15:
-        pass
+    wait_until(lambda: len(sent) >= 15, 120, "the client sends")
     client.fetch("/tick", b"x")
     threading.Event().wait(0.5)
     assert len(sent) < 200, "the client may send without end"
