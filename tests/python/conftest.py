@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: MIT
 """conftest.py -- fixtures of the tests of the Python package."""
+import compileall
 import os
+import shutil
 import sys
 
 import pytest
@@ -12,9 +14,18 @@ from bed import NAMES, QUICK, Counter
 
 
 def pytest_configure(config):
-    """Makes a test fail if an exception gets lost in a callback or a thread."""
+    config.addinivalue_line("markers", "thorough: takes long, and `make test` has another case of the same part")
+    # A test fails if an exception gets lost in a callback or a thread.
     for kind in ("PytestUnraisableExceptionWarning", "PytestUnhandledThreadExceptionWarning"):
         config.addinivalue_line("filterwarnings", f"error::pytest.{kind}")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def compiled_package(tmp_path_factory):
+    """Gives other interpreters a compiled copy of the package. They write no bytecode, so each would compile it again."""
+    folder = tmp_path_factory.mktemp("package")
+    compileall.compile_dir(shutil.copytree(os.path.dirname(decree.__file__), folder / "decree"), quiet=1)
+    os.environ["PYTHONPATH"] = os.pathsep.join([str(folder), os.environ["PYTHONPATH"]])
 
 
 @pytest.fixture

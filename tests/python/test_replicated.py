@@ -288,6 +288,7 @@ PREFORKING = """
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("patch", ["", "gevent"])
 def test_a_preforking_server(patch, tmp_path):
     """The members look up 127.1 like any name, and the system knows it even without /etc/hosts."""

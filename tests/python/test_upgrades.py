@@ -150,6 +150,7 @@ def test_a_state_that_the_new_code_cannot_load_is_refused(tmp_path):
         decree.Replicated(new_account(0), data_dir=tmp_path)
 
 
+@pytest.mark.thorough
 def test_a_rolling_upgrade_and_back_under_load(on_hub, tmp_path):
     """The state needs several pieces, and all members take calls at the same time."""
     def start(name, fee):
@@ -213,6 +214,7 @@ def test_a_member_that_has_warned_reports_the_end_of_the_upgrade(on_hub, tmp_pat
     assert f"the code {members['c'].node.machine.code} is in force, and calls run at full speed again" in messages
 
 
+@pytest.mark.thorough
 def test_upgrades_under_kills(tmp_path):
     def start(name, fee):
         fees[name], members[name] = fee, Process(fee, name=name, cluster=cluster, data_dir=tmp_path / name, **QUICK)
