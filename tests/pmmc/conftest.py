@@ -58,6 +58,10 @@ class Process:
         self.process.communicate()
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "thorough: takes long, and `make test` has another case of the same part")
+
+
 @pytest.fixture
 def processes(tmp_path):
     """A function that starts process NUMBER of COUNT in the test's folder."""

@@ -62,6 +62,7 @@ def test_an_ack_that_does_not_come(master):
     assert "decree master: line 9: no ack for message 2 (world): until the end, fewer than a majority" in done.stderr
 
 
+@pytest.mark.thorough
 def test_patience_ends(environment, tmp_path):
     script = THREE + "0 msg 1 hello\n-1 waitForAck 1\n"
     with subprocess.Popen([*WITH_PARENT, DECREE, "master", "--timeout", "6s", "--dir", "run"], stdin=subprocess.PIPE,

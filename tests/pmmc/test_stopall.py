@@ -6,6 +6,8 @@ import signal
 import subprocess
 import sys
 
+import pytest
+
 from conftest import DECREE, WITH_PARENT
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
@@ -56,6 +58,7 @@ def test_only_the_folder_that_is_named(processes, environment, tmp_path):
     assert "stopped process 0 " in stopall(environment, tmp_path).stdout
 
 
+@pytest.mark.thorough
 def test_one_that_is_frozen_is_killed(processes, environment, tmp_path):
     frozen = processes(0, 1, folder=tmp_path / "decree.run")
     frozen.process.send_signal(signal.SIGSTOP)
