@@ -6,9 +6,10 @@ ui_environment = e2e_environment + {'DECREE_UI': pages_folder, 'DECREE_WITHOUT_P
 if with_pages
   test('ui-serving', e2e_python, suite: ['ui', 'processes'], timeout: 180, depends: [decree_exe, decree_without_pages],
     env: ui_environment, args: [pytest, files('../e2e/test_pages.py')])
-  foreach name : ['lab', 'lab-long', 'lessons', 'console', 'console-long'] # the projects of web/ui/playwright.config.ts
+  # Meson would have glibc fill all memory of Node.js with a pattern. The tests ask for that only when they start decree.
+  foreach name : ['lab', 'lab-long', 'console', 'console-long'] # the projects of web/ui/playwright.config.ts
     test('ui-' + name, find_program('env'), suite: ['ui', 'processes'] + (name.endswith('-long') ? ['thorough'] : []),
-      timeout: 900, priority: 1, depends: decree_exe, env: ui_environment,
+      timeout: 900, priority: 20, depends: decree_exe, env: ui_environment + {'MALLOC_PERTURB_': '0'},
       workdir: meson.project_source_root() / 'web/ui', args: ['node_modules/.bin/playwright', 'test', '--project', name])
   endforeach
 else

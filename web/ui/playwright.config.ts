@@ -5,22 +5,23 @@ import { defineConfig } from "@playwright/test";
 import { arePagesEmbedded, chromiumPath, pagesFolder } from "./tests/support/places";
 
 const CONSOLE = /ui\/tests\/(console|keys)\/.*\.spec\.ts$/;
-const LESSONS = /ui\/tests\/(lessons|puzzles)\/.*\.spec\.ts$/;
 
-/** These files take most of the time, so `make test` leaves them to `make test-all`. */
-const LONG_IN_CONSOLE = /ui\/tests\/(console\/remedies|keys\/browsing|keys\/editing)\.spec\.ts$/;
-const LONG_IN_LAB = /ui\/tests\/(app\/tools|app\/words|lessons\/play|lessons\/ways|pictures\/pointing)\.spec\.ts$/;
+/** `make test` leaves these files, and the cases with this tag, to `make test-all`, because they take most of the time. */
+const LONG_FILES = [
+  /\b(console\/remedies|keys\/(browsing|editing))\.spec\.ts/,
+  /\b(app\/(tools|words)|lessons\/(play|solutions|ways)|pictures\/pointing|puzzles\/solutions)\.spec\.ts/,
+];
+const LONG_CASES = /@thorough/;
 
 /** With this scale, the layout stays the same, but each frame of an animation has a quarter of the pixels to paint. */
 const FEW_PIXELS = { deviceScaleFactor: 0.5 };
 
 /** Each project is one test of Meson. */
 const PROJECTS = [
-  { name: "console", testMatch: CONSOLE, testIgnore: LONG_IN_CONSOLE },
-  { name: "console-long", testMatch: LONG_IN_CONSOLE },
-  { name: "lessons", testMatch: LESSONS, testIgnore: LONG_IN_LAB, use: FEW_PIXELS },
-  { name: "lab", testIgnore: [CONSOLE, LESSONS, LONG_IN_LAB], use: FEW_PIXELS },
-  { name: "lab-long", testMatch: LONG_IN_LAB, use: FEW_PIXELS },
+  { name: "console", testMatch: CONSOLE, testIgnore: LONG_FILES, grepInvert: LONG_CASES },
+  { name: "console-long", testMatch: CONSOLE, grep: [...LONG_FILES, LONG_CASES] },
+  { name: "lab", testIgnore: [CONSOLE, ...LONG_FILES], grepInvert: LONG_CASES, use: FEW_PIXELS },
+  { name: "lab-long", testIgnore: CONSOLE, grep: [...LONG_FILES, LONG_CASES], use: FEW_PIXELS },
 ];
 
 export default defineConfig({

@@ -20,7 +20,7 @@ async function expectHealth(page: Page, text: string | RegExp): Promise<void> {
   await expect.poll(() => sentence.textContent(), { intervals: [100] }).toMatch(text);
 }
 
-test("under load, the leader that served the page dies, returns, and the cluster fails", async ({
+test("under load, the leader that served the page dies, returns, and the cluster fails @thorough", async ({
   page,
   startCluster,
   expectedErrors,

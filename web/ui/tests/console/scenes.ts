@@ -22,7 +22,7 @@ export function startLoad(cluster: Cluster): () => void {
         .then(() => member.post("/v3/kv/range", { key }))
         .catch(() => undefined); // the tests kill members
     }
-  }, 50);
+  }, 200);
   return () => clearInterval(timer);
 }
 

@@ -30,7 +30,7 @@ async function compare(runs: string[]): Promise<void> {
   }
 }
 
-test("seeds and knobs keep their digests", async () => {
+test("seeds and knobs keep their digests @thorough", async () => {
   const drawn = Array.from(
     { length: Number(seeds ?? 8) },
     (_, i) => `--seed ${i + 1}${i % 4 === 3 ? " --registers" : ""}`,

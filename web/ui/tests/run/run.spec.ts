@@ -96,7 +96,7 @@ test("a hand stops at the first such time, and fails if there is none", async ()
   await expect(hand.message({ type: "accept" })).rejects.toThrow("does not happen");
 });
 
-test("a seed has the same digest as in the program, and is recorded to its end", async () => {
+test("a seed has the same digest as in the program, and is recorded to its end @thorough", async () => {
   const machine = new Machine((await loadVariant()).module);
   for (const options of ["--seed 2", "--seed 20", "--seed 22 --registers"]) {
     const { chunks } = machine.compute({ lines: [`sim ${options}`], from: 0, until: TIME_MAX, bytesMax: Infinity });
@@ -173,7 +173,7 @@ test("a trap is no finding, and the run goes on from its past", async () => {
   await expectUsablePast(run);
 });
 
-test("a finding that is judged late opens before its fault", async () => {
+test("a finding that is judged late opens before its fault @thorough", async () => {
   const run = await open("sim=--seed 18&mutant=puzzle-5");
   const opensAt = async () => (await openScript(async () => run, run.script)).at;
   expect(await opensAt()).toBeGreaterThan(10 * MS);

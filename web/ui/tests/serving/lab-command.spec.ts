@@ -6,7 +6,8 @@ import { expect, test } from "../fixtures";
 import { spawnDecree } from "../support/cluster";
 
 test("the URL of decree lab opens the run of its options", async ({ page }) => {
-  const lab = spawnDecree("lab --listen 127.0.0.1:0 --no-open --calm --seed 7 --nodes 4 --loss 10%".split(" "));
+  const options = "--calm --seed 7 --nodes 4 --loss 10% --seconds 100ms --operations 10";
+  const lab = spawnDecree(`lab --listen 127.0.0.1:0 --no-open ${options}`.split(" "));
   try {
     const output = String(await Promise.race([once(lab.stdout, "data"), once(lab.stderr, "data")]));
     expect(output).toContain("The lab is at");

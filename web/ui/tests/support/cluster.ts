@@ -13,9 +13,11 @@ import { decreePath } from "./places";
 
 const OFTEN = { intervals: [50] };
 
-/** Starts decree so that it ends with the tests, however they end. */
+/** Starts decree so that it ends with the tests, however they end. glibc fills its new and freed memory with a pattern. */
 export function spawnDecree(words: readonly string[]) {
-  return spawn("setpriv", ["--pdeathsig", "KILL", decreePath, ...words]);
+  return spawn("setpriv", ["--pdeathsig", "KILL", decreePath, ...words], {
+    env: { ...process.env, MALLOC_PERTURB_: "165" },
+  });
 }
 
 /**
