@@ -33,6 +33,7 @@ def test_the_package_finds_its_library_in_a_moved_prefix(tmp_path):
                       PYTHONPATH=str(*moved.glob("lib/python3.*/site-packages"))) == f"{moved}/odd lib/libdecree.so.0\n"
 
 
+@pytest.mark.thorough
 def test_the_wheel_of_the_source_archive_works(tmp_path, monkeypatch):
     monkeypatch.chdir(f"{SOURCE}/python")
     subprocess.run(["tar", "-xmf", pip_backend.build_sdist(tmp_path), "--strip-components=1"], cwd=tmp_path, check=True)

@@ -116,6 +116,7 @@ class Account:
         self.numbers = range(3)
 
 
+@pytest.mark.thorough
 def test_the_class_of_a_replicated():
     done, ends = [], []
     decree.simulate(Account, lambda random, client: ("book", random.randrange(-9, 9)), check=lambda account: account.balance >= 0,

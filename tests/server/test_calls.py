@@ -137,6 +137,7 @@ def test_every_method_has_an_answer(client):
     assert missing == []
 
 
+@pytest.mark.thorough
 def test_a_stream_without_an_end_has_answers(client):
     client.put(b"k", b"v")
     never = iter(lambda: messages.LeaseKeepAliveRequest(ID=5), None)

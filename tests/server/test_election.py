@@ -198,6 +198,7 @@ def test_a_waiting_observer_gets_the_key_that_leads_after_a_txn(server, side, pu
     call.cancel()
 
 
+@pytest.mark.thorough
 def test_an_observer_who_does_not_read(side):
     """He is waited for, costs no memory, and misses nothing."""
     leader = side.campaign(b"e", side.grant(), b"begin").leader

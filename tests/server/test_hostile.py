@@ -275,6 +275,7 @@ def test_reads_whose_answers_nobody_reads(server):
                 ends += 1
 
 
+@pytest.mark.thorough
 def test_many_connections(server):
     need_descriptors(3000)
     connections = []

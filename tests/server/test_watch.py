@@ -223,7 +223,7 @@ def test_what_was_there_before(client, stream):
     assert not any(event.HasField("prev_kv") for event in found[1])
     assert not found[0][2].HasField("prev_kv") and found[0][2].kv.version == 1
     deleted = found[0][1]
-    assert deleted.kv == type(deleted.kv)(key=b"k", mod_revision=4) and deleted.prev_kv.mod_revision == 3
+    assert deleted.kv == type(deleted.kv)(key=b"k", mod_revision=4) and deleted.prev_kv.mod_revision == 3  # noqa: E721
 
 
 def test_before_is_absent_if_compacted(client, stream):
@@ -352,6 +352,7 @@ def test_progress_notifications(start):
         client.close()
 
 
+@pytest.mark.thorough
 def test_who_does_not_read_costs_nothing(server, client, new_stream):
     """It falls back to history, gets all of it in order, and nobody waits for it or pays for it."""
     slow = new_stream()

@@ -4,7 +4,7 @@ same events in the same order. How they are spread over responses may differ, bu
 import pytest
 
 import rpc
-from test_like_etcd import SEEDS, Draw, answer, etcd, server  # noqa: F401, fixtures
+from test_like_etcd import SEEDS, SLICES, Draw, answer, etcd  # noqa: F401, a fixture
 from watches import Stream
 
 STREAMS, WATCHES, STEPS = 3, 60, 150
@@ -70,8 +70,8 @@ def draw_watch(draw, now, compacted):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_random_watches(server, etcd, seed):  # noqa: F811
-    sides = [Side(rpc.Client(f"127.0.0.1:{server.port}")), Side(etcd)]
+def test_random_watches(start, etcd, seed):  # noqa: F811
+    sides = [*(Side(rpc.Client(f"127.0.0.1:{start(option).port}")) for option in SLICES), Side(etcd)]
     draw = Draw(seed)
     try:
         for _ in range(STEPS):
@@ -91,7 +91,8 @@ def test_random_watches(server, etcd, seed):  # noqa: F811
     finally:
         for side in sides:
             side.close()
-        sides[0].client.close()
+        for side in sides[:-1]:
+            side.client.close()
 
 
 def now_of(sides):
@@ -99,20 +100,20 @@ def now_of(sides):
 
 
 def step(sides, request):
-    ours, theirs = (answer(side.client, request, side.base) for side in sides)
-    assert ours == theirs
+    *ours, theirs = (answer(side.client, request, side.base) for side in sides)
+    assert ours == [theirs] * len(SLICES)
 
 
 def finish(sides, number):
-    """Reads until both have the same; ours has all when it says so."""
-    ours, theirs = sides
+    """Reads until all have the same; a server of ours has all when it says so."""
     for side in sides:
         for _ in range(20):  # beyond the revisions that watches of the future began with
             side.client.put(b"last", b"")
-    ours.streams[number].ask_progress()
-    while not ours.take(number):
-        pass
-    compare(ours, theirs, number)
+    for ours in sides[:-1]:
+        ours.streams[number].ask_progress()
+        while not ours.take(number):
+            pass
+        compare(ours, sides[-1], number)
 
 
 def compare(ours, theirs, number):
