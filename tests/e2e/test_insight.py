@@ -284,9 +284,10 @@ WRONG_CALLS = {
 def test_calls_that_break_the_rules_of_grpc_count_as_refused(make_cluster, case):
     endpoint = make_cluster(1).started().nodes[0].endpoint
     path, body, options = WRONG_CALLS[case]
-    for _ in range(10):
-        subprocess.run(["curl", "-s", "--noproxy", "*", "--http2-prior-knowledge", "-Hcontent-type: application/grpc", *options,
-                        "--data-binary", "@-", f"http://{endpoint}/{path}"], input=body, capture_output=True, timeout=SECONDS)
+    # Ten names of hosts give each call its own connection to the member, because curl 7.88 cannot use one twice.
+    subprocess.run(["curl", "-s", "--noproxy", "*", "--http2-prior-knowledge", "-Hcontent-type: application/grpc", *options,
+                    "--connect-to", f"::{endpoint}", f"-Hhost: {endpoint}", "--data-binary", "@-", f"http://call[0-9].test/{path}"],
+                   input=body, capture_output=True, timeout=SECONDS)
     assert [text.partition(" calls")[0] for _, text in findings_of_calls(Caller(endpoint))] == ["n1 refused 10 of 10"]
 
 

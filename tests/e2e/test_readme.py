@@ -47,7 +47,7 @@ def environment(folder):
                                      f"Libs: -L{BUILD} -Wl,-rpath,{BUILD} -ldecree\n")
     return dict(os.environ, PATH=f"{tools}:{os.environ['PATH']}", ETCDCTL_API="3", PKG_CONFIG_PATH=str(tools),
                 PYTHONPATH=os.path.join(SOURCE, "python"), DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so.0"),
-                TMPDIR=str(folder))  # /tmp/decree-0 may belong to the real root.
+                ETCD_BCRYPT_COST="4", TMPDIR=str(folder))  # /tmp/decree-0 may belong to the real root.
 
 
 def processes_of(session):
