@@ -113,6 +113,7 @@ def test_four_troubles_are_named_and_work_is_none(troubled, tmp_path):
     assert "grows" in texts[2] and not any("\x1b" in text or SECRET.decode() in text for text in texts)
 
 
+@pytest.mark.thorough
 def test_one_large_read_is_no_heavy_client(make_cluster):
     node = make_cluster(1, CALM).started().nodes[0]
     for number in range(30):
@@ -161,6 +162,7 @@ def test_each_endpoint_without_an_answer_is_named():
     assert all(each in said for each in endpoints)
 
 
+@pytest.mark.thorough
 def test_writes_that_time_out_are_named(troubled, tmp_path):
     """The disks of the followers stand still, but all members hear each other."""
     leader = troubled.wait_for_leader()
@@ -177,6 +179,7 @@ def test_writes_that_time_out_are_named(troubled, tmp_path):
     assert "may still have been performed" in decree("del", "k", "--command-timeout=1s", expect=69)
 
 
+@pytest.mark.thorough
 def test_du_warns_at_a_member_that_may_be_behind(make_cluster):
     cluster = make_cluster(3, CALM).started()
     node = cluster.nodes[0]
@@ -192,6 +195,7 @@ def test_du_warns_at_a_member_that_may_be_behind(make_cluster):
     assert "performed" not in Commands("--endpoints", node.endpoint)("get", "k", "--command-timeout=1s", expect=69)
 
 
+@pytest.mark.thorough
 def test_a_change_of_members_is_no_change_of_the_leader(make_cluster):
     cluster = make_cluster(4, CALM).started()
     wait_until(lambda: all("state=settled" in node.text_of_log() for node in cluster.nodes), 60, "the founding ends")
@@ -316,6 +320,7 @@ def test_a_large_deletion_names_no_key_of_another_operation(make_cluster):
     assert [each.partition(" with ")[2] for each in texts] == ['Txn from "a/".', 'Txn from "a/".', "Txn."]
 
 
+@pytest.mark.thorough
 def test_one_stall_is_one_event_at_any_level_of_the_log(make_cluster):
     cluster = make_cluster(3, ["--log-level", "error", "--election-ms", "2500"])
     cluster.start()

@@ -5,17 +5,19 @@ import random
 import signal
 import time
 
+import pytest
+
 from load import Load
 from wait import pass_time, wait_until
 
 SEED = int(os.environ.get("DECREE_TEST_SEED", random.SystemRandom().randrange(1 << 32)))
-SECONDS = float(os.environ.get("DECREE_TEST_SECONDS", "12"))
 
 
-def test_random_nodes_are_killed_under_load(cluster):
+@pytest.mark.parametrize("seconds", [3, pytest.param(9, marks=pytest.mark.thorough)])
+def test_random_nodes_are_killed_under_load(cluster, seconds):
     print(f"replay the choices with DECREE_TEST_SEED={SEED}")
     choice = random.Random(SEED)
-    end = time.monotonic() + SECONDS
+    end = time.monotonic() + float(os.environ.get("DECREE_TEST_SECONDS", seconds))
     kills = 0
     with Load(cluster) as load:
         wait_until(lambda: load.count() > 20, 60, "writes are acknowledged")

@@ -71,6 +71,7 @@ def test_holders_of_both_kinds_take_turns(cluster):
     wait_until(lambda: keys(cluster, b"l/") == [], SECONDS, "all is free")
 
 
+@pytest.mark.thorough
 def test_who_reads_the_key_may_end_it_at_once(cluster):
     for command in ["lock", "elect"] * 10:
         held = decree(cluster, command, "h", *["one"] * (command == "elect"))
@@ -97,6 +98,7 @@ def test_elections(cluster):
     end(observer, signal.SIGINT, 0)
 
 
+@pytest.mark.thorough
 def test_mutual_exclusion_while_the_leader_dies(cluster):
     """Many take the lock by any node, over and over; a leader is killed and comes back. Who holds it writes with a compare
     on his key, so two holders at once would be seen; and there is progress after."""
@@ -246,12 +248,14 @@ def test_a_status_arrives_if_the_parent_ignores_its_children(single):
     assert "status 7" in run_ignoring(signal.SIGCHLD, single, "watch", "l/", "-p", "--rev=1", "--", "sh", "-c", "exit 7").stderr
 
 
+@pytest.mark.thorough
 def test_a_signal_reaches_a_command_that_has_just_started(single):
     for _ in range(50):
         held = decree(single, "lock", "l", "sh", "-c", "kill $PPID; exec sleep 20 >&- 2>&-")
         assert (held.communicate(timeout=SECONDS)[1], held.returncode) == ("", 128 + signal.SIGTERM)
 
 
+@pytest.mark.thorough
 def test_a_short_lease_outlives_a_silent_server(single):
     with contextlib.closing(LateProxy(single.nodes[0].client_port)) as proxy:
         lease = decree(single, "lease", "grant", "6").communicate(timeout=SECONDS)[0].split()[1]

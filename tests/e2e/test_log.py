@@ -131,6 +131,7 @@ def send_all(client, count):
         client.send("".join(f"PROP {i + 1} value number {i + 1}\n" for i in range(first, first + 1000)))
 
 
+@pytest.mark.thorough
 def test_a_pipeline_of_100000_lines(three):
     count = 100000
     clients = [node.connect() for node in three.nodes]
@@ -167,6 +168,7 @@ def test_all_members_have_the_same_and_wait_for_what_comes(three):
     assert sorted(item[2] for item in logs[0]) == sorted(["n1", "n2", "n3"] * 10)
 
 
+@pytest.mark.thorough
 def test_kill_9_anywhere_and_nothing_chosen_is_lost(three):
     chosen = {}
     for round_number in range(6):
@@ -232,6 +234,7 @@ def cpu_seconds(node):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
+@pytest.mark.thorough
 def test_more_than_fits_without_a_majority_waits_and_does_not_spin(three):
     count = 20000  # more than a node has under way, and than a session may ask for
     node = three.nodes[0]

@@ -181,7 +181,7 @@ def test_a_name_of_hexadecimal_digits_is_looked_up_in_the_latest_list(stale):
         server.stop(None)
 
 
-@pytest.mark.parametrize("size", [3, 5])
+@pytest.mark.parametrize("size", [3, pytest.param(5, marks=pytest.mark.thorough)])
 def test_no_member_of_a_minority_is_listed_as_ready(make_cluster, size):
     cluster = make_cluster(size).started()
     n1, majority = cluster.nodes[0], cluster.nodes[size // 2:]
@@ -229,6 +229,7 @@ def test_a_lost_disk_and_then_a_lost_majority(make_cluster, spawn, tmp_path):
     assert "the voters will be n1,n3,n2" in member(n1, recovered["grow_command"].split("decree member")[1] + " --no-wait")
 
 
+@pytest.mark.thorough
 def test_a_recovery_that_is_cut_off_after_keeping_the_damaged_files_can_be_repeated(make_cluster):
     cluster = make_cluster(2).started()
     node, other = cluster.nodes
@@ -253,6 +254,7 @@ def test_a_recovery_that_is_cut_off_after_keeping_the_damaged_files_can_be_repea
     assert (folder / "0000000001.journal.1.kept").read_bytes() == damaged
 
 
+@pytest.mark.thorough
 def test_a_move_that_waits_for_a_lost_voter_is_settled(make_cluster):
     nodes = make_cluster(2, [*STEADY, "--prepare-quorum", "2", "--vote-quorum", "1"]).started().nodes
     assert "no change waits" in member(nodes[0], "settle", expect=1)

@@ -125,6 +125,7 @@ def test_checks_name_each_obstacle_and_change_nothing(sides):
     assert sides.state()["serves"] == "etcd"
 
 
+@pytest.mark.thorough
 def test_certificates_from_pipes(sides):
     sides.start(tls=True).start_etcd()
     root, ca = sides.cluster.ca.issue("root", hosts=[], usage=["client"]), f"{sides.cluster.nodes[0].certs}/ca.pem"
@@ -135,6 +136,7 @@ def test_certificates_from_pipes(sides):
         assert "etcd fits into decree" in done.stderr
 
 
+@pytest.mark.thorough
 def test_tls_and_users(sides):
     sides.start(tls=True).start_etcd()
     for line in ("user add root:secret", "user grant-role root root", "user add alice:first", "role add staff",
@@ -193,6 +195,7 @@ def test_a_finished_migration_reports_no_pause(sides):
     assert "pause:" not in sides.migrate("--finish")
 
 
+@pytest.mark.thorough
 def test_clients_of_etcd_prevent_the_cut_over(sides):
     sides.start().start_etcd()
     sides.etcd_client.put(b"city", b"Rome")
@@ -233,6 +236,7 @@ def test_clients_of_etcd_prevent_the_cut_over(sides):
     assert json.loads(second.communicate()[0])["key"] == "bG9jay8y"
 
 
+@pytest.mark.thorough
 def test_the_way_back_after_restarts_compactions_and_large_revisions(sides):
     sides.start("--max-txn-ops", "1000", "--journal-bytes", "1048576", count=3).start_etcd()
     late = sides.cluster.nodes[2]
@@ -279,6 +283,7 @@ def test_the_way_back_after_restarts_compactions_and_large_revisions(sides):
     assert sides.etcd_client.range(b"city").header.revision == revision + 1
 
 
+@pytest.mark.thorough
 def test_the_way_back_takes_a_put_and_a_txn_near_the_limit(sides):
     sides.start().start_etcd()
     sides.migrate("--from", sides.url, "--cut-over")
@@ -290,6 +295,7 @@ def test_the_way_back_takes_a_put_and_a_txn_near_the_limit(sides):
     sides.assert_equal()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("way, count, size", [("range", 18, 100_000), ("range", 30, 100_000), ("lease", 18, 100_000),
                                               ("txn", 125, 10_000)])
 def test_the_way_back_takes_a_deletion_of_long_keys(sides, way, count, size):

@@ -6,6 +6,7 @@ test where it may make namespaces.
 """
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -111,16 +112,17 @@ def test_the_leader_is_cut_off(cluster, network):
             network.cut_both(number_of(cluster, leader), number_of(cluster, other))
         others = others_of(cluster, leader)
         wait_until(lambda: puts(others[0], b"during", b"the cut"), 60, "the two others go on")
-        with pytest.raises(rpc.Failure):
-            leader.client.range(b"during", timeout=3)  # alone, it may not answer from what it has
-        with pytest.raises(rpc.Failure):
-            leader.client.put(b"alone", b"x", timeout=3)
+        with ThreadPoolExecutor() as pool:  # Alone, it may not answer from what it has. Both calls wait for their timeouts.
+            calls = [pool.submit(rpc.Client(leader.endpoint).range, b"during", timeout=3),
+                     pool.submit(leader.client.put, b"alone", b"x", timeout=3)]
+        assert all(isinstance(call.exception(), rpc.Failure) for call in calls)
         network.heal()
         assert wait_until(lambda: reads(leader, b"during"), 60, "it is part of the cluster again") == b"the cut"
     cluster.wait_for_leader()
     load.check()
 
 
+@pytest.mark.thorough
 def test_the_leader_loses_one_follower(cluster, network):
     """The follower that sees everybody and the leader go on; who was cut off from the leader alone still serves, through
     the third. Nobody is deposed for ever and again."""
@@ -138,6 +140,7 @@ def test_the_leader_loses_one_follower(cluster, network):
     cluster.wait_for_leader()
 
 
+@pytest.mark.thorough
 def test_one_way_cuts(cluster, network):
     with Load(cluster) as load:
         wait_until(lambda: load.count() > 50, 60, "writes are acknowledged")
@@ -153,6 +156,7 @@ def test_one_way_cuts(cluster, network):
     load.check()
 
 
+@pytest.mark.thorough
 def test_registers_go_on_wherever_a_quorum_is_reached(cluster, network):
     a, b, c = cluster.nodes
     with RegisterLoad(cluster) as load:
@@ -172,6 +176,7 @@ def test_registers_go_on_wherever_a_quorum_is_reached(cluster, network):
     load.check()
 
 
+@pytest.mark.thorough
 def test_the_margin_with_a_cut_link_is_what_happens(cluster, network):
     n1, n2, n3 = cluster.nodes
     decree = Commands("--endpoints", cluster.endpoints)

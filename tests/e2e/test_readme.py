@@ -7,6 +7,7 @@ A block after <!-- file NAME --> is saved in that folder first; pkg-config finds
 Blocks after <!-- recipe --> share one shell, with its variables and jobs, and wait for their servers themselves.
 """
 import contextlib
+import functools
 import importlib
 import os
 import re
@@ -27,12 +28,20 @@ SOURCE, BUILD = os.environ["DECREE_SOURCE"], os.environ["DECREE_BUILD"]
 SECONDS = 180
 # A page that uses the files of another one.
 PREDECESSORS = {"docs/embedding/testing.md": "docs/embedding/tutorial.md"}
+# `make test` has other tests of what these pages show.
+LONG_PAGES = {"docs/embedding/python.md", "docs/reference/replicated.md", "docs/internals/simulator.md", "docs/migrating.md",
+              "docs/running/members.md", "docs/running/security.md"}
 RECIPE = re.compile(r"^<!-- recipe -->\n```sh\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
 BLOCK = re.compile(r"^<!-- (?:tested|file (\S+)) -->\n```(\w+)\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
 
 
+@functools.cache
 def blocks(page):
     return BLOCK.findall(text_of(page))
+
+
+def cases(pages):
+    return [pytest.param(page, marks=[pytest.mark.thorough] * (page in LONG_PAGES)) for page in pages]
 
 
 def environment(folder):
@@ -113,7 +122,7 @@ def run_c(text, folder):
     return subprocess.run(["./example"], cwd=folder, check=True, capture_output=True, text=True, timeout=SECONDS).stdout
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if blocks(page) and page not in PREDECESSORS.values()])
+@pytest.mark.parametrize("page", cases(page for page in PAGES if blocks(page) and page not in PREDECESSORS.values()))
 def test_page(page, start_shell, tmp_path):
     for name, language, text, expected in (blocks(PREDECESSORS[page]) if page in PREDECESSORS else []) + blocks(page):
         if name:
@@ -126,7 +135,7 @@ def test_page(page, start_shell, tmp_path):
             assert printed == expected, text
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if RECIPE.search(text_of(page))])
+@pytest.mark.parametrize("page", cases(page for page in PAGES if RECIPE.search(text_of(page))))
 def test_recipes(page, start_shell):
     recipes = RECIPE.findall(text_of(page))
     assert len(recipes) >= 7
@@ -147,11 +156,11 @@ def test_a_command_waits_for_a_server_that_starts_just_now(sandbox):
     assert result.returncode == 69 and result.stderr.count("connection refused") > 2, result.stderr
 
 
-@pytest.mark.parametrize("page", PAGES)
-def test_each_comment_marks_a_block(page):
+def test_each_comment_marks_a_block():
     """A block that is indented, or whose comment is misspelt, would not run."""
-    text = text_of(page)
-    assert len(re.findall(r"^ *<!--", text, re.MULTILINE)) == len(blocks(page)) + len(RECIPE.findall(text))
+    for page in PAGES:
+        text = text_of(page)
+        assert len(re.findall(r"^ *<!--", text, re.MULTILINE)) == len(blocks(page)) + len(RECIPE.findall(text)), page
 
 
 def test_pages_have_tested_blocks():
@@ -161,6 +170,6 @@ def test_pages_have_tested_blocks():
                       *("reference/" + name for name in ("http", "backups", "clusters")),
                       *("embedding/" + name for name in ("tutorial", "testing", "linking", "python")),
                       *("learning/" + name for name in ("paxos", "simulator", "origins"))}
-    assert all(blocks(page) for page in PREDECESSORS)
+    assert all(blocks(page) for page in PREDECESSORS) and LONG_PAGES <= set(PAGES)
     assert [language for _, language, _, _ in blocks("README.md")].count("sh") >= 2
     assert ("", "c") in [(name, language) for name, language, _, _ in blocks("docs/learning/origins.md")]

@@ -60,6 +60,7 @@ def test_a_recovery_that_finds_too_little_leaves_the_damaged_files_in_place(make
     assert all("too little" in text for text in refused_recoveries(cluster))
 
 
+@pytest.mark.thorough
 def test_a_recovery_refuses_a_store_that_would_not_start(make_cluster):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = fill(cluster)
@@ -174,6 +175,7 @@ def put_if(node, key, new, **compare):
     assert node.client.call("/etcdserverpb.KV/Txn", request, messages.TxnResponse, 20).succeeded
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("damage", [b"9", b"99"])
 def test_writes_behind_a_compare_of_a_damaged_value_survive_or_are_named(make_cluster, damage):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
@@ -202,6 +204,7 @@ def test_a_survivor_gives_up_a_small_value_and_keeps_the_rest(make_cluster):
     assert values(node) == ALL and not node.client.range(b"small").kvs
 
 
+@pytest.mark.thorough
 def test_the_only_member_gives_up_a_missing_file(make_cluster):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = fill(cluster)
@@ -243,6 +246,7 @@ def refuse_a_put_by_an_alarm(node):
 
 # The offsets count from the alarm's member. Two bytes before it is the kind of the command, and its flags follow.
 # The kind 1 makes a malformed put, and the kind 6 without flags makes a well-formed grant of a lease.
+@pytest.mark.thorough
 @pytest.mark.parametrize("offset, damage", [(0, b"\0"), (-2, b"\1"), (-2, b"\6\0"), (-3, b"\0")],
                          ids=["readable", "as a put", "as a grant", "unreadable"])
 def test_a_write_that_a_lost_alarm_has_refused_is_named(make_cluster, tmp_path, offset, damage):
@@ -272,7 +276,7 @@ def test_a_write_that_the_alarm_of_a_damaged_checkpoint_has_refused_is_named(mak
             node.client.put(b"filler", bytes(200_000))
         return " checkpoint node" in node.text_of_log()
 
-    wait_until(has_saved_the_alarm, 120, "a checkpoint has the alarm")
+    wait_until(has_saved_the_alarm, 120, "a checkpoint has the alarm", pause=0.01)
     with pytest.raises(Failure, match="space exceeded"):
         node.client.put(b"last", b"1")
     node.kill()
@@ -283,6 +287,7 @@ def test_a_write_that_the_alarm_of_a_damaged_checkpoint_has_refused_is_named(mak
     assert 'write_in_doubt key="last"' in report and "users_lost" not in report
 
 
+@pytest.mark.thorough
 def test_the_writes_after_a_lost_change_of_rights_are_named(make_cluster):
     node = make_cluster(1).started().nodes[0]
     node.client.put(b"before", b"1")
@@ -320,6 +325,7 @@ def test_a_recovery_and_a_salvage_describe_each_lost_command(make_cluster, tmp_p
             ('key="last" command="put"', str(revision - 2))]
 
 
+@pytest.mark.thorough
 def test_a_recovery_keeps_the_slab_files_that_no_checkpoint_names(make_cluster):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = fill(cluster)
@@ -336,6 +342,7 @@ def test_a_recovery_keeps_the_slab_files_that_no_checkpoint_names(make_cluster):
     assert [path.read_bytes() for path in spare.parent.glob("*.slabs.*.kept")].count(b"the last copy") == 1
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("text", [b"k007", b"a small value"])
 def test_a_start_that_a_damaged_slab_file_stops_changes_nothing(make_cluster, text):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
@@ -347,6 +354,7 @@ def test_a_start_that_a_damaged_slab_file_stops_changes_nothing(make_cluster, te
     assert "start once with --accept-damaged-values" in refused_start(cluster)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("key, text", [("small", b"a small value"), ("k008", value_of(8))], ids=["small", "large"])
 def test_a_salvage_with_a_whole_checkpoint_loses_only_the_damaged_record(make_cluster, tmp_path, key, text):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
@@ -366,6 +374,7 @@ def test_a_salvage_with_a_whole_checkpoint_loses_only_the_damaged_record(make_cl
     assert {pair.key for pair in node.client.range(b"g", b"t").kvs} == {*ALL, b"small"} - {key.encode()}
 
 
+@pytest.mark.thorough
 def test_damage_in_a_slab_file_and_in_the_journal_gets_one_remedy_at_once(make_cluster):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     cluster.nodes[0].client.put(b"small", b"a small value")
@@ -388,6 +397,7 @@ def test_damage_in_a_slab_file_and_in_the_journal_gets_one_remedy_at_once(make_c
     assert values(node) == ALL
 
 
+@pytest.mark.thorough
 def test_a_refusal_says_which_files_are_missing(make_cluster):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = fill(cluster)
@@ -403,6 +413,7 @@ def test_a_refusal_says_which_files_are_missing(make_cluster):
     assert "all files NUMBER.journal are missing" in refused_start(cluster)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("end", ["kill", "terminate"])
 @pytest.mark.parametrize("way", ["put", "txn"])
 def test_a_start_that_a_damaged_value_stops_changes_nothing(make_cluster, end, way):
@@ -418,6 +429,7 @@ def test_a_start_that_a_damaged_value_stops_changes_nothing(make_cluster, end, w
     assert re.search('"k008".*--accept-damaged-values', refused_start(cluster))
 
 
+@pytest.mark.thorough
 def test_a_damaged_value_that_only_the_other_branch_needs_stops_no_start(make_cluster):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = fill(cluster)

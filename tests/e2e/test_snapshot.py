@@ -132,6 +132,7 @@ def etcdctl_watch(endpoint, key, revision):
     return words
 
 
+@pytest.mark.thorough
 def test_members_that_began_otherwise_are_refused(single, tmp_path, closing):
     node = single.nodes[0]
     node.client.put(b"a", b"1")
@@ -204,6 +205,7 @@ def test_damage_is_named_with_its_place(single, tmp_path):
     assert not (tmp_path / "none").exists()
 
 
+@pytest.mark.thorough
 def test_what_transfers_do_to_a_file(single, tmp_path):
     node = single.nodes[0]
     node.client.put(b"key", b"needle")
@@ -267,6 +269,7 @@ def test_as_etcd_calls_it(single, tmp_path, closing):
     assert again.started().nodes[0].client.range(b"a", timeout=20).count == 1
 
 
+@pytest.mark.thorough
 def test_one_that_has_lost_the_others_can_be_saved(cluster, tmp_path):
     cluster.nodes[0].client.put(b"a", b"1")
     assert cluster.nodes[1].client.range(b"a", timeout=20).count == 1
@@ -360,6 +363,7 @@ def test_rotation_leaves_the_snapshots_of_another_cluster(make_cluster, tmp_path
     decree("snapshot", "restore", tmp_path / "db-7", "--data", tmp_path / "restored")
 
 
+@pytest.mark.thorough
 def test_rotation_leaves_the_damaged_snapshots_of_another_cluster(make_cluster, tmp_path):
     """db-1 has only a wrong checksum, and can still be restored. Nobody knows whose db-0 and db-2 are."""
     old, new = (make_cluster(1).started().nodes[0] for _ in range(2))

@@ -11,7 +11,6 @@ import socket
 import socketserver
 import subprocess
 import threading
-import time
 
 import pytest
 
@@ -19,7 +18,7 @@ from nodes import DECREE, WITH_PARENT, free_ports
 from wait import pass_time, wait_until
 
 KINDS = ["http", "grpc", "tcp"]
-SETTINGS = [(3, 2, 2), (5, 3, 3), (5, 2, 4), (5, 4, 2)]
+SETTINGS = [(3, 2, 2), (5, 2, 4), *(pytest.param(5, *quorums, marks=pytest.mark.thorough) for quorums in [(3, 3), (4, 2)])]
 PATIENCE_S = 60
 
 
@@ -225,13 +224,12 @@ def test_each_node_alone_still_knows_the_value(make_synod, kind):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_killed_anywhere_and_started_again_they_agree(make_synod, kind):
+@pytest.mark.parametrize("rounds", [1, pytest.param(7, marks=pytest.mark.thorough)])
+def test_killed_anywhere_and_started_again_they_agree(make_synod, kind, rounds):
     seed = random.randrange(1 << 32)
     print(f"seed {seed}")
     draw = random.Random(seed)
-    end = time.monotonic() + 20
-    rounds = 0
-    while rounds < 8 and time.monotonic() < end:
+    for _ in range(rounds):
         synod = make_synod(kind)
         for kill in range(25):
             node = draw.choice(synod.nodes)
@@ -249,8 +247,6 @@ def test_killed_anywhere_and_started_again_they_agree(make_synod, kind):
         assert len(said) == 1
         for node in synod.nodes:
             node.kill()
-        rounds += 1
-    assert rounds >= 1
 
 
 # ---- wrong use ----

@@ -321,6 +321,7 @@ def swap_symlink(source, folder):
         os.replace(f"{folder}/new", f"{folder}/{name}")
 
 
+@pytest.mark.thorough
 def test_leaf_and_ca_are_exchanged_under_load(make_cluster, tmp_path):
     cluster = make_cluster(3, STEADY).with_tls()
     files = shutil.copytree(cluster.nodes[0].certs, tmp_path / "files")
@@ -339,7 +340,7 @@ def test_leaf_and_ca_are_exchanged_under_load(make_cluster, tmp_path):
         before = {(port, side): reloads(port, side) for port in probes for side in SIDES}
         deliver()
         for place, count in before.items():
-            wait_until(lambda: reloads(*place) > count, TIMEOUT, f"a reload at {place}")
+            wait_until(lambda: reloads(*place) > count, TIMEOUT, f"a reload at {place}", pause=0.3)
         done = load.count()
         wait_until(lambda: load.count() > done + 10, TIMEOUT, "writes go on")
 

@@ -9,6 +9,7 @@ import threading
 import pytest
 
 from nodes import DECREE
+from rpc import Failure
 from wait import wait_until
 
 
@@ -168,8 +169,8 @@ def test_nothing_is_lost_and_nothing_comes_twice_when_the_server_goes(cluster, n
             if index == 20:
                 victim.signal(number)
             try:
-                decree("put", "w", str(index), endpoints=rest)
-            except subprocess.CalledProcessError:
+                cluster.nodes[1].client.put(b"w", b"%d" % index, timeout=5)
+            except Failure:
                 continue  # while there is no leader; it may or may not have been done
         pairs = decree("get", "w", "--json", endpoints=rest)
         last = json.loads(pairs)["kvs"][0]["mod_revision"]
