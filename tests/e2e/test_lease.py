@@ -5,7 +5,7 @@ import threading
 
 from rpc import messages
 from test_etcdctl import etcdctl
-from wait import holds_for, wait_until
+from wait import holds_for, pass_time, wait_until
 
 SHORT_SECONDS = 6
 
@@ -32,6 +32,7 @@ def test_etcdctl_lease(cluster):
 
 
 def keep_alive(node, lease):
+    pass_time(0.3)  # The tests renew in a loop, and each renewal starts a program.
     return f"lease {lease} keepalived" in etcdctl(node.endpoint, "lease", "keep-alive", "--once", lease)
 
 

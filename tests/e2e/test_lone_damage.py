@@ -23,12 +23,14 @@ from rpc import messages
 from test_checkpoint import MIB, value_of
 from test_remedies import contents, refusal, refused_start, run
 from test_slab_files import KEYS, SMALL_JOURNAL, fill, slab_files
+from test_streams import checkpoint_slot
 from wait import wait_until
 
 SEED = os.environ.get("DECREE_TEST_SEED", "1")
 FLIPS = int(os.environ.get("DECREE_TEST_FLIPS", "3"))
 FLAGS = ["--journal-bytes", str(MIB)]
 FILES = ["*.checkpoint", "*.slabs", "*.journal", "identity", "members", "synced"]
+ORIGINALS = {}
 
 
 def call(node, method, request, answer):
@@ -67,11 +69,18 @@ def command(node, *arguments):
                           check=True).stdout
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def original(request, tmp_path_factory):
+    """Makes each kind once, in whatever order the cases ask for them."""
+    if request.param not in ORIGINALS:
+        ORIGINALS[request.param] = make_original(request.param, tmp_path_factory.mktemp("original"))
+    return ORIGINALS[request.param]
+
+
+def make_original(kind, folder):
     """Makes a stopped member whose journal was cut after a checkpoint. That checkpoint has the records itself, or names slab
     files."""
-    cluster = Cluster(tmp_path_factory.mktemp("original"), 1, FLAGS)
+    cluster = Cluster(folder, 1, FLAGS)
     node = cluster.nodes[0]
     history = History(node)
     try:
@@ -81,14 +90,14 @@ def original(request, tmp_path_factory):
         history.put("leased", 10, lease=lease)
         for number in range(60):
             history.put(f"small{number}", 20)
-            history.put(f"large{number}", 100_000 if request.param == "list" else 3000)
+            history.put(f"large{number}", 100_000 if kind == "list" else 3000)
 
         def overwrite_until(is_done):
             def step():
                 history.put("filler", 200_000)
                 history.compact()
                 return is_done()
-            wait_until(step, 120, "the journal is replaced by a checkpoint")
+            wait_until(step, 120, "the journal is replaced by a checkpoint", pause=0.01)
 
         overwrite_until(lambda: " checkpoint node" in node.text_of_log())
         for number in range(0, 60, 10):
@@ -103,7 +112,7 @@ def original(request, tmp_path_factory):
         assert node.terminate() == 0
     finally:
         node.kill()
-    assert any(pathlib.Path(node.data).glob("*.slabs")) == (request.param == "list")
+    assert any(pathlib.Path(node.data).glob("*.slabs")) == (kind == "list")
     return cluster, history
 
 
@@ -229,10 +238,10 @@ def flip(path, at):
 def test_a_damaged_file_costs_only_what_is_listed(original, make_cluster, pattern):
     for number, kind in enumerate(["delete", "cut"] + ["flip"] * FLIPS):
         def harm(paths, kind=kind, chance=random.Random(f"{SEED} {pattern} {number}")):
-            path = chance.choice([path for path in paths if used_bytes(path) > 0])
+            path, used = chance.choice([(path, used) for path in paths if (used := used_bytes(path)) > 0])
             # prefer early offsets, because the heads of files matter most
-            at = int(used_bytes(path) * chance.random() ** chance.choice([1, 4]))
-            print(f"seed {SEED}: {kind} {path.name} at {at} of {used_bytes(path)}")
+            at = int(used * chance.random() ** chance.choice([1, 4]))
+            print(f"seed {SEED}: {kind} {path.name} at {at} of {used}")
             {"delete": path.unlink, "cut": lambda: os.truncate(path, at), "flip": lambda: flip(path, at)}[kind]()
 
         check(original, make_cluster, harm, pattern)
@@ -306,9 +315,10 @@ def test_slab_files_outlive_their_checkpoint_and_the_end_of_the_journal(make_clu
     node.client.put(b"k001", b"outdated")
     shutil.copy(folder / "0000000001.journal", tmp_path)
     fill(cluster)
-    wait_until(lambda: node.client.put(b"filler", bytes(500_000))
+    slot = node.client.status().raftAppliedIndex
+    wait_until(lambda: node.client.put(b"filler", bytes(500_000)) and checkpoint_slot(node) >= slot
                and any(value_of(KEYS - 1) in path.read_bytes() for path in slab_files(node.data)),
-               60, "all values are in slab files")
+               60, "all values are in slab files", pause=0.02)
     node.kill()
     for pattern in "*.checkpoint", "*.journal", "synced":
         for path in folder.glob(pattern):
