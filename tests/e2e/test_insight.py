@@ -290,8 +290,8 @@ def test_calls_that_break_the_rules_of_grpc_count_as_refused(make_cluster, case)
     path, body, options = WRONG_CALLS[case]
     # Ten names of hosts give each call its own connection to the member, because curl 7.88 cannot use one twice.
     subprocess.run(["curl", "-s", "--noproxy", "*", "--http2-prior-knowledge", "-Hcontent-type: application/grpc", *options,
-                    "--connect-to", f"::{endpoint}", f"-Hhost: {endpoint}", "--data-binary", "@-", f"http://call[0-9].test/{path}"],
-                   input=body, capture_output=True, timeout=SECONDS)
+                    "--connect-to", f"::{endpoint}", f"-Hhost: {endpoint}", "--data-binary", "@-",
+                    f"http://call[0-9].test/{path}"], input=body, capture_output=True, timeout=SECONDS)
     assert [text.partition(" calls")[0] for _, text in findings_of_calls(Caller(endpoint))] == ["n1 refused 10 of 10"]
 
 

@@ -47,6 +47,7 @@ def test_the_leader_is_frozen_and_comes_back(cluster):
             others[0].client.put(b"while", b"frozen", timeout=30)
         finally:
             leader.signal(signal.SIGCONT)
+
         # It has slept through an election: what it now says must not be older than what was acknowledged.
         def read():
             try:

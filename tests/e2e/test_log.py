@@ -267,7 +267,8 @@ def test_garbage_half_open_and_idle_connections_do_no_harm(alone):
         noise = bytes(draw.randrange(256) for _ in range(draw.randrange(20000)))
         if i % 2:
             noise = b"".join(b"%s %d $%d\n%s" % (draw.choice([b"PROP", b"GET", b"MPROP"]), draw.randrange(9), draw.randrange(9),
-                                                 bytes(draw.randrange(256) for _ in range(draw.randrange(12)))) for _ in range(300))
+                                                 bytes(draw.randrange(256) for _ in range(draw.randrange(12))))
+                             for _ in range(300))
         try:
             client.send(noise)
         except OSError:

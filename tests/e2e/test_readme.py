@@ -52,7 +52,8 @@ def environment(folder):
             (tools / name).symlink_to(target)
     (tools / "python3").write_text(f'#!/bin/sh\nexec "{sys.executable}" "$@"\n')  # this Python has etcd's clients
     (tools / "python3").chmod(0o755)
-    (tools / "decree.pc").write_text(f"Name: decree\nDescription: this build\nVersion: 0\nCflags: -Wall -Werror -I{tools}/include\n"
+    (tools / "decree.pc").write_text("Name: decree\nDescription: this build\nVersion: 0\n"
+                                     f"Cflags: -Wall -Werror -I{tools}/include\n"
                                      f"Libs: -L{BUILD} -Wl,-rpath,{BUILD} -ldecree\n")
     return dict(os.environ, PATH=f"{tools}:{os.environ['PATH']}", ETCDCTL_API="3", PKG_CONFIG_PATH=str(tools),
                 PYTHONPATH=os.path.join(SOURCE, "python"), DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so.0"),

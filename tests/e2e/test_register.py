@@ -15,7 +15,7 @@ import time
 import pytest
 
 import rpc
-from nodes import DECREE
+from nodes import DECREE, Cluster
 from registers import NoQuorum, Proposer, RegisterLoad, Registers, paxoskv, register
 from wait import pass_time, wait_until
 
@@ -32,21 +32,32 @@ def code_of(call, *arguments, **options):
     return failure.value.code.name
 
 
+@pytest.fixture(scope="module")
+def common(tmp_path_factory):
+    """One cluster for the tests that harm no member. Each of them has keys of its own."""
+    cluster = Cluster(tmp_path_factory.mktemp("common"))
+    try:
+        yield cluster.started()
+    finally:
+        cluster.print_logs()
+        cluster.close()
+
+
 # ---- the calls ----
 
-def test_what_one_node_sets_every_node_gets(cluster):
+def test_what_one_node_sets_every_node_gets(common):
     values = []
     for round_number in range(3):
-        for node in cluster.nodes:
+        for node in common.nodes:
             value = f"{round_number} {node.name}".encode()
-            assert Registers(node).set(b"k", value) == len(values)
+            assert Registers(node).set(b"a", value) == len(values)
             values.append(value)
-            for other in cluster.nodes:
-                assert Registers(other).get(b"k") == (len(values) - 1, value)
-    for node in cluster.nodes:
-        assert Registers(node).history(b"k") == list(enumerate(values))
-        assert Registers(node).get(b"k", version=4) == (4, values[4])
-        assert Registers(node).history(b"k", start=2, limit=3) == list(enumerate(values))[2:5]
+            for other in common.nodes:
+                assert Registers(other).get(b"a") == (len(values) - 1, value)
+    for node in common.nodes:
+        assert Registers(node).history(b"a") == list(enumerate(values))
+        assert Registers(node).get(b"a", version=4) == (4, values[4])
+        assert Registers(node).history(b"a", start=2, limit=3) == list(enumerate(values))[2:5]
 
 
 @pytest.mark.parametrize("transport", ["http", "grpc"])
@@ -57,53 +68,53 @@ def test_over_every_transport(make_cluster, transport):
     load.check()
 
 
-def test_versions_that_are_named(cluster):
-    a, b, c = (Registers(node) for node in cluster.nodes)
-    assert code_of(a.get, b"k") == "NOT_FOUND"
-    assert a.set(b"k", b"seven", version=7) == 7
-    assert b.set(b"k", b"seven", version=7) == 7  # once more is once
-    assert code_of(c.set, b"k", b"eight", version=7) == "ALREADY_EXISTS"
-    assert code_of(b.get, b"k", version=6) == "NOT_FOUND"
-    assert b.get(b"k") == (7, b"seven")
-    assert c.set(b"k", b"next") == 8
-    assert a.set(b"k", b"zero", version=0) == 0
-    assert c.history(b"k") == [(0, b"zero"), (7, b"seven"), (8, b"next")]
+def test_versions_that_are_named(common):
+    a, b, c = (Registers(node) for node in common.nodes)
+    assert code_of(a.get, b"b") == "NOT_FOUND"
+    assert a.set(b"b", b"seven", version=7) == 7
+    assert b.set(b"b", b"seven", version=7) == 7  # once more is once
+    assert code_of(c.set, b"b", b"eight", version=7) == "ALREADY_EXISTS"
+    assert code_of(b.get, b"b", version=6) == "NOT_FOUND"
+    assert b.get(b"b") == (7, b"seven")
+    assert c.set(b"b", b"next") == 8
+    assert a.set(b"b", b"zero", version=0) == 0
+    assert c.history(b"b") == [(0, b"zero"), (7, b"seven"), (8, b"next")]
 
 
-def test_compare_and_set(cluster):
-    a, b, _ = (Registers(node) for node in cluster.nodes)
-    answer = a.compare_and_set(b"k", 0, b"too early")
+def test_compare_and_set(common):
+    a, b, _ = (Registers(node) for node in common.nodes)
+    answer = a.compare_and_set(b"c", 0, b"too early")
     assert not answer.succeeded and not answer.HasField("present")
-    answer = a.compare_and_set(b"k", None, b"first")
+    answer = a.compare_and_set(b"c", None, b"first")
     assert answer.succeeded and answer.version == 0
-    answer = b.compare_and_set(b"k", None, b"also first")
+    answer = b.compare_and_set(b"c", None, b"also first")
     assert not answer.succeeded and (answer.present.version, answer.present.value) == (0, b"first")
-    assert b.compare_and_set(b"k", 0, b"second").version == 1
-    assert a.history(b"k") == [(0, b"first"), (1, b"second")]
+    assert b.compare_and_set(b"c", 0, b"second").version == 1
+    assert a.history(b"c") == [(0, b"first"), (1, b"second")]
 
 
-def test_a_counter_of_compare_and_sets(cluster):
+def test_a_counter_of_compare_and_sets(common):
     """Each thread adds to a number until its own additions are done: none may be lost."""
     def add(node, times):
         registers = Registers(node.endpoint)
         while times > 0:
             try:
-                version, value = registers.get(b"n", timeout=10)
+                version, value = registers.get(b"d", timeout=10)
             except rpc.Failure as failure:
                 assert failure.code.name == "NOT_FOUND", failure
                 version, value = None, b"0"
-            answer = registers.compare_and_set(b"n", version, str(int(value) + 1).encode(), timeout=10)
+            answer = registers.compare_and_set(b"d", version, str(int(value) + 1).encode(), timeout=10)
             times -= answer.succeeded
         registers.client.close()
-    threads = [threading.Thread(target=add, args=(node, 15)) for node in cluster.nodes]
+    threads = [threading.Thread(target=add, args=(node, 15)) for node in common.nodes]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    assert Registers(cluster.nodes[0]).get(b"n") == (44, b"45")
+    assert Registers(common.nodes[0]).get(b"d") == (44, b"45")
 
 
-def test_two_sets_at_the_same_time_both_land(cluster):
+def test_two_sets_at_the_same_time_both_land(common):
     told = {}
     for round_number in range(20):
         barrier = threading.Barrier(2)
@@ -111,33 +122,33 @@ def test_two_sets_at_the_same_time_both_land(cluster):
         def run(node):
             barrier.wait()
             value = f"{node.name} {round_number}".encode()
-            told[value] = Registers(node).set(b"k", value, timeout=10)
-        threads = [threading.Thread(target=run, args=(node,)) for node in cluster.nodes[:2]]
+            told[value] = Registers(node).set(b"e", value, timeout=10)
+        threads = [threading.Thread(target=run, args=(node,)) for node in common.nodes[:2]]
         for thread in threads:
             thread.start()
         for thread in threads:
             thread.join()
     assert sorted(told.values()) == list(range(40))
-    assert {value: version for version, value in Registers(cluster.nodes[2]).history(b"k")} == told
+    assert {value: version for version, value in Registers(common.nodes[2]).history(b"e")} == told
 
 
-def test_compacted_versions_are_gone_while_others_read(cluster):
-    a, b, c = (Registers(node) for node in cluster.nodes)
+def test_compacted_versions_are_gone_while_others_read(common):
+    a, b, c = (Registers(node) for node in common.nodes)
     for number in range(10):
-        a.set(b"k", f"v{number}".encode())
-    b.compact(b"k", 6)
+        a.set(b"f", f"v{number}".encode())
+    b.compact(b"f", 6)
     for one in (a, b, c):
-        assert one.history(b"k") == [(number, f"v{number}".encode()) for number in range(6, 10)]
-        assert code_of(one.get, b"k", version=5) == "OUT_OF_RANGE"
-        assert code_of(one.set, b"k", b"new", version=5) == "OUT_OF_RANGE"
+        assert one.history(b"f") == [(number, f"v{number}".encode()) for number in range(6, 10)]
+        assert code_of(one.get, b"f", version=5) == "OUT_OF_RANGE"
+        assert code_of(one.set, b"f", b"new", version=5) == "OUT_OF_RANGE"
     for name in ("Prepare", "Accept"):
-        request = paxoskv.Proposer(Id=paxoskv.PaxosInstanceId(Key="k", Ver=2), Val=paxoskv.Value(Vi64=1),
+        request = paxoskv.Proposer(Id=paxoskv.PaxosInstanceId(Key="f", Ver=2), Val=paxoskv.Value(Vi64=1),
                                    Bal=paxoskv.BallotNum(N=1 << 40, ProposerId=1))
         assert {code_of(node.client.call, f"/paxoskv.PaxosKV/{name}", request, paxoskv.Acceptor, 5)
-                for node in cluster.nodes} == {"OUT_OF_RANGE"}
-    c.compact(b"k", 1000)  # the latest stays
-    assert a.get(b"k") == (9, b"v9")
-    assert b.set(b"k", b"v10") == 10
+                for node in common.nodes} == {"OUT_OF_RANGE"}
+    c.compact(b"f", 1000)  # the latest stays
+    assert a.get(b"f") == (9, b"v9")
+    assert b.set(b"f", b"v10") == 10
 
 
 def test_only_so_many_versions_are_kept(make_cluster):
@@ -151,8 +162,8 @@ def test_only_so_many_versions_are_kept(make_cluster):
     assert code_of(b.get, b"k", version=0) == "OUT_OF_RANGE"
 
 
-def test_any_bytes_and_large_values(cluster):
-    a, b, _ = (Registers(node) for node in cluster.nodes)
+def test_any_bytes_and_large_values(common):
+    a, b, _ = (Registers(node) for node in common.nodes)
     key, value = bytes(range(256)) * 16, random.Random(1).randbytes(1 << 20)
     assert a.set(key, value, timeout=20) == 0
     assert b.get(key, timeout=20) == (0, value)
@@ -208,64 +219,64 @@ def test_all_of_it_survives_a_restart_of_all(cluster):
 
 # ---- paxoskv's calls ----
 
-def test_a_proposer_alone_on_two_of_three_acceptors(cluster):
+def test_a_proposer_alone_on_two_of_three_acceptors(common):
     """The first worked example of paxoskv's talk."""
     x = Proposer("i", 0, 0, 10)
-    assert x.phase1(cluster.nodes[:2]) is None
-    x.phase2(cluster.nodes[:2], 10)
-    assert Registers(cluster.nodes[2]).get(b"i", version=0) == (0, b"10")
+    assert x.phase1(common.nodes[:2]) is None
+    x.phase2(common.nodes[:2], 10)
+    assert Registers(common.nodes[2]).get(b"i", version=0) == (0, b"10")
 
 
-def test_the_second_of_two_proposers_overrides_the_first(cluster):
+def test_the_second_of_two_proposers_overrides_the_first(common):
     """The second one: Y takes over, X fails, and then X adopts what Y has had chosen."""
-    x, y = Proposer("i", 0, 1, 10), Proposer("i", 0, 2, 11)
-    assert x.phase1(cluster.nodes[:2]) is None
-    assert y.phase1(cluster.nodes[1:]) is None
+    x, y = Proposer("j", 0, 1, 10), Proposer("j", 0, 2, 11)
+    assert x.phase1(common.nodes[:2]) is None
+    assert y.phase1(common.nodes[1:]) is None
     with pytest.raises(NoQuorum) as refusal:
-        x.phase2(cluster.nodes[:2], 100)
+        x.phase2(common.nodes[:2], 100)
     assert refusal.value.highest == (2, 11)
-    y.phase2(cluster.nodes[1:], 200)
+    y.phase2(common.nodes[1:], 200)
     x.ballot = (3, 10)
-    assert x.phase1(cluster.nodes[:2]) == 200
-    x.phase2(cluster.nodes[:2], 200)
-    for node in cluster.nodes:
-        assert Registers(node).get(b"i") == (0, b"200")
+    assert x.phase1(common.nodes[:2]) == 200
+    x.phase2(common.nodes[:2], 200)
+    for node in common.nodes:
+        assert Registers(node).get(b"j") == (0, b"200")
 
 
-def test_set_and_get_by_key_and_version(cluster):
+def test_set_and_get_by_key_and_version(common):
     """paxoskv's example: the same ballot for each round, versions 0 and 1."""
-    assert Proposer("foo", 0, 0, 2).run(cluster.nodes, 5) == 5
-    assert Proposer("foo", 0, 0, 2).run(cluster.nodes) == 5
-    assert Proposer("foo", 1, 0, 2).run(cluster.nodes, 6) == 6
-    assert Proposer("foo", 1, 0, 2).run(cluster.nodes) == 6
-    assert Proposer("foo", 2, 0, 2).run(cluster.nodes) is None
-    assert Registers(cluster.nodes[0]).history(b"foo") == [(0, b"5"), (1, b"6")]
+    assert Proposer("foo", 0, 0, 2).run(common.nodes, 5) == 5
+    assert Proposer("foo", 0, 0, 2).run(common.nodes) == 5
+    assert Proposer("foo", 1, 0, 2).run(common.nodes, 6) == 6
+    assert Proposer("foo", 1, 0, 2).run(common.nodes) == 6
+    assert Proposer("foo", 2, 0, 2).run(common.nodes) is None
+    assert Registers(common.nodes[0]).history(b"foo") == [(0, b"5"), (1, b"6")]
 
 
-def test_members_and_proposers_from_outside_see_the_same(cluster):
-    registers = Registers(cluster.nodes[0])
+def test_members_and_proposers_from_outside_see_the_same(common):
+    registers = Registers(common.nodes[0])
     assert registers.set(b"n", b"-7") == 0
-    assert Proposer("n", 0, 0, 1).run(cluster.nodes) == -7
-    assert Proposer("n", 1, 0, 1).run(cluster.nodes, 8) == 8
+    assert Proposer("n", 0, 0, 1).run(common.nodes) == -7
+    assert Proposer("n", 1, 0, 1).run(common.nodes, 8) == 8
     assert registers.set(b"n", b"9") == 2
     assert registers.history(b"n") == [(0, b"-7"), (1, b"8"), (2, b"9")]
-    assert Proposer("n", 2, 0, 1).run(cluster.nodes, 1000) == 9
+    assert Proposer("n", 2, 0, 1).run(common.nodes, 1000) == 9
     registers.set(b"text", b"red")
     request = paxoskv.Proposer(Id=paxoskv.PaxosInstanceId(Key="text"), Bal=paxoskv.BallotNum(N=1 << 40, ProposerId=1))
-    codes = {code_of(node.client.call, "/paxoskv.PaxosKV/Prepare", request, paxoskv.Acceptor, 5) for node in cluster.nodes}
+    codes = {code_of(node.client.call, "/paxoskv.PaxosKV/Prepare", request, paxoskv.Acceptor, 5) for node in common.nodes}
     assert codes <= {"FAILED_PRECONDITION"}
 
 
-def test_every_int64_comes_back_as_it_went(cluster):
+def test_every_int64_comes_back_as_it_went(common):
     numbers = [0, 1, -1, 10, -10, (1 << 63) - 1, -(1 << 63)]
     for version, number in enumerate(numbers):
-        assert Proposer("n", version, 1, 1).run(cluster.nodes, number) == number
-        assert Proposer("n", version, 1, 2).run(cluster.nodes) == number
-    assert Registers(cluster.nodes[1]).history(b"n") == [(i, str(number).encode()) for i, number in enumerate(numbers)]
+        assert Proposer("m", version, 1, 1).run(common.nodes, number) == number
+        assert Proposer("m", version, 1, 2).run(common.nodes) == number
+    assert Registers(common.nodes[1]).history(b"m") == [(i, str(number).encode()) for i, number in enumerate(numbers)]
     for version, text in enumerate([b"", b"+1", b"01", b"-0", b" 1", b"1 ", b"1.", b"9223372036854775808", b"1\0"]):
-        Registers(cluster.nodes[0]).set(b"text", text)
+        Registers(common.nodes[0]).set(b"texts", text)
         with pytest.raises(NoQuorum):
-            Proposer("text", version, 1 << 40, 1).phase1(cluster.nodes)
+            Proposer("texts", version, 1 << 40, 1).phase1(common.nodes)
 
 
 def test_an_acceptor_keeps_its_promise_when_it_is_killed(cluster):
@@ -415,31 +426,31 @@ def decree(cluster, *words, stdin=None):
                           timeout=60)
 
 
-def test_the_command_line(cluster):
-    assert decree(cluster, "set", "color", "red").stdout == b"version 0\n"
-    assert decree(cluster, "set", "color", "blue", "--ver", "1").stdout == b"version 1\n"
-    assert decree(cluster, "get", "color").stdout == b"blue\n"
-    assert decree(cluster, "get", "color", "--ver", "0").stdout == b"red\n"
-    assert decree(cluster, "cas", "color", "1", "green").stdout == b"version 2\n"
-    assert decree(cluster, "cas", "lock", "none", "me").stdout == b"version 0\n"
-    assert decree(cluster, "history", "color").stdout == b"0 red\n1 blue\n2 green\n"
-    assert json.loads(decree(cluster, "history", "color", "--from", "1", "--limit", "1", "--json").stdout) == {
+def test_the_command_line(common):
+    assert decree(common, "set", "color", "red").stdout == b"version 0\n"
+    assert decree(common, "set", "color", "blue", "--ver", "1").stdout == b"version 1\n"
+    assert decree(common, "get", "color").stdout == b"blue\n"
+    assert decree(common, "get", "color", "--ver", "0").stdout == b"red\n"
+    assert decree(common, "cas", "color", "1", "green").stdout == b"version 2\n"
+    assert decree(common, "cas", "lock", "none", "me").stdout == b"version 0\n"
+    assert decree(common, "history", "color").stdout == b"0 red\n1 blue\n2 green\n"
+    assert json.loads(decree(common, "history", "color", "--from", "1", "--limit", "1", "--json").stdout) == {
         "versions": [{"version": 1, "value": base64.b64encode(b"blue").decode()}]}
-    found = json.loads(decree(cluster, "get", "color", "--json").stdout)
+    found = json.loads(decree(common, "get", "color", "--json").stdout)
     assert found["found"] == {"version": 2, "value": base64.b64encode(b"green").decode()} and found["latest"] == 2
-    assert decree(cluster, "compact", "color", "--ver", "2").stdout == b"OK\n"
-    assert decree(cluster, "history", "color").stdout == b"2 green\n"
-    assert decree(cluster, "get", "lock", "--hex").stdout == b"\\x6d\\x65\n"
-    assert decree(cluster, "get", "lock", "--hex", "-n").stdout == b"\\x6d\\x65"
-    assert decree(cluster, "history", "lock", "--hex").stdout == b"0 \\x6d\\x65\n"
+    assert decree(common, "compact", "color", "--ver", "2").stdout == b"OK\n"
+    assert decree(common, "history", "color").stdout == b"2 green\n"
+    assert decree(common, "get", "lock", "--hex").stdout == b"\\x6d\\x65\n"
+    assert decree(common, "get", "lock", "--hex", "-n").stdout == b"\\x6d\\x65"
+    assert decree(common, "history", "lock", "--hex").stdout == b"0 \\x6d\\x65\n"
 
 
-def test_the_command_line_takes_any_bytes(cluster):
+def test_the_command_line_takes_any_bytes(common):
     value = bytes(range(256)) + b"\n\n"
-    assert decree(cluster, "set", "photo", "-", stdin=value).returncode == 0
-    assert decree(cluster, "get", "photo", "-n").stdout == value
-    assert decree(cluster, "set", "empty", "").stdout == b"version 0\n"
-    assert decree(cluster, "get", "empty").stdout == b"\n"
+    assert decree(common, "set", "photo", "-", stdin=value).returncode == 0
+    assert decree(common, "get", "photo", "-n").stdout == value
+    assert decree(common, "set", "empty", "").stdout == b"version 0\n"
+    assert decree(common, "get", "empty").stdout == b"\n"
 
 
 @pytest.mark.parametrize("words, status, text", [
@@ -458,8 +469,8 @@ def test_the_command_line_takes_any_bytes(cluster):
     (["get", "k", "-w", "table"], 64, b"the format of registers must be simple or json"),
     (["put", "k", "v"], 64, b"there is no 'put'"),
 ])
-def test_what_the_command_line_refuses(single, words, status, text):
-    done = decree(single, *words)
+def test_what_the_command_line_refuses(common, words, status, text):
+    done = decree(common, *words)
     assert done.returncode == status, done
     assert text in done.stderr and not done.stdout
 

@@ -215,7 +215,8 @@ def test_what_transfers_do_to_a_file(single, tmp_path):
         file.write_bytes(contents)
         return decree("snapshot", "status", file, "--native", "--json", status=status)
 
-    for options, endings in ((["--native"], []), ([], [bytes(480), bytes(512), b" " * 512, b" " * 4096, b"Snapshot saved\n" * 99])):
+    for options, endings in ((["--native"], []),
+                             ([], [bytes(480), bytes(512), b" " * 512, b" " * 4096, b"Snapshot saved\n" * 99])):
         sound = save(node, file, *options)
         numbers = status(sound)
         for ending in (b"\n", b"\r\n", *endings):
@@ -251,7 +252,7 @@ def test_a_bump_tells_clients_that_have_seen_more(single, tmp_path, closing):
     assert client.put(b"a", b"10", timeout=20).header.revision == 1012
     save(again.nodes[0], tmp_path / "bumped", "--native")
     told = json.loads(decree("snapshot", "status", tmp_path / "bumped", "--json"))
-    assert told["revision"] - 1 == told["compactRevision"] == 1011 and told["totalKey"] == 2  # the restored value, and the new one
+    assert told["revision"] - 1 == told["compactRevision"] == 1011 and told["totalKey"] == 2  # the restored value and the new one
     for options in (["--bump-revision", "5"], ["--mark-compacted"], ["--bump-revision", "x", "--mark-compacted"],
                     ["--bump-revision"]):
         decree("snapshot", "restore", tmp_path / "file", "--data", tmp_path / "none", *options, status=64)

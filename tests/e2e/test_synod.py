@@ -372,8 +372,8 @@ def test_garbage_at_the_port_does_no_harm(make_synod, kind):
     node = synod.nodes[0]
     wait_until(lambda: node.named("start"), PATIENCE_S, "it listens")
     for data in [b"", b"G", b"GET ", b"GET /value HTTP/1.1\r\n", b"GET /" + b"x" * 20000, b"POST /handle HTTP/1.1\r\n\r\n",
-                 b"\x16\x03\x01\x02\x00\x01", b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\xff" * 100, b"\xc4\xde\x01\x00" + b"\xff" * 500,
-                 *[draw.randbytes(draw.randrange(1, 5000)) for _ in range(20)]]:
+                 b"\x16\x03\x01\x02\x00\x01", b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\xff" * 100,
+                 b"\xc4\xde\x01\x00" + b"\xff" * 500, *[draw.randbytes(draw.randrange(1, 5000)) for _ in range(20)]]:
         with socket.create_connection(("127.0.0.1", synod.ports[0]), timeout=10) as stranger:
             try:
                 stranger.sendall(data)
@@ -563,5 +563,6 @@ def test_bytes_that_are_no_text(make_synod):
     words = [os.fsencode(word) for word in [DECREE, "synod", *node.arguments(timeout=0)]] + [b"-first=\xff\x01"]
     result = subprocess.run([*words, b"--json", b"--exit"], capture_output=True, cwd=synod.folder, timeout=PATIENCE_S, check=True)
     assert json.loads(result.stdout.splitlines()[-2])["value_base64"] == "/wE="
-    result = subprocess.run([*words, b"--quiet", b"--exit"], capture_output=True, cwd=synod.folder, timeout=PATIENCE_S, check=True)
+    result = subprocess.run([*words, b"--quiet", b"--exit"], capture_output=True, cwd=synod.folder, timeout=PATIENCE_S,
+                            check=True)
     assert result.stdout == b"\xff\x01\n"

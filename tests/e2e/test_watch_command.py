@@ -129,7 +129,8 @@ def test_lines(single):
         assert watch.lines == [b"PUT", b"a b", b"1"]
     finally:
         assert watch.end() == 0
-    for text, sentence in [(b"get a\n", b"must begin with watch"), (b"watch\n", b"key is missing"), (b"watch 'a\n", b"quote is missing")]:
+    for text, sentence in [(b"get a\n", b"must begin with watch"), (b"watch\n", b"key is missing"),
+                           (b"watch 'a\n", b"quote is missing")]:
         bad = Watch("-i", data=text, **at)
         assert bad.end(None) == 64
         assert sentence in b"\n".join(bad.errors)
@@ -180,7 +181,7 @@ def test_nothing_is_lost_and_nothing_comes_twice_when_the_server_goes(cluster, n
 
         wait_until(lambda: revisions() and revisions()[-1] == last, 90, "the last event")
         assert revisions() == list(range(2, last + 1))
-        wait_until(lambda: b"the watch continues at the next server" in b"\n".join(watch.errors), 60, "it reports that it continues")
+        wait_until(lambda: b"the watch continues at the next server" in b"\n".join(watch.errors), 60, "it says that it continues")
     finally:
         assert watch.end() == 0
         if number == signal.SIGSTOP:
