@@ -19,7 +19,7 @@ foreach name, part : {
     depends: [link_member, decree_archive], priority: name == 'subproject' ? 1 : 0,
     env: {'DECREE_BUILD': meson.project_build_root(), 'DECREE_RELEASE': meson.project_version(),
       'PYTHONDONTWRITEBYTECODE': '1', 'PYTHONPATH': meson.project_source_root() / 'tests'},
-    args: ['-m', 'pytest', '-q', '-rA', '-p', 'no:cacheprovider', files(part[0]), '-k', part[1]])
+    args: [files('../run_pytest.py'), files(part[0]), '-k', part[1]])
 endforeach
 
 test('link-hardened', import('python').find_installation(), suite: ['link', 'unsanitized'],
