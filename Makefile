@@ -83,7 +83,6 @@ test:
 	$(MAKE) $(BUILD)/build.ninja
 	ninja -C $(BUILD) build.ninja
 	meson configure $(BUILD) -Dtests=enabled -Dpages=$$(web/ui/install-modules >&2 && echo build || echo none)
-	ninja -C $(BUILD)
 	MESON_TESTTHREADS=$${MESON_TESTTHREADS:-$$(($$(nproc) + 7))} \
 	LEFT_OUT=$(if $(TEST_OPTIONS),no,yes) $(RUN_TESTS) $(BUILD) --no-suite thorough $(TEST_OPTIONS)
 

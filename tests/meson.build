@@ -1,6 +1,6 @@
 # The folders add their tests in C to this list, of which suite/ makes the programs.
 unit_tests = []
-# The mark of further seeds that CI runs under the sanitizers, although `make test` leaves them out.
+# The mark of long tests that CI runs under the sanitizers, although `make test` leaves them out.
 thorough_unless_sanitized = get_option('b_sanitize') == 'none' ? ['thorough'] : []
 
 subdir('base')

@@ -3,8 +3,9 @@ unit_tests += {'folder': 'api', 'suite': 'api', 'timeout': 180, 'names': ['machi
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'timeout': 180,
   'names': ['log', 'node', 'node_registers', 'node_tls', 'disk_machine'], 'with': files('member_bed.c', '../sim/ledger.c'),
   'needs': [node_dep, tls_fixture_dep, declare_dependency(include_directories: '../sim')]}
-unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'timeout': 360, 'priority': 1,
-  'names': ['node_members', 'node_settings']}
+unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'timeout': 180, 'priority': 1, 'names': ['node_members']}
+unit_tests += {'folder': 'api', 'suite': 'api', 'marks': ['threads'] + thorough_unless_sanitized, 'timeout': 360, 'priority': 1,
+  'names': ['node_settings']}
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': ['threads', 'thorough'], 'name': 'library_@0@', 'timeout': 120,
   'names': ['lost_links']}
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': ['threads', 'thorough'], 'name': 'machine_@0@', 'timeout': 180,

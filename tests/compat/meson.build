@@ -37,7 +37,7 @@ foreach release, names : programs_of_releases
 endforeach
 
 # Data folders that the releases have written, opened by today's programs.
-test('compat-data', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 600, priority: 1, env: e2e_environment,
+test('compat-data', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 600, priority: 20, env: e2e_environment,
   depends: [decree_exe, decree_shared, example_own_transport, notebook, editor],
   args: [pytest, files('test_data.py'), '-k', 'not ' + with_addresses + possible_scenes])
 test('compat-data-addresses', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 360, priority: 1, depends: decree_exe,

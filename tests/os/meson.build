@@ -8,6 +8,6 @@ if os_form != 'posix'
   posix_dep = declare_dependency(link_whole: static_library('os_posix', os_forms['posix'], dependencies: thread_dep))
   foreach name, folder : {'os': 'os', 'node': 'api', 'spill_heap': 'io/host'}
     unit_tests += {'folder': folder, 'suite': 'os', 'marks': 'unsanitized', 'program': 'posix', 'name': 'posix-@0@', 'timeout': 180,
-      'names': [name], 'needs': [posix_dep, node_dep]}
+      'priority': 0, 'names': [name], 'needs': [posix_dep, node_dep]}
   endforeach
 endif

@@ -9,7 +9,7 @@ if with_python
     'test_values.py', 'test_changes.py')
   python_suites = ['python', 'processes', 'unsanitized']
   test('python', e2e_python, suite: python_suites, timeout: 300, depends: [decree_shared, failing_disk], env: python_environment,
-    priority: 1, args: [pytest, python_files, '-m', 'not thorough'])
+    priority: 20, args: [pytest, python_files, '-m', 'not thorough'])
   test('python-long', e2e_python, suite: python_suites + 'thorough', timeout: 600, depends: decree_shared, env: python_environment,
     args: [pytest, python_files, '-m', 'thorough'])
   test('python-with-release-0.3.0', e2e_python, suite: python_suites + 'thorough', timeout: 300, depends: decree_shared,

@@ -33,10 +33,12 @@ foreach program, rows : rows_of_programs
   endforeach
   suite_programs += {program: executable(program, sources, include_directories: folders, dependencies: needs)}
   foreach row : rows
+    suites = [row['suite']] + row.get('marks', [])
     foreach name : row['names']
-      test(row.get('name', '@0@').format(name), suite_programs[program], suite: [row['suite'], row.get('marks', [])],
+      # Tests without threads never wait. They come last, so the processors stay busy to the end.
+      test(row.get('name', '@0@').format(name), suite_programs[program], suite: suites,
         args: [row.get('file', 'test_@0@.c').format(name), row.get('args', [])], timeout: row.get('timeout', 60),
-        priority: row.get('priority', 0))
+        priority: row.get('priority', 'threads' in suites ? 0 : -1))
     endforeach
   endforeach
 endforeach
