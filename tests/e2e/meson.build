@@ -72,6 +72,9 @@ test('e2e-file_errors', e2e_python, suite: ['e2e', 'processes', 'thorough'], tim
   depends: [decree_exe, failing_disk, file_errors],
   env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'FILE_ERRORS': file_errors.full_path()},
   args: [pytest, files('test_file_errors.py')])
+# This case shows the takeover in `make test`.
+test('e2e-takeover-one', e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
+  args: [pytest, files('test_takeover.py'), '-k', 'goes_on_where_etcd_was'])
 test('e2e-takeover_under_load', e2e_python, suite: 'slow', timeout: 300, depends: decree_exe, env: e2e_environment,
   args: [pytest, files('test_takeover_under_load.py')])
 test('e2e-slab_files', e2e_python, suite: 'slow', timeout: 600, depends: decree_exe, env: e2e_environment,
