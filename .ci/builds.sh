@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash
-# The variable `scratch` is that of steps.sh.
-# shellcheck disable=SC2154
 # builds.sh -- the build folders and the steps that .ci/run and .ci/test-all have in common.
 #
 # The folders are build-ci and build-ci-*. They stay, so a second run compiles only what has changed.
+# The variable `scratch` is that of steps.sh.
+# shellcheck disable=SC2154
 
 BUILD=build-ci
 # The file with the last commit at which `make test-all` has passed.

@@ -22,9 +22,9 @@ silent_resolver = shared_module('silent_resolver', 'silent_resolver.c', dependen
 # Each name stands for the file test_NAME.py. `make test` runs these, except for the cases with the mark `thorough`.
 e2e_usual = ['abuse', 'admin_outputs', 'as_etcd', 'auth_commands', 'backup', 'cert', 'command_line', 'compacted', 'etcd_names',
   'etcdctl', 'etcdctl_scripts', 'failing_disk', 'files', 'finding_servers', 'from_etcd', 'full_disk', 'gateway', 'helps', 'http2',
-  'insight', 'kill', 'lock', 'log', 'login', 'lost_links', 'machines', 'maintenance', 'member_command', 'metrics', 'migrate',
-  'old_copies', 'partition', 'pictures', 'readme', 'refusals', 'register_trust', 'remedies', 'rights', 'snapshot', 'stop',
-  'streams', 'synod', 'tls', 'to_etcd', 'watch', 'watch_command']
+  'insight', 'kill', 'lock', 'log', 'login', 'machines', 'maintenance', 'member_command', 'metrics', 'migrate',
+  'partition', 'pictures', 'readme', 'refusals', 'remedies', 'rights', 'snapshot', 'stop',
+  'synod', 'tls', 'to_etcd', 'watch', 'watch_command']
 # These take long or need further packages, and `make test` has another test of the same part.
 e2e_thorough = ['admin_tools', 'auto_join', 'backup_doubts', 'backup_faults',
   'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',
@@ -32,7 +32,7 @@ e2e_thorough = ['admin_tools', 'auto_join', 'backup_doubts', 'backup_faults',
   'etcd_members', 'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'members', 'memory', 'peer_tls', 'register',
   'relay', 'slow_links', 'start_scripts', 'synod_partition', 'takeover', 'tls_advice', 'transports', 'users_certificates']
 e2e_thorough += ['relay_restarts', 'restored_slabs']
-e2e_thorough += ['changing_limit']
+e2e_thorough += ['changing_limit', 'lost_links', 'old_copies', 'register_trust', 'streams']
 e2e_thorough += ['damaged_states', 'lone_damage', 'small_disks']
 e2e_thorough += ['freeing_room', 'unread_lists']
 

@@ -52,7 +52,7 @@ foreach name, needs : {
     test('fuzz-' + name, files('run')[0], args: ['--runs', needs['runs'].to_string(), fuzzer], suite: 'fuzz', timeout: 120)
   else
     test('fuzz-' + name, fuzzer, args: import('fs').is_dir(failed) ? [failed] : [], timeout: 60,
-      suite: name == 'http' ? ['fuzz', 'rpc'] : 'fuzz')
+      suite: ['fuzz', name == 'http' ? 'rpc' : [], thorough_unless_sanitized])
   endif
 endforeach
 alias_target('fuzzers', fuzzers)

@@ -37,5 +37,5 @@ endforeach
 test('mutants-sample', mutants_python, suite: 'mutants', timeout: 600, depends: simulate,
   args: [files('run.py'), mutants_folders, files('mutants.txt'), '1..1000', 'skip_sync_before_p2b', 'count_vote_twice'])
 test('mutants-affected', mutants_python, suite: 'mutants', timeout: 60, args: ['-B', files('test_affected.py')])
-test('mutants-changes', mutants_python, suite: 'mutants', timeout: 60, args: ['-B', files('../mutation/test_changes.py')])
-test('mutants-switches', mutants_python, suite: 'mutants', timeout: 60, args: ['-B', files('../mutation/test_switches.py')])
+test('mutants-changes', mutants_python, suite: ['mutants', 'thorough'], timeout: 60, args: ['-B', files('../mutation/test_changes.py')])
+test('mutants-switches', mutants_python, suite: ['mutants', 'thorough'], timeout: 60, args: ['-B', files('../mutation/test_switches.py')])

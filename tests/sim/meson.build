@@ -83,8 +83,7 @@ test('sim-soak', import('python').find_installation(), suite: unsanitized + 'tho
   env: {'PYTHONPATH': meson.project_source_root() / 'tests/e2e'})
 
 test('sim-etcd-seeds-1..30', simulate, args: ['--etcd', '--seeds', '1..30'], suite: 'sim', timeout: 180)
-test('sim-etcd-seeds-31..60', simulate, args: ['--etcd', '--seeds', '31..60'], suite: unsanitized, timeout: 180)
-foreach range : ['61..150', '151..325', '326..500']
+foreach range : ['31..150', '151..325', '326..500']
   test('sim-etcd-seeds-' + range, simulate, args: ['--etcd', '--seeds', range], suite: further_seeds, timeout: 180)
 endforeach
 

@@ -5,7 +5,8 @@ unit_tests += {'folder': 'machines/kv', 'suite': 'kv', 'file': '@0@_test.c',
   'names': ['auth_model', 'auth_snapshot', 'command', 'compaction', 'deletion', 'delta', 'digest', 'hash', 'index', 'key_index',
     'kv', 'kv_build', 'kv_memory', 'lease', 'lease_keys', 'members', 'snapshot', 'store', 'watch'], 'needs': kv_help_dep}
 unit_tests += {'folder': 'machines/kv', 'suite': 'kv', 'name': 'auth_stories', 'file': '@0@_test.c', 'names': ['auth']}
-unit_tests += {'folder': 'machines/kv', 'suite': 'kv', 'file': '@0@_test.c', 'timeout': 180, 'names': ['kv_history'],
+unit_tests += {'folder': 'machines/kv', 'suite': 'kv', 'file': '@0@_test.c', 'marks': thorough_unless_sanitized, 'timeout': 180,
+  'names': ['kv_history'],
   'with': files('kv_history_image.c', 'kv_history_reader.c', 'kv_history_snapshot.c', 'kv_history_txn.c')}
 # These tests keep slab files on the simulator's disk.
 unit_tests += {'folder': 'machines/kv', 'suite': 'kv', 'file': '@0@_test.c', 'timeout': 120,

@@ -9,7 +9,7 @@ import { expect, expectAccessible, test } from "../fixtures";
 import { builtPage } from "../support/places";
 import { partsOf } from "./page";
 
-test("reload, Back and Forward return to the moment, and a bad link says why", async ({ page, labUrl }) => {
+test("reload, Back and Forward return to the moment, and a bad link says why @thorough", async ({ page, labUrl }) => {
   const { button, tool, node, status, slider, hurry, expectLastAction } = partsOf(page);
   await page.goto(labUrl);
   await button("Switch to the dark theme").click();

@@ -122,7 +122,7 @@ test("behind a proxy's path, members that CORS hides are healthy, and a hidden t
   proxy.close();
 });
 
-test("authentication comes on; a login outlives its member but not its password, and needs no quorum", async ({
+test("authentication comes on; a login outlives its member but not its password, and needs no quorum @thorough", async ({
   page,
   startCluster,
   expectedErrors,
@@ -184,7 +184,7 @@ test("authentication comes on; a login outlives its member but not its password,
   await expect(page.getByRole("button", { name: "Log in again" })).toBeVisible();
 });
 
-test("a greedy client, a key that grows and a full store are named", async ({ page, startCluster }) => {
+test("a greedy client, a key that grows and a full store are named @thorough", async ({ page, startCluster }) => {
   const member = (await startCluster(1, ["--quota-backend-bytes=2000000"])).member(1);
   await put(member, numbered("<b>all/", 100), "x".repeat(6000));
   await page.goto(member.consoleUrl);
