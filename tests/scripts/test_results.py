@@ -51,7 +51,7 @@ class ResultsTest(unittest.TestCase):
     def test_tests_that_did_not_run_are_named_with_their_command(self):
         known = {"kill": ["e2e"], "memory": ["e2e", "thorough"], "kv": ["go", "thorough"], "chart": ["slow"]}
         lines = self.run_script("--left-out", known=known, testlog=log(("e2e", "kill", "OK", 1, ""), ("go", "kv", "OK", 2, "")))
-        self.assertRegex("\n".join(lines), r"^2 longer tests .* build/left-out.txt.$")
+        self.assertRegex("\n".join(lines), r"^2 further tests .* build/left-out.txt.$")
         self.assertEqual(self.left_out, ["make test-all: memory", "make slow: chart"])
 
     def test_skipped_tests_have_a_reason(self):

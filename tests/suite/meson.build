@@ -10,6 +10,7 @@
 # | file, name | other patterns for the file and the name of the test; @0@ is NAME |
 # | args, timeout, priority | as for Meson's test() |
 suite_dep = declare_dependency(dependencies: cmocka_dep, compile_args: ['-include', meson.current_source_dir() / 'suite_file.h'],
+  link_args: '-Wl,--wrap=_cmocka_run_group_tests',
   link_whole: static_library('suite_main', 'suite_main.c', dependencies: cmocka_dep))
 
 rows_of_programs = {}
@@ -42,3 +43,6 @@ foreach program, rows : rows_of_programs
     endforeach
   endforeach
 endforeach
+
+test('suite-one_case', suite_programs['base'], suite: 'base', args: ['test_array.c', '--case', '*a*'])
+test('suite-misspelt_case', suite_programs['base'], suite: 'base', args: ['test_array.c', '--case', 'nothing'], should_fail: true)

@@ -4,6 +4,7 @@
  * Each file gets a process of its own, so the files share no state. */
 #include "suite_file.h"
 
+#include <fnmatch.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,6 +18,22 @@
 #undef main
 
 static struct suite_file *files;
+static const char *wanted_case;
+static size_t cases_found;
+
+int __real__cmocka_run_group_tests(const char *group, const struct CMUnitTest *tests, size_t count,
+                                   CMFixtureFunction set_up, CMFixtureFunction tear_down);
+int __wrap__cmocka_run_group_tests(const char *group, const struct CMUnitTest *tests, size_t count,
+                                   CMFixtureFunction set_up, CMFixtureFunction tear_down);
+
+/* cmocka reports success if no case has the wanted name, so this counts those that have it. */
+int __wrap__cmocka_run_group_tests(const char *group, const struct CMUnitTest *tests, size_t count,
+                                   CMFixtureFunction set_up, CMFixtureFunction tear_down)
+{
+    for (size_t i = 0; i < count && wanted_case != NULL; i++)
+        cases_found += fnmatch(wanted_case, tests[i].name, 0) == 0;
+    return __real__cmocka_run_group_tests(group, tests, count, set_up, tear_down);
+}
 
 void suite_add(struct suite_file *file)
 {
@@ -46,7 +63,7 @@ static int usage(const char *program)
 int main(int argc, char **argv)
 {
     const struct suite_file *chosen = NULL;
-    int matches = 0, skipped = 1;
+    int matches = 0, skipped = 1, status;
 
     for (const struct suite_file *file = files; file != NULL && argc > 1; file = file->next) {
         if (strcmp(name_of(file), argv[1]) == 0) {
@@ -59,10 +76,16 @@ int main(int argc, char **argv)
     if (argc > 2 && strcmp(argv[2], "--case") == 0) {
         if (argc == 3)
             return usage(argv[0]);
-        cmocka_set_test_filter(argv[3]);
+        wanted_case = argv[3];
+        cmocka_set_test_filter(wanted_case);
         skipped = 3;
     }
     argv[skipped] = argv[0];
-    return chosen->run != NULL ? chosen->run()
-                               : chosen->run_with_arguments(argc - skipped, argv + skipped);
+    status = chosen->run != NULL ? chosen->run()
+                                 : chosen->run_with_arguments(argc - skipped, argv + skipped);
+    if (wanted_case != NULL && cases_found == 0) {
+        (void)fprintf(stderr, "%s has no case with the name %s.\n", name_of(chosen), wanted_case);
+        return EX_USAGE;
+    }
+    return status;
 }
