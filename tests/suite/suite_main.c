@@ -21,6 +21,7 @@ static struct suite_file *files;
 static const char *wanted_case;
 static size_t cases_found;
 
+/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker chooses these names */
 int __real__cmocka_run_group_tests(const char *group, const struct CMUnitTest *tests, size_t count,
                                    CMFixtureFunction set_up, CMFixtureFunction tear_down);
 int __wrap__cmocka_run_group_tests(const char *group, const struct CMUnitTest *tests, size_t count,
@@ -34,6 +35,7 @@ int __wrap__cmocka_run_group_tests(const char *group, const struct CMUnitTest *t
         cases_found += fnmatch(wanted_case, tests[i].name, 0) == 0;
     return __real__cmocka_run_group_tests(group, tests, count, set_up, tear_down);
 }
+/* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
 void suite_add(struct suite_file *file)
 {
