@@ -45,4 +45,5 @@ foreach program, rows : rows_of_programs
 endforeach
 
 test('suite-one_case', suite_programs['base'], suite: 'base', args: ['test_array.c', '--case', '*a*'])
-test('suite-misspelt_case', suite_programs['base'], suite: 'base', args: ['test_array.c', '--case', 'nothing'], should_fail: true)
+test('suite-misspelt_case', find_program('sh'), suite: 'base',
+  args: ['-c', '"$0" test_array.c --case nothing; test $? = 64', suite_programs['base']])
