@@ -5,7 +5,7 @@ import re
 import subprocess
 import sys
 
-# What readelf prints for each protection.
+# Each protection has a pattern that readelf's output must match.
 SIGNS = {
     "addresses that can be random": r"Type:\s+DYN",
     "read-only relocations": r"GNU_RELRO",
