@@ -60,7 +60,7 @@ set_target_properties(decree PROPERTIES C_STANDARD 11 POSITION_INDEPENDENT_CODE 
   C_VISIBILITY_PRESET default)
 # The parent's warnings are meant for the parent's code.
 target_compile_options(decree PRIVATE -w)
-target_include_directories(decree SYSTEM INTERFACE "${PROJECT_SOURCE_DIR}/include")
+target_include_directories(decree SYSTEM INTERFACE "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>")
 if(DECREE_UV_INCLUDE_DIR)
   target_include_directories(decree PRIVATE "${DECREE_UV_INCLUDE_DIR}")
 endif()
