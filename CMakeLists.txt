@@ -32,7 +32,7 @@ if(NOT DECREE_XXHASH_INCLUDE_DIR)
   message(FATAL_ERROR "decree needs the header xxhash.h: install libxxhash-dev, or set DECREE_XXHASH_INCLUDE_DIR")
 endif()
 
-set(decree_parts "")
+set(decree_parts --units)
 if(DECREE_TLS)
   find_package(OpenSSL 3.0 REQUIRED)
   list(APPEND decree_parts --tls)

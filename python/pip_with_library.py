@@ -40,7 +40,7 @@ def build_library(folder: Path) -> bytes:
     has_tls = compiles("#include <openssl/ssl.h>\n#if OPENSSL_VERSION_MAJOR < 3\n#error\n#endif\n")
     if not has_tls:
         print("decree is built without TLS, because the headers of OpenSSL 3 are missing (libssl-dev).", file=sys.stderr)
-    subprocess.run([sys.executable, SOURCE / "scripts/plain-sources", folder, "--sim", "--cc", shlex.join(compiler()),
+    subprocess.run([sys.executable, SOURCE / "scripts/plain-sources", folder, "--sim", "--units", "--cc", shlex.join(compiler()),
                     *(["--tls"] if has_tls else [])], check=True)
     hardening = subprocess.check_output([sys.executable, SOURCE / "scripts/hardening", *compiler()], text=True).split("\n")
 
