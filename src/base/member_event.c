@@ -7,16 +7,20 @@
 static void event_tap_write(void *context, enum decree_log_level level, const char *event,
                             const char *details)
 {
-    const struct logger *inner = ((const struct event_tap *)context)->inner;
+    const struct event_tap *tap = context;
+    const struct logger *inner = tap->inner;
 
-    if (inner != NULL)
+    if (level >= DECREE_LOG_WARN)
+        tap->on_warning(tap->context, event, details);
+    if (inner != NULL && level >= inner->level)
         inner->write(inner->context, level, event, details);
 }
 
 void event_tap_init(struct event_tap *tap)
 {
-    tap->logger = (struct logger){tap, tap->inner != NULL ? tap->inner->level : DECREE_LOG_ERROR,
-                                  event_tap_write};
+    tap->logger = (struct logger){tap, DECREE_LOG_WARN, event_tap_write};
+    if (tap->inner != NULL && tap->inner->level < DECREE_LOG_WARN)
+        tap->logger.level = tap->inner->level;
 }
 
 void member_event_tell(const struct logger *logger, const struct member_event *event)

@@ -74,6 +74,8 @@ struct event_tap {
     struct logger logger;       /* passes lines on to `inner`, and events to on_event() */
     const struct logger *inner; /* borrowed; may be NULL */
     void (*on_event)(void *context, const struct member_event *event); /* any thread may call it */
+    /* Receives each warning and error, whatever the level of `inner` is. Any thread may call it. */
+    void (*on_warning)(void *context, const char *event, const char *details);
     void *context;
 };
 

@@ -13,7 +13,7 @@ host_sources = [
   'host/host_members.c', 'host/host_metrics.c', 'host/host_observe.c', 'host/host_open.c', 'host/host_order.c',
   'host/host_recover.c', 'host/host_start.c', 'host/host_transport.c', 'host/late_network.c', 'host/request_block.c',
   'host/request_queue.c', 'host/volatile_journal.c',
-  'system/data_files.c', 'system/go_values.c', 'system/log_details.c', 'system/logger_stderr.c', 'system/machine_threads.c',
+  'system/data_files.c', 'system/go_values.c', 'system/logger_stderr.c', 'system/machine_threads.c',
   'system/spare_file.c', 'system/spill_heap.c', 'system/unnamed_file.c',
 ]
 host_lib = static_library('host', run_command(units, ' '.join(host_sources), check: true).stdout().split('\n'),

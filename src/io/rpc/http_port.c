@@ -200,15 +200,18 @@ static void newcomer_on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t 
 
 /* ---- accepting ---- */
 
-/* Logs a refused connection, but only the 1st, 2nd, 4th, 8th and so on. So a flood of connections
- * causes few log lines. */
+/* Counts a connection for which the port has no room, and logs that at a limited rate. */
 static void note_refused(struct http_port *port)
 {
-    uint64_t refused = ++port->refused;
-
-    if ((refused & (refused - 1)) == 0)
-        log_warn(port->logger, "client_refused", "connections=%u refused=%" PRIu64,
-                 port->sink.connections(port->sink.context) + port->newcomer_count, refused);
+    port->refused++;
+    if (uv_now(port->loop) < port->full_line_due_ms)
+        return;
+    port->full_line_due_ms = uv_now(port->loop) + REFUSAL_LOG_INTERVAL_MS / 2;
+    log_warn(port->logger, "client_refused",
+             "connections=%u refused=%" PRIu64 " reason=\"the port has too many connections\" "
+             "hint=\"look for a client that leaks connections with `ss -tn`, or raise the limit of "
+             "descriptors (ulimit -n, LimitNOFILE)\"",
+             port->sink.connections(port->sink.context) + port->newcomer_count, port->refused);
 }
 
 /* Makes room for the newest connection, which is already included in the port's count. If the port
@@ -220,10 +223,10 @@ static bool http_port_make_room(struct http_port *port, const struct newcomer *n
 
     if (port->sink.connections(port->sink.context) + port->newcomer_count <= port->connections_max)
         return true;
+    note_refused(port);
     if (oldest == newest || oldest->channel.tls == NULL)
         return false;
     newcomer_close(oldest);
-    note_refused(port);
     return true;
 }
 
@@ -262,11 +265,7 @@ static int listener_accept(struct http_port_listener *listener)
  * connection until the waiting connection is accepted. */
 static void accept_or_owe(struct http_port_listener *listener)
 {
-    int error = listener_accept(listener);
-
-    listener->owes_accept = error == DECREE_NOMEM;
-    if (error != 0)
-        note_refused(listener->port);
+    listener->owes_accept = listener_accept(listener) == DECREE_NOMEM;
 }
 
 static void listener_on_connection(uv_stream_t *stream, int status)

@@ -62,8 +62,9 @@ struct http_port {
     struct loop_part part;
     const struct logger *logger;
     struct http_port_sink sink;
-    uint32_t connections_max; /* includes connections whose protocol is not known yet */
-    uint32_t greeting_ms;     /* the time within which the first bytes must come */
+    uint64_t full_line_due_ms; /* when client_refused may be logged again */
+    uint32_t connections_max;  /* includes connections whose protocol is not known yet */
+    uint32_t greeting_ms;      /* the time within which the first bytes must come */
     uint64_t accepted, refused;
     uint64_t broken; /* connections closed for an unexpected TLS handshake */
     struct refusal_log refusals;

@@ -382,10 +382,70 @@ static void a_full_store_is_blamed_on_what_came_last(void **state)
 
 #define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, open_world, close_world)
 
+/* ---- the log ---- */
+
+static struct chronicle history;
+
+/* Lets time pass, logs a line unless `event` is NULL, and returns the gravest finding of the log. */
+static struct finding logged_after(uint64_t ms, const char *event, const char *details)
+{
+    struct findings *findings = &world.insight->findings;
+
+    world.insight->own_chronicle = &history;
+    pass(ms);
+    if (event != NULL)
+        recent_warnings_add(&history.warnings, event, details);
+    recent_warnings_tick(&history.warnings, world.now_ms);
+    findings->count = 0;
+    findings_of_log(findings);
+    return findings->count > 0 ? findings->list[0] : (struct finding){.kind = NULL};
+}
+
+static void any_warning_that_is_repeated_is_a_finding(void **state)
+{
+    static const char LINE[] = "key=\"k\" reason=\"it is \033wet\" hint=\"dry it\" suppressed=3";
+    const struct finding *first = world.insight->findings.list;
+
+    (void)state;
+    memset(&history, 0, sizeof(history));
+    world.insight->findings.audience = AUDIENCE_ROOT;
+    world.insight->first_reading_ms = world.now_ms;
+    assert_null(logged_after(0, "flag_adjusted", "").kind);
+    assert_null(logged_after(1000, "leader_lost", "").kind);
+    assert_null(logged_after(1000, "disk_slow", "").kind);
+    assert_int_equal(logged_after(1000, "rain", LINE).severity, SEVERITY_NOTICE);
+    assert_int_equal(logged_after(1000, "rain", LINE).severity, SEVERITY_NOTICE);
+    assert_int_equal(logged_after(10000, "rain", LINE).severity, SEVERITY_WARNING);
+    assert_string_equal(first->text, "n1 keeps logging rain: it is ?wet (key=\"k\").");
+    assert_string_equal(first->advice, "Hint: dry it.");
+    assert_int_equal(logged_after(30000, NULL, NULL).severity, SEVERITY_NOTICE);
+    assert_int_equal(logged_after(31000, "rain", LINE).severity, SEVERITY_WARNING);
+    world.insight->findings.audience = AUDIENCE_USER;
+    assert_int_equal(logged_after(61000, NULL, NULL).severity, SEVERITY_WARNING);
+    assert_string_equal(first->text, "n1 keeps logging rain.");
+    world.insight->findings.audience = AUDIENCE_STRANGER;
+    assert_null(strstr(logged_after(0, NULL, NULL).advice, "dry"));
+    assert_null(logged_after(10000, NULL, NULL).kind);
+}
+
+static void a_flood_of_reasons_hides_no_other_warning(void **state)
+{
+    (void)state;
+    memset(&history, 0, sizeof(history));
+    (void)logged_after(0, "rain", "reason=\"1 mm\"");
+    (void)logged_after(10000, "rain", "reason=\"25 mm\"");
+    for (char line[] = "reason=a"; line[7] <= 'z'; line[7]++)
+        (void)logged_after(TICK_MS, "flood", line);
+    assert_string_equal(world.insight->findings.list[0].text, "n1 keeps logging rain.");
+    assert_int_equal(world.insight->findings.list[1].severity, SEVERITY_WARNING);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         IN_WORLD(calls_count_for_a_minute),
+        IN_WORLD(any_warning_that_is_repeated_is_a_finding),
+        IN_WORLD(a_flood_of_reasons_hides_no_other_warning),
         IN_WORLD(samples_estimate_a_flood_and_miss_no_large_or_slow_call),
         IN_WORLD(each_period_keeps_its_eight_slowest_calls),
         IN_WORLD(one_slow_client_leaves_room_for_others_in_the_log),

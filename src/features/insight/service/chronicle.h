@@ -20,6 +20,7 @@
 #define DECREE_ETCD_CHRONICLE_H
 
 #include "logger.h"
+#include "recent_warnings.h"
 #include "roster.h"
 
 #define CHRONICLE_PLACES 384u
@@ -76,6 +77,7 @@ struct chronicle {
     /* These count how often a stuck connection for commands to each peer was replaced. They are not
      * stored in the file. */
     uint32_t link_replacements[ROSTER_SEATS];
+    struct recent_warnings warnings; /* They are not stored in the file. */
     struct chronicle_event events[CHRONICLE_PLACES];
     struct figures figures[CHRONICLE_PLACES];
 };

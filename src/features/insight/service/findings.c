@@ -419,6 +419,7 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
     find_in_store(findings, backend, &status);
     find_no_room(findings, backend->member_id, &status);
     find_trouble(findings, backend, &status);
+    findings_of_log(findings);
     if (!status.is_disk_full)
         find_in_disk(findings, backend->member_id);
     find_in_process(findings, backend->member_id);

@@ -7,6 +7,19 @@
 
 #include "insight_inside.h"
 
+bool findings_are_logged(const char *kind)
+{
+    static const char *const KINDS[] = {"heavy_client", "key_grows",   "prefix_grows", "quota_near",
+                                        "disk_slow",    "disk_stuck",  "link_flaps",   "no_leader",
+                                        "alarm",        "disk_near",   "leases",       "calls_fail",
+                                        "undecided",    "link_stalls", "disk_full"};
+
+    for (size_t i = 0; i < sizeof(KINDS) / sizeof(KINDS[0]); i++)
+        if (strcmp(kind, KINDS[i]) == 0)
+            return true;
+    return false;
+}
+
 static uint64_t known_since_ms(const struct insight *insight, const struct finding *finding)
 {
     for (size_t i = 0; i < FINDINGS_MAX; i++) {

@@ -241,21 +241,14 @@ static void follow_calls(struct insight *insight, uint64_t now_ms)
 
 /* ---- findings that begin ---- */
 
-/* Returns true if the finding should become an event of `decree events`. Kinds that are not listed
- * here have events of their own, or repeat what is recorded already. */
+/* Returns true if the finding should become an event of `decree events`. */
 static bool is_recorded(const struct insight *insight, const struct finding *finding)
 {
-    static const char *const KINDS[] = {"heavy_client", "key_grows",   "prefix_grows", "quota_near",
-                                        "disk_slow",    "disk_stuck",  "link_flaps",   "no_leader",
-                                        "certificate",  "disk_near",   "leases",       "calls_fail",
-                                        "undecided",    "link_stalls", "disk_full"};
-
     if (strcmp(finding->kind, "alarm") == 0)
         return finding->subject != ALARM_NOSPACE || insight->growth.has_scanned;
-    for (size_t i = 0; i < sizeof(KINDS) / sizeof(KINDS[0]); i++)
-        if (strcmp(finding->kind, KINDS[i]) == 0)
-            return finding->severity >= SEVERITY_WARNING;
-    return false;
+    return finding->severity >= SEVERITY_WARNING &&
+           (findings_are_logged(finding->kind) || strcmp(finding->kind, "certificate") == 0 ||
+            strcmp(finding->kind, "logged") == 0);
 }
 
 /* Returns the entry that remembers this finding, or NULL if there is no room for a new one. */
@@ -302,8 +295,7 @@ static void record_finding(struct insight *insight, const struct finding *findin
     (void)snprintf(subject, sizeof(subject), "%" PRIx64 "-%" PRIx64, finding->subject,
                    finding->other);
     insight_record(insight, &(struct chronicle_news){level, finding->kind, subject, finding->text});
-    /* Certificates have their own log line, which names the file. */
-    if (strcmp(finding->kind, "certificate") == 0)
+    if (!findings_are_logged(finding->kind)) /* The log has a line already. */
         return;
     memcpy(text, finding->text, sizeof(text));
     for (char *quote = text; (quote = strchr(quote, '"')) != NULL;)
@@ -382,8 +374,12 @@ void insight_take_reading(struct insight *insight)
     uint64_t passed_ms = now_ms - insight->meter.now_ms;
     struct backend_status status;
 
-    if (insight->recent_starts == 0 && insight->judged_ms == 0)
+    if (insight->first_reading_ms == 0) {
+        insight->first_reading_ms = now_ms;
         insight->recent_starts = count_recent_starts(insight);
+    }
+    recent_warnings_tick(&insight_lock(insight)->warnings, now_ms);
+    insight_unlock(insight);
     backend->ops->status(backend, &status);
     load_meter_tick(&insight->meter, now_ms);
     growth_tick(&insight->growth, kv_has_alarm(backend->ops->kv(backend), ALARM_NOSPACE));

@@ -6,6 +6,7 @@
  *     findings.c           describes troubles of the cluster and of this member
  *     findings_load.c      describes troubles with clients and keys
  *     findings_upkeep.c    describes troubles with certificates, free space and leases
+ *     findings_log.c       reports the warnings of the log
  *     findings_list.c      keeps the list of findings
  *     load_meter.h   call_failures.h   growth.h   vitals.h   chronicle.h   judgement.h   margin.h
  *
@@ -26,6 +27,7 @@
 #define FINDINGS_MAX 48u
 #define FINDING_KEY_BYTES 56u
 #define FINDING_TEXT_BYTES 768u
+#define FINDING_HINT_BYTES 512u
 
 enum audience { AUDIENCE_STRANGER = 1, AUDIENCE_USER, AUDIENCE_ROOT };
 enum severity { SEVERITY_NOTICE = 1, SEVERITY_WARNING, SEVERITY_CRITICAL };
@@ -44,6 +46,7 @@ struct findings {
     struct shown self; /* the name of this member */
     size_t count;
     struct finding list[FINDINGS_MAX];
+    char hints[RECENT_WARNINGS_MAX][FINDING_HINT_BYTES]; /* the advice that comes from the log */
 };
 
 /* A finding that was seen recently. It is remembered, so that it does not count as new each
@@ -72,7 +75,7 @@ struct insight {
     struct chronicle *own_chronicle;
     const struct logger *logger;
     struct task tick;
-    uint64_t started_ms, judged_ms;
+    uint64_t started_ms, first_reading_ms, judged_ms;
     /* This counts the member's starts within ten minutes, including the present one. */
     uint32_t recent_starts;
     /* the number of calls of the method Usage that are scanning the store now */
@@ -141,7 +144,15 @@ void findings_of_growth(struct findings *findings, const struct backend_status *
 
 void findings_of_upkeep(struct findings *findings, const struct backend_status *status);
 
+/* ---- findings_log.c ---- */
+
+void findings_of_log(struct findings *findings);
+
 /* ---- findings_list.c ---- */
+
+/* Returns true if findings of this kind go to the log and to `decree events`. The other kinds have
+ * events of their own, or repeat what is recorded already. */
+bool findings_are_logged(const char *kind);
 
 /*
  * Adds a finding with the fields of `head` and the formatted text. If the list is full, the mildest

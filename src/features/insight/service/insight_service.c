@@ -419,7 +419,7 @@ static bool event_names_keys(const struct chronicle_event *event)
 {
     return strcmp(event->kind, "heavy_client") == 0 || strstr(event->kind, "_grows") != NULL ||
            strcmp(event->kind, "quota_near") == 0 || strcmp(event->kind, "alarm") == 0 ||
-           strcmp(event->kind, "large_deletion") == 0;
+           strcmp(event->kind, "large_deletion") == 0 || strcmp(event->kind, "logged") == 0;
 }
 
 static void events_write(struct byte_buffer *out, const struct chronicle *chronicle,

@@ -76,6 +76,12 @@ static void file_on_event(void *context, const struct member_event *event)
     file_unlock(file);
 }
 
+static void file_on_warning(void *context, const char *event, const char *details)
+{
+    recent_warnings_add(&file_lock(context)->warnings, event, details);
+    file_unlock(context);
+}
+
 const struct logger *chronicle_file_logger(struct chronicle_file *file)
 {
     return &file->tap.logger;
@@ -186,7 +192,8 @@ struct chronicle_file *chronicle_file_open(const char *directory, const struct l
 
     if (file == NULL)
         return NULL;
-    file->tap = (struct event_tap){.inner = logger, .on_event = file_on_event, .context = file};
+    file->tap = (struct event_tap){
+        .inner = logger, .on_event = file_on_event, .on_warning = file_on_warning, .context = file};
     event_tap_init(&file->tap);
     file->descriptor = -1;
     if (snprintf(file->path, sizeof(file->path), "%s/events", directory) >= (int)sizeof(file->path))

@@ -40,3 +40,18 @@ const char *log_detail_next(const char *details, struct log_detail *ret_detail)
         return key + key_size;
     return value + size + (is_quoted && value[size] == '"' ? 1 : 0);
 }
+
+bool log_detail_is(const struct log_detail *detail, const char *key)
+{
+    return detail->key_size == strlen(key) && memcmp(detail->key, key, detail->key_size) == 0;
+}
+
+struct log_detail log_detail_find(const char *details, const char *key)
+{
+    struct log_detail detail;
+
+    while ((details = log_detail_next(details, &detail)) != NULL)
+        if (detail.has_value && log_detail_is(&detail, key))
+            return detail;
+    return (struct log_detail){.key = "", .value = ""};
+}
