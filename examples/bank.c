@@ -111,15 +111,10 @@ static int bank_load(void *context, const void *data, size_t size)
     return 0;
 }
 
-/* The members compare this number, so a release that applies a command differently is noticed. */
-static uint64_t bank_digest(void *context)
+/* With a digest, the node checks each replay, and compares its state with its peers. */
+static uint64_t bank_digest(void *bank)
 {
-    const struct bank *bank = context;
-    uint64_t digest = 1;
-
-    for (int i = 0; i < ACCOUNTS; i++)
-        digest = digest * UINT64_C(0x9e3779b97f4a7c15) + (uint64_t)bank->balances[i];
-    return digest;
+    return decree_buffer_digest(bank, bank_save);
 }
 
 DECREE_MACHINE(bank_machine, bank_apply, bank_save, bank_load)
@@ -201,7 +196,7 @@ int main(int argc, char **argv)
     struct bank bank = {.version = 1};
     char data_dir[80], line[64], *why = NULL;
     struct decree_node *node;
-    struct decree_node_extras extras = {.struct_size = sizeof(extras)};
+    struct decree_node_extras extras = {.struct_size = sizeof(extras), .digest = bank_digest};
     struct decree_node_options options = {
         .name = argc == 3 ? argv[1] : "n1",
         .cluster = argc == 3 ? argv[2] : "n1",
@@ -218,7 +213,6 @@ int main(int argc, char **argv)
         free(why);
         return 1;
     }
-    decree_node_compare_states(node, bank_digest, 1);
     while (fgets(line, sizeof(line), stdin) != NULL) {
         line[strcspn(line, "\n")] = '\0';
         run_line(node, line);

@@ -32,6 +32,12 @@ static void *counter_apply(void *context, decree_slot slot, const uint8_t *data,
     return sum;
 }
 
+/* With a digest, the node checks each replay, and compares its state with its peers. */
+static uint64_t counter_digest(void *sum)
+{
+    return 2 * *(uint64_t *)sum + 1;
+}
+
 /* Saving: the node copies the sum to a file now and then, and deletes the journal before it. So a restart
  * need not apply all commands again. A large state is returned in several pieces, as it was at the
  * beginning; this one fits into a single piece. */
@@ -119,6 +125,7 @@ int main(int argc, char **argv)
     int64_t sum = 0;
     struct answer answer = {.sum = &sum};
     struct decree_node *node;
+    struct decree_node_extras extras = {.struct_size = sizeof(extras), .digest = counter_digest};
     struct decree_node_options options = {
         .name = argc == 3 ? argv[1] : "n1",
         .cluster = argc == 3 ? argv[2] : "n1",
@@ -135,7 +142,7 @@ int main(int argc, char **argv)
 
     snprintf(data_dir, sizeof(data_dir), "counter-%s", options.name);
     sem_init(&answer.ready, 0, 0);
-    if (decree_node_open(&node, &options, &why) != 0) {
+    if (decree_node_open_with(&node, &options, &extras, &why) != 0) {
         fprintf(stderr, "counter: %s\n", why);
         free(why);
         return 1;

@@ -49,6 +49,11 @@ static int load(void *context, const void *data, size_t size)
     return 0;
 }
 
+static uint64_t digest(void *context)
+{
+    return decree_buffer_digest(context, save);
+}
+
 DECREE_MACHINE(counter_machine, apply, save, load)
 
 static void done(void *argument, int error, decree_slot slot, void *result)
@@ -108,8 +113,8 @@ int main(int argc, char **argv)
                                           .cluster = argc > 2 ? argv[2] : "n1",
                                           .data_dir = folder,
                                           .machine = counter_machine(NULL)};
-    struct decree_node_extras extras = {.struct_size = sizeof(extras),
-                                        .leader_changed = leader_changed};
+    struct decree_node_extras extras = {
+        .struct_size = sizeof(extras), .leader_changed = leader_changed, .digest = digest};
     struct pollfd events[] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.events = POLLIN}};
     struct decree_node *node;
     int timeout_ms = 0;

@@ -56,6 +56,11 @@ static int shard_load(void *context, const void *data, size_t size)
     return 0;
 }
 
+static uint64_t shard_digest(void *shard)
+{
+    return decree_buffer_digest(shard, shard_save);
+}
+
 DECREE_MACHINE(shard_machine, shard_apply, shard_save, shard_load)
 
 static struct shard shards[SHARDS];
@@ -123,9 +128,10 @@ int main(int argc, char **argv)
 
     for (unsigned i = 0; i < SHARDS && error == 0; i++) {
         struct decree_node_options options = {.machine = shard_machine(&shards[i])};
+        struct decree_node_extras extras = {.struct_size = sizeof(extras), .digest = shard_digest};
 
         (void)snprintf(name, sizeof(name), "shard-%u", i);
-        error = decree_group_open(&nodes[i], groups, name, &options, NULL, &why);
+        error = decree_group_open(&nodes[i], groups, name, &options, &extras, &why);
     }
     while (error == 0 && getline(&line, &room, stdin) >= 0) {
         error = serve(line);

@@ -20,7 +20,7 @@
  *
  * Until the switch, every member can go back to the old program. So under version 1 the new program must do what the
  * old one does: it applies commands alike, also those that it would refuse, saves bytes that the old one can load, and
- * has the same digest; decree_node_compare_states() notices a mistake in that. After the switch there is no
+ * has the same digest; a node with extras.digest notices a mistake in that. After the switch there is no
  * way back, because versions only rise.
  *
  * A member whose program cannot run the version in force changes no data. Its open fails with VERSION, or it ends

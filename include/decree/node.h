@@ -125,6 +125,23 @@ struct decree_machine decree_buffer_machine(
     void *(*apply)(void *context, decree_slot slot, const uint8_t *data, uint32_t size),
     void *(*save_begin)(void *context), int (*load_end)(void *context, void *buffer, bool accept));
 
+/* Gets the machine's context, and returns a number that is equal for equal states, also after a load and in later
+ * releases of the program; or 0 if it has none at the moment. With a digest in decree_node_extras, a node checks two things:
+ *
+ *   - It notes digests in its journal. If a replay contradicts a note, the open fails with VERSION.
+ *   - It compares its state with its peers' at equal slots. If it differs from a majority of the voters, it ends with
+ *     DECREE_FATE_DIVERGED. Without a majority, the nodes log the error members_differ and go on.
+ *
+ * The digest is called like apply, between commands; also during a save, the open and the close. A busy node spends
+ * about 1 % of its time on it, so a slow digest is called less often, and a crash leaves more commands without a note. */
+typedef uint64_t decree_digest(void *context);
+
+/* Returns a digest of the bytes that save returns, or 0 if it fails. Equal states must have equal bytes.
+ *
+ *     static uint64_t digest(void *context) { return decree_buffer_digest(context, save); }
+ */
+uint64_t decree_buffer_digest(void *context, decree_save *save);
+
 enum decree_log_level { DECREE_LOG_DEBUG = 1, DECREE_LOG_INFO, DECREE_LOG_WARN, DECREE_LOG_ERROR };
 
 /* A network in memory for nodes of one process: pass the same hub to each. */
@@ -191,9 +208,10 @@ enum decree_fate {
     DECREE_FATE_OUTDATED,   /* the directory has lost records; the next open repairs it */
     DECREE_FATE_FAILED, /* the disk has failed a sync, or memory has run out; see decree_node_fate() */
     /* The node has applied other commands than a majority of the voters, or has another state (see
-     * decree_node_compare_states()). Drop the machine's state. The next open repairs the node. */
+     * decree_digest). Drop the machine's state. The next open repairs the node. */
     DECREE_FATE_DIVERGED,
-    DECREE_FATE_UNFIT /* this program cannot run the machine's version in force; see machine.h */
+    /* This program cannot run the machine's version in force (machine.h), or its state contradicts a note. */
+    DECREE_FATE_UNFIT
 };
 
 struct decree_member_options {
@@ -287,6 +305,9 @@ struct decree_node_extras { /* strings and structs are copied; 0 and NULL mean t
     /* "first": this member leads whenever it is well. "last": only while no other can. The default is "normal". */
     const char *lead;
     const struct decree_machine_versions *versions; /* of either kind of machine; default: only 1 */
+    /* Only digests of equal versions are compared, so raise the version when the function changes. */
+    uint32_t digest_version;
+    decree_digest *digest; /* of either kind of machine; default: no state is checked */
 };
 
 /* decree_node_open() with further options; extras may be NULL. */
@@ -377,16 +398,9 @@ enum decree_fate decree_node_fate(struct decree_node *node, int *ret_errno, cons
  * MISUSE for a node of member.h or groups.h. */
 int decree_node_spin(struct decree_node *node, uint32_t spin_us);
 
-typedef uint64_t decree_digest(void *context);
-
-/* Members always compare the commands that they have applied. After this call they compare their states too, at
- * equal slots, which finds an apply that is not deterministic. A node that differs from a majority of the voters
- * ends with DECREE_FATE_DIVERGED. Without a majority, the nodes log the error members_differ and go on.
- *
- * digest gets the machine's context, and returns a number that is equal for equal states, also after a load; or 0
- * if it has none at the moment. It is called on the loop thread, between commands, about six times in an election
- * timeout, so it should return a number that apply keeps current. Only members with equal versions compare: raise
- * the version when the digest changes. Any thread may call this. */
+/* Names the digest after the open; extras.digest is better. The replay is over by now, so it is checked only if
+ * the last command has a note, as it has after a close. A node that fails this check ends with DECREE_FATE_UNFIT,
+ * and answers no request that was made after this call. Any thread may call this. */
 void decree_node_compare_states(struct decree_node *node, decree_digest *digest, uint32_t version);
 
 /* Copies the members as this node knows them. Any thread may call this. */

@@ -90,7 +90,8 @@ class decree_machine_versions(Structure):
 class decree_node_extras(Structure):
     _fields_ = [("struct_size", c_size_t), ("listen", c_char_p), ("ids_by_name", c_bool), ("disk_threads", c_bool),
                 ("leader_changed", CFUNCTYPE(None, c_void_p, c_void_p, c_uint32)), ("context", c_void_p), ("storage", c_void_p),
-                ("disk_machine", c_void_p), ("lead", c_char_p), ("versions", POINTER(decree_machine_versions))]
+                ("disk_machine", c_void_p), ("lead", c_char_p), ("versions", POINTER(decree_machine_versions)),
+                ("digest_version", c_uint32), ("digest", CFUNCTYPE(c_uint64, c_void_p))]
 
 
 class decree_metrics(Structure):

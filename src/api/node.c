@@ -138,12 +138,20 @@ static void host_closed(void *context)
     uv_close((uv_handle_t *)&node->stop, NULL);
 }
 
+static void stop_parts(void *context)
+{
+    struct decree_node *node = context;
+
+    host_note_last_state(node->host);
+    node_watch_stop(&node->watch);
+    node_members_stop(&node->members);
+}
+
 static void on_stop(uv_async_t *stop)
 {
     struct decree_node *node = stop->data;
 
-    node_watch_stop(&node->watch);
-    node_members_stop(&node->members);
+    stop_parts(node);
     host_close(node->host, host_closed, node);
     if (node->on_closing != NULL)
         node->on_closing(node->closing_context);
@@ -165,10 +173,41 @@ static void after_turn(void *context)
     node_watch_turn(&node->watch);
 }
 
-static void open_on_loop(struct decree_node *node)
+static void before_requests(void *context)
 {
+    node_members_pass_checks(&((struct decree_node *)context)->members);
+}
+
+static uint64_t digest_clock_ns(void *context)
+{
+    (void)context;
+    return uv_hrtime();
+}
+
+/* The kind of a program's digest is its version with bit 32 set. So it differs from the kinds of
+ * decree's own machines, which are below 2^32. */
+static struct engine_checks checks_of_digest(const struct decree_node *node, decree_digest *digest,
+                                             uint32_t version)
+{
+    return (struct engine_checks){.context = node->options.machine.context,
+                                  .kind = UINT64_C(1) << 32 | version,
+                                  .digest = digest,
+                                  .clock_ns = digest_clock_ns};
+}
+
+static void set_host_callbacks(struct decree_node *node)
+{
+    node->options.before_requests = before_requests;
     node->options.after_turn = after_turn;
     node->options.after_turn_context = node;
+    if (node->extras.digest != NULL)
+        node->options.checks = checks_of_digest(node, node->extras.digest,
+                                                node->extras.digest_version);
+}
+
+static void open_on_loop(struct decree_node *node)
+{
+    set_host_callbacks(node);
     node->error = peer_certificates_open(&node->certificates, &node->loop, &node->tls,
                                          node->options.logger, node->sentence);
     node->options.tls = node->certificates.policy;
@@ -634,14 +673,6 @@ static void group_on_call(void *context, bool is_awake)
     node_watch_on_call(&node->watch, is_awake);
 }
 
-static void group_on_stop(void *context)
-{
-    struct decree_node *node = context;
-
-    node_watch_stop(&node->watch);
-    node_members_stop(&node->members);
-}
-
 static void group_close(void *context)
 {
     decree_node_close(context);
@@ -650,13 +681,12 @@ static void group_close(void *context)
 /* Opens the node of a group on the caller's thread, which may be in a callback of another node. */
 static int open_in_group(struct decree_node *node)
 {
-    static const struct host_owner_calls calls = {group_on_thread, group_on_call, group_on_stop,
+    static const struct host_owner_calls calls = {group_on_thread, group_on_call, stop_parts,
                                                   group_close};
     struct decree_node *outer = node_of_thread;
     int error;
 
-    node->options.after_turn = after_turn;
-    node->options.after_turn_context = node;
+    set_host_callbacks(node);
     node_of_thread = node;
     error = node->carrier->open(node->group, &node->options, &node->host, node->sentence);
     if (error == 0) {
@@ -839,7 +869,7 @@ int decree_node_save(struct decree_node *node, uint64_t timeout_ms, decree_machi
 
 void decree_node_compare_states(struct decree_node *node, decree_digest *digest, uint32_t version)
 {
-    node_members_compare(&node->members, node->options.machine.context, digest, version);
+    node_members_compare(&node->members, checks_of_digest(node, digest, version));
 }
 
 void decree_node_members(struct decree_node *node, struct decree_member_list *ret_list)

@@ -98,7 +98,7 @@ void node_members_turn(struct node_members *members)
 {
     uint64_t now_ns = members->carrier != NULL ? uv_hrtime() : 0;
 
-    if (members->host == NULL || (now_ns < members->progress_ns && !members->has_new_checks))
+    if (members->host == NULL || now_ns < members->progress_ns)
         return;
     if (members->carrier != NULL &&
         host_latest_status(members->host)->decided != members->decided) {
@@ -108,21 +108,27 @@ void node_members_turn(struct node_members *members)
     uv_mutex_lock(&members->lock);
     member_list_note_progress(&members->list, members->host);
     node_members_note_versions(members);
-    if (members->has_new_checks && host_engine(members->host) != NULL)
-        engine_set_checks(host_engine(members->host), &members->checks);
-    members->has_new_checks = false;
     uv_mutex_unlock(&members->lock);
 }
 
-/* Sets the digest function with which the members compare their states. The field `kind`
- * identifies that function. It is the program's version with bit 32 set, so that it differs from
- * the kinds of decree's own machines, which are below 2^32. */
-void node_members_compare(struct node_members *members, void *context,
-                          uint64_t (*digest)(void *context), uint32_t version)
+/* The engine may call the digest or the log at once, so the lock is released first. */
+void node_members_pass_checks(struct node_members *members)
+{
+    struct engine_checks checks;
+
+    if (!members->has_new_checks || members->host == NULL || host_engine(members->host) == NULL)
+        return;
+    uv_mutex_lock(&members->lock);
+    checks = members->checks;
+    members->has_new_checks = false;
+    uv_mutex_unlock(&members->lock);
+    engine_set_checks(host_engine(members->host), &checks);
+}
+
+void node_members_compare(struct node_members *members, struct engine_checks checks)
 {
     uv_mutex_lock(&members->lock);
-    members->checks = (struct engine_checks){
-        .context = context, .kind = UINT64_C(1) << 32 | version, .digest = digest};
+    members->checks = checks;
     members->has_new_checks = true;
     /* A node in a group (groups.c) may be asleep, and must be woken. */
     if (members->carrier != NULL)

@@ -88,12 +88,15 @@ void node_waits_wake(struct node_waits *waits);
  * request has woken it. */
 void node_members_on_call(struct node_members *members);
 
+/* Gives the engine the digest of node_members_compare(), if it is new. The loop thread calls this
+ * before it passes requests on, so none is answered from a replay that could have been checked. */
+void node_members_pass_checks(struct node_members *members);
+
 /* Implements decree_node_member_version(). */
 uint32_t node_members_version(struct node_members *members, decree_node_id id);
 
 /* These implement decree_node_compare_states(), decree_node_members() and decree_node_change(). */
-void node_members_compare(struct node_members *members, void *context,
-                          uint64_t (*digest)(void *context), uint32_t version);
+void node_members_compare(struct node_members *members, struct engine_checks checks);
 void node_members_copy(struct node_members *members, struct decree_member_list *ret_list);
 int node_members_change(struct node_members *members, const struct decree_change *given,
                         decree_change_done *done, void *argument);

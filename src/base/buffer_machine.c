@@ -4,6 +4,7 @@
 #include <decree/node.h>
 
 #include "byte_buffer.h"
+#include "checksum.h"
 
 struct saved_buffer {
     void *data;
@@ -41,6 +42,19 @@ static void buffer_save_end(void *context, void *save)
     (void)context;
     free(saved->data);
     free(saved);
+}
+
+/* Journals have these digests, so the function must never change. */
+uint64_t decree_buffer_digest(void *context, decree_save *save)
+{
+    struct saved_buffer *saved = decree_buffer_save(context, save);
+    uint64_t digest;
+
+    if (saved == NULL)
+        return 0;
+    digest = checksum(saved->size > 0 ? saved->data : "", saved->size, 0) | 1;
+    buffer_save_end(context, saved);
+    return digest;
 }
 
 static void *buffer_load_begin(void *context)

@@ -48,7 +48,7 @@ enum engine_fate {
      * that state again. */
     ENGINE_FATE_ROTTEN,
     ENGINE_FATE_FAILED, /* a sync or a machine on disk has failed, or memory has run out */
-    ENGINE_FATE_UNFIT   /* its program cannot run a version of the machine (versions.h) */
+    ENGINE_FATE_UNFIT   /* its program lacks a version (versions.h), or fails replay_check.h */
 };
 
 /* A member's priority for becoming the leader. Higher ranks are preferred; see preference.h. */
@@ -116,7 +116,10 @@ enum machine_trouble_kind {
     MACHINE_FAILS,   /* This kind and the following ones end the node. */
     MACHINE_FOREIGN, /* The machine's files belong to another data directory. */
     MACHINE_FORKED,  /* The machine has applied other commands than the log has. */
-    MACHINE_UNFIT    /* The program cannot run the version of a command or of a state. */
+    /* A machine in memory, or one on disk, contradicts a note (replay_check.h). */
+    MACHINE_REPLAY_DIFFERS,
+    MACHINE_FILES_DIFFER,
+    MACHINE_UNFIT /* The program cannot run the version of a command or of a state. */
 };
 
 struct version_range { /* the versions of its machine that a program can run */

@@ -3,13 +3,14 @@
 engine_inc = include_directories('.', 'apply', 'change', 'checkpoint', 'compare', 'cores', 'engine', 'peers', 'repair', 'roster', 'transfer')
 engine_sources = [
   'messages.c',
-  'apply/applier.c', 'apply/applier_state.c', 'apply/machine_job.c',
+  'apply/applier.c', 'apply/applier_state.c', 'apply/machine_job.c', 'apply/replay_check.c',
   'change/steward.c', 'change/switcher.c', 'change/versions.c',
   'checkpoint/loader.c', 'checkpoint/saver.c',
   'compare/compare.c', 'compare/scrubber.c',
   'cores/log_core.c', 'cores/lsn_map.c', 'cores/register_backup.c', 'cores/register_core.c',
   'engine/engine.c', 'engine/engine_checkpoints.c', 'engine/engine_effects.c', 'engine/engine_machine.c',
-  'engine/engine_members.c', 'engine/engine_open.c', 'engine/engine_rest.c', 'engine/engine_room.c', 'engine/engine_versions.c',
+  'engine/engine_members.c', 'engine/engine_open.c', 'engine/engine_replay.c', 'engine/engine_rest.c', 'engine/engine_room.c',
+  'engine/engine_versions.c',
   'peers/abilities.c', 'peers/greet.c', 'peers/lineage.c', 'peers/marks.c', 'peers/peers.c', 'peers/preference.c',
   'peers/stall.c',
   'repair/abstention.c', 'repair/holder.c', 'repair/member_repair.c', 'repair/shortage.c',

@@ -603,13 +603,14 @@ static void override_roster(struct sim_options *options, const struct sim_overri
 {
     const struct sim_options *asked = &overrides->values;
 
-    if (asked->diverge != 0 && !overridden(overrides, "compare"))
+    if ((asked->diverge != 0 || asked->changed_apply != 0) && !overridden(overrides, "compare"))
         options->compare = 1;
     if (overridden(overrides, "roster"))
         return;
     if (asked->change != 0 || asked->wipe != 0 || asked->damage != 0 || asked->founders != 0 ||
         asked->old_copy != 0 || asked->counters != 0 || asked->diverge != 0 ||
-        asked->compare != 0 || asked->exchange != 0 || asked->ranks != 0)
+        asked->compare != 0 || asked->exchange != 0 || asked->ranks != 0 ||
+        asked->changed_apply != 0)
         options->roster = 1;
     else if (asked->members != 0)
         options->roster = 0;

@@ -73,6 +73,7 @@
     X(counters, COUNT, "1: counters of rounds start near their ends; with a roster")              \
     X(compare, COUNT, "1: nodes with a roster compare their commands and states")                 \
     X(diverge, DURATION, "mean time between tries to make a node's state wrong; with compare")    \
+    X(changed_apply, CHANCE, "share of starts whose replay goes wrong; nodes note their digests") \
     X(change_crash, CHANCE, "share of steps of changes and repairs with a crash or a cut")        \
     X(pause, DURATION, "mean time between freezes of a node")                                     \
     X(pause_time, DURATION, "mean length of a freeze")                                            \

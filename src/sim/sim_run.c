@@ -51,7 +51,9 @@ void sim_run_open(struct sim_run *run, const struct sim_options *options, struct
     else
         run->options.change = run->options.wipe = run->options.damage = 0;
     if (options->roster == 0 || options->compare == 0)
-        run->options.compare = run->options.diverge = 0;
+        run->options.compare = run->options.diverge = run->options.changed_apply = 0;
+    if (options->changed_apply != 0) /* The note of a wrong state would need an operator. */
+        run->options.diverge = 0;
     run->trace = trace;
     world_init(&run->world, options->seed);
     sim_cluster_init(&run->cluster, &run->world, &run->options, &run->verdict, trace);

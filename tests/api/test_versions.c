@@ -46,6 +46,8 @@ static struct bed {
     struct decree_hub *hub;
     bool switches_by_itself;
     enum purse_flaw flaw;
+    decree_digest *digest;
+    uint32_t digest_version;
     uint64_t sum; /* the sum that every member's machine must reach */
     uint32_t version;
 } bed;
@@ -72,7 +74,9 @@ static int try_open(int at, uint32_t oldest, uint32_t newest)
     struct decree_disk_machine machine = purse_on_disk;
     struct decree_machine_versions versions = purse_versions;
     struct decree_node_extras extras = {.struct_size = sizeof(extras),
-                                        .versions = newest != 0 ? &versions : NULL};
+                                        .versions = newest != 0 ? &versions : NULL,
+                                        .digest_version = bed.digest_version,
+                                        .digest = bed.digest};
     struct decree_node_options options = {.log_level = DECREE_LOG_ERROR,
                                           .members.join_as = place->join_as};
     struct decree_groups_options process = {.struct_size = sizeof(process),
@@ -209,11 +213,14 @@ static void add_fourth(void)
     assert_int_not_equal(places[3].join_as, UINT32_MAX);
 }
 
+static decree_digest digest_with_version;
+
 static int set_up(void **state)
 {
     bed = (struct bed){.kind = *(struct kind *)*state,
                        .directory = "/tmp/decree-versions-XXXXXX",
                        .cluster = "n1,n2,n3",
+                       .digest = digest_with_version,
                        .version = 1};
     assert_non_null(mkdtemp(bed.directory));
     assert_int_equal(decree_hub_new(&bed.hub), 0);
@@ -412,7 +419,7 @@ static uint64_t digest_with_version(void *context)
     struct place *place = context;
 
     place->digests++;
-    return place->purse.sum + place->purse.version;
+    return place->purse.sum + (place->purse.newest == 0 ? 1 : place->purse.version);
 }
 
 static void start_comparing(int at, uint32_t oldest, uint32_t newest)
@@ -574,6 +581,138 @@ static void wrong_options_and_impossible_saves_are_refused(void **state)
     expect_state(0);
 }
 
+/* ---- the check of replays ---- */
+
+#define CONTRADICTION "has another state than it had before"
+
+/* Stops a node so that its next start replays the journal, even into a machine on disk. */
+static void stop_for_replay(int at)
+{
+    char path[80];
+
+    stop(at);
+    (void)snprintf(path, sizeof(path), "%s/purse", places[at].folder);
+    assert_true(!bed.kind.is_on_disk || remove(path) == 0);
+}
+
+static void expect_contradiction(int at)
+{
+    assert_int_equal(try_open(at, 1, 2), DECREE_VERSION);
+    expect_words(bed.why, CONTRADICTION);
+}
+
+static void a_changed_apply_is_refused_at_all_members(void **state)
+{
+    (void)state;
+    start_all(0, 0);
+    pay(0);
+    expect_all();
+    for (int at = 0; at < 3; at++)
+        stop_for_replay(at);
+    bed.flaw = PURSE_APPLIES_AS_NEWEST;
+    for (int at = 0; at < 3; at++) {
+        expect_contradiction(at);
+        expect_contradiction(at);
+        stop_for_replay(at);
+    }
+    start_all(0, 0);
+    expect_all();
+}
+
+static void a_changed_apply_is_noticed_by_a_digest_after_the_open(void **state)
+{
+    const char *text;
+
+    (void)state;
+    bed.cluster = "n1";
+    bed.digest = NULL;
+    start_comparing(0, 0, 0);
+    pay(0);
+    stop_for_replay(0);
+    bed.flaw = PURSE_APPLIES_AS_NEWEST;
+    start_comparing(0, 1, 2);
+    assert_int_not_equal(decree_node_read_wait(places[0].node, TIMEOUT_MS, NULL, NULL), 0);
+    WAIT_UNTIL(decree_node_fate(places[0].node, NULL, &text) == DECREE_FATE_UNFIT);
+    expect_words(text, CONTRADICTION);
+    stop_for_replay(0);
+    start_comparing(0, 0, 0);
+    expect_state(0);
+}
+
+static void a_changed_apply_is_accepted_with_another_version_of_the_digest(void **state)
+{
+    (void)state;
+    bed.cluster = "n1";
+    start(0, 0, 0);
+    pay(0);
+    bed.flaw = PURSE_APPLIES_AS_NEWEST;
+    bed.digest_version = 1;
+    start(0, 1, 2);
+    bed.sum = purse_after_command(0, 2, 'x');
+    expect_state(0);
+}
+
+static void a_changed_apply_ends_a_member_that_catches_up(void **state)
+{
+    (void)state;
+    start_all(0, 0);
+    expect_all();
+    stop(2);
+    pay(0);
+    expect_all();
+    bed.flaw = PURSE_APPLIES_AS_NEWEST;
+    start(2, 1, 2);
+    WAIT_UNTIL(decree_node_fate(places[2].node, NULL, NULL) == DECREE_FATE_DIVERGED);
+    start(2, 0, 0);
+    expect_all();
+}
+
+/* Takes 20 ms. With the flaw PURSE_CANNOT_CONVERT, it differs only for the last state. */
+static uint64_t slow_digest(void *context)
+{
+    const struct purse *purse = context;
+
+    (void)poll(NULL, 0, 20);
+    return digest_with_version(context) +
+           (purse->flaw == PURSE_CANNOT_CONVERT && purse->sum == bed.sum);
+}
+
+static void a_changed_last_state_is_refused_with_a_slow_digest(void **state)
+{
+    uint64_t began_ns = uv_hrtime();
+
+    (void)state;
+    bed.cluster = "n1";
+    bed.digest = slow_digest;
+    start(0, 0, 0);
+    for (int i = 0; i < 41; i++)
+        pay(0);
+    stop_for_replay(0);
+    /* On a loaded machine the commands may be so far apart that their digests are free. */
+    assert_in_range(places[0].digests, 1, 6 + (uv_hrtime() - began_ns) / 100000000);
+    bed.flaw = PURSE_CANNOT_CONVERT;
+    expect_contradiction(0);
+}
+
+static void a_changed_load_is_refused_or_named(void **state)
+{
+    (void)state;
+    bed.cluster = "n1";
+    start(0, 1, 2);
+    pay(0);
+    switch_to(0, 2);
+    save(0);
+    stop(0);
+    bed.flaw = PURSE_LOADS_AS_PRESENT;
+    expect_contradiction(0);
+    bed.flaw = PURSE_CANNOT_LOAD;
+    assert_int_equal(try_open(0, 1, 2), DECREE_CORRUPT);
+    expect_words(bed.why, "function load or load_end has failed with");
+    bed.flaw = PURSE_SOUND;
+    start(0, 1, 2);
+    expect_state(0);
+}
+
 int main(void)
 {
     static struct kind memory, disk = {.is_on_disk = true}, group = {.is_group = true},
@@ -600,6 +739,13 @@ int main(void)
         WITH(two_of_three_founders_begin_with_their_oldest_version, no_folder),
         ALL(a_start_after_a_save_applies_nothing),
         ALL(a_failed_conversion_ends_the_node_and_is_repeated),
+        ALL(a_changed_apply_is_refused_at_all_members),
+        ALL(a_changed_apply_is_noticed_by_a_digest_after_the_open),
+        WITH(a_changed_apply_is_accepted_with_another_version_of_the_digest, memory),
+        NODES(a_changed_apply_ends_a_member_that_catches_up),
+        ALL(a_changed_last_state_is_refused_with_a_slow_digest),
+        WITH(a_changed_load_is_refused_or_named, memory),
+        WITH(a_changed_load_is_refused_or_named, group),
         NODES(a_recovered_cluster_keeps_its_version),
         WITH(wrong_options_and_impossible_saves_are_refused, memory),
     };

@@ -41,6 +41,7 @@ foreach name, run : {
   'repairs': ['1..10', '11..40', ['--nodes', '3', '--founders', '0', '--damage', '100ms', '--change', '0', '--wipe', '0',
     '--register-clients', '8', '--value-bytes', '3000', '--operations', '200', '--checkpoint-bytes', '16k']],
   'divergence': ['1..10', '11..40', ['--diverge', '300ms', '--checkpoint-bytes', '16k']],
+  'changed-apply': ['1..6', '7..30', ['--changed-apply', '30%', '--crash', '300ms']],
   'wire-1': ['1..4', '5..60', ['--wire', '1']],
   'wire-2': ['1..4', '5..60', ['--wire', '2']],
   # Slab files rot at most starts, beside all other faults of the seeds.

@@ -58,7 +58,7 @@ static int decode(struct purse *purse, const void *data, size_t size)
 {
     uint64_t number;
 
-    if (size != sizeof(number))
+    if (size != sizeof(number) || purse->flaw == PURSE_CANNOT_LOAD)
         return DECREE_CORRUPT;
     memcpy(&number, data, size);
     purse->sum = number - (purse->newest == 0                      ? 1

@@ -39,6 +39,8 @@ static bool feed(struct host *host)
     struct request *request;
     uint32_t moved = 0;
 
+    if (host->before_requests != NULL)
+        host->before_requests(host->after_turn_context);
     while (moved < REQUESTS_PER_ROUND_MAX &&
            (request = request_queue_first(&host->requests)) != NULL) {
         int error = ask(host->engine, request);
@@ -235,6 +237,13 @@ struct engine *host_engine(struct host *host)
     loop_part_stay_awake(&host->common.part, true);
     engine_set_now(host->engine, uv_hrtime());
     return host->engine;
+}
+
+void host_note_last_state(struct host *host)
+{
+    host->thread = uv_thread_self();
+    if (host->fate[0] == '\0')
+        engine_note_last_state(host->engine);
 }
 
 uint32_t host_machine_version(const struct host *host)

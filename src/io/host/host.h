@@ -117,6 +117,8 @@ struct host_options {
     /* Called after the completions of a turn; may be NULL. It may give the engine more work, and
      * another turn then follows. */
     void (*after_turn)(void *context);
+    /* Called with the same context before the engine gets requests; may be NULL. */
+    void (*before_requests)(void *context);
     void *after_turn_context;
     /* Lets the loop poll briefly before it sleeps (spinner.h). Only this host may use it. It is
      * borrowed, and may be NULL. */
@@ -147,6 +149,9 @@ int host_submit_waking(struct host *host, struct request *request);
  * completions. The requests are processed when this iteration of the loop ends. Returns NULL if the
  * host is closing or its node has ended (host_members.h). */
 struct engine *host_engine(struct host *host);
+
+/* Calls engine_note_last_state(), unless the node has ended. */
+void host_note_last_state(struct host *host);
 
 /* Returns the version of the state machine's code that is in force; see engine_version(). */
 uint32_t host_machine_version(const struct host *host);

@@ -106,6 +106,7 @@ struct host {
     struct decree_ballot last_leader; /* the ballot of the last leader that this node has seen */
     bool is_reconfigured;             /* The members have changed since that ballot began. */
     void (*after_turn)(void *context);
+    void (*before_requests)(void *context);
     void *after_turn_context;
     struct spinner *spinner; /* NULL if the loop never polls before it sleeps */
 };
@@ -126,6 +127,10 @@ void host_on_difference(void *context, enum engine_difference difference, decree
 void host_on_transfer_begin(void *context, decree_node_id from, uint64_t bytes);
 void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint64_t bytes,
                       int error);
+
+/* If a function of the program's machine has made a load fail with `error`, this says so in a text
+ * of HOST_TROUBLE_BYTES, and returns true. */
+bool host_explain_load(const struct host *host, int error, char *ret_text);
 
 /* ---- the steps of opening; each error comes with a text of SENTENCE_BYTES ---- */
 

@@ -199,10 +199,26 @@ void host_on_transfer_begin(void *context, decree_node_id from, uint64_t bytes)
                                              .peer = host_name_of(host, from)});
 }
 
+bool host_explain_load(const struct host *host, int error, char *ret_text)
+{
+    const char *call = host->engine != NULL ? engine_failed_load(host->engine) : NULL;
+    enum refusal_wording wording = host->members.wording;
+
+    if (call == NULL || (wording != REFUSAL_IN_LIBRARY && wording != REFUSAL_IN_GROUP))
+        return false;
+    (void)snprintf(
+        ret_text, HOST_TROUBLE_BYTES,
+        "the state machine's function %s has failed with %s, although the checksums of the saved state are right; %s",
+        call, decree_error_name(error),
+        error == DECREE_NOMEM ? "free some memory" : "run a program that can load this state");
+    return true;
+}
+
 void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint64_t bytes,
                       int error)
 {
     struct host *host = context;
+    char text[HOST_TROUBLE_BYTES];
 
     if (error == 0)
         log_info(host->logger, "checkpoint_received",
@@ -211,7 +227,8 @@ void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint
     else
         log_warn(host->logger, "checkpoint_refused",
                  "node=%s from=%s bytes=%" PRIu64 " reason=\"%s\"", host->name,
-                 host_name_of(host, from), bytes, decree_error_text(error));
+                 host_name_of(host, from), bytes,
+                 host_explain_load(host, error, text) ? text : decree_error_text(error));
     member_event_tell(
         host->logger,
         &(struct member_event){error == 0 ? MEMBER_CHECKPOINT_RECEIVED : MEMBER_CHECKPOINT_REFUSED,

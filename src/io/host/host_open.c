@@ -223,6 +223,7 @@ static struct host *new_host(const struct host_options *options)
         host->fs = fs_system();
     host->logger = options->logger;
     host->after_turn = options->after_turn;
+    host->before_requests = options->before_requests;
     host->after_turn_context = options->after_turn_context;
     host->spinner = options->spinner;
     atomic_init(&host->closing, false);

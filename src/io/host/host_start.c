@@ -387,8 +387,14 @@ static int start_journal(struct host *host, const struct host_start *start, char
 static int refuse_folder(const struct host *host, struct host_start *start, char *error_text)
 {
     struct start_refusal *refusal = &start->run.plan.refusal;
+    int error = start->run.load_error != 0 ? start->run.load_error : refusal->cause;
+    char text[HOST_TROUBLE_BYTES];
 
-    if (start->other_kind != NULL) {
+    if (host_explain_load(host, error, text)) {
+        refusal->cause = error;
+        refusal->detail = text;
+        (void)start_refuse(refusal, REFUSAL_CHECKPOINT_UNUSABLE);
+    } else if (start->other_kind != NULL) {
         refusal->cause = DECREE_IDENTITY;
         refusal->detail = start->other_kind;
         (void)start_refuse(refusal, REFUSAL_CHECKPOINT_UNUSABLE);

@@ -45,14 +45,19 @@ static void applier_fail(struct applier *applier, enum machine_trouble_kind kind
                     0);
 }
 
-static void applier_refuse_version(struct applier *applier, uint32_t version)
+static void applier_refuse_program(struct applier *applier, struct machine_trouble trouble)
 {
     if (applier->has_failed)
         return;
     applier->has_failed = true;
-    applier->trouble = versions_unfit(applier->view, version);
+    applier->trouble = trouble;
     if (applier->view->is_started)
         effects_end(applier->out, ENGINE_FATE_UNFIT, 0);
+}
+
+static void applier_refuse_version(struct applier *applier, uint32_t version)
+{
+    applier_refuse_program(applier, versions_unfit(applier->view, version));
 }
 
 static void applier_warn(struct applier *applier, enum machine_trouble_kind kind, const char *text)
@@ -170,11 +175,17 @@ static void applier_complete_read(struct applier *applier, struct apply_item rea
     log_core_complete_read(applier->log, read.number, 0, max_u64(read.slot, applier->machine_slot));
 }
 
+static void applier_move_to(struct applier *applier, decree_slot slot)
+{
+    applier->machine_slot = slot;
+    replay_check_on_change(applier->replay, slot);
+}
+
 static void applier_end_apply(struct applier *applier)
 {
     const struct decree_entry *entry = applier->job.entries;
 
-    applier->machine_slot = entry[applier->job.count - 1].position.slot;
+    applier_move_to(applier, entry[applier->job.count - 1].position.slot);
     for (uint32_t i = 0; i < applier->job_items; i++) {
         struct apply_item item = applier_pop(applier);
         struct decree_pvalue decision = {.slot = item.slot, .command = item.command};
@@ -194,13 +205,22 @@ static void applier_end_apply(struct applier *applier)
 
 static void applier_end_digest(struct applier *applier, struct apply_item item)
 {
-    if (item.number != applier->digest_version)
+    const struct machine_job *job = &applier->job;
+    struct replay_check *replay = applier->replay;
+
+    if (replay_check_is_on(replay) && job->checks.digest == replay->checks.digest &&
+        job->checks.kind == replay->checks.kind)
+        replay_check_on_digest(replay, job->taken);
+    if (replay->has_failed)
+        applier_refuse_program(applier, replay_check_trouble(replay));
+    if (replay->has_failed || item.kind != JOB_DIGEST || item.number != applier->digest_version)
         return;
-    applier->digest = applier->job.number;
+    applier->digest = job->taken.digest;
     applier->digest_slot = applier->machine_slot;
     if (applier->digest == 0) /* Without a digest, let the next comparison ask again. */
         applier->digest_slot = applier->digest_asked = NO_SLOT;
     compare_on_digest(applier->compare, item.slot, applier->digest);
+    applier->has_failed |= applier->compare->is_outvoted;
 }
 
 static void applier_end_save(struct applier *applier)
@@ -233,7 +253,7 @@ static void applier_end_convert(struct applier *applier)
 {
     struct applier_stream *stream = &applier->stream;
 
-    applier->machine_slot = applier->job.position.slot;
+    applier_move_to(applier, applier->job.position.slot);
     if (stream->state != STREAM_GIVES)
         return;
     stream->state = STREAM_GIVEN;
@@ -256,7 +276,9 @@ static void applier_end_job(struct applier *applier)
     switch (job->kind) {
     case JOB_OPEN:
     case JOB_LOAD_BEGIN:
+        break;
     case JOB_ENTER:
+        applier->enters--;
         break;
     case JOB_CONVERT:
         applier_end_convert(applier);
@@ -279,7 +301,7 @@ static void applier_end_job(struct applier *applier)
         applier->stream.size = 0;
         break;
     case JOB_LOAD_END:
-        applier->machine_slot = job->position.slot;
+        applier_move_to(applier, job->position.slot);
         applier_end_stream(applier);
         break;
     case JOB_SAVE_END:
@@ -312,6 +334,9 @@ static bool applier_fill_batch(struct applier *applier)
     for (job->count = 0; job->count < most && bytes < BATCH_BYTES_MAX; items++) {
         const struct apply_item *item = applier_item(applier, items);
 
+        if (job->count > 0 &&
+            job->entries[job->count - 1].position.slot == applier->replay->awaited.slot)
+            break;
         if (item->kind == 0)
             continue;
         if (item->kind != JOB_APPLY || item->slot >= pending)
@@ -332,6 +357,8 @@ static bool applier_head_is_due(const struct applier *applier)
 {
     const struct apply_item *head = applier->count > 0 ? applier_item(applier, 0) : NULL;
 
+    if (applier->replay->is_closing)
+        return false;
     return head != NULL && ((head->kind != JOB_APPLY && head->kind != JOB_CONVERT) ||
                             head->slot < applier_first_pending(applier));
 }
@@ -349,6 +376,21 @@ static enum job_kind applier_save_job(const struct applier *applier)
     return stream->state == STREAM_GIVES && stream->at == stream->size ? JOB_SAVE_NEXT : 0;
 }
 
+/* Returns true if the machine's files have a state of the log, and no load has begun. */
+static bool applier_has_digest(const struct applier *applier)
+{
+    return applier_is_whole(applier) && applier->found.slot == 0 &&
+           applier->stream.state != STREAM_TAKES;
+}
+
+/* Returns true if replay_check.h needs a digest. That job bypasses the queue, once the machine knows
+ * its version. */
+static bool applier_digest_is_due(const struct applier *applier)
+{
+    return replay_check_wants_digest(applier->replay) && applier_has_digest(applier) &&
+           applier->enters == 0;
+}
+
 /* Chooses the next job, alternately from the queue and from a running save. Returns false if
  * nothing is due. */
 static bool applier_prepare_job(struct applier *applier)
@@ -359,7 +401,14 @@ static bool applier_prepare_job(struct applier *applier)
     const struct apply_item *head = has_head ? applier_item(applier, 0) : NULL;
 
     job->buffer = applier->stream.buffer;
-    if (save != 0 && (!has_head || applier->job_items > 0)) {
+    job->checks = applier->checks;
+    job->has_run = false;
+    if (applier_digest_is_due(applier)) {
+        job->kind = JOB_DIGEST;
+        applier->job_items = 0;
+        return true;
+    }
+    if (save != 0 && (!has_head || applier->job_items > 0 || job->kind == JOB_DIGEST)) {
         job->kind = save;
         applier->job_items = 0;
         applier->stream.is_lent = true;
@@ -372,8 +421,8 @@ static bool applier_prepare_job(struct applier *applier)
     job->position = (struct decree_position){head->slot, head->number, applier->view->folder};
     job->from = head->from;
     job->version = head->version;
-    job->digest = applier->checks.digest;
-    job->digest_context = applier->checks.context;
+    if (!replay_check_affords(applier->replay, UINT64_MAX))
+        job->checks.digest = NULL;
     applier->job_items = 1;
     if (head->kind == JOB_APPLY && !applier_fill_batch(applier))
         applier_fail(applier, MACHINE_FAILS, DECREE_NOMEM, "its queue: out of memory");
@@ -382,6 +431,8 @@ static bool applier_prepare_job(struct applier *applier)
 
 static void applier_answer_reads(struct applier *applier)
 {
+    if (replay_check_is_due(applier->replay) && applier_digest_is_due(applier))
+        return;
     while (!applier->has_failed && applier->count > 0 && applier_item(applier, 0)->kind == 0)
         applier_complete_read(applier, applier_pop(applier));
 }
@@ -401,7 +452,8 @@ bool applier_is_due(const struct applier *applier)
         return false;
     if (applier->is_running)
         return runner->is_done(runner->context);
-    return applier_head_is_due(applier) || applier_save_job(applier) != 0;
+    return applier_head_is_due(applier) || applier_save_job(applier) != 0 ||
+           applier_digest_is_due(applier);
 }
 
 void applier_turn(struct applier *applier)
@@ -431,6 +483,40 @@ void applier_drain(struct applier *applier)
         applier_run_here(applier);
 }
 
+void applier_drain_to_note(struct applier *applier)
+{
+    const struct replay_check *replay = applier->replay;
+
+    while (!applier->has_failed &&
+           (replay->changed < replay->awaited.slot || replay_check_is_due(replay)) &&
+           applier_prepare_job(applier))
+        applier_run_here(applier);
+}
+
+/* Bounds the queue during a replay. A note is behind its slot in the journal by as much as the queue
+ * held at that time. So a replay that is checked keeps that many commands back. */
+static void applier_drain_some(struct applier *applier)
+{
+    if (!replay_check_is_on(applier->replay) &&
+        (applier->commands >= applier->config.batch_max || applier->bytes >= BATCH_BYTES_MAX))
+        applier_drain(applier);
+    while ((applier->commands > 2 * QUEUE_MAX_DEFAULT || applier->bytes > 2 * QUEUE_BYTES_MAX) &&
+           !applier->has_failed && applier_prepare_job(applier))
+        applier_run_here(applier);
+}
+
+void applier_leave_runner(struct applier *applier)
+{
+    struct machine_runner *runner = &applier->config.runner;
+
+    runner->start = NULL;
+    if (!applier->is_running)
+        return;
+    runner->wait(runner->context);
+    if (!applier->job.has_run)
+        machine_job_run(&applier->job);
+}
+
 /* ---- commands and reads ---- */
 
 /* Tells the machine the version of the state in its files. Fails if the program cannot run that
@@ -440,7 +526,8 @@ static void applier_enter(struct applier *applier, uint32_t version)
     if (!version_range_has(applier->view->versions, version))
         applier_refuse_version(applier, version);
     else if (applier->job.versions.enter != NULL)
-        (void)applier_push(applier, (struct apply_item){.kind = JOB_ENTER, .version = version});
+        applier->enters += applier_push(applier,
+                                        (struct apply_item){.kind = JOB_ENTER, .version = version});
 }
 
 /* Returns true if the command or version switch at applier->last must be skipped, because the
@@ -484,9 +571,8 @@ void applier_on_command(struct applier *applier, const struct decree_pvalue *dec
                                                     .slot = decision->slot,
                                                     .number = last->history,
                                                     .command = decision->command});
-    if (!applier->view->is_started &&
-        (applier->commands >= applier->config.batch_max || applier->bytes >= BATCH_BYTES_MAX))
-        applier_drain(applier);
+    if (!applier->view->is_started)
+        applier_drain_some(applier);
 }
 
 void applier_on_switch(struct applier *applier, decree_slot slot, uint32_t version)
@@ -537,12 +623,14 @@ static uint64_t applier_digest(void *context)
 {
     struct applier *applier = context;
 
-    if (!applier_is_whole(applier) || applier->found.slot != 0 ||
-        applier->stream.state == STREAM_TAKES)
+    if (!applier_has_digest(applier))
         return 0;
+    if (applier->replay->digested == applier->last.slot && applier->replay->digest != 0)
+        return applier->replay->digest;
     if (applier->digest_slot == applier->last.slot)
         return applier->digest;
     if (applier->digest_asked != applier->last.slot &&
+        replay_check_affords(applier->replay, applier->compare->period_ns) &&
         applier_push(applier, (struct apply_item){.kind = JOB_DIGEST,
                                                   .slot = applier->view->applied,
                                                   .number = applier->digest_version}))
@@ -581,7 +669,7 @@ void applier_open(struct applier *applier, const struct engine_disk *config,
         applier_enter(applier, applier->view->versions.oldest);
         return;
     }
-    applier->machine_slot = position->slot;
+    applier_move_to(applier, position->slot);
     if (position->owner != applier->view->folder)
         applier_fail(applier, MACHINE_FOREIGN, DECREE_IDENTITY, "");
     else if (applier->view->standing.diverged != 0)

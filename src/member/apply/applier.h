@@ -97,6 +97,7 @@ struct applier {
     struct effects *out;
     struct log_core *log;
     struct compare *compare;
+    struct replay_check *replay;
     const struct versions *versions;
 
     struct engine_disk config;
@@ -123,7 +124,7 @@ struct applier {
     uint32_t job_items; /* The running job covers this many items at the head of the queue. */
     uint32_t entries_room;
 
-    uint32_t syncs; /* the number of syncs in the queue */
+    uint32_t syncs, enters; /* the numbers of JOB_SYNC and JOB_ENTER in the queue */
     /* When the queued syncs are done, the machine's durable state is at this position or a later
      * one. */
     struct decree_position synced;
@@ -146,6 +147,12 @@ void applier_close(struct applier *applier);
 
 /* Applies everything that is queued. Call it before the node starts. */
 void applier_drain(struct applier *applier);
+
+/* Does the same, but only until the awaited note (replay_check.h) is checked. */
+void applier_drain_to_note(struct applier *applier);
+
+/* Completes the running job, for a member that closes. Later jobs run on the caller's thread. */
+void applier_leave_runner(struct applier *applier);
 
 /* Notes that these records were appended to the journal. `lsn` is the number of the last one.
  * Returns true if they need a sync. */

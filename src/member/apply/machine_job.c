@@ -84,7 +84,8 @@ static int job_call(struct machine_job *job)
     case JOB_SYNC:
         return job_sync(job);
     case JOB_DIGEST:
-        job->number = job->digest == NULL ? 0 : job->digest(job->digest_context);
+        job->taken = job->checks.digest == NULL ? (struct timed_digest){0, 0}
+                                                : timed_digest_take(&job->checks);
         break;
     case JOB_SAVE_BEGIN:
         error = machine->save_begin(machine->context, &job->number);
@@ -143,6 +144,7 @@ static void job_explain(struct machine_job *job)
 void machine_job_run(struct machine_job *job)
 {
     job->number = 0;
+    job->has_run = true;
     job->error = job_call(job);
     if (job->error != 0)
         job_explain(job);

@@ -10,6 +10,7 @@
 
 #include "engine_types.h"
 #include "machine_runner.h"
+#include "replay_check.h"
 
 #define JOB_BUFFER_BYTES (1u << 20)
 
@@ -47,11 +48,11 @@ struct machine_job {
      * reads as many. */
     uint8_t *buffer;
     size_t size;
-    decree_digest *digest;
-    void *digest_context;
+    struct engine_checks checks; /* for JOB_DIGEST; its function may be NULL */
 
-    /* Depending on the job, this result is the digest, the size of a save, or 1 if JOB_SAVE_NEXT
-     * has more bytes. */
+    bool has_run;
+    struct timed_digest taken;
+    /* This result is the size of a save, or 1 if JOB_SAVE_NEXT has more bytes. */
     uint64_t number;
     int error;
     char text[MACHINE_TEXT_BYTES]; /* After an error, this names the call and the reason. */

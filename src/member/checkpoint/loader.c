@@ -240,9 +240,16 @@ int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, con
     return loader_has_head(loader) && size == 0 && !loader->is_local ? 0 : DECREE_CORRUPT;
 }
 
+static int loader_blame(struct loader *loader, const char *call, int error)
+{
+    loader->failed_call = error != 0 ? call : NULL;
+    return error;
+}
+
 int loader_add(struct loader *loader, const struct decree_paxos *paxos,
                const struct decree_machine *machine, const uint8_t *data, size_t size)
 {
+    loader->failed_call = NULL;
     if (machine->load_begin == NULL)
         return DECREE_VERSION;
     while (loader->load == NULL && size > 0) {
@@ -253,11 +260,13 @@ int loader_add(struct loader *loader, const struct decree_paxos *paxos,
             return error;
         if (loader_has_head(loader) &&
             (loader->load = machine->load_begin(machine->context)) == NULL)
-            return DECREE_NOMEM;
+            return loader_blame(loader, "load_begin", DECREE_NOMEM);
         data += taken;
         size -= taken;
     }
-    return size == 0 ? 0 : machine->load_next(machine->context, loader->load, data, size);
+    return size == 0 ? 0
+                     : loader_blame(loader, "load_next",
+                                    machine->load_next(machine->context, loader->load, data, size));
 }
 
 int loader_accept(struct loader *loader, const struct decree_machine *machine)
@@ -271,7 +280,7 @@ int loader_accept(struct loader *loader, const struct decree_machine *machine)
     error = machine->load_end(machine->context, load, true);
     if (error == 0)
         versions_enter(loader->versions, loader->version);
-    return error;
+    return loader_blame(loader, "load or load_end", error);
 }
 
 void loader_drop(struct loader *loader, const struct decree_machine *machine)
@@ -279,5 +288,5 @@ void loader_drop(struct loader *loader, const struct decree_machine *machine)
     if (loader->load != NULL)
         (void)machine->load_end(machine->context, loader->load, false);
     free(loader->saved);
-    *loader = (struct loader){.versions = loader->versions};
+    *loader = (struct loader){.versions = loader->versions, .failed_call = loader->failed_call};
 }

@@ -41,11 +41,12 @@ struct command_sum {
     uint64_t sum;
 };
 
-/* While nothing is being loaded, all fields but `versions` are zero. */
+/* While nothing is being loaded, all fields but the first two are zero. */
 struct loader {
     struct versions *versions;
-    uint32_t version; /* the version of the machine's state; 0 until it is known */
-    uint8_t *saved;   /* The saved state of the Paxos core, as far as it has arrived. */
+    const char *failed_call; /* the machine's function that has refused the last load, or NULL */
+    uint32_t version;        /* the version of the machine's state; 0 until it is known */
+    uint8_t *saved;          /* The saved state of the Paxos core, as far as it has arrived. */
     size_t saved_bytes, saved_size; /* saved_size is 0 until it is known */
     void *load;                     /* the result of the machine's load_begin */
     decree_slot slot; /* The slot of the checkpoint. It is 0 until `saved` is complete. */

@@ -96,6 +96,30 @@ static uint64_t compare_digest_of(const struct decree_pvalue *decision)
     return (bytes ^ name) * (2 * decision->slot + 1);
 }
 
+static void verdict_judge(struct compare *compare);
+
+/* Finds the first slot after `slot` for which a peer has sent a digest. */
+static void compare_find_next_slot(struct compare *compare, decree_slot slot)
+{
+    compare->next_slot = 0;
+    for (uint32_t seat = 0; compare->is_prompt && seat < DECREE_MEMBERS_MAX; seat++) {
+        const struct samples_note *note = &compare->witnesses[seat].note;
+
+        for (uint32_t i = note->count; i-- > 0 && note->samples[i].slot > slot;)
+            if (note->kind == compare->checks.kind && note->samples[i].digests[SAMPLE_STATE] != 0 &&
+                (compare->next_slot == 0 || note->samples[i].slot < compare->next_slot))
+                compare->next_slot = note->samples[i].slot;
+    }
+}
+
+static void compare_at_next_slot(struct compare *compare)
+{
+    compare->period_ns = UINT64_MAX;
+    compare_take_sample(compare);
+    verdict_judge(compare);
+    compare_find_next_slot(compare, compare->view->applied);
+}
+
 void compare_on_decision(struct compare *compare, const struct decree_pvalue *decision)
 {
     uint64_t *passed_ns, since_ns;
@@ -106,7 +130,10 @@ void compare_on_decision(struct compare *compare, const struct decree_pvalue *de
     passed_ns = &compare->passed_ns[__builtin_ctzll(decision->slot)];
     since_ns = compare->view->now_ns - *passed_ns;
     *passed_ns = compare->view->now_ns;
-    if (since_ns >= compare->view->election_ns / 2 && compare->view->is_started)
+    compare->period_ns = since_ns;
+    if (decision->slot == compare->next_slot)
+        compare_at_next_slot(compare);
+    else if (since_ns >= compare->view->election_ns / 2 && compare->view->is_started)
         compare_take_sample(compare);
 }
 
@@ -115,6 +142,8 @@ void compare_on_digest(struct compare *compare, decree_slot slot, uint64_t diges
     for (uint32_t i = 0; i < compare->count; i++)
         if (compare->samples[i].slot == slot)
             compare->samples[i].digests[SAMPLE_STATE] = digest;
+    if (compare->is_prompt)
+        verdict_judge(compare);
 }
 
 void compare_on_load(struct compare *compare, const struct loader *loader)
@@ -122,6 +151,9 @@ void compare_on_load(struct compare *compare, const struct loader *loader)
     compare->commands = loader->has_sum ? loader->commands
                                         : (struct command_sum){.base = loader->slot};
     compare->count = 0;
+    compare_find_next_slot(compare, loader->slot - 1);
+    if (compare->next_slot != 0 && compare->next_slot == loader->slot)
+        compare_at_next_slot(compare);
 }
 
 /* ---- counting the voters that agree ---- */
@@ -446,6 +478,7 @@ static void verdict_on_difference(struct compare *compare, const struct finding 
     if (tally->winner != 0) {
         verdict_note_difference(compare, finding->slot, part);
         effects_end(compare->out, ENGINE_FATE_DIVERGED, tally->winner);
+        compare->is_outvoted = compare->is_prompt;
         return;
     }
     if (!compare->is_unbacked)
@@ -541,6 +574,7 @@ void compare_on_note(struct compare *compare, decree_node_id from, const struct 
     witness->id = from;
     witness->heard_ns = compare->view->now_ns;
     witness->note = *note;
+    compare_find_next_slot(compare, compare->view->applied);
     if (is_first)
         compare_send(compare, peer);
     verdict_judge(compare);
@@ -552,6 +586,7 @@ void compare_turn(struct compare *compare)
 
     compare->sample_ns = view->now_ns +
                          (compare->status.is_checked ? view->election_ns / 2 : view->heartbeat_ns);
+    compare->period_ns = view->election_ns / 2;
     compare_take_sample(compare);
     for (uint32_t i = 0; i < compare->peers->count; i++) {
         const struct peer *peer = &compare->peers->all[i];

@@ -38,6 +38,12 @@ struct compare {
     const struct peers *peers;
 
     struct engine_checks checks;
+    /* While checks.digest is called, this says how often samples like the present one are taken. */
+    uint64_t period_ns;
+    /* If is_prompt is set, a node that catches up also samples next_slot, for which a peer has sent
+     * a digest. It judges at once, so that a wrong state answers no request. */
+    bool is_prompt, is_outvoted;
+    decree_slot next_slot;
     struct command_sum commands;
     uint64_t sample_ns; /* the time of the next compare_turn() */
     /* Entry k is the time when this node last applied a slot whose number has exactly k trailing

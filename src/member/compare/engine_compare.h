@@ -55,6 +55,9 @@ struct engine_checks {
     /* A full check of the state takes at most this long. With 0 it has no deadline, and slows down
      * under load. */
     uint64_t pass_ns;
+    /* If this is set, the digests are timed with it, and noted in the journal (replay_check.h).
+     * There is no scrub then. */
+    uint64_t (*clock_ns)(void *context);
 };
 
 struct engine_comparison {
@@ -80,6 +83,13 @@ struct engine_comparison {
 /* Sets the machine's functions for digests and scrubs. The struct is copied. Call it at any time
  * outside of turns. */
 void engine_set_checks(struct engine *engine, const struct engine_checks *checks);
+
+/* Says how many members share the time that digests may take, including this one. */
+void engine_share_digests(struct engine *engine, uint32_t members);
+
+/* Notes the digest of the last state, whatever it costs. This may run a turn. Call it just before
+ * the transport and the journal are closed. */
+void engine_note_last_state(struct engine *engine);
 
 /* Makes the machine's background check of its state (the scrub) finish its present pass, or else
  * the next, within `within_ns`. */

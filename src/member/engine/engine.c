@@ -230,6 +230,7 @@ static bool engine_offer_command(struct engine *engine, const struct decree_pval
 {
     struct decree_value *value = decision->command.value;
 
+    replay_check_on_change(&engine->replay, decision->slot);
     if (engine->view.held_slot == 0) {
         *ret_result = engine->machine.apply(engine->machine.context, decision->slot, value->data,
                                             value->size);
@@ -275,6 +276,8 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
         log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, result);
     if (engine->config.compares)
         compare_on_decision(&engine->compare, decision);
+    if (replay_check_is_on(&engine->replay))
+        engine_check_slot(engine);
 }
 
 static void engine_prefetch(struct engine *engine, const struct decree_pvalue *decisions,
@@ -305,6 +308,7 @@ static void engine_complete_read(struct engine *engine, uint64_t name)
     bool lacks_commands = engine->view.fate == ENGINE_FATE_EMPTIED ||
                           engine->view.machine_slot == UINT64_MAX || engine->view.held_slot != 0;
 
+    engine->replay.is_seen |= name != MARKS_READ;
     if (name == MARKS_READ)
         marks_on_read(&engine->marks);
     else if (engine->applier != NULL && !lacks_commands)
@@ -453,6 +457,8 @@ static void engine_take(struct engine *engine)
         engine_turn_holder(engine);
     if (members_await(engine) || engine->view.now_ns >= members_wake_at(engine))
         members_turn(engine);
+    if (replay_check_is_on(&engine->replay))
+        engine_turn_replay(engine);
 }
 
 static uint64_t engine_earliest_due(const struct engine *engine, uint64_t marks_ns)

@@ -82,7 +82,8 @@ void engine_turn_saver(struct engine *engine)
         engine_carry_out(engine);
     } else if (engine->can_save && engine->transfer.from == 0 && !engine_takes_state(engine) &&
                !versions_are_awaited(&engine->view) && saver_is_ready(&engine->saver) &&
-               engine_wants_checkpoint(engine)) {
+               engine_wants_checkpoint(engine) && !engine_awaits_digest(engine)) {
+        replay_check_on_checkpoint(&engine->replay);
         engine_begin_checkpoint(engine);
     }
 }
@@ -215,6 +216,8 @@ int engine_follow_loader(struct engine *engine)
     if (error != 0)
         return error;
     engine->view.applied = engine->loader.slot;
+    if (engine->applier == NULL && engine->replay.changed < engine->loader.slot)
+        replay_check_on_change(&engine->replay, engine->loader.slot);
     engine_on_loaded_version(engine);
     engine->saver.has_checkpoint = true;
     engine->saver.may_be_local = engine->loader.is_local || engine_takes_state(engine);
@@ -222,6 +225,8 @@ int engine_follow_loader(struct engine *engine)
         members_on_load(engine);
     if (engine->config.compares)
         compare_on_load(&engine->compare, &engine->loader);
+    if (replay_check_is_on(&engine->replay))
+        engine_check_slot(engine);
     return 0;
 }
 
@@ -249,6 +254,8 @@ void engine_turn_transfer(struct engine *engine)
                 engine->view.machine_slot = engine->loader.slot;
             engine_on_loaded_version(engine);
             engine->saver.saved_bytes = 0;
+            if (engine_check_replay(engine))
+                effects_add(&engine->out, (struct effect){EFFECT_FINISH, {.finish = {0, 0}}});
         }
     }
     engine_carry_out(engine);

@@ -8,6 +8,7 @@
  *     engine_checkpoints.c   checkpoints, and the state that goes between members
  *     engine_room.c      a disk that has no room for the peers' commands
  *     engine_members.c   the roster, and the parts that depend on it
+ *     engine_replay.c    the notes of the machine's digest
  *     engine_versions.c  the version of the machine
  *     engine_effects.c   carries out the effects of parts
  */
@@ -126,6 +127,8 @@ struct engine {
     struct steward steward;
     struct switcher switcher;
     struct versions versions;
+    struct replay_check replay;
+    decree_slot restored_change; /* the last slot with a restored vote for a change of members */
     struct preference preference;
     struct stall stall;
     struct repair repair;
@@ -310,6 +313,26 @@ static inline bool members_await(const struct engine *engine)
            (roster->flags & ROSTER_MOVING) != 0 ||
            (roster->identity == 0 && engine->view.has_roster && !engine->has_led);
 }
+
+/* ---- engine_replay.c ---- */
+
+/* Checks a machine in memory, if it has reached a note. Returns false if this has stopped it. */
+bool engine_check_replay(struct engine *engine);
+
+/* Stops the machine if its state at the applied slot contradicts a note or a majority. */
+void engine_check_slot(struct engine *engine);
+
+/* Call both for each restored record. The second returns true if the decisions so far should not be
+ * applied yet, because a later note may spare a digest. */
+void engine_restore_note(struct engine *engine, const struct decree_record *record);
+bool engine_reads_ahead(struct engine *engine, const struct decree_record *record);
+
+/* Returns true while no checkpoint may replace the journal, because the replay is not checked. A
+ * program that names its digest after the open gets an election timeout for that. */
+bool engine_awaits_digest(const struct engine *engine);
+
+/* Appends a note, if one is due. */
+void engine_turn_replay(struct engine *engine);
 
 /* ---- engine_versions.c ---- */
 

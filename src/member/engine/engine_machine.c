@@ -69,8 +69,10 @@ int engine_open_applier(struct engine *engine, const struct engine_config *confi
                                 .out = &engine->out,
                                 .log = &engine->log,
                                 .compare = &engine->compare,
+                                .replay = &engine->replay,
                                 .versions = &engine->versions};
     engine->applier = applier;
+    engine->replay.is_on_disk = true;
     engine->machine = applier_machine(applier);
     engine->exchange = applier_exchange(applier);
     engine->view.machine_slot = 0;
@@ -102,6 +104,11 @@ const struct machine_trouble *engine_machine_trouble(const struct engine *engine
     return engine->applier != NULL && engine->versions.trouble.kind == 0
                ? &engine->applier->trouble
                : &engine->versions.trouble;
+}
+
+const char *engine_failed_load(const struct engine *engine)
+{
+    return engine->applier == NULL ? engine->loader.failed_call : NULL;
 }
 
 bool engine_lacks_state(const struct engine *engine)

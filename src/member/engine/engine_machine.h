@@ -27,6 +27,10 @@ int engine_copy_machine(struct decree_disk_machine *ret_machine,
  * no problem. */
 const struct machine_trouble *engine_machine_trouble(const struct engine *engine);
 
+/* After a failed load, returns the name of the function of a machine in memory that has returned the
+ * error. Returns NULL if the load had another cause to fail. */
+const char *engine_failed_load(const struct engine *engine);
+
 /* Returns true while the machine waits for a peer's state, although the log may lack no slot. */
 bool engine_lacks_state(const struct engine *engine);
 

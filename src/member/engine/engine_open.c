@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "engine_cores.h"
+#include "engine_rest.h"
 #include "registers_core.h"
 #include "rest.h"
 
@@ -25,7 +26,7 @@ static void engine_connect_parts(struct engine *engine)
     CONNECT(preference);
     CONNECT(stall);
 #undef CONNECT
-    engine->versions.view = engine->switcher.view = &engine->view;
+    engine->versions.view = engine->replay.view = engine->switcher.view = &engine->view;
     engine->switcher.peers = &engine->peers;
     engine->steward.switcher = &engine->switcher;
     engine->loader.versions = &engine->versions;
@@ -199,6 +200,8 @@ int engine_salvage(struct engine *engine, const struct decree_record *record)
     assert(engine->view.standing.doubt != 0);
     if (record->type == DECREE_RECORD_BOOT)
         marks_restore(&engine->marks, record, true);
+    if (engine->view.standing.diverged == 0 && !engine->view.standing.recovering)
+        (void)replay_check_restore(&engine->replay, record);
     return repair_salvage(&engine->repair, record);
 }
 
@@ -270,8 +273,11 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
     do
         error = log_core_step(&engine->log, &event);
     while (error == DECREE_FULL && engine_apply_restored(engine));
-    if (error == 0 && record->type == DECREE_RECORD_DECIDE)
-        (void)engine_apply_restored(engine);
+    if (error == 0 && !engine_reads_ahead(engine, record) && record->type == DECREE_RECORD_DECIDE)
+        while (engine_apply_restored(engine) && engine->view.applied < record->pvalue.slot)
+            continue;
+    if (error == 0 && record->type == DECREE_RECORD_BOOT)
+        engine_restore_note(engine, record);
     return engine_machine_has_failed(engine) ? DECREE_CLOSED : error;
 }
 
@@ -308,6 +314,7 @@ void engine_start(struct engine *engine, struct journal *journal, struct transpo
     log_core_step_surely(&engine->log, &event);
     (void)register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_START);
     engine->view.is_started = true;
+    engine->replay.paid_ns = 0;
     decree_paxos_status(engine->log.paxos, &status);
     engine->view.incarnation = status.incarnation;
     if (engine->view.has_roster)
@@ -485,14 +492,16 @@ struct engine_witness engine_witness(const struct engine *engine, decree_node_id
 
 /* ---- engine_compare.h ---- */
 
-void engine_set_checks(struct engine *engine, const struct engine_checks *checks)
+void engine_note_last_state(struct engine *engine)
 {
-    struct engine_checks own = engine->applier != NULL
-                                   ? applier_wrap_checks(engine->applier, checks)
-                                   : *checks;
+    struct applier *applier = engine->applier;
 
-    assert(!engine->view.is_busy);
-    compare_set_checks(&engine->compare, &own);
+    if (!replay_check_owes_note(&engine->replay) || !engine_rise(engine))
+        return;
+    engine->replay.is_closing = engine->log.stepped = true;
+    if (applier != NULL)
+        applier_leave_runner(applier);
+    (void)engine_turn(engine);
 }
 
 void engine_scrub_within(struct engine *engine, uint64_t within_ns)

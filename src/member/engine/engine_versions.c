@@ -31,8 +31,8 @@ bool engine_check_versions(struct engine *engine)
         return true;
     engine->view.machine_slot = UINT64_MAX;
     if (engine->view.is_started)
-        engine_end(engine, (struct ending){.fate = kind == MACHINE_UNFIT ? ENGINE_FATE_UNFIT
-                                                                         : ENGINE_FATE_FAILED});
+        engine_end(engine, (struct ending){.fate = kind == MACHINE_FAILS ? ENGINE_FATE_FAILED
+                                                                         : ENGINE_FATE_UNFIT});
     return false;
 }
 
@@ -45,6 +45,7 @@ static void engine_convert(struct engine *engine, decree_slot slot, uint32_t ver
     if (engine->saver.saving.state == SAVER_SAVING)
         saver_abandon(&engine->saver);
     (void)versions_convert(&engine->versions, version);
+    replay_check_on_change(&engine->replay, slot);
 }
 
 /* The new version may still be older than any that the program supports. A machine in memory

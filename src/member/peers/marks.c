@@ -15,8 +15,6 @@
 #define LATE_MEMOS 2u
 #define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX + 1))
 
-enum memo_kind { MEMO_LINEAGE = 1, MEMO_PEERS };
-
 /* Returns when a node that has just started stops waiting for its peers' answers, or UINT64_MAX if
  * it does not wait. */
 static uint64_t marks_wait_ends_ns(const struct marks *marks)

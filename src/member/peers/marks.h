@@ -60,6 +60,8 @@
 /* The id of the linearizable read that must complete before the first proposal of a start. */
 #define MARKS_READ UINT64_MAX
 
+enum memo_kind { MEMO_LINEAGE = 1, MEMO_PEERS, MEMO_DIGEST /* see replay_check.h */ };
+
 struct peer_mark {
     decree_node_id id; /* 0: the place is free */
     struct greeting_mark mark;

@@ -98,6 +98,10 @@ int start_refuse_machine(struct start_refusal *refusal, const struct machine_tro
     refusal->cause = trouble->error;
     refusal->detail = trouble->text;
     refusal->numbers[0] = trouble->slot;
+    if (trouble->kind == MACHINE_REPLAY_DIFFERS)
+        return start_refuse(refusal, REFUSAL_REPLAY_DIFFERS);
+    if (trouble->kind == MACHINE_FILES_DIFFER)
+        return start_refuse(refusal, REFUSAL_FILES_DIFFER);
     return start_refuse(refusal, trouble->kind == MACHINE_FAILS     ? REFUSAL_MACHINE_FAILS
                                  : trouble->kind == MACHINE_FOREIGN ? REFUSAL_MACHINE_FOREIGN
                                                                     : REFUSAL_MACHINE_FORKED);

@@ -17,6 +17,8 @@
 /* clang-format off */
 #define REFUSAL_RECOVER_ADVICE "restore a backup, or run `decree recover --data {folder}` to make a new cluster of the rest"
 #define REFUSAL_DIVERGENCE "at slot {0}, {name} {detail} than {other} and a majority of the voters{agreed}. "
+#define REFUSAL_CONTRADICTION "at slot {0}, the state machine of {name} has another state than it had before: its " \
+    "apply, load or digest has changed, or is not deterministic. "
 
 #define REFUSAL_TABLE(X) \
     /* The settings */ \
@@ -86,6 +88,10 @@
     X(MACHINE_FORKED, DECREE_IDENTITY, "the state machine of {name} is at slot {0}, with commands that its " \
       "cluster does not have: data directories were put back or recovered without them. Move the machine's files " \
       "away, or put back a copy that is as old as {folder}") \
+    X(REPLAY_DIFFERS, DECREE_VERSION, REFUSAL_CONTRADICTION "The data are unchanged: start the earlier program. If " \
+      "that is refused too, replace the member. To accept the new state, raise the version of the digest") \
+    X(FILES_DIFFER, DECREE_VERSION, REFUSAL_CONTRADICTION "Start the earlier program. If that is refused too, move " \
+      "the machine's files away, or put back a copy. To accept the new state, raise the version of the digest") \
     X(MACHINE_BEHIND, DECREE_CORRUPT, "the state machine's files are at slot {0}, but the journal in {folder} has " \
       "deleted later commands, and the cluster has no other member. Put back the machine's latest files") \
     X(VERSION_TOO_NEW, DECREE_VERSION, "the cluster has switched to version {0} of its state machine, but the program " \

@@ -157,7 +157,6 @@ bool transfer_accept(struct transfer *transfer)
         return false;
     }
     transfer->accepted = true;
-    effects_add(transfer->out, (struct effect){EFFECT_FINISH, {.finish = {0, 0}}});
     return true;
 }
 

@@ -75,8 +75,9 @@ void transfer_on_written(struct transfer *transfer, uint64_t bytes, int error);
 
 /* Call these four only during a transfer. transfer_turn() returns true when all pieces are
  * written. The engine then calls transfer_accept(), which switches the machine to the new state,
- * and returns false if that fails. Once the checkpoint is durable, the engine moves the Paxos
- * core to the checkpoint's slot, and passes the result to transfer_on_followed(). */
+ * and returns false if that fails. The engine checks that state, and finishes the checkpoint. Once
+ * that is durable, the engine moves the Paxos core to the checkpoint's slot, and
+ * passes the result to transfer_on_followed(). */
 bool transfer_turn(struct transfer *transfer);
 bool transfer_accept(struct transfer *transfer);
 void transfer_on_followed(struct transfer *transfer, int error);

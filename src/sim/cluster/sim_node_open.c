@@ -2,11 +2,14 @@
 /* sim_node_open.c -- starts a simulated node through start.h. It supplies the settings, the list of
  * members and the peers' answers, and may cut the power during the start. */
 #include <assert.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "arithmetic.h"
 #include "directory.h"
 #include "random_range.h"
+#include "replay_check.h"
 #include "sim_exchange.h"
 #include "sim_node_inside.h"
 #include "sim_witness.h"
@@ -262,6 +265,8 @@ struct node_start {
     struct sim_node *node;
     struct cluster_spec listed;
     struct start run;
+    bool changes_apply; /* The first command of the journal is yet to get a wrong effect. */
+    decree_slot noted;  /* the last slot with a note in the journal */
 };
 
 static struct sim_node *node_of(void *context)
@@ -322,6 +327,12 @@ static int node_load(void *context, const uint8_t *data, size_t size, uint64_t b
 
 static int node_restore(void *context, const struct decree_record *record)
 {
+    struct node_start *start = context;
+
+    if (start->changes_apply)
+        start->node->tally.next = TALLY_WRONG_APPLY;
+    start->changes_apply = false;
+    start->noted = max_u64(start->noted, digest_note_read(record).slot);
     sim_witness_record(node_of(context), record);
     return engine_restore(node_of(context)->engine, record);
 }
@@ -440,6 +451,36 @@ static int node_run_start(struct sim_node *node, struct start *run)
     return 0;
 }
 
+/* Returns true if this start runs a program whose apply has changed by mistake. */
+static bool node_changes_apply(const struct sim_node *node)
+{
+    const struct sim_cluster *cluster = node->cluster;
+    struct prng prng;
+
+    prng_init(&prng, world_seed(cluster->world, "program", node->id * 100000 + node->life));
+    return cluster->world->now_ns < cluster->options->seconds &&
+           node->member.folder == SIM_FOLDER_WHOLE && !node->member.in_doubt &&
+           prng_chance(&prng, (uint32_t)cluster->options->changed_apply);
+}
+
+/* A wrong replay must be refused if a note covers it. In any case the operator takes the program back. */
+static int node_judge_wrong_replay(const struct node_start *start, int error)
+{
+    const struct sim_node *node = start->node;
+    struct sim_cluster *cluster = node->cluster;
+
+    sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "WRONG REPLAY%s",
+                  error != 0 ? " refused" : "");
+    if (error == 0 && start->noted >= node->tally.wrong_slot) {
+        verdict_fail(cluster->verdict, "divergence", cluster->world->now_ns,
+                     "node %u: starts after a wrong replay of slot %" PRIu64
+                     "; expected a refusal by the note of slot %" PRIu64,
+                     node->id, node->tally.wrong_slot, start->noted);
+        world_stop(cluster->world);
+    }
+    return DECREE_IO;
+}
+
 int sim_node_open(struct sim_node *node)
 {
     struct node_start *start = calloc(1, sizeof(*start));
@@ -448,9 +489,14 @@ int sim_node_open(struct sim_node *node)
     assert(start != NULL && node->engine == NULL);
     node_describe_start(node, start);
     sim_journal_begin(&node->journal);
+    start->changes_apply = node_changes_apply(node);
     error = node_run_start(node, &start->run);
-    if (error != 0) {
+    node->tally.next = 0;
+    if (node->tally.wrong_slot != 0)
+        error = node_judge_wrong_replay(start, error);
+    else if (error != 0)
         sim_member_on_refusal(node, &start->run.plan.refusal);
+    if (error != 0) {
         sim_journal_kill(&node->journal);
         engine_close(node->engine);
         node->engine = NULL;

@@ -26,7 +26,19 @@ static uint64_t tally_digest(void *context)
      * digest would belong to a later slot than the engine's. So it is unknown. */
     if (node->cluster->options->slab_rot != 0 && node->replayed > engine_applied(node->engine))
         return 0;
+    node->tally.digests++;
+    if (node->state == SIM_NODE_DOWN) /* The node checks its replay. */
+        return ODD_FACTOR + node->tally.sum + node->tally.error;
     return prng_below(&node->prng, 8) == 0 ? 0 : ODD_FACTOR + node->tally.sum + node->tally.error;
+}
+
+/* Digests are free at some starts, and at others so slow that their budget runs out. */
+static uint64_t tally_clock_ns(void *context)
+{
+    static const uint64_t costs_ns[] = {0, SIM_MILLISECOND, 0, 50 * SIM_MILLISECOND, 0};
+    const struct sim_node *node = context;
+
+    return node->tally.digests * costs_ns[(node->id + node->life) % 5];
 }
 
 static struct scrub_slice tally_scrub(void *context, uint64_t work)
@@ -39,6 +51,9 @@ static struct scrub_slice tally_scrub(void *context, uint64_t work)
 
 struct engine_checks sim_tally_checks(struct sim_node *node)
 {
+    if (node->cluster->options->changed_apply != 0)
+        return (struct engine_checks){
+            .context = node, .digest = tally_digest, .clock_ns = tally_clock_ns};
     return (struct engine_checks){.context = node, .digest = tally_digest, .scrub = tally_scrub};
 }
 
@@ -48,8 +63,10 @@ void sim_tally_apply(struct sim_node *node, decree_slot slot, uint64_t operation
     uint64_t effect = (slot << 32 ^ operation) * ODD_FACTOR;
 
     tally->sum += effect;
-    if (tally->next != 0)
-        tally->error += tally->next == TALLY_SKIP ? -effect : prng_next(&node->prng) | 1;
+    if (tally->next == 0)
+        return;
+    tally->wrong_slot = slot;
+    tally->error += tally->next == TALLY_SKIP ? -effect : prng_next(&node->prng) | 1;
     tally->next = 0;
 }
 

@@ -45,6 +45,8 @@ struct sim_tally {
     decree_slot delivered;      /* the last slot that the core has delivered since the start */
     enum tally_fault next;      /* This fault happens at the next command, unless it is 0. */
     bool is_rotten;
+    decree_slot wrong_slot; /* the slot at which `next` has happened */
+    uint64_t digests;
 };
 
 /* ---- the machine ---- */

@@ -367,6 +367,11 @@ static uint64_t guest_digest(void *context)
     return ((struct user_node *)context)->machine.step + 1;
 }
 
+static uint64_t guest_clock_ns(void *context)
+{
+    return ((struct user_node *)context)->disk.node->cluster->world->now_ns;
+}
+
 /* ---- the runner ---- */
 
 static void runner_on_time(void *context, uint64_t life, void *memory)
@@ -446,7 +451,8 @@ static void guest_configure(void *context, struct sim_node *node, struct engine_
     if (prng_below(&sim->prng, 4) != 0)
         config->disk.runner = (struct machine_runner){guest, runner_start, runner_is_done,
                                                       runner_wait};
-    *checks = (struct engine_checks){.context = guest, .digest = guest_digest};
+    *checks = (struct engine_checks){
+        .context = guest, .digest = guest_digest, .clock_ns = guest_clock_ns};
 }
 
 static void guest_start(void *context, struct sim_node *node)

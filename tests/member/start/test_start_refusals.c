@@ -465,6 +465,16 @@ static int machine_foreign(void)
     return machine_trouble(MACHINE_FOREIGN);
 }
 
+static int replay_differs(void)
+{
+    return machine_trouble(MACHINE_REPLAY_DIFFERS);
+}
+
+static int files_differ(void)
+{
+    return machine_trouble(MACHINE_FILES_DIFFER);
+}
+
 static int machine_forked(void)
 {
     return machine_trouble(MACHINE_FORKED);
@@ -592,6 +602,8 @@ static const struct row {
     {REFUSAL_MACHINE_FAILS, machine_fails, "library only"},
     {REFUSAL_MACHINE_FOREIGN, machine_foreign, "library only"},
     {REFUSAL_MACHINE_FORKED, machine_forked, "library only"},
+    {REFUSAL_REPLAY_DIFFERS, replay_differs, "library only"},
+    {REFUSAL_FILES_DIFFER, files_differ, "library only"},
     {REFUSAL_MACHINE_BEHIND, machine_behind, "library only"},
     {REFUSAL_VERSION_TOO_NEW, version_too_new, "library only"},
     {REFUSAL_VERSION_AGREED, version_agreed, "library only"},

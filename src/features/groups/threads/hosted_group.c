@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "engine_compare.h"
 #include "engine_rest.h"
 #include "group.h"
 #include "group_journal.h"
@@ -209,6 +210,8 @@ static uint64_t group_turn_host(struct hosted_group *group, uint64_t now_ns, boo
         host_fail(group->host, failure->system_errno, failure->text);
     if (is_called)
         group->calls->on_call(group->context, is_awake && (failure == NULL || has_ended));
+    if (is_awake && !has_ended)
+        engine_share_digests(group->group.engine, atomic_load(&group->shared->awake));
     if (is_awake)
         is_due = host_carried_turn(group->host);
     if (host_carried_has_ended(group->host)) {
