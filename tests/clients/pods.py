@@ -12,6 +12,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+import yaml
 
 from members import needed
 from nodes import WITH_PARENT
@@ -29,6 +30,16 @@ def kubernetes_program(name):
         pytest.skip("Kubernetes is missing: install micromamba for `make slow`, or name its folder in DECREE_TEST_KUBERNETES")
     assert path.exists(), f"DECREE_TEST_KUBERNETES has no {name}"
     return str(path)
+
+
+def objects_in(text):
+    """Returns helm's output by kind and name. Each object must occur once, or a post-renderer with kustomize refuses it."""
+    objects = {}
+    for it in filter(None, yaml.safe_load_all(text)):
+        key = it["kind"], it["metadata"]["name"]
+        assert key not in objects, f"{key} occurs twice"
+        objects[key] = it
+    return objects
 
 
 def ip(line):

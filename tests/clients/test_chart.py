@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from nodes import DECREE
-from pods import CHART, SECONDS, Container, kubernetes_program
+from pods import CHART, SECONDS, Container, kubernetes_program, objects_in
 from wait import wait_until
 
 IMAGE = {"decree": DECREE}
@@ -29,7 +29,7 @@ def helm_template(values, chart=CHART, *flags):
 
 def objects_of(done):
     assert done.returncode == 0, done.stderr
-    return {(it["kind"], it["metadata"]["name"]): it for it in yaml.safe_load_all(done.stdout) if it}
+    return objects_in(done.stdout)
 
 
 def chart_beside(folder, pods, ready, members):

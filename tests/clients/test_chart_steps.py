@@ -26,7 +26,7 @@ import pytest
 import yaml
 
 from controllers import CLAIMS, JOBS, MAPS, SECRETS, ApiServer, Town, fetch
-from pods import CHART, kubernetes_program
+from pods import CHART, kubernetes_program, objects_in
 
 SEEDS = [int(seed) for seed in os.environ.get("DECREE_TEST_SEEDS", "3,4,5").split(",")]
 STEPS = int(os.environ.get("DECREE_TEST_STEPS", "10"))
@@ -756,6 +756,29 @@ def test_story_of_a_parent_chart_and_of_jobs_that_do_not_succeed(operator, api, 
     api.call("PATCH", pods + "/it/status",
              {"status": {"containerStatuses": [{**container, "state": {"terminated": {"exitCode": 0}}}]}})
     assert helm() == []
+
+
+@pytest.mark.parametrize("values", ["replicas=3", "recoverPod=db-0", "backup.enabled=true,restoreFile=it"])
+def test_each_object_occurs_once_and_only_a_rollback_ends_a_request(operator, api, values):
+    """No controller runs here. Helm 4 gives the hooks to a post-renderer too, and some tools apply them as objects."""
+    def helm(*words):
+        return subprocess.check_output([kubernetes_program("helm"), *words], text=True,
+                                       env={"HOME": api.folder, "KUBECONFIG": api.folder / "config"})
+
+    def first_word(find_map):
+        variables = {}
+        for source in (it["configMapRef"] for it in container["envFrom"] if "configMapRef" in it):
+            variables.update((find_map(source["name"]) or {}).get("data", {}))
+        return variables[variables["act"]]
+
+    helm("install", "db", CHART, "--set", values)
+    objects = objects_in(helm("get", "manifest", "db") + helm("get", "hooks", "db"))
+    pods = [it["spec"]["template"]["spec"] for it in objects.values() if it["kind"] == "Job"]
+    container, = (it for pod in pods for it in pod["containers"] if "$(ACT_" in str(it["command"]))
+    assert first_word(lambda name: objects["ConfigMap", name]) != "--version"
+    assert first_word(lambda name: api.call("GET", f"{MAPS}/{name}")) != "--version"
+    helm("rollback", "db", "1")
+    assert first_word(lambda name: api.call("GET", f"{MAPS}/{name}")) == "--version"
 
 
 def test_story_of_a_release_of_0_3_and_kubectl_scale(operator, tmp_path):

@@ -35,7 +35,8 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $set := lookup "apps/v1" "StatefulSet" $space $name | default dict }}
 {{- $request := dig "data" dict (lookup "v1" "ConfigMap" $space (print $name "-request")) }}
 {{- $secret := dig "data" dict (lookup "v1" "Secret" $space (print $name "-spent")) }}
-{{- $spent := merge dict $secret (dig "data" dict (lookup "v1" "ConfigMap" $space (print $name "-rollback"))) }}
+{{- $rollback := dig "data" dict (lookup "v1" "ConfigMap" $space (print $name "-rollback")) }}
+{{- $spent := merge dict $secret (ternary $rollback dict (empty (lookup "v1" "ConfigMap" $space (print $name "-unhooked")))) }}
 {{- $running := dig "spec" "replicas" 0 $set | int }}
 {{- $ready := dig "status" "readyReplicas" 0 $set | int }}
 {{- $members := dig "spec" dict $set | toJson | regexFind "--replicas=[0-9]+" | trimPrefix "--replicas=" | int }}
@@ -123,9 +124,13 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $name := include "decree.name" . -}}
 envFrom:
   - configMapRef: {name: {{ $name }}-request}
+  {{- if (include "decree.state" . | fromJson).sees }}
+  - configMapRef: {name: {{ $name }}-rollback, optional: true}
+  - configMapRef: {name: {{ $name }}-unhooked, optional: true}
+  - secretRef: {name: {{ $name }}-spent, optional: true}
+  {{- else }}
   - secretRef: {name: {{ $name }}-spent, optional: true}
   - configMapRef: {name: {{ $name }}-rollback, optional: true}
-  {{- if not (include "decree.state" . | fromJson).sees }}
   - secretRef: {name: {{ $name }}-sizes, optional: true}
   {{- end }}
 {{- end }}

@@ -54,11 +54,13 @@
 {{- fail "newStoreRevision is left over from an earlier release, and would act again at a later upgrade. Remove it" }}
 {{- end }}
 
-{{- /* The hooks replace this without asking. */}}
-{{- $map := lookup "v1" "ConfigMap" $space (print $name "-rollback") }}
+{{- /* The hooks replace these without asking. */}}
+{{- range list "-rollback" "-unhooked" }}
+{{- $map := lookup "v1" "ConfigMap" $space (print $name .) }}
 {{- $labels := dig "metadata" "labels" dict $map }}
 {{- if and $map (ne (print (get $labels "app.kubernetes.io/name") "/" (get $labels "app.kubernetes.io/component")) "decree/store") }}
-{{- fail (print "the chart needs the name of the ConfigMap " $name "-rollback, which is not its own. Rename that one") }}
+{{- fail (print "the chart needs the name of the ConfigMap " $name . ", which is not its own. Rename that one") }}
+{{- end }}
 {{- end }}
 
 {{- /* A higher number would act at some later upgrade, and a lower one would never act. */}}

@@ -9,12 +9,13 @@ deletes its oldest records, so the job of an upgrade also demands its own record
 It also leaves a trace on the volume that it has, in case Kubernetes starts its pod twice.
 
 Helm can keep its records elsewhere, and an image of 0.3.0 ignores them. So the first word of the job's command is also a variable,
-ACT_x. With the value --version, the job succeeds and does nothing. Three objects set that variable:
+ACT_x. With the value --version, the job succeeds and does nothing. These objects set that variable:
 
   NAME-request   has the real command
   NAME-spent     notes each request, and each upgrade sets the variables of all earlier ones to --version. Kubernetes adds
                  stringData to the data of a Secret and never removes a key for it, so a rollback does not undo this
   NAME-rollback  a hook of the rollback sets the variable of its revision to --version, also if no upgrade has followed that one
+  NAME-unhooked  undoes NAME-rollback for a tool that applies all hooks as plain objects. Helm itself deletes this hook at once
 
 NAME-spent also notes each value of a restore or recovery, so that checks.yaml can refuse one that returns.
 
@@ -57,8 +58,8 @@ spec:
 
 {{- $maps := list (list "request" "" $request) }}
 {{- if $state.sees }}
-{{- /* The last hook empties NAME-rollback. It also undoes the one before it for a tool that applies all hooks as objects. */}}
-{{- $maps = concat $maps (list (list "rollback" "pre-rollback" $rollback) (list "rollback" "pre-install,pre-upgrade" dict)) }}
+{{- $maps = append $maps (list "rollback" "before-hook-creation" $rollback) }}
+{{- $maps = append $maps (list "unhooked" "before-hook-creation,hook-succeeded" (pick $request $state.act)) }}
 ---
 apiVersion: v1
 kind: Secret
@@ -112,9 +113,8 @@ metadata:
   {{- include "decree.metadata" (list $ "store" (print $name "-" (first .))) | nindent 2 }}
   {{- with index . 1 }}
   annotations:
-    helm.sh/hook: {{ . }}
-    # If the job that removes members fails, this hook does not run.
-    helm.sh/hook-weight: "1"
+    helm.sh/hook: pre-rollback
+    helm.sh/hook-delete-policy: {{ . }}
   {{- end }}
 data: {{ toJson (last .) }}
 {{- end }}
