@@ -9,6 +9,9 @@
 #include "relay_fence.h"
 #include "simple_token.h"
 
+/* This many attempts take about a second, which is enough for etcd to hand its leadership over. */
+#define LEADER_REFUSALS_MAX (1000u / PASSAGE_RETRY_MS)
+
 static struct kv_bytes bytes_of_field(const uint8_t *message, size_t size, uint32_t field)
 {
     struct kv_bytes found = {0};
@@ -104,7 +107,7 @@ static void passage_reply_in_pieces(struct passage *passage)
     *passage_place(call) = passage;
     call->answer = relay_on_room;
     result = relay_spools_send(&passage->spools, call);
-    if (result > 0)
+    if (result >= 0 && passage->spools.first != NULL)
         passage_wake(passage);
     else if (result == DECREE_FULL)
         tasks_poll(passage_tasks(passage), &passage->task);
@@ -191,9 +194,12 @@ bool passage_is_worth_repeating(const struct passage *passage)
             passage->relay->services->request_timeout_ms &&
         (passage->is_stream || !passage->is_untouched))
         return false;
-    return passage->is_untouched ||
-           (is_harmless && passage->status == GRPC_UNAVAILABLE &&
-            !(passage->call->requires_leader && etcd_says(passage, "no leader")));
+    /* etcd looks for its leader before it begins a call, so a write may be repeated too. A stream
+     * tries on even if all probes fail, because its client takes this error as final. */
+    if (passage_lacks_leader(passage))
+        return passage->leader_refusals < LEADER_REFUSALS_MAX &&
+               (passage->is_stream || passage_etcd_serves(passage));
+    return passage->is_untouched || (is_harmless && passage->status == GRPC_UNAVAILABLE);
 }
 
 void passage_answer(struct passage *passage)
@@ -210,6 +216,7 @@ void passage_answer(struct passage *passage)
         bool tries_token = passage_another_may_know_token(passage);
 
         passage->token_refusals += tries_token;
+        passage->leader_refusals += passage_lacks_leader(passage);
         passage_drop_queue(passage);
         relay_hearing_end(&passage->hearing);
         passage->is_sent = passage->has_end = false;

@@ -35,8 +35,8 @@ struct passage {
     uint64_t attempt;         /* migration.attempt when the call was sent to etcd */
     bool is_past_fence;       /* No cut-over has affected etcd's answer; see relay_fence.h. */
     struct byte_buffer queue; /* etcd's messages, each after its gRPC prefix */
-    /* Large messages of etcd wait here instead of in `queue`. For a stream, `queue` marks the place
-     * of each with a gRPC prefix whose first byte is 1. */
+    /* Large messages of etcd wait here instead of in `queue`, and so do the chunks of a RangeStream.
+     * For a stream, `queue` marks the place of each with a gRPC prefix whose first byte is 1. */
     struct relay_spools spools;
     bool takes_pieces;
     size_t taken; /* the bytes of `queue` that were sent to the client */
@@ -51,7 +51,8 @@ struct passage {
     /* The call can no longer be repeated, because it is too large, or is a stream on which etcd has
      * already answered. */
     bool is_under_way;
-    size_t token_refusals; /* the number of etcd's members that have refused the call's token */
+    size_t token_refusals;  /* the number of etcd's members that have refused the call's token */
+    size_t leader_refusals; /* how often a member of etcd has answered that it has no leader */
     bool has_end, is_untouched;
     uint64_t ended_ms;
     enum grpc_status status;
@@ -76,6 +77,18 @@ static inline uint64_t passage_waited_ms(const struct passage *passage)
 static inline size_t passage_member_count(const struct passage *passage)
 {
     return passage->relay->port.member_count(passage->relay->port.context);
+}
+
+static inline bool passage_etcd_serves(const struct passage *passage)
+{
+    return passage->relay->port.trouble(passage->relay->port.context)[0] == '\0';
+}
+
+/* Returns true if the client requires a leader, and the member of etcd has none. */
+static inline bool passage_lacks_leader(const struct passage *passage)
+{
+    return passage->call->requires_leader && passage->status == GRPC_UNAVAILABLE &&
+           strcmp(passage->text, etcd_error_text(ETCD_NO_LEADER)) == 0;
 }
 
 /* ---- passage_state.c ---- */
@@ -141,8 +154,7 @@ void passage_depart(struct passage *passage);
 bool passage_another_may_know_token(const struct passage *passage);
 
 /* Returns true if the call has failed, and repeating it is safe and may succeed. A change that
- * etcd may have begun is never repeated. The error "no leader" is not retried if the call has
- * the option require-leader, with which the client asks to learn of that at once. */
+ * etcd may have begun is never repeated. */
 bool passage_is_worth_repeating(const struct passage *passage);
 
 void passage_answer(struct passage *passage);

@@ -57,9 +57,8 @@ static bool passage_is_full(const struct passage *passage)
            (waiting > QUEUED_BYTES_MAX || passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
 }
 
-/* Queues a message of etcd for the client. Even if the relay does not handle the call as a stream,
- * etcd may send several messages, as for RangeStream. These are concatenated. In protobuf, that
- * gives one message with the same meaning. */
+/* Queues a message of etcd for the client. If the client can take only one message, several are
+ * concatenated. In protobuf, that gives one message with the same meaning. */
 static void passage_enqueue(struct passage *passage, const uint8_t *message, size_t size,
                             bool is_spooled)
 {
@@ -91,14 +90,16 @@ void passage_on_piece(void *owner, const uint8_t *data, size_t size, bool is_las
     if (passage->is_unary && queue->size > 0) {
         has_room = relay_spools_add(&passage->spools, queue->data + GRPC_ROOM_BYTES,
                                     queue->size - GRPC_ROOM_BYTES);
+        passage->spools.is_open = false;
         passage->relay->queued_bytes -= queue->size;
         byte_buffer_release(queue);
     }
     if (!has_room || !relay_spools_add(&passage->spools, data, size)) {
         passage_overflow(passage);
-    } else if (passage->is_stream && is_last) {
+    } else if (is_last) {
         passage->spools.is_open = false;
-        passage_enqueue(passage, data, 0, true);
+        if (passage->is_stream)
+            passage_enqueue(passage, data, 0, true);
     }
 }
 
@@ -109,7 +110,7 @@ void passage_on_message(void *owner, const uint8_t *message, size_t size)
     if (passage->is_stream)
         passage_forbid_repeat(passage);
     if (passage->is_unary && passage->takes_pieces &&
-        (passage->spools.is_open || passage->queue.size + size > SPOOL_WORTH_BYTES))
+        (passage->spools.first != NULL || passage->queue.size > 0 || size > SPOOL_WORTH_BYTES))
         passage_on_piece(passage, message, size, true);
     else if (passage_is_full(passage))
         passage_overflow(passage);

@@ -113,7 +113,8 @@ void passage_send(struct passage *passage)
                                     .token = token,
                                     .timeout_ms = call->has_timeout ? call->timeout_ms : 0,
                                     .requires_leader = call->requires_leader,
-                                    .skipped_members = passage->token_refusals,
+                                    .skipped_members = passage->token_refusals +
+                                                       passage->leader_refusals,
                                     .owner = passage,
                                     .message = passage_on_message,
                                     .ended = passage_on_end};

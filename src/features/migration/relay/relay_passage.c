@@ -61,6 +61,17 @@ static void passage_go_on(struct passage *passage)
         grpc_stream_resume(passage->call);
 }
 
+/* Passes the end of etcd's stream on. Clients do not resume a stream after "no leader", so that text
+ * is replaced while another member serves. */
+static void passage_end_stream(struct passage *passage)
+{
+    if (passage->is_under_way && passage_lacks_leader(passage) && passage_etcd_serves(passage))
+        passage_end(passage, GRPC_UNAVAILABLE,
+                    "decree: a member of etcd has lost its leader; open this stream again");
+    else
+        passage_end(passage, passage->status, passage->text);
+}
+
 /* Sends a stream's queued messages to the client. The answer to a lease renewal first waits for a
  * linearizable read that shows etcd still in charge. A watch's events are valid at any time. */
 static void passage_stream(struct passage *passage)
@@ -87,7 +98,7 @@ static void passage_stream(struct passage *passage)
     else if (error != 0 && error != DECREE_FULL)
         passage_fail(passage, ETCD_NO_MEMORY);
     else if (queue->size == 0 && passage->has_end)
-        passage_end(passage, passage->status, passage->text);
+        passage_end_stream(passage);
     else
         passage_go_on(passage);
 }
@@ -101,6 +112,7 @@ static void passage_reopen(struct passage *passage)
         tasks_poll(passage_tasks(passage), &passage->task);
     } else if (passage_confirm(passage)) {
         passage->token_refusals += passage_another_may_know_token(passage);
+        passage->leader_refusals += passage_lacks_leader(passage);
         passage_send(passage);
     }
 }
