@@ -211,6 +211,17 @@ def test_versions(server):
     assert requests.value(client_api_version="unknown") == 2
 
 
+def test_a_header_with_a_forbidden_character_resets_only_its_call(server):
+    headers = [("client-api-version", f"odd{character}1") for character in "\n\r\0\x1b\x7f"]
+    headers += [("token", "a\n"), ("x", "\0"), ("a\nb", "c"), ("Upper", "c"), ("", "c")]
+    with h2.Connection(server.port) as connection:
+        for stream, header in zip(range(1, 99, 2), headers):
+            connection.send(h2.request(stream, more=[header]))
+            assert connection.wait_for(lambda _, __, id, ___: id == stream)[-1] == (h2.RST_STREAM, 0, stream, b"\0\0\0\1")
+        connection.put(99)
+    assert b"odd" not in Web(server).get("/metrics")[1]
+
+
 def test_versions_without_end(server):
     choice = random.Random(1)
     with h2.Connection(server.port) as connection:

@@ -92,9 +92,9 @@ void metrics_escape(const char *value, char *ret_escaped, size_t size)
 
     assert(size > 2);
     for (; *value != '\0' && used + 3 <= size; value++) {
-        if (*value == '\\' || *value == '"')
+        if (*value == '\\' || *value == '"' || *value == '\n')
             ret_escaped[used++] = '\\';
-        ret_escaped[used++] = *value;
+        ret_escaped[used++] = *value == '\n' ? 'n' : *value;
     }
     ret_escaped[used] = '\0';
 }

@@ -5,7 +5,7 @@
  * have delivered the same requests, sent the same answers, and reported the same errors of streams and of the connection.
  * deliberate_difference() names the exceptions.
  *
- * The header fields are always valid, because decree leaves their checks to its handlers. The limits on floods and on
+ * The header fields are always valid, because decree leaves most checks to its handlers. The limits on floods and on
  * memory are decree's own, and test_limits.py has them.
  *
  *     test_rpc_http2_beside_nghttp2 [FIRST_SEED [COUNT]]        a single seed prints its frames

@@ -10,6 +10,7 @@ import subprocess
 import grpc
 import pytest
 
+import h2
 from certificates import Authority, client_context
 
 HOST = "127.0.0.1"
@@ -61,6 +62,17 @@ def test_the_client_is_known_in_new_and_resumed_sessions(start_tls, ca, version)
 def test_a_name_with_a_zero_byte_is_no_name(start_tls, ca):
     with connect(start_tls(f"ca={ca.cert}"), client_context(ca, ca.issue("odd", common_name="root\0x"))) as connection:
         assert get(connection, "/peer").endswith(b" tls ")
+
+
+def test_an_idle_client_may_ping(start_tls, ca):
+    context, pong = client_context(ca), h2.frame(h2.PING, 1, 0, bytes(8))
+    context.set_alpn_protocols(["h2"])
+    with connect(start_tls("gap=3600000"), context) as connection:
+        connection.sendall(h2.PREFACE + h2.frame(h2.SETTINGS, 0, 0) + h2.frame(h2.PING, 0, 0, bytes(8)) * 9)
+        received = b""
+        while received.count(pong) < 9 and (more := connection.recv(4096)):
+            received += more
+        assert received.count(pong) == 9
 
 
 def test_large_bodies_and_streams(start_tls, ca):

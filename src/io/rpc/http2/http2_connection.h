@@ -152,8 +152,9 @@ struct http2_connection {
     uint32_t settings_unacked;
     uint32_t stream_count;
     bool greeted;
-    bool block_ends_stream; /* the arriving headers end their stream */
-    bool has_wider_windows; /* SETTINGS in this read have enlarged the windows */
+    bool block_ends_stream;  /* the arriving headers end their stream */
+    bool block_is_malformed; /* one of them has a character that HTTP/2 forbids */
+    bool has_wider_windows;  /* SETTINGS in this read have enlarged the windows */
     /* The client has sent GOAWAY, so the connection closes with its last stream. */
     bool is_told_to_go;
     bool reading;

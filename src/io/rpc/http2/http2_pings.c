@@ -69,7 +69,9 @@ void http2_pings_answer(struct http2_connection *connection, const uint8_t *payl
 {
     http2_write_frame(&connection->writer, NGHTTP2_PING, NGHTTP2_FLAG_ACK, 0, payload,
                       HTTP2_PING_BYTES);
-    if (connection->server->limits.ping_gap_ms_min == 0)
+    /* With TLS, etcd serves gRPC through Go's HTTP server, which lets idle clients ping. */
+    if (connection->server->limits.ping_gap_ms_min == 0 ||
+        (connection->peer.has_tls && connection->stream_count == 0))
         return;
     pings_count_strike(connection);
     /* gRPC's clients recognize the text "too_many_pings", and then ping less often. */

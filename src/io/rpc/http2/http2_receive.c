@@ -14,8 +14,8 @@
  * A client may reset a stream at any of these points. The memory that a client can occupy is bounded: streams
  * and header bytes have limits, and bodies have a budget (http2_flow.c).
  *
- * nghttp2 decodes the header fields. They are not validated here; the handler checks those that it uses. For
- * example, etcdctl sends a whole URL as its :authority.
+ * nghttp2 decodes the header fields. Only their characters are checked here (RFC 9113, 8.2.1), and the handler
+ * checks the meaning of those that it uses. For example, etcdctl sends a whole URL as its :authority.
  */
 #include "http2_connection.h"
 
@@ -64,6 +64,7 @@ static void on_headers_frame(struct http2_connection *connection, const struct h
     struct http2_stream *stream;
 
     connection->block_ends_stream = (frame->flags & NGHTTP2_FLAG_END_STREAM) != 0;
+    connection->block_is_malformed = false;
     if (frame->id % 2 == 0) {
         protocol_error(connection, "a client's stream must have an odd number");
     } else if (frame->id > connection->last_id) {
@@ -88,7 +89,11 @@ static void on_field(struct http2_stream *stream, const nghttp2_nv *field)
     http2_limit_header(stream, field->namelen + field->valuelen);
     if (stream->has_head || connection->broken)
         return;
-    stream->handler->header(stream, field->name, field->namelen, field->value, field->valuelen);
+    if (nghttp2_check_header_name(field->name, field->namelen) &&
+        nghttp2_check_header_value(field->value, field->valuelen))
+        stream->handler->header(stream, field->name, field->namelen, field->value, field->valuelen);
+    else
+        connection->block_is_malformed = true;
     if (!stream->claimed)
         http2_web_head_add(&connection->web_head, (nghttp2_vec){field->name, field->namelen},
                            (nghttp2_vec){field->value, field->valuelen});
@@ -98,9 +103,14 @@ static void on_block_end(struct http2_stream *stream)
 {
     if (!stream->has_head) {
         stream->has_head = true;
-        if (!stream->claimed) {
+        if (!stream->claimed) { /* The routes answer a malformed request with the status 400. */
             stream->handler->closed(stream);
             stream->handler = &http2_web_handler;
+        } else if (stream->connection->block_is_malformed) {
+            http2_web_head_release(&stream->connection->web_head);
+            list_remove(&stream->arriving_link);
+            stream_error(stream, NGHTTP2_PROTOCOL_ERROR);
+            return;
         }
         stream->handler->head(stream);
         http2_web_head_release(&stream->connection->web_head);
