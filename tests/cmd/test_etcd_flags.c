@@ -233,6 +233,7 @@ static void a_url_that_decree_can_not_serve_is_an_error(void **state)
         {"https://", "the ':' is missing"},
         {"unix://a:1", "unix socket"},
         {"unixs://a:1", "unix socket"},
+        {"unixs:/a", "unix socket"},
         {"a:1", "is not a URL"},
         {"", "is not a URL"},
         {"http://", "the ':' is missing"},

@@ -94,6 +94,14 @@ def link(tmp_path):
     return tmp_path / "etcdctl"
 
 
+def with_additions(line, text):
+    """Adds the words and fields that decree prints as etcdctl 3.7 does."""
+    if line.startswith("endpoint status"):
+        text = re.sub(r'"DBSize" : .*\n', r'"StorageVersion" : "3.6.0"\n\g<0>"DBSizeInUse" : 5\n"DBSizeQuota" : 99999\n', text)
+        text = re.sub(r'"Endpoint" : .*\n', r'\g<0>"DowngradeTargetVersion" : ""\n"DowngradeEnabled" : false\n', text)
+    return text.replace(" added to ", " added as learner to ") if "--learner" in line else text
+
+
 def test_outputs(ports, link):
     cases = CASES
     if os.environ.get("GOLDEN_REWRITE"):
@@ -101,7 +109,8 @@ def test_outputs(ports, link):
         cases = [(line, transcript("etcdctl", line, ports)) for line, _ in CASES]
         TABLE.write_text("".join(f"$ {line}\n{text}" for line, text in cases), encoding="utf-8")
     assert cases
-    assert {line: transcript(link if line.startswith("alarm") else DECREE, line, ports) for line, _ in cases} == dict(cases)
+    assert {line: transcript(link if line.startswith("alarm") else DECREE, line, ports) for line, _ in cases} == {
+        line: with_additions(line, text) for line, text in cases}
 
 
 @pytest.mark.parametrize("line, words", [

@@ -238,7 +238,7 @@ def test_variables_keep_paths_that_exist(servers, folder, rest):
 
 
 def test_unix_sockets(servers):
-    words = ["--listen-client-urls=unix://plain:0,unixs://localhost:1", "--listen-metrics-urls=unix:///proc/self/cwd/metrics",
+    words = ["--listen-client-urls=unix://plain:0,unixs://localhost:1", "--listen-metrics-urls=unix:/proc/self/cwd/metrics",
              "--cert-file=certs/n1/server.pem", "--key-file=certs/n1/server-key.pem"]
     servers.start("./etcd", *words)
     servers.stop()  # this leaves the socket files behind

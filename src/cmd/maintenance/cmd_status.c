@@ -93,7 +93,7 @@ static const struct each_endpoint_view native_view = {
     .print_json = message_json_print,
 };
 
-/* ---- as etcdctl 3.5 ---- */
+/* ---- as etcdctl 3.5, with the fields of 3.7 ---- */
 
 static void status_add_etcdctl_row(struct table *table, const char *endpoint,
                                    const ProtobufCMessage *message)
@@ -113,6 +113,7 @@ static void status_add_etcdctl_row(struct table *table, const char *endpoint,
 static void status_print_etcdctl_fields(const char *endpoint, const ProtobufCMessage *message)
 {
     const Etcdserverpb__StatusResponse *response = (const void *)message;
+    const Etcdserverpb__DowngradeInfo *downgrade = response->downgradeinfo;
     char errors[ERRORS_BYTES];
 
     short_text_join(errors, sizeof(errors), " ", response->errors, response->n_errors);
@@ -120,12 +121,21 @@ static void status_print_etcdctl_fields(const char *endpoint, const ProtobufCMes
         message_fields_print(stdout, &response->header->base);
     printf("\"Version\" : ");
     string_json_print(stdout, response->version);
-    printf("\n\"DBSize\" : %" PRId64 "\n\"Leader\" : %" PRIu64 "\n\"IsLearner\" : %s\n",
-           response->dbsize, response->leader, response->islearner ? "true" : "false");
+    printf("\n\"StorageVersion\" : ");
+    string_json_print(stdout, response->storageversion);
+    printf("\n\"DBSize\" : %" PRId64 "\n\"DBSizeInUse\" : %" PRId64 "\n\"DBSizeQuota\" : %" PRId64
+           "\n",
+           response->dbsize, response->dbsizeinuse, response->dbsizequota);
+    printf("\"Leader\" : %" PRIu64 "\n\"IsLearner\" : %s\n", response->leader,
+           response->islearner ? "true" : "false");
     printf("\"RaftIndex\" : %" PRIu64 "\n\"RaftTerm\" : %" PRIu64
            "\n\"RaftAppliedIndex\" : %" PRIu64 "\n",
            response->raftindex, response->raftterm, response->raftappliedindex);
-    printf("\"Errors\" : [%s]\n\"Endpoint\" : \"%s\"\n\n", errors, endpoint);
+    printf("\"Errors\" : [%s]\n\"Endpoint\" : \"%s\"\n", errors, endpoint);
+    printf("\"DowngradeTargetVersion\" : ");
+    string_json_print(stdout, downgrade != NULL ? downgrade->targetversion : "");
+    printf("\n\"DowngradeEnabled\" : %s\n\n",
+           downgrade != NULL && downgrade->enabled ? "true" : "false");
 }
 
 static void status_print_etcdctl_json(FILE *stream, const ProtobufCMessage *message)

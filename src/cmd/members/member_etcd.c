@@ -151,8 +151,7 @@ static int add_print(const struct member_arguments *arguments,
     if (output_answer(arguments->settings.format, &response->base))
         return EXIT_OK;
     printf("Member %16" PRIx64 " added%s to cluster %16" PRIx64 "\n\n", added->id,
-           added->islearner && arguments->settings.native ? " as learner" : "",
-           member_cluster_id(response->header));
+           added->islearner ? " as learner" : "", member_cluster_id(response->header));
     printf("ETCD_NAME=\"%s\"\nETCD_INITIAL_CLUSTER=\"", arguments->member);
     for (size_t i = 0; i < response->n_members; i++) {
         const Etcdserverpb__Member *member = response->members[i];

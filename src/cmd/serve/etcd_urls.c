@@ -11,8 +11,8 @@
 
 #define URL_BYTES CLUSTER_ENTRY_BYTES
 #define SEPARATORS ", \t\r\n"
-#define UNIX "unix://"
-#define UNIXS "unixs://"
+#define UNIX "unix:/"
+#define UNIXS "unixs:/"
 
 /*
  * Copies the entry at *at without the spaces around it, and moves *at behind its comma, or to NULL
@@ -31,6 +31,11 @@ static bool next_entry(const char **at, char *entry)
     memcpy(entry, begin, (size_t)(end - begin));
     entry[end - begin] = '\0';
     return true;
+}
+
+static bool url_is_unix(const char *url)
+{
+    return strncasecmp(url, UNIX, strlen(UNIX)) == 0 || strncasecmp(url, UNIXS, strlen(UNIXS)) == 0;
 }
 
 static bool url_has_tls(const char *url)
@@ -53,7 +58,7 @@ static int strip_url(const char *label, char *url, char **ret_address, char *sen
     if (strchr(url, '#') != NULL)
         return sentence_fail(sentence, DECREE_INVALID,
                              "%s: '%s' has a comment; move it to a line of its own", label, url);
-    if (strncmp(url, "unix", 4) == 0 && strstr(url, "://") != NULL)
+    if (url_is_unix(url))
         return sentence_fail(sentence, DECREE_INVALID,
                              "%s: '%s' is a unix socket, which decree supports only for clients",
                              label, url);
@@ -88,17 +93,14 @@ static int etcd_urls_add(struct serve_addresses *addresses, const struct serve_a
     return 0;
 }
 
-static bool url_is_unix(const char *url)
-{
-    return strncasecmp(url, UNIX, strlen(UNIX)) == 0 || strncasecmp(url, UNIXS, strlen(UNIXS)) == 0;
-}
-
 static int url_read_unix(const char *label, const char *url, struct serve_address *address,
                          char *sentence)
 {
     bool has_tls = strncasecmp(url, UNIXS, strlen(UNIXS)) == 0;
-    const char *path = url + strlen(has_tls ? UNIXS : UNIX);
+    const char *path = strchr(url, '/');
 
+    if (path[1] == '/')
+        path += 2;
     if (path[0] == '\0' || strlen(path) >= sizeof(address->host))
         return sentence_fail(sentence, DECREE_INVALID,
                              "%s: the path of '%s' is missing or too long", label, url);
@@ -160,7 +162,7 @@ static int address_parse(const char *entry, struct serve_addresses *addresses, c
     struct serve_address address = {.is_bare = true};
     int error;
 
-    if (strstr(entry, "://") != NULL)
+    if (strstr(entry, ":/") != NULL)
         return etcd_urls_parse_clients("--listen", entry, addresses, sentence);
     error = cluster_address_parse(address.host, &address.port, entry, true, sentence);
     return error == 0 ? etcd_urls_add(addresses, &address, sentence) : error;

@@ -16,7 +16,7 @@
 int etcd_urls_parse(const char *label, const char *text, struct serve_addresses *ret_addresses,
                     char *sentence);
 
-/* Works like etcd_urls_parse(), and also accepts "unix://PATH" and "unixs://PATH". */
+/* Works like etcd_urls_parse(), and also accepts "unix://PATH" and "unix:/PATH", or "unixs" for TLS. */
 int etcd_urls_parse_clients(const char *label, const char *text,
                             struct serve_addresses *ret_addresses, char *sentence);
 
