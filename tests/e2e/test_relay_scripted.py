@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""test_relay_scripted.py -- decree passes calls on to a stand-in for etcd, whose answers each test writes. So these tests have the
-calls of etcd 3.7, and the moments that a rolling restart hits only by chance."""
+"""test_relay_scripted.py -- decree passes calls on to a stand-in for etcd, whose answers each test writes. So these tests have
+the calls of etcd 3.7, and the moments that a rolling restart hits only by chance."""
 import concurrent.futures
 
 import grpc
