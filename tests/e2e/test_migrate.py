@@ -1,8 +1,13 @@
 # SPDX-License-Identifier: MIT
 """test_migrate.py -- `decree migrate` with a real etcd. tests/go has the moves under load, and tests/etcd those with kills."""
+import contextlib
 import json
 import re
+import select
+import socket
+import socketserver
 import subprocess
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -120,9 +125,32 @@ def test_checks_name_each_obstacle_and_change_nothing(sides):
     assert len(call(sides.etcd_client, "Maintenance", "Alarm").alarms) == 1
     assert sides.state()["phase"] == "none" and sides.url not in sides.migrate("--status")
     sides.client.delete(b"mine")
+    assert "etcd serves, and decree refuses calls" in sides.migrate("--from", sides.url, "--force", status=1)
     sides.etcd("role", "delete", "r" * 300)
     assert "exceed decree's quota" in sides.migrate("--from", sides.url, "--force", status=1)
     assert sides.state()["serves"] == "etcd"
+
+
+@pytest.mark.thorough
+def test_an_etcd_with_another_port_for_http(sides):
+    """Debian 12's etcd lacks --listen-client-http-urls, so a proxy takes HTTP/1 away from its client port."""
+    class OnlyGrpc(socketserver.BaseRequestHandler):
+        def handle(self):
+            with contextlib.suppress(OSError), socket.create_connection(tuple(sides.address.split(":"))) as etcd:
+                other = {etcd: self.request, self.request: etcd}
+                while (data := (ready := select.select(other, [], [])[0][0]).recv(1 << 16)) and not data.startswith(b"GET /"):
+                    other[ready].sendall(data)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), OnlyGrpc) as proxy:
+        proxy.daemon_threads = True
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        grpc, http = (f"http://127.0.0.1:{port}" for port in (proxy.server_address[1], *free_ports(1)))
+        sides.start().start_etcd("--listen-metrics-urls", http, "--advertise-client-urls", grpc)
+        assert "--listen-client-http-urls, add those URLs to --from" in sides.migrate("--from", grpc, "--check", status=None)
+        sides.migrate("--from", f"{http},{grpc}")
+        sides.client.put(b"a", b"passed on")
+        assert "decree serves" in sides.migrate("--cut-over")
+        proxy.shutdown()
 
 
 @pytest.mark.thorough

@@ -48,7 +48,9 @@ def assert_etcd_is_as_before(sides):
 
 
 def test_nobody_gains_a_right_and_writers_see_no_error(sides):
-    with_users(sides).migrate("--from", sides.url, *ROOT)
+    text = with_users(sides).migrate("--from", sides.url, *ROOT)
+    version = tuple(map(int, re.search(r"etcd 3\.(\d+)\.(\d+)", text).groups()))
+    assert ("inside a nested txn" in text) == (version < (4, 42) or (5, 0) <= version < (5, 28))
     results, is_over = [], threading.Event()
 
     def write():

@@ -4,7 +4,8 @@ features_store_rooms += include_directories('store')
 features_store += ['migration/store/migration.c', 'migration/store/migration_copy.c', 'migration/store/users_difference.c']
 features_services_rooms += include_directories('mover', 'relay')
 features_services += [
-  'migration/mover/alarm_fence.c', 'migration/mover/etcd_lock.c', 'migration/mover/etcd_rescue.c', 'migration/mover/fence.c',
+  'migration/mover/alarm_fence.c', 'migration/mover/etcd_comparison.c',
+  'migration/mover/etcd_lock.c', 'migration/mover/etcd_rescue.c', 'migration/mover/fence.c',
   'migration/mover/first_copy.c', 'migration/mover/metrics_page.c', 'migration/mover/migration_check.c',
   'migration/mover/move_back.c', 'migration/mover/move_in.c', 'migration/mover/mover.c', 'migration/mover/mover_base.c',
   'migration/mover/mover_leases.c', 'migration/mover/other_clients.c', 'migration/mover/pace.c', 'migration/mover/remote.c',
@@ -23,7 +24,7 @@ features_server += [
 features_sim_rooms += include_directories('sim')
 features_sim += [
   'migration/sim/move_backend.c', 'migration/sim/move_etcd.c', 'migration/sim/move_ports.c', 'migration/sim/move_run.c',
-  'migration/sim/move_world.c',
+  'migration/sim/move_voters.c', 'migration/sim/move_world.c',
 ]
 features_cmd_rooms += include_directories('cmd')
 features_cmd += [

@@ -47,5 +47,6 @@ int run_late_tests(void);
 int run_leases_tests(void);
 int run_pause_tests(void);
 int run_tend_tests(void);
+int run_voters_tests(void);
 
 #endif

@@ -9,6 +9,7 @@ int main(void)
 
     failed += run_fence_tests();
     failed += run_clients_tests();
+    failed += run_voters_tests();
     failed += run_leases_tests();
     failed += run_tend_tests();
     failed += run_late_tests();

@@ -239,6 +239,7 @@ static int fill_source(const struct migrate_arguments *arguments, const struct e
     bool has_tls;
     int status;
 
+    source->accepts_minority = arguments->is_forced && arguments->from != NULL;
     source->user = strdup(login != NULL ? login->user : "");
     source->password = strdup(login != NULL ? login->password : "");
     source->urls = calloc(endpoints->count, sizeof(*source->urls));

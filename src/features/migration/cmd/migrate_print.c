@@ -179,6 +179,8 @@ void migrate_print_status(const Decree__V1__MigrationReport *report, bool names_
         at++;
     if (migrate_etcd_is_away(report) && strcmp(report->phase, "closed") != 0)
         printf("etcd is to serve, but this member of decree reaches no etcd that does.\n");
+    else if (report->refuses_calls && strcmp(report->phase, "passing") == 0)
+        printf("etcd serves, and decree refuses calls, because it has not copied etcd's users.\n");
     else
         migrate_print_line(stdout, "",
                            at < sizeof(PHASES) / sizeof(PHASES[0]) ? PHASES[at].meaning
@@ -192,6 +194,8 @@ void migrate_print_status(const Decree__V1__MigrationReport *report, bool names_
     if (progress->equal_revision > 0)
         printf("equal:   both had the hash %" PRIu32 " at revision %" PRId64 "\n",
                progress->equal_hash, progress->equal_revision);
+    if (progress->uncompared[0] != '\0')
+        migrate_print_line(stdout, "warning: ", progress->uncompared);
     if (progress->paused_ms > 0)
         printf("pause:   %" PRIu64 " ms\n", progress->paused_ms);
     if (progress->slowed_ms > 0)
@@ -230,6 +234,10 @@ void migrate_print_json(const Decree__V1__MigrationReport *report)
     print_text("activity", progress->activity);
     print_text("trouble", progress->trouble[0] != '\0' ? progress->trouble : report->relay_trouble);
     print_text("failure", report->failure);
+    if (progress->uncompared[0] != '\0')
+        print_text("uncompared", progress->uncompared);
+    if (report->refuses_calls)
+        printf(",\"refuses_calls\":true");
     printf(",\"left_ms\":%" PRIu64 ",\"slowed_ms\":%" PRIu64, progress->left_ms,
            progress->slowed_ms);
     printf(",\"fence_lifts\":%" PRIu64 ",\"stray_revisions\":%" PRId64 ",\"etcd_is_open\":%s",

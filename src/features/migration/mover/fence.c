@@ -24,7 +24,7 @@ bool fence_finds_old_etcd(struct mover *mover, bool *ret_is_old)
     if (!remote_connect(remote))
         return mover_fail_remote(mover);
     *ret_is_old = remote->minor < MINOR_WITH_RIGHTS ||
-                  (remote_metrics(remote, remote->at, &page) && page.cluster_minor != 0 &&
+                  (remote_own_metrics(remote, &page) && page.cluster_minor != 0 &&
                    page.cluster_minor < MINOR_WITH_RIGHTS);
     return true;
 }

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "etcd_comparison.h"
 #include "etcd_lock.h"
 #include "remote_users.h"
 
@@ -45,6 +46,26 @@ static uint64_t megabytes(uint64_t bytes)
 
 /* ---- etcd ---- */
 
+/* A URL of --listen-client-http-urls takes no calls, but the migration needs its metrics. */
+static void report_unconnected(struct migration_check *check, size_t url)
+{
+    char reason[REMOTE_TEXT_BYTES];
+    struct metrics_page page;
+
+    memcpy(reason, check->remote->text, sizeof(reason));
+    report(check, FINDING_WARNING, "%s%s", reason,
+           remote_metrics(check->remote, url, &page) ? "; decree reads only /metrics there" : "");
+}
+
+/* Returns true if the connected member checks no rights inside a nested txn (CVE-2026-33343), and
+ * is too old to be fenced by an alarm if it has users. */
+static bool lets_nested_txns_pass(const struct remote *remote)
+{
+    unsigned long mended = remote->minor == 4 ? 42 : remote->minor == 5 ? 28 : 0;
+
+    return mended > 0 && strtoul(remote->version + strlen("3.4."), NULL, 10) < mended;
+}
+
 static void check_endpoints(struct migration_check *check)
 {
     struct remote *remote = check->remote;
@@ -54,7 +75,7 @@ static void check_endpoints(struct migration_check *check)
 
     for (size_t i = 0; i < remote->url_count; i++) {
         if (!remote_connect_to(remote, i))
-            report(check, FINDING_WARNING, "%s", remote->text);
+            report_unconnected(check, i);
         else if (remote->cluster_id != cluster_id)
             report(check, FINDING_OBSTACLE, "%s and %s belong to different clusters",
                    remote->urls[first], remote->urls[i]);
@@ -66,11 +87,12 @@ static void check_endpoints(struct migration_check *check)
             report(check, FINDING_OBSTACLE,
                    "%s has decree's cluster id; --from names etcd, and --endpoints decree",
                    remote->urls[i]);
-        else if (!remote_metrics(remote, i, &page))
+        else if (!remote_own_metrics(remote, &page))
             report(check, remote->minor < 5 ? FINDING_OBSTACLE : FINDING_WARNING,
-                   "%s; decree needs that page to see %s", remote->text,
+                   "%s; decree needs that page to see %s; " REMOTE_HTTP_ADVICE, remote->text,
                    remote->minor < 5 ? "changes of users"
                                      : "etcd's clients, and refuses the cut-over while it fails");
+        check->has_open_txns |= remote->is_connected && lets_nested_txns_pass(remote);
     }
     remote->wanted_id = cluster_id;
     (void)remote_connect_to(remote, first);
@@ -131,8 +153,16 @@ static bool check_locking(struct migration_check *check)
                "etcd has the user " REMOTE_OWN_USER
                ", and a migration makes and deletes a user of that name; use another name");
     etcd_lock_release(&lock);
-    if (is_done && remote->minor < MINOR_WITH_RIGHTS &&
-        remote_users_mark(remote, &mark, &is_enabled) && is_enabled && exposed != NULL)
+    if (!is_done || (remote->minor >= MINOR_WITH_RIGHTS && !check->has_open_txns) ||
+        !remote_users_mark(remote, &mark, &is_enabled) || !is_enabled)
+        return is_done;
+    if (check->has_open_txns)
+        report(
+            check, FINDING_WARNING,
+            "etcd before 3.4.42 and 3.5.28 checks no rights inside a nested txn, so any user can write there "
+            "in that way after the cut-over. decree reports such writes, and never takes them; upgrade etcd "
+            "first, or stop it right after the cut-over");
+    if (exposed != NULL)
         report(
             check, FINDING_WARNING,
             "etcd %s checks no rights under an alarm, so the cut-over takes the roles of its users instead. From then "
@@ -140,6 +170,25 @@ static bool check_locking(struct migration_check *check)
             remote->version, exposed,
             locks_root ? "" : "; with --etcd-user root, decree locks root's password too");
     return is_done;
+}
+
+static bool check_voters(struct migration_check *check)
+{
+    struct etcd_comparison comparison = {0};
+    char text[COMPARISON_TEXT_BYTES];
+    bool is_done = etcd_comparison_begin(&comparison, check->remote);
+    enum comparison_result result;
+
+    if (is_done && !comparison.is_over)
+        report(check, FINDING_FACT, "comparing the %zu voters of etcd", comparison.count);
+    while (is_done && !comparison.is_over)
+        is_done = etcd_comparison_step(&comparison, check->remote);
+    result = etcd_comparison_result(&comparison, text);
+    if (is_done && result != COMPARISON_EQUAL)
+        report(check, result == COMPARISON_MAJORITY ? FINDING_WARNING : FINDING_OBSTACLE, "%s",
+               text);
+    etcd_comparison_release(&comparison);
+    return is_done && remote_connect(check->remote);
 }
 
 static bool measure(struct migration_check *check, struct etcd_size *size)
@@ -286,7 +335,7 @@ bool migration_check_run(struct migration_check *check)
     if (check->obstacles > 0)
         return true;
     if (!check_etcd_users(check) || !check_locking(check) || !measure(check, &size) ||
-        !check_etcd_alarms(check))
+        !check_etcd_alarms(check) || !check_voters(check))
         return false;
     check_requests(check);
     for (size_t i = 0; i < check->member_count; i++)

@@ -28,6 +28,7 @@ struct migration_check {
     /* This is called for each finding of the check. The text may contain any bytes. */
     void (*found)(void *context, enum finding_kind kind, const char *text);
     size_t obstacles;
+    bool has_open_txns; /* A member of etcd checks no rights inside a nested txn. */
 };
 
 /* Runs all checks, and calls found() for each finding. Returns false if etcd cannot be asked;

@@ -306,6 +306,97 @@ static bool do_chores(struct mover *mover, bool is_last)
            (is_last || follow_users(mover));
 }
 
+static bool keep_up(struct mover *mover, uint64_t wait_ms)
+{
+    struct mover_work *work = &mover->work;
+    uint64_t began_ms;
+
+    if (!pump(mover, wait_ms))
+        return false;
+    began_ms = mover_now_ms(mover);
+    if (began_ms >= work->next_chores_ms) {
+        if (!do_chores(mover, false))
+            return false;
+        work->chores_ms = mover_now_ms(mover) - began_ms;
+        work->next_chores_ms = mover_now_ms(mover) + CHORES_MS +
+                               (work->chores_ms < MOVER_RETRY_MS ? work->chores_ms
+                                                                 : MOVER_RETRY_MS);
+    }
+    return true;
+}
+
+/* ---- comparisons ---- */
+
+/* Makes a client with the mover's addresses and login on the second link. It borrows the source,
+ * so it is valid only until the next mover_look(). */
+static struct remote *second_client(const struct mover *mover, struct remote *client)
+{
+    *client = mover->remote;
+    client->link = mover->second_link;
+    client->is_connected = false;
+    return client;
+}
+
+static bool run_comparison(struct mover *mover)
+{
+    uint64_t order = mover->state.order;
+    struct remote client;
+    bool is_fine = etcd_comparison_begin(&mover->comparison, second_client(mover, &client));
+
+    memcpy(mover->remote.urls, client.urls, sizeof(client.urls));
+    mover->remote.url_count = client.url_count;
+    while (is_fine && !mover->comparison.is_over) {
+        if (!mover_note(mover, "comparing etcd's members") || !keep_up(mover, 1) ||
+            !mover_is_current(mover))
+            return false;
+        if (mover->state.order != order)
+            return mover_fail(mover, MOVER_TRIES_AGAIN, "another order has come");
+        is_fine = etcd_comparison_step(&mover->comparison, second_client(mover, &client));
+    }
+    return is_fine || mover_fail(mover, MOVER_TRIES_AGAIN, "%s", client.text);
+}
+
+/* Compares etcd's voters with each other, because the copy comes from only one of them. */
+static bool compare_voters(struct mover *mover)
+{
+    char text[COMPARISON_TEXT_BYTES];
+    bool is_done = run_comparison(mover);
+    enum comparison_result result = etcd_comparison_result(&mover->comparison, text);
+
+    mover->second_link.disconnect(mover->second_link.context);
+    if (!is_done)
+        return false;
+    if (result == COMPARISON_DIFFERENT)
+        return mover_fail(mover, MOVER_GIVES_UP, "%s", text);
+    if (result == COMPARISON_MINORITY && !mover->remote.source->accepts_minority)
+        return mover_fail(mover, MOVER_TRIES_AGAIN, "%s; or give --from with --force", text);
+    if (result != COMPARISON_MINORITY &&
+        !etcd_comparison_covers(&mover->comparison, mover->work.watched_member)) {
+        close_watch(mover);
+        remote_leave(&mover->remote);
+        return mover_fail(mover, MOVER_TRIES_AGAIN,
+                          "the member of etcd that decree follows was not compared (%s)",
+                          mover->comparison.reason);
+    }
+    for (size_t i = 0; i <= strlen(text); i++) /* A name that was cut may be invalid UTF-8. */
+        mover->uncompared[i] = (char)((uint8_t)text[i] < 128 ? text[i] : '?');
+    mover->progress.uncompared = mover->uncompared;
+    return true;
+}
+
+/* Finds a voter that has missed a write since compare_voters(). Clients wait meanwhile. */
+static bool compare_last_revisions(struct mover *mover)
+{
+    char text[COMPARISON_TEXT_BYTES];
+    struct remote client;
+
+    etcd_comparison_repeat(&mover->comparison, second_client(mover, &client),
+                           mover->state.pause_ms / 8);
+    mover->second_link.disconnect(mover->second_link.context);
+    return etcd_comparison_result(&mover->comparison, text) != COMPARISON_DIFFERENT ||
+           mover_fail(mover, MOVER_GIVES_UP, "%s", text);
+}
+
 /* Compares the hashes of etcd's store and decree's. A single mismatch leads only to a retry,
  * because the hashes differ for a moment when etcd compacts a store that has no keys. */
 static bool prove(struct mover *mover)
@@ -412,7 +503,7 @@ static bool note_fence(struct mover *mover)
  * all the time, and that no other cluster of decree is taking over from this etcd too. */
 static bool take_the_rest(struct mover *mover, const struct cut *cut, uint64_t began_ms)
 {
-    return raise_fence(mover, cut) && do_chores(mover, true) &&
+    return raise_fence(mover, cut) && do_chores(mover, true) && compare_last_revisions(mover) &&
            other_clients_stay_away(mover, began_ms) &&
            (remote_log_index(&mover->remote, &mover->progress.fenced_index) ||
             mover_fail_remote(mover)) &&
@@ -617,26 +708,16 @@ static bool keep_wish(struct mover *mover)
 static bool follow(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
-    uint64_t began_ms;
     bool is_alone;
 
     if ((!work->has_own_attempt && !begin_own_attempt(mover)) || !release_streams(mover))
         return false;
     work->has_lifted = work->has_lifted || fence_lift_alarms(mover);
-    if (!work->has_lifted || !keep_wish(mover) || !pump(mover, PUMP_MS))
+    if (!work->has_lifted || !keep_wish(mover) || !keep_up(mover, PUMP_MS))
         return false;
-    began_ms = mover_now_ms(mover);
-    if (began_ms >= work->next_chores_ms) {
-        if (!do_chores(mover, false))
-            return false;
-        work->chores_ms = mover_now_ms(mover) - began_ms;
-        work->next_chores_ms = mover_now_ms(mover) + CHORES_MS +
-                               (work->chores_ms < MOVER_RETRY_MS ? work->chores_ms
-                                                                 : MOVER_RETRY_MS);
-    }
     if ((mover->progress.equal_order != mover->state.order || mover->progress.equal_revision == 0 ||
          (mover->state.wants_cut_over != 0 && !work->is_proven)) &&
-        !prove(mover))
+        ((mover->state.wants_cut_over == 0 && !compare_voters(mover)) || !prove(mover)))
         return false;
     if (mover->state.wants_cut_over == 0 || mover_now_ms(mover) < work->next_try_ms)
         return mover_note(mover, FOLLOWING);
@@ -650,7 +731,7 @@ static bool follow(struct mover *mover)
         return false;
     if (!is_alone || may_meet_late_calls(mover))
         return mover_note(mover, "checking that etcd has no clients of its own");
-    return cut_over(mover);
+    return compare_voters(mover) && cut_over(mover);
 }
 
 static bool await_unlocked(struct mover *mover)

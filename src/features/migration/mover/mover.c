@@ -31,8 +31,8 @@ static bool may_act_now(void *actor)
     return mover_now_ms(mover) >= mover->remote.doubt_until_ms && mover_may_act(mover);
 }
 
-struct mover *mover_new(const struct link_port *link, const struct member_port *member,
-                        const struct logger *logger)
+struct mover *mover_new(const struct link_port *link, const struct link_port *second_link,
+                        const struct member_port *member, const struct logger *logger)
 {
     struct mover *mover = calloc(1, sizeof(*mover));
 
@@ -41,6 +41,7 @@ struct mover *mover_new(const struct link_port *link, const struct member_port *
     mover->remote.link = *link;
     mover->remote.may_act = may_act_now;
     mover->remote.actor = mover;
+    mover->second_link = *second_link;
     mover->member = *member;
     mover->logger = logger;
     decree__v1__migration_progress__init(&mover->progress);
@@ -56,6 +57,7 @@ void mover_free(struct mover *mover)
         explicit_bzero(mover->source.data, mover->source.size);
     byte_buffer_release(&mover->source);
     byte_buffer_release(&mover->batch);
+    etcd_comparison_release(&mover->comparison);
     lease_rows_release(&mover->leases);
     lease_rows_release(&mover->named_leases);
     lease_rows_release(&mover->busy_leases);

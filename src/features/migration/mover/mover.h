@@ -30,12 +30,13 @@
 
 struct mover;
 
-/* Makes a mover, which carries out a migration when the functions below are called. `link` and
- * `member` are copied. `logger` is borrowed, and may be NULL. The mover logs only in the callbacks
+/* Makes a mover, which carries out a migration when the functions below are called. The ports are
+ * copied. The second link visits etcd's members while the first keeps its watch.
+ * `logger` is borrowed, and may be NULL. The mover logs only in the callbacks
  * that it passes to member->look(), so between two turns of the member. Returns NULL when out of
  * memory. */
-struct mover *mover_new(const struct link_port *link, const struct member_port *member,
-                        const struct logger *logger);
+struct mover *mover_new(const struct link_port *link, const struct link_port *second_link,
+                        const struct member_port *member, const struct logger *logger);
 void mover_free(struct mover *mover);
 
 /* Each of these functions does one piece of work, or sleeps; the head of this file says which work.

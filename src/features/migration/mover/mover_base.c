@@ -172,7 +172,7 @@ bool mover_note(struct mover *mover, const char *activity)
 {
     Decree__V1__MigrationProgress *progress = &mover->progress;
     bool is_new = activity != progress->activity;
-    uint8_t bytes[2 * MOVER_TEXT_BYTES];
+    uint8_t bytes[2 * MOVER_TEXT_BYTES + COMPARISON_TEXT_BYTES];
     size_t size;
 
     progress->activity = (char *)(uintptr_t)activity;

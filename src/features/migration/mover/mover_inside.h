@@ -10,6 +10,7 @@
  *         replay_leases.c  gives etcd the leases of these changes
  *         return_users.c   locks etcd for the way back, and gives it decree's users
  *         snapshot_hash.c  computes etcd's hash from a snapshot
+ *         etcd_comparison.h  compares etcd's voters with each other
  *         other_clients.c  finds out whether clients still call etcd directly
  *           fence.c        chooses the fence that stops writes to etcd, and guards it
  *             mover_leases.c   lists leases
@@ -23,6 +24,7 @@
 #define DECREE_ETCD_MOVER_INSIDE_H
 
 #include "alarm_fence.h"
+#include "etcd_comparison.h"
 #include "migration.h"
 #include "mover.h"
 #include "pace.h"
@@ -196,6 +198,10 @@ struct mover {
      * leader, and first saw the present value of state.attempt, which rises with each change of
      * phase. */
     uint64_t listed_ms, led_ms, phase_ms;
+
+    struct link_port second_link;
+    struct etcd_comparison comparison;
+    char uncompared[COMPARISON_TEXT_BYTES]; /* the text of progress.uncompared */
 
     enum mover_verdict verdict;
     char trouble[MOVER_TEXT_BYTES];

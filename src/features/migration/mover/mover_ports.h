@@ -35,6 +35,7 @@ struct link_terms {
      * true. Otherwise the calls end as ABORTED. */
     bool (*may_send)(void *argument);
     void *argument;
+    size_t answer_bytes_max; /* A longer answer may end as RESOURCE_EXHAUSTED. 0: no limit. */
 };
 
 enum link_news { LINK_MESSAGE = 1, LINK_SILENCE, LINK_END };
@@ -73,6 +74,8 @@ struct link_port {
     /* Fetches /metrics from the member of etcd at `url`, and appends it to `page`. */
     bool (*metrics)(void *context, const Decree__V1__MigrationSource *source, const char *url,
                     uint64_t timeout_ms, struct byte_buffer *page, char *reason);
+
+    void (*disconnect)(void *context);
 };
 
 struct member_view {

@@ -162,7 +162,8 @@ bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone)
         return mover_fail(
             mover, now_ms > clients->seen_all_ms + BLIND_MS ? MOVER_DROPS_WISH : MOVER_TRIES_AGAIN,
             "decree cannot see whether all members of etcd are without clients (%s); each running member must be "
-            "in --from and answer /metrics within a second; or accept the risk with --ignore-clients",
+            "in --from and answer /metrics within a second; " REMOTE_HTTP_ADVICE
+            "; or accept the risk with --ignore-clients",
             mover->remote.text);
     clients->seen_all_ms = now_ms;
     if (busy != NULL && now_ms > clients->began_ms + mover->state.quiet_ms)

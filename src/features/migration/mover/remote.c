@@ -331,9 +331,9 @@ static bool exchange_here(struct remote *remote, struct remote_call *calls, size
         /* The timeout of a read is cut to the deadline, but a change gets its full timeout. If a
          * change timed out, it might still take effect, and so would block all other changes for
          * REMOTE_DOUBT_MS. For changes, may_act() checks the deadline instead. */
-        const struct link_terms terms = {remote->token,
-                                         acts ? timeout_ms : remote_left_ms(remote, timeout_ms),
-                                         acts ? may_send_changes : NULL, remote};
+        const struct link_terms terms = {
+            remote->token, acts ? timeout_ms : remote_left_ms(remote, timeout_ms),
+            acts ? may_send_changes : NULL, remote, remote->answer_bytes_max};
         size_t first = 0;
 
         remote->sent_ms = 0;
@@ -572,12 +572,27 @@ bool remote_metrics(struct remote *remote, size_t index, struct metrics_page *re
            fail_at(remote, index, GRPC_UNAVAILABLE, "cannot read /metrics", reason);
 }
 
+bool remote_own_metrics(struct remote *remote, struct metrics_page *ret_page)
+{
+    char reason[REMOTE_TEXT_BYTES];
+
+    if (remote_metrics(remote, remote->at, ret_page))
+        return true;
+    memcpy(reason, remote->text, sizeof(reason));
+    for (size_t i = 0; i < remote->url_count; i++)
+        if (i != remote->at && remote_metrics(remote, i, ret_page) &&
+            ret_page->member_id == remote->member_id)
+            return true;
+    memcpy(remote->text, reason, sizeof(reason));
+    return false;
+}
+
 static bool users_mark_of_3_4(struct remote *remote, uint64_t *ret_mark, bool *is_enabled)
 {
     struct metrics_page page;
     struct remote_call login;
 
-    if (!remote_metrics(remote, remote->at, &page))
+    if (!remote_own_metrics(remote, &page))
         return false;
     if (page.auth_revision == 0)
         return fail_at(

@@ -26,6 +26,7 @@
 /* Before the migration revokes the roles of etcd's users, it lists them in a permission of an extra
  * role (etcd_lock.h). This is the prefix of that role's name. */
 #define REMOTE_LOCK_ROLE REMOTE_OWN_USER "-"
+#define REMOTE_HTTP_ADVICE "if etcd has --listen-client-http-urls, add those URLs to --from"
 #define REMOTE_BATCH 64u
 /* A change that remote_act() has sent cannot take effect in etcd later than this, counted from when
  * etcd read the call's headers. */
@@ -42,6 +43,7 @@ struct remote {
     uint64_t deadline_ms;
     /* This is the timeout of each call. 0 means the default. */
     uint64_t timeout_ms;
+    size_t answer_bytes_max; /* see struct link_terms */
     /* The present call sets a password. etcd hashes it first, so the change may take effect later
      * than others would. */
     bool sends_password;
@@ -161,6 +163,8 @@ bool remote_count(struct remote *remote, struct kv_bytes key, struct kv_bytes ra
 Etcdserverpb__MemberListResponse *remote_members(struct remote *remote);
 
 bool remote_metrics(struct remote *remote, size_t index, struct metrics_page *ret_page);
+/* Gets the page of the connected member. With --listen-client-http-urls, another URL has it. */
+bool remote_own_metrics(struct remote *remote, struct metrics_page *ret_page);
 
 /* Gets the "mark", a version number that changes whenever etcd's users or roles do. It also sets
  * *is_enabled to whether authentication is on, because switching that on may leave the mark

@@ -92,6 +92,8 @@ static void reply_report(struct grpc_call *call)
                                                  : 0;
     report.failure = failure;
     report.has_whole_store = migration_has_whole_store(migration);
+    report.refuses_calls = !migration_serves(migration) && !migration_pauses(migration) &&
+                           !migration_relays(migration);
     report.owes_renewals = migration->owes_renewals != 0;
     report.progress = decree__v1__migration_progress__unpack(NULL, migration->note.size,
                                                              migration->note.data);

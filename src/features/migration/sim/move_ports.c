@@ -322,18 +322,20 @@ static int member_propose(void *context, const struct command *command, enum kv_
 
 struct link_port move_actor_link(struct move_actor *actor)
 {
-    return (struct link_port){actor,         link_now_ms,         link_rest,       link_connect,
-                              link_exchange, link_watch_open,     link_watch_next, link_watch_close,
-                              link_snapshot, link_snapshot_close, link_metrics};
+    return (struct link_port){
+        actor,         link_now_ms,         link_rest,       link_connect,
+        link_exchange, link_watch_open,     link_watch_next, link_watch_close,
+        link_snapshot, link_snapshot_close, link_metrics,    link_watch_close};
 }
 
 void move_actor_init(struct move_world *world, struct move_actor *actor)
 {
-    const struct link_port link = move_actor_link(actor);
+    const struct link_port link = move_actor_link(actor), second_link = move_voters_link(actor);
 
     *actor = (struct move_actor){.world = world};
     actor->mover = mover_new(
-        &link, &(struct member_port){actor, look_at_member, member_confirm, member_propose}, NULL);
+        &link, &second_link,
+        &(struct member_port){actor, look_at_member, member_confirm, member_propose}, NULL);
     assert(actor->mover != NULL);
 }
 

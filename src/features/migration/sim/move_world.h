@@ -69,6 +69,17 @@ enum move_hold {
     MOVE_HOLDS
 };
 
+/* etcd's further voters answer from the store of the first, with these changes. */
+enum move_voter {
+    MOVE_VOTER_NONE = 0,
+    MOVE_VOTER_EQUAL,
+    MOVE_VOTER_LAGS, /* Its next read times out, and it is equal afterwards. */
+    MOVE_VOTER_DOWN,
+    MOVE_VOTER_OTHER_VALUE, /* The key move_world.odd_key has another value there. */
+    MOVE_VOTER_MISSED_WRITE
+};
+#define MOVE_FURTHER_VOTERS 2u
+
 /* An actor is whoever calls etcd or decree through mover_ports.h. It is either the operator's
  * command, or a mover, which carries out the migration on one leader until a fault kills it. */
 struct move_actor {
@@ -77,6 +88,7 @@ struct move_actor {
     bool is_dead, is_operator;
     int64_t watch_next; /* the next revision that the watch delivers; 0: no watch is open */
     bool is_watch_compacted;
+    unsigned voter; /* The second link leads to this voter of etcd; 0 is the first. */
     struct byte_buffer message, snapshot;
 };
 
@@ -96,6 +108,9 @@ struct move_world {
     unsigned calls, fault_at; /* The fault comes when `calls` reaches fault_at. */
     unsigned faults, tried_writes, writes;
     bool has_served, is_quiet;
+    enum move_voter voters[MOVE_FURTHER_VOTERS];
+    struct kv_bytes odd_key;
+    bool hides_first_voter; /* The second link cannot read from the voter that the mover follows. */
     bool has_other_client, has_new_access, is_stranger;
     /* etcd reports version 3.5. That version skips its permission checks while an alarm is raised,
      * so the run fails if etcd has both users and an alarm. */
@@ -204,6 +219,11 @@ void move_etcd_close(struct move_world *world);
 void move_call_etcd(struct move_world *world, struct link_call *call, const char *token);
 bool move_etcd_answers(struct move_world *world, const char *path, const ProtobufCMessage *request,
                        const char *token);
+
+/* ---- move_voters.c ---- */
+
+/* Returns the mover's second link, on which it reaches all voters of etcd. */
+struct link_port move_voters_link(struct move_actor *actor);
 
 /* ---- move_ports.c ---- */
 

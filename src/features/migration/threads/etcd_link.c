@@ -309,8 +309,13 @@ static void link_exchange(void *context, struct link_call *const *calls, size_t 
     uv_timer_start(&link->timer, on_late, until_ms > now_ms ? until_ms - now_ms : 1, 0);
     for (count_open_calls(link, count);
          link->open_calls > 0 && !link->is_late && !atomic_load(&link->is_stopped);
-         count_open_calls(link, count))
+         count_open_calls(link, count)) {
         uv_run(&link->loop, UV_RUN_ONCE);
+        for (size_t i = 0; i < count && terms->answer_bytes_max > 0; i++)
+            if (link->calls[i].context != NULL &&
+                link->calls[i].reply.body.size > terms->answer_bytes_max)
+                link_end_calls(link, count, GRPC_RESOURCE_EXHAUSTED, "the answer is too long");
+    }
     uv_timer_stop(&link->timer);
     link_end_calls(link, count, GRPC_DEADLINE_EXCEEDED, "no answer in time");
     link->open_calls = 0;
@@ -581,6 +586,11 @@ static bool link_metrics(void *context, const Decree__V1__MigrationSource *sourc
 
 /* ---- the link ---- */
 
+static void link_close(void *context)
+{
+    link_disconnect(context, "decree has ended it");
+}
+
 struct link_port etcd_link_port(struct etcd_link *link)
 {
     return (struct link_port){.context = link,
@@ -593,7 +603,8 @@ struct link_port etcd_link_port(struct etcd_link *link)
                               .watch_close = link_watch_close,
                               .snapshot = link_snapshot,
                               .snapshot_close = link_snapshot_close,
-                              .metrics = link_metrics};
+                              .metrics = link_metrics,
+                              .disconnect = link_close};
 }
 
 struct etcd_link *etcd_link_new(const char *folder)
@@ -622,7 +633,7 @@ void etcd_link_free(struct etcd_link *link)
         return;
     link_watch_close(link);
     link_snapshot_close(link);
-    link_disconnect(link, "decree has ended it");
+    link_close(link);
     uv_close((uv_handle_t *)&link->timer, NULL);
     uv_close((uv_handle_t *)&link->ping, NULL);
     uv_close((uv_handle_t *)&link->wakeup, NULL);

@@ -27,7 +27,7 @@ struct errand {
 struct mover_thread {
     struct mover_thread_options options;
     pthread_t id;
-    struct etcd_link *link;
+    struct etcd_link *link, *second_link;
     struct mover *mover;
     uv_async_t call;
     pthread_mutex_t mutex;
@@ -102,6 +102,7 @@ static void thread_free(struct mover_thread *thread)
 {
     mover_free(thread->mover);
     etcd_link_free(thread->link);
+    etcd_link_free(thread->second_link);
     pthread_mutex_destroy(&thread->mutex);
     free(thread);
 }
@@ -197,7 +198,7 @@ struct mover_thread *mover_thread_start(const struct mover_thread_options *optio
 {
     struct mover_thread *thread = calloc(1, sizeof(*thread));
     const struct member_port member = {thread, member_look_at, member_confirm, member_propose};
-    struct link_port link;
+    struct link_port link, second_link;
 
     if (thread == NULL)
         return NULL;
@@ -205,7 +206,10 @@ struct mover_thread *mover_thread_start(const struct mover_thread_options *optio
     pthread_mutex_init(&thread->mutex, NULL);
     thread->link = etcd_link_new(options->folder);
     link = etcd_link_port(thread->link);
-    thread->mover = thread->link != NULL ? mover_new(&link, &member, options->logger) : NULL;
+    thread->second_link = etcd_link_new(options->folder);
+    second_link = etcd_link_port(thread->second_link);
+    if (thread->link != NULL && thread->second_link != NULL)
+        thread->mover = mover_new(&link, &second_link, &member, options->logger);
     if (thread->mover == NULL || uv_async_init(options->loop, &thread->call, on_errand) != 0) {
         thread_free(thread);
         return NULL;
@@ -227,6 +231,7 @@ void mover_thread_stop(struct mover_thread *thread)
 {
     thread->is_stopping = true;
     etcd_link_stop(thread->link);
+    etcd_link_stop(thread->second_link);
     if (thread->is_at_backend)
         finish_errand(thread, DECREE_LOST);
 }

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: MIT */
+/* test_mover_voters.c -- tests that a move compares all voters of etcd. */
+#include "etcd_comparison.h"
+#include "mover_tests.h"
+
+static bool has_words(struct kv_bytes bytes, const char *words)
+{
+    return bytes.size > 0 && memmem(bytes.data, bytes.size, words, strlen(words)) != NULL;
+}
+
+static void put_odd_key(struct kv_bytes key)
+{
+    const struct command put = {.op = COMMAND_PUT, .u.put = {.key = key, .value = TEXT("v")}};
+
+    world.odd_key = key;
+    write_to_model(put);
+    assert_int_equal(move_apply(&world, world.truth, &put), KV_OK);
+}
+
+static void open_voters(enum move_voter first, enum move_voter second)
+{
+    open_world(MOVE_FAULT_NONE, 0);
+    world.voters[0] = first;
+    world.voters[1] = second;
+    put_odd_key(TEXT("odd"));
+}
+
+static enum migration_phase try_move(bool cuts_over)
+{
+    struct move_actor actor;
+
+    assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+    assert_true(!cuts_over || move_order(&world, MIGRATION_CUT_OVER) == KV_OK);
+    move_actor_init(&world, &actor);
+    for (unsigned i = 0; i < 30 && move_phase(&world) != MIGRATION_SERVING; i++)
+        move_step(&actor);
+    move_actor_release(&actor);
+    return move_phase(&world);
+}
+
+static void only_equal_voters_let_a_move_end(void **state)
+{
+    (void)state;
+    for (enum move_voter one = MOVE_VOTER_EQUAL; one <= MOVE_VOTER_MISSED_WRITE; one++) {
+        for (enum move_voter other = MOVE_VOTER_EQUAL; other <= one; other++) {
+            bool differs = one > MOVE_VOTER_DOWN;
+
+            open_voters(one, other);
+            assert_int_equal(try_move(true), differs                    ? MIGRATION_PASSING
+                                             : other == MOVE_VOTER_DOWN ? MIGRATION_FOLLOWING
+                                                                        : MIGRATION_SERVING);
+            assert_int_equal(has_words(kv_migration(world.decree)->failure, "members differ"),
+                             differs);
+            if (other != MOVE_VOTER_DOWN)
+                assert_int_equal(has_words(kv_migration(world.decree)->note, "not compared"),
+                                 one == MOVE_VOTER_DOWN);
+            move_check_one_side_has_all(&world);
+            close_world();
+        }
+    }
+}
+
+static void the_copy_stops_until_the_voter_is_removed(void **state)
+{
+    (void)state;
+    open_voters(MOVE_VOTER_EQUAL, MOVE_VOTER_OTHER_VALUE);
+    assert_int_equal(try_move(false), MIGRATION_PASSING);
+    assert_true(has_words(kv_migration(world.decree)->failure, "data of voter2 (id 2) are not"));
+    world.voters[1] = MOVE_VOTER_NONE;
+    assert_int_equal(try_move(true), MIGRATION_SERVING);
+    close_world();
+}
+
+static void the_copy_must_come_from_a_voter_that_was_compared(void **state)
+{
+    (void)state;
+    open_voters(MOVE_VOTER_OTHER_VALUE, MOVE_VOTER_OTHER_VALUE);
+    world.hides_first_voter = world.is_quiet = true;
+    assert_int_equal(try_move(true), MIGRATION_FOLLOWING);
+    assert_true(has_words(kv_migration(world.decree)->note, "that decree follows was not"));
+    close_world();
+}
+
+static void miss_a_write(void *owner)
+{
+    (void)owner;
+    world.voters[0] = MOVE_VOTER_MISSED_WRITE;
+}
+
+static void a_write_that_is_missed_at_the_last_moment_is_found(void **state)
+{
+    (void)state;
+    open_voters(MOVE_VOTER_EQUAL, MOVE_VOTER_EQUAL);
+    world.fault = MOVE_FAULT_OF_TEST;
+    world.fault_at = 1;
+    world.fault_phase = MIGRATION_FENCED;
+    world.after_fault = miss_a_write;
+    assert_int_equal(try_move(true), MIGRATION_PASSING);
+    move_check_one_side_has_all(&world);
+    close_world();
+}
+
+static bool differs_in_pages_of_one_key(void)
+{
+    struct move_actor actor = {.world = &world};
+    struct remote remote = {.link = move_voters_link(&actor)};
+    struct kv_bytes source = kv_migration(world.decree)->source;
+    struct etcd_comparison comparison = {0};
+
+    remote_set_source(&remote,
+                      decree__v1__migration_source__unpack(NULL, source.size, source.data));
+    assert_true(etcd_comparison_begin(&comparison, &remote));
+    while (!comparison.is_over) {
+        comparison.limit = 1;
+        assert_true(etcd_comparison_step(&comparison, &remote));
+    }
+    etcd_comparison_release(&comparison);
+    remote_set_source(&remote, NULL);
+    return comparison.differs;
+}
+
+static void no_key_falls_between_two_pages(void **state)
+{
+    static const uint8_t letters[] = {0, 1, 0xff};
+    static uint8_t keys[81][4];
+
+    (void)state;
+    open_voters(MOVE_VOTER_OTHER_VALUE, MOVE_VOTER_NONE);
+    world.is_quiet = true;
+    assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+    for (size_t i = 0; i < 81; i++) {
+        for (size_t k = 0, rest = i; k < 4; k++, rest /= 3)
+            keys[i][k] = letters[rest % 3];
+        put_odd_key((struct kv_bytes){keys[i], i < 3 ? 1 : 4});
+    }
+    for (size_t i = 0; i < 81; i++) {
+        world.odd_key = (struct kv_bytes){keys[i], i < 3 ? 1 : 4};
+        assert_true(differs_in_pages_of_one_key());
+    }
+    world.odd_key = TEXT("no such key");
+    assert_false(differs_in_pages_of_one_key());
+    close_world();
+}
+
+int run_voters_tests(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_equal_voters_let_a_move_end),
+        cmocka_unit_test(the_copy_stops_until_the_voter_is_removed),
+        cmocka_unit_test(the_copy_must_come_from_a_voter_that_was_compared),
+        cmocka_unit_test(a_write_that_is_missed_at_the_last_moment_is_found),
+        cmocka_unit_test(no_key_falls_between_two_pages)};
+
+    return cmocka_run_group_tests_name("voters", tests, NULL, NULL);
+}
