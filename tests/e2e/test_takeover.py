@@ -87,11 +87,19 @@ def test_one_member_goes_on_where_etcd_was(member):
     header = one.client.put(b"b", b"by decree").header
     assert (header.revision, header.member_id) == (last.revision + 1, last.member_id) and header.cluster_id != last.cluster_id
     assert one.stop() == 0
-    assert {name: sums for name, sums in files_in(one.data).items() if not name.startswith("member/decree")} == before
+    added = "member/decree", "member/.touch"
+    assert {name: sums for name, sums in files_in(one.data).items() if not name.startswith(added)} == before
+    assert one.as_etcd().says("member/.touch: is a directory").ended() != 0
     assert one.as_decree().serves().client.range(b"b").header.cluster_id == header.cluster_id
     assert one.client.range(b"b").count == 1
     one.stop()
 
+    shutil.rmtree(one.data / "member/decree")  # This undoes the move.
+    assert pairs(one.as_etcd().serves().client) == wanted[0]
+    one.stop()
+    one.as_decree().serves().client.put(b"b", b"by decree")
+    one.stop()
+    (one.data / "member/.touch").unlink()  # Releases up to 0.4.0 make no such link.
     assert pairs(one.as_etcd().serves().client) == wanted[0]
     assert "in use by a running etcd" in second.refusal(status=75)
     one.stop()

@@ -56,7 +56,8 @@ static bool add_claim(const uint8_t *data, size_t size)
     struct reader reader;
 
     reader_init(&reader, data, size);
-    if (input.claim_count == CLAIMS_MAX || !takeover_claim_read(&reader, claim))
+    if (input.claim_count == CLAIMS_MAX || !takeover_claim_read(&reader, claim) ||
+        !takeover_key_sums_read(&reader, claim))
         return false;
     for (uint32_t i = 0; i < input.claim_count; i++)
         if (input.claims[i].member_id == claim->member_id)
@@ -190,6 +191,7 @@ static void seed_claim(struct byte_buffer *seed, uint64_t id)
         .member_id = id, .covered = id, .base_bytes = 544, .view = {2, {{.id = 1}, {.id = 2}}}};
     writer_init(&writer, bytes, sizeof(bytes));
     takeover_claim_write(claim, &writer);
+    takeover_key_sums_write(claim, &writer);
     fuzz_add_part(seed, PART_CLAIM, bytes, (size_t)(writer.at - bytes));
 }
 

@@ -76,6 +76,13 @@ bool folder_is_placeholder(const char *path)
     return is_it;
 }
 
+bool folder_is_empty_file(const char *path)
+{
+    struct stat status;
+
+    return lstat(path, &status) == 0 && S_ISREG(status.st_mode) && status.st_size == 0;
+}
+
 /* Returns true if the folder has the files of a member that may have voted. */
 static bool has_started(const char *folder)
 {
@@ -257,7 +264,8 @@ int folder_layout_check(const struct folder_layout *layout, char *sentence)
 
     for (size_t i = 0; error == 0 && i < 3 && i < (size_t)layout->kind; i++) {
         place = (struct start_place){.user = geteuid()};
-        look_at_access(refusal.folder = folders[i], &place);
+        if (folders[i] != layout->taken || !folder_is_empty_file(layout->taken))
+            look_at_access(refusal.folder = folders[i], &place);
         error = start_check_place(&refusal, &place);
     }
     return error == 0 ? 0 : start_refusal_write(&refusal, REFUSAL_IN_SERVER, sentence);

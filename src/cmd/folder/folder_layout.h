@@ -11,6 +11,10 @@
  * and a placeholder file member/snap/db, because start scripts for etcd consider a folder without them empty. The
  * placeholder also makes a real etcd fail on this folder, instead of serving an empty store.
  *
+ * A folder that was taken over has a symbolic link member/.touch to "decree". At its start, etcd 3.4 to 3.7 writes and
+ * deletes a file of that name, so it fails while member/decree is a folder. Once that folder is gone, etcd deletes the
+ * link, and leaves an empty file member/decree.
+ *
  * With --wal-dir, the journal is in WAL_DIR/decree, except in the flat layout. The file "journal-dir" then holds that path
  * and a newline. A start checks only whether this file exists, to notice that the flag --wal-dir is missing. A salvage
  * reads the path, so a start corrects it once the journal is open.
@@ -88,6 +92,7 @@ bool folder_has_saved_state(const char *folder);
 int folder_make_below(const char *top, const char *path);
 
 bool folder_is_placeholder(const char *path);
+bool folder_is_empty_file(const char *path);
 
 bool folder_has(const char *folder, const char *name);
 

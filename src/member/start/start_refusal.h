@@ -50,6 +50,9 @@
       "or accept the loss with --drop-unapplied-writes") \
     X(ETCD_MINORITY, DECREE_INVALID, "--lost-members leaves {0} of etcd's {1} voters, which is no majority, so " \
       "acknowledged writes may be missing. Start the member with the latest data with --force-new-cluster instead") \
+    X(ETCD_DIFFERS, DECREE_IDENTITY, "etcd's members differ: the data of {other} are not those of {detail}. To keep " \
+      "those of {detail}, start all members again, and add --lost-members {other} at one that you keep. If that " \
+      "leaves no majority, or to keep the other data, start one member alone with --force-new-cluster") \
     X(ETCD_REMOVED, DECREE_IDENTITY, "{folder} is of a member that was removed from the cluster of etcd; empty " \
       "the folder, and add the member again") \
     X(ETCD_RAN_AGAIN, DECREE_IDENTITY, "etcd has run on {folder} since decree took it over, so the folder has two " \

@@ -29,6 +29,7 @@ static struct takeover_claim *stop(uint32_t place, uint32_t voters, uint64_t app
     *claim = (struct takeover_claim){.member_id = place + 1,
                                      .revision = 1,
                                      .commit = commit,
+                                     .applied = applied,
                                      .last_index = last,
                                      .base_bytes = 544,
                                      .view.count = voters};
@@ -136,6 +137,21 @@ static void a_name_that_decree_cannot_use_becomes_the_id(void **state)
         assert_string_equal(cluster.members[i].name, names[i][1]);
 }
 
+static void fewer_revisions_from_the_same_entries_are_a_difference(void **state)
+{
+    (void)state;
+    stop(0, 3, 5, 5, 5);
+    stop(1, 3, 5, 5, 5);
+    stop(2, 3, 6, 6, 6)->compares = true;
+    claims[2].applied = 6;
+    assert_int_equal(decide(3, false), REFUSAL_NONE);
+    assert_string_equal(plan.uncompared, "1,2");
+    claims[2].applied = 5;
+    assert_int_equal(decide(3, false), REFUSAL_ETCD_DIFFERS);
+    assert_string_equal(plan.refusal.other, "3");
+    assert_string_equal(plan.refusal.detail, "1,2");
+}
+
 /* ---- random runs ---- */
 
 static struct world {
@@ -143,6 +159,7 @@ static struct world {
     uint32_t voters, present; /* Only the first `present` voters still have their folders. */
     bool is_quiet;            /* etcd has stopped cleanly, with no write under way */
     uint64_t acknowledged;    /* the highest revision that etcd has acknowledged to a client */
+    uint64_t parted;          /* The second voter has other keys from this revision on. */
     struct process {
         bool has_heard[VOTERS_MAX], is_refused;
         uint64_t heard_ready[VOTERS_MAX];
@@ -177,7 +194,7 @@ static void stop_etcd(void)
 
         world.acknowledged = max_u64(world.acknowledged,
                                      stop(i, world.voters, applied, applied, last)->revision);
-        stop(i, world.voters, is_closed ? applied : draw(0, commit), commit, last);
+        stop(i, world.voters, is_closed ? applied : draw(0, commit), commit, last)->compares = true;
     }
     for (uint32_t i = world.present; i < world.voters; i++)
         claims[0].lost[claims[0].lost_count++] = i + 1;
@@ -208,12 +225,21 @@ static void step(uint32_t place)
     process->is_refused = takeover_decide(heard, count, false, &plan) != 0;
     for (uint32_t i = 0; i < world.present; i++)
         claims[i].ready = ready[i];
+    if (!process->is_refused && plan.step == TAKEOVER_COMPARE) {
+        for (struct takeover_key_sum *at = plan.wanted.all;
+             at < plan.wanted.all + plan.wanted.count; at++)
+            at->sum = 2 * at->revision + (place == 1 && at->revision >= world.parted);
+        claims[place].key_sums = plan.wanted;
+    }
     if (!process->is_refused && plan.step == TAKEOVER_PREPARE)
         claims[place].ready = plan.digest;
     if (process->is_refused || plan.step != TAKEOVER_FOUND)
         return;
     process->founded = plan.digest;
     assert_true(plan.source->revision >= world.acknowledged);
+    assert_string_equal(plan.uncompared, "");
+    for (uint32_t i = 0; i < world.present; i++)
+        assert_true(i == 1 || min_u64(claims[i].revision, claims[1].revision) < world.parted);
     for (uint32_t i = 0; i < world.present; i++)
         assert_int_equal(claims[i].ready, plan.digest);
 }
@@ -225,6 +251,8 @@ static bool run_seed(uint64_t seed)
     prng_init(&world.prng, seed);
     world.present = world.voters - (uint32_t)(draw(0, 2) == 0 ? draw(1, world.voters / 2) : 0);
     stop_etcd();
+    world.parted = seed % 15 == 1 ? draw(1, 4) : UINT64_MAX;
+    claims[1].sum[1] = claims[1].revision >= world.parted;
     for (unsigned i = 0; i < 60; i++) {
         uint32_t place = (uint32_t)draw(0, world.present - 1);
 
@@ -233,7 +261,7 @@ static bool run_seed(uint64_t seed)
         hear(place, (uint32_t)draw(0, world.present - 1));
         step(place);
     }
-    for (uint32_t i = 0; i < 2 * world.present; i++) {
+    for (uint32_t i = 0; i < 3 * world.present; i++) {
         for (uint32_t from = 0; from < world.present; from++)
             hear(i % world.present, from);
         step(i % world.present);
@@ -264,6 +292,7 @@ int main(void)
         cmocka_unit_test(writes_of_a_crashed_member_count_only_if_no_database_has_them),
         cmocka_unit_test(the_overruled_entries_of_a_former_leader_do_not_count),
         cmocka_unit_test(a_name_that_decree_cannot_use_becomes_the_id),
+        cmocka_unit_test(fewer_revisions_from_the_same_entries_are_a_difference),
         cmocka_unit_test(no_order_of_starts_loses_an_acknowledged_write),
     };
 

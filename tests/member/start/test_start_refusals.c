@@ -68,7 +68,7 @@ static int stray_journal(void)
 static int take_over(const struct takeover_claim *own, const struct takeover_claim *other)
 {
     const struct takeover_claim *claims[] = {own, other};
-    struct takeover_plan plan;
+    static struct takeover_plan plan; /* The refusal borrows its names. */
     int error = takeover_decide(claims, other != NULL ? 2 : 1, false, &plan);
 
     *refusal = plan.refusal;
@@ -92,6 +92,21 @@ static int etcd_minority(void)
                                               .view = {3, {{.id = 1}, {.id = 2}, {.id = 3}}}};
 
     return take_over(&own, NULL);
+}
+
+static int etcd_differs(void)
+{
+    static struct takeover_claim own = {.member_id = 1,
+                                        .revision = 5,
+                                        .key_sums = {1, {{5, 7}}},
+                                        .view = {2,
+                                                 {{.id = 1, .contact.name = "n1"},
+                                                  {.id = 2, .contact.name = "n2"}}}},
+                                 other;
+
+    other = own;
+    other.member_id = other.key_sums.all[0].sum = other.sum[0] = 2;
+    return take_over(&own, &other);
 }
 
 static int etcd_removed(void)
@@ -557,6 +572,7 @@ static const struct row {
     {REFUSAL_STRAY_JOURNAL, stray_journal, NULL},
     {REFUSAL_ETCD_WRITES_MISSING, etcd_writes_missing, NULL},
     {REFUSAL_ETCD_MINORITY, etcd_minority, NULL},
+    {REFUSAL_ETCD_DIFFERS, etcd_differs, NULL},
     {REFUSAL_ETCD_REMOVED, etcd_removed, NULL},
     {REFUSAL_ETCD_RAN_AGAIN, etcd_ran_again, NULL},
     {REFUSAL_DANGLING_LINK, dangling_link, NULL},

@@ -308,6 +308,12 @@ static void log_agreement(const struct takeover *takeover, const struct takeover
     char name[CLUSTER_NAME_BYTES];
 
     takeover_name(&source->view, takeover_find(&source->view, source->member_id), name);
+    if (plan->uncompared[0] != '\0')
+        log_warn(
+            takeover->options->logger, "takeover_note",
+            "node=%s not_compared=%s reason=\"these members lag behind a compaction, or one side runs an earlier "
+            "release of decree; a write that only they have is not taken over\"",
+            takeover->name, plan->uncompared);
     if (plan->dropped > 0)
         log_warn(takeover->options->logger, "takeover_note",
                  "node=%s dropped_writes=%" PRIu64 " reason=\"--drop-unapplied-writes was given\"",
@@ -347,6 +353,8 @@ static int take_step(struct takeover *takeover)
     assert(plan.source != NULL || plan.step == TAKEOVER_JOIN);
     if (peers != NULL && plan.source != NULL)
         takeover_peers_meet(peers, &plan.source->view);
+    if (plan.step == TAKEOVER_COMPARE)
+        return takeover_sum_keys(takeover, &plan.wanted);
     if (plan.step == TAKEOVER_PREPARE)
         return prepare(takeover, &plan);
     takeover->is_done = plan.step == TAKEOVER_FOUND;
@@ -392,6 +400,8 @@ static int lock_home(struct takeover *takeover)
     char path[FS_PATH_MAX];
     int result = -ENAMETOOLONG;
 
+    if (folder_is_empty_file(home))
+        (void)unlink(home);
     if (strlen(home) + FS_NAME_MAX < FS_PATH_MAX)
         result = folder_make_below(takeover->layout->given, home);
     if (result == 0) {
@@ -488,6 +498,19 @@ int takeover_run(const struct serve_options *options, const struct folder_layout
 
 /* ---- later starts ---- */
 
+/* Keeps etcd from serving its old state; see folder_layout.h. A file system without symbolic links
+ * is no reason to refuse the start. */
+static void bar_etcd(const struct folder_layout *layout)
+{
+    char path[LAYOUT_PATH_BYTES + FS_NAME_MAX];
+
+    (void)snprintf(path, sizeof(path), "%s/.touch", layout->member);
+    if (folder_is_empty_file(path))
+        (void)unlink(path);
+    if (symlink("decree", path) == 0)
+        (void)fs_system()->ops->sync_directory(fs_system(), layout->member);
+}
+
 int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_lock, char *sentence)
 {
     struct start_refusal refusal = {.folder = layout->given, .detail = layout->member};
@@ -515,6 +538,8 @@ int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_loc
         error = start_refuse(&refusal, REFUSAL_TWO_STATES);
     }
     free(record);
+    if (error == 0)
+        bar_etcd(layout);
     return refusal.kind == REFUSAL_NONE
                ? error
                : start_refusal_write(&refusal, REFUSAL_IN_SERVER, sentence);

@@ -24,7 +24,7 @@ int takeover_run(const struct serve_options *options, const struct folder_layout
 /*
  * Call this at each start of a folder that was taken over. It refuses the folder if etcd runs on
  * it, or has run on it since. Otherwise *ret_lock keeps etcd from starting on it while that file is
- * open. The caller closes the file, after an error too.
+ * open, and a link (folder_layout.h) does so afterwards. The caller closes the file, after an error too.
  */
 int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_lock, char *sentence);
 

@@ -56,6 +56,9 @@ int takeover_end_claim(struct takeover *takeover);
  * members meanwhile. */
 int takeover_convert(struct takeover *takeover);
 
+/* Computes these checksums from etcd's database, and puts them into record.claim. */
+int takeover_sum_keys(struct takeover *takeover, struct takeover_key_sums *wanted);
+
 bool takeover_has_base(const struct takeover *takeover, const uint8_t *sum);
 
 /* Deletes a file in member/decree, and ignores errors. */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "arithmetic.h"
+#include "etcd_key_sums.h"
 #include "snapshot_annex.h"
 #include "start_report.h"
 
@@ -76,6 +77,8 @@ static int describe_members(struct takeover *takeover)
 
     own->cluster_id = takeover->folder.wal.cluster_id;
     own->member_id = takeover->folder.wal.member_id;
+    own->compares = true;
+    own->applied = takeover->folder.position.index;
     own->drops_writes = settings->drops_writes;
     own->view = takeover->members.view;
     own->lost_count = 0;
@@ -210,6 +213,27 @@ int takeover_convert(struct takeover *takeover)
         error = convert(takeover);
     takeover_peers_return(takeover->peers);
     return error;
+}
+
+int takeover_sum_keys(struct takeover *takeover, struct takeover_key_sums *wanted)
+{
+    struct etcd_folder *folder = &takeover->folder;
+    struct etcd_database database = {0};
+    struct start_report report;
+    int error = takeover_peers_leave(takeover->peers, takeover->sentence);
+
+    if (error != 0)
+        return error;
+    start_report_begin(&report, START_REPORT_MS);
+    start_report_detail(&report, "comparing the folders of etcd");
+    error = etcd_key_sums(etcd_file_port(&folder->database), &database, wanted);
+    (void)start_report_end(&report);
+    if (error == 0)
+        takeover->record.claim.key_sums = *wanted;
+    takeover_peers_return(takeover->peers);
+    takeover->company_ns = uv_hrtime();
+    return etcd_folder_explain(folder, &folder->database, error, database.reason,
+                               database.reason_at);
 }
 
 /* Reads the record of an earlier start. It begins a new one if the record is missing or damaged,

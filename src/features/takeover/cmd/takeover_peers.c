@@ -38,7 +38,7 @@ struct takeover_peer {
     http1_client_done *on_answer;  /* receives the answer to that call */
     uint64_t heard_ms;             /* when the peer's claim last arrived; 0: no claim is known */
     unsigned url;                  /* the index of the peer's URL that is being called */
-    /* These are values of this member's claim.ready. `telling` is being sent to the peer, and
+    /* These are values of own_edition(). `telling` is being sent to the peer, and
      * `told` is the last one that the peer has received. */
     uint64_t telling, told;
     char reason[REASON_BYTES];
@@ -50,13 +50,14 @@ struct takeover_peers {
     uv_loop_t loop;
     uv_timer_t timer;
     struct http1_server *server;
-    uint64_t announced; /* the value of own->ready when this member last called its peers */
+    uint64_t announced; /* the value of own_edition() when this member last called its peers */
     struct roster successor, roster;
     uint64_t successor_ms;  /* when a running cluster last sent `successor`; 0: never */
     uint64_t converting_ms; /* when another member last answered that it is converting */
     /* After takeover_peers_leave(), is_away is set and `thread` runs the loop, until has_returned
      * is set. */
     bool is_away, has_returned;
+    uint64_t returns; /* counts the calls of takeover_peers_return() */
     pthread_t thread;
     uv_async_t returning;
     uint32_t count;
@@ -104,12 +105,19 @@ static bool has_claim(const struct takeover_peers *peers)
     return !peers->is_away && peers->options.own->base_bytes != 0;
 }
 
+/* Returns a number that changes whenever this member's claim does. */
+static uint64_t own_edition(const struct takeover_peers *peers)
+{
+    return peers->options.own->ready + peers->returns;
+}
+
 static size_t encode_own(struct takeover_peers *peers)
 {
     struct writer writer;
 
     writer_init(&writer, peers->bytes, sizeof(peers->bytes));
     takeover_claim_write(peers->options.own, &writer);
+    takeover_key_sums_write(peers->options.own, &writer);
     return (size_t)(writer.at - peers->bytes);
 }
 
@@ -124,7 +132,7 @@ static struct takeover_peer *take_claim(struct takeover_peers *peers, const uint
 
     reader_init(&reader, data, size);
     *ret_reason = "it runs a release of decree that takes over in another way";
-    if (!takeover_claim_read(&reader, claim))
+    if (!takeover_claim_read(&reader, claim) || !takeover_key_sums_read(&reader, claim))
         return NULL;
     *ret_reason = "its folder is of another cluster of etcd";
     if (claim->cluster_id != peers->options.own->cluster_id)
@@ -161,7 +169,7 @@ static void answer_claim(struct http_call *call)
     }
     peer = take_claim(peers, request->body, request->body_size, &ignored);
     if (peer != NULL)
-        peer->told = peers->options.own->ready;
+        peer->told = own_edition(peers);
     http_call_answer(call, 200, BINARY, peers->bytes, encode_own(peers));
 }
 
@@ -312,7 +320,7 @@ static void on_roster(void *context, unsigned status, const uint8_t *body, size_
         end_call(peer, "");
     } else if (status == 503 && size == strlen(START_TAKEOVER_TEXT) &&
                memcmp(body, START_TAKEOVER_TEXT, size) == 0) {
-        peer->telling = peer->peers->options.own->ready;
+        peer->telling = own_edition(peer->peers);
         ask(peer, "/takeover/claim", encode_own(peer->peers), on_claim);
     } else if (status == 200) {
         take_roster(peer, body, size);
@@ -325,7 +333,7 @@ static void on_roster(void *context, unsigned status, const uint8_t *body, size_
 
 static void call_all(struct takeover_peers *peers)
 {
-    peers->announced = peers->options.own->ready;
+    peers->announced = own_edition(peers);
     for (uint32_t i = 0; i < peers->count; i++)
         if (peers->all[i]->call == NULL && peers->all[i]->contact.port != 0)
             ask(peers->all[i], "/roster", 0, on_roster);
@@ -553,6 +561,7 @@ void takeover_peers_return(struct takeover_peers *peers)
         return;
     (void)uv_async_send(&peers->returning);
     (void)pthread_join(peers->thread, NULL);
+    peers->returns++;
     peers->is_away = false;
     (void)uv_timer_start(&peers->timer, on_tick, 0, TICK_MS);
 }
@@ -575,7 +584,7 @@ void takeover_peers_meet(struct takeover_peers *peers, const struct takeover_vie
 void takeover_peers_turn(struct takeover_peers *peers)
 {
     uv_update_time(&peers->loop);
-    if (peers->announced != peers->options.own->ready)
+    if (peers->announced != own_edition(peers))
         call_all(peers);
     (void)uv_run(&peers->loop, UV_RUN_ONCE);
 }
@@ -608,8 +617,7 @@ const char *takeover_peers_reason(const struct takeover_peers *peers, uint64_t i
 static bool all_are_told(const struct takeover_peers *peers)
 {
     for (uint32_t i = 0; i < peers->count; i++)
-        if (is_fresh(peers, peers->all[i]->heard_ms) &&
-            peers->all[i]->told != peers->options.own->ready)
+        if (is_fresh(peers, peers->all[i]->heard_ms) && peers->all[i]->told != own_edition(peers))
             return false;
     return true;
 }

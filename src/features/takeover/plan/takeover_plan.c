@@ -113,7 +113,7 @@ static bool drops_writes(struct hearing hearing)
 
 /* Returns true if `one` has the later database. It compares the revisions first, and then the
  * Raft indexes. Both normally give the same order. They can disagree only if the folders were
- * restored from different snapshots. */
+ * restored from different snapshots, or differ for another reason. */
 static bool is_later(const struct takeover_claim *one, const struct takeover_claim *other)
 {
     const uint64_t pairs[][2] = {{one->revision, other->revision},
@@ -238,11 +238,128 @@ static int refuse_takeover(struct takeover_plan *plan, enum refusal_kind kind, u
     return start_refuse(&plan->refusal, kind);
 }
 
+/* ---- comparing the voters ---- */
+
+enum likeness { LIKENESS_EQUAL = 1, LIKENESS_UNKNOWN, LIKENESS_DIFFERENT };
+
+static const struct takeover_key_sum *key_sum_at(const struct takeover_claim *claim,
+                                                 uint64_t revision)
+{
+    for (uint32_t i = 0; i < claim->key_sums.count; i++)
+        if (claim->key_sums.all[i].revision == revision)
+            return &claim->key_sums.all[i];
+    return NULL;
+}
+
+static enum likeness compare_claims(const struct takeover_claim *one,
+                                    const struct takeover_claim *other)
+{
+    const struct takeover_claim *low = one->revision < other->revision ? one : other;
+    const struct takeover_claim *high = low == one ? other : one;
+    const struct takeover_key_sum *first = key_sum_at(low, low->revision);
+    const struct takeover_key_sum *second = key_sum_at(high, low->revision);
+
+    if (memcmp(one->sum, other->sum, TAKEOVER_SUM_BYTES) == 0)
+        return LIKENESS_EQUAL;
+    /* A member that has made fewer revisions of the same Raft entries does not merely lag. */
+    if (high->compares && low->revision < high->revision && low->covered >= high->applied)
+        return LIKENESS_DIFFERENT;
+    if (first == NULL || second == NULL || first->sum == 0 || second->sum == 0)
+        return LIKENESS_UNKNOWN;
+    return first->sum == second->sum ? LIKENESS_EQUAL : LIKENESS_DIFFERENT;
+}
+
+/* Lists the revisions at which a voter is compared. Returns true if its claim lacks one. */
+static bool lacks_key_sums(const struct voters *voters, const struct takeover_claim *claim,
+                           struct takeover_key_sums *ret_wanted)
+{
+    bool lacks = false;
+
+    *ret_wanted = (struct takeover_key_sums){0};
+    for (uint32_t i = 0; i < voters->heard_count && claim->compares; i++) {
+        const struct takeover_claim *other = voters->heard[i];
+        uint64_t revision = min_u64(claim->revision, other->revision);
+
+        if (!other->compares || memcmp(claim->sum, other->sum, TAKEOVER_SUM_BYTES) == 0)
+            continue;
+        ret_wanted->all[ret_wanted->count++].revision = revision;
+        lacks |= key_sum_at(claim, revision) == NULL;
+    }
+    return lacks;
+}
+
+/* Returns a bit for each of voters->heard that has this likeness to `claim`. */
+static uint32_t voters_with(const struct voters *voters, const struct takeover_claim *claim,
+                            enum likeness likeness)
+{
+    uint32_t set = 0;
+
+    for (uint32_t i = 0; i < voters->heard_count; i++)
+        set |= (uint32_t)(compare_claims(claim, voters->heard[i]) == likeness) << i;
+    return set;
+}
+
+/* Returns the number of the names. */
+static uint32_t name_voters(const struct voters *voters, const struct takeover_view *view,
+                            uint32_t set, char ret_names[static TAKEOVER_NAMES_BYTES])
+{
+    char name[CLUSTER_NAME_BYTES];
+    uint32_t count = 0;
+    size_t size = 0;
+
+    for (uint32_t i = 0; i < voters->heard_count && size < TAKEOVER_NAMES_BYTES; i++) {
+        if ((set >> i & 1) == 0)
+            continue;
+        takeover_name(view, takeover_find(view, voters->heard[i]->member_id), name);
+        size += (size_t)snprintf(ret_names + size, TAKEOVER_NAMES_BYTES - size, "%s%s",
+                                 count++ > 0 ? "," : "", name);
+    }
+    return count;
+}
+
+/* Refuses the takeover if two voters differ. The refusal offers to give up the smaller side. A
+ * voter that has stopped before the others parted is on neither side. */
+static int check_likeness(const struct voters *voters, struct takeover_plan *plan)
+{
+    const struct takeover_view *view = &plan->source->view;
+    uint32_t one = 0, other = 0;
+    bool is_one_larger;
+
+    (void)name_voters(voters, view, voters_with(voters, plan->source, LIKENESS_UNKNOWN),
+                      plan->uncompared);
+    for (uint32_t i = 0; i < voters->heard_count && one == 0; i++)
+        one = voters_with(voters, voters->heard[i], LIKENESS_DIFFERENT);
+    if (one == 0)
+        return 0;
+    for (uint32_t i = 0; i < voters->heard_count; i++)
+        if ((one >> i & 1) != 0)
+            other |= voters_with(voters, voters->heard[i], LIKENESS_DIFFERENT) & ~one;
+    is_one_larger = name_voters(voters, view, one, plan->sides[0]) >
+                    name_voters(voters, view, other, plan->sides[1]);
+    plan->refusal.other = plan->sides[is_one_larger];
+    plan->refusal.detail = plan->sides[!is_one_larger];
+    return refuse_takeover(plan, REFUSAL_ETCD_DIFFERS, 0, 0);
+}
+
+/* ---- the decision ---- */
+
 static int plan_founding(struct hearing hearing, const struct voters *voters,
                          struct takeover_plan *plan)
 {
     const struct takeover_view *view = &plan->source->view;
+    int error;
 
+    for (uint32_t i = 0; i < voters->heard_count; i++)
+        if (lacks_key_sums(voters, voters->heard[i], &plan->wanted))
+            plan->awaited |= 1u << (takeover_find(view, voters->heard[i]->member_id) -
+                                    view->members);
+    plan->step = lacks_key_sums(voters, hearing.claims[0], &plan->wanted) ? TAKEOVER_COMPARE
+                                                                          : TAKEOVER_HEAR;
+    if (plan->awaited != 0)
+        return 0;
+    error = check_likeness(voters, plan);
+    if (error != 0)
+        return error;
     plan->dropped = count_dropped(voters, plan->source);
     if (plan->dropped > 0 && !drops_writes(hearing))
         return refuse_takeover(plan, REFUSAL_ETCD_WRITES_MISSING, plan->dropped, 0);
@@ -358,4 +475,34 @@ bool takeover_claim_read(struct reader *reader, struct takeover_claim *claim)
     for (uint32_t i = 0; i < claim->lost_count; i++)
         claim->lost[i] = read_varint(reader);
     return takeover_view_read(reader, &claim->view);
+}
+
+void takeover_key_sums_write(const struct takeover_claim *claim, struct writer *writer)
+{
+    write_varint(writer, claim->applied);
+    write_varint(writer, claim->key_sums.count);
+    for (uint32_t i = 0; i < claim->key_sums.count; i++) {
+        write_varint(writer, claim->key_sums.all[i].revision);
+        write_varint(writer, claim->key_sums.all[i].sum);
+    }
+}
+
+bool takeover_key_sums_read(struct reader *reader, struct takeover_claim *claim)
+{
+    uint64_t count;
+
+    claim->key_sums.count = 0;
+    claim->compares = reader_left(reader) > 0;
+    if (!claim->compares)
+        return true;
+    claim->applied = read_varint(reader);
+    count = read_varint(reader);
+    if (count > DECREE_MEMBERS_MAX)
+        return false;
+    claim->key_sums.count = (uint32_t)count;
+    for (uint32_t i = 0; i < count; i++) {
+        claim->key_sums.all[i].revision = read_varint(reader);
+        claim->key_sums.all[i].sum = read_varint(reader);
+    }
+    return !reader->failed;
 }

@@ -5,7 +5,8 @@
  *
  *  1. Each member turns its own database into a base (server/snapshot_file.h), and sends its claim to the others.
  *  2. When all voters have sent their claims, the one with the latest database is the SOURCE. The voters that it lists are
- *     the founders.
+ *     the founders. Unless their bases are the same, they add checksums of their keys to their claims, at the revision of
+ *     each voter. Two voters are compared at the lower of their revisions, and the takeover is refused if they differ.
  *  3. Each founder fetches the source's base, unless its own is the same. It stores that base, and says so in its claim.
  *  4. When all founders have said so, they start, like members that were restored from one snapshot.
  *
@@ -28,6 +29,9 @@
  * VIEW: count; of each member: id, is_learner, contact (roster.h)
  *
  * Commit 73115223 is the first that sends version 1 in this form.
+ *
+ * KEY SUMS follow a claim that is sent, and are not stored: applied; count; of each: revision, sum (etcd_key_sums.h).
+ * Releases up to 0.4.0 send none, and ignore them.
  */
 #ifndef DECREE_MEMBER_TAKEOVER_PLAN_H
 #define DECREE_MEMBER_TAKEOVER_PLAN_H
@@ -37,7 +41,8 @@
 
 #define TAKEOVER_SUM_BYTES 32u
 #define TAKEOVER_VIEW_BYTES_MAX (DECREE_MEMBERS_MAX * (ROSTER_CONTACT_BYTES_MAX + 16) + 8)
-#define TAKEOVER_CLAIM_BYTES_MAX (TAKEOVER_VIEW_BYTES_MAX + 1024)
+#define TAKEOVER_CLAIM_BYTES_MAX (TAKEOVER_VIEW_BYTES_MAX + 2048)
+#define TAKEOVER_NAMES_BYTES 300u
 
 struct takeover_member {
     uint64_t id; /* the id in etcd */
@@ -49,6 +54,14 @@ struct takeover_member {
 struct takeover_view { /* These are the members of etcd as one folder knows them, sorted by id. */
     uint32_t count;
     struct takeover_member members[DECREE_MEMBERS_MAX];
+};
+
+struct takeover_key_sums {
+    uint32_t count;
+    struct takeover_key_sum {
+        uint64_t revision;
+        uint64_t sum; /* 0: the revision is compacted */
+    } all[DECREE_MEMBERS_MAX];
 };
 
 struct takeover_claim {
@@ -69,10 +82,14 @@ struct takeover_claim {
     uint32_t lost_count;
     uint64_t lost[DECREE_MEMBERS_MAX]; /* the operator says that these members will not come */
     struct takeover_view view;
+    bool compares;    /* The member's release sends the following fields. */
+    uint64_t applied; /* No later Raft entry has changed a key of the database. */
+    struct takeover_key_sums key_sums;
 };
 
 enum takeover_step {
     TAKEOVER_HEAR = 1, /* Wait for the claims of the members in `awaited`. */
+    TAKEOVER_COMPARE, /* Compute the checksums of `wanted`, and put them into this member's claim. */
     /* Store the agreed data with which the new cluster begins, and then set `ready` in this
      * member's claim. */
     TAKEOVER_PREPARE,
@@ -91,6 +108,10 @@ struct takeover_plan { /* The plan's pointers refer to the claims, which must ou
     /* the number of writes that etcd may have acknowledged, but that the database of `source`
      * lacks */
     uint64_t dropped;
+    struct takeover_key_sums wanted;
+    /* These are the names of the voters that could not be compared with `source`, and of those on
+     * each side of a difference. */
+    char uncompared[TAKEOVER_NAMES_BYTES], sides[2][TAKEOVER_NAMES_BYTES];
     /* This explains why takeover_decide() has failed. The caller fills in its fields `name` and
      * `folder`. */
     struct start_refusal refusal;
@@ -131,6 +152,8 @@ uint64_t takeover_cluster_id(uint64_t etcd_cluster_id);
  * is undefined then. */
 void takeover_claim_write(const struct takeover_claim *claim, struct writer *writer);
 bool takeover_claim_read(struct reader *reader, struct takeover_claim *claim);
+void takeover_key_sums_write(const struct takeover_claim *claim, struct writer *writer);
+bool takeover_key_sums_read(struct reader *reader, struct takeover_claim *claim);
 void takeover_view_write(const struct takeover_view *view, struct writer *writer);
 bool takeover_view_read(struct reader *reader, struct takeover_view *view);
 
