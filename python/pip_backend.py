@@ -3,12 +3,17 @@
 import base64
 import hashlib
 import io
+import sys
 import tarfile
-import tomllib
 import zipfile
 from pathlib import Path
 
-from decree import __version__
+if sys.version_info < (3, 11):
+    sys.exit(f"decree needs Python 3.11 or later, and this is Python {sys.version.split()[0]}.")
+else:
+    import tomllib
+
+    from decree import __version__
 
 NAME = f"decree-{__version__}"
 
@@ -18,6 +23,11 @@ def metadata() -> bytes:
     lines = ["Metadata-Version: 2.2", f"Name: {project['name']}", f"Version: {__version__}", f"Summary: {project['description']}",
              f"Requires-Python: {project['requires-python']}", *(f"Classifier: {each}" for each in project["classifiers"])]
     return "".join(f"{line}\n" for line in lines).encode()
+
+
+def licence() -> bytes:
+    """A source archive has the licence beside this file, and the repository has it one folder up."""
+    return Path("LICENSE" if Path("LICENSE").exists() else "../LICENSE").read_bytes()
 
 
 def read_files(*more: str) -> dict[str, bytes]:
@@ -33,7 +43,7 @@ def write_wheel(wheel_directory: str, contents: dict[str, bytes], platform: str 
     tag, is_pure = f"py3-none-{platform}", str(platform == "any").lower()
     info, path = f"{NAME}.dist-info", Path(wheel_directory, f"{NAME}-{tag}.whl")
     description = f"Wheel-Version: 1.0\nGenerator: decree\nRoot-Is-Purelib: {is_pure}\nTag: {tag}\n"
-    files = {**contents, f"{info}/METADATA": metadata(), f"{info}/WHEEL": description.encode()}
+    files = {**contents, f"{info}/METADATA": metadata(), f"{info}/WHEEL": description.encode(), f"{info}/LICENSE": licence()}
     files[f"{info}/RECORD"] = ("".join(record_line(*file) for file in files.items()) + f"{info}/RECORD,,\n").encode()
     with zipfile.ZipFile(path, "w") as wheel:
         for name, data in files.items():
@@ -55,7 +65,7 @@ def build_editable(wheel_directory: str, config_settings: object = None, metadat
 def write_sdist(sdist_directory: str, contents: dict[str, bytes]) -> str:
     path = Path(sdist_directory, f"{NAME}.tar.gz")
     with tarfile.open(path, "w:gz") as archive:
-        for name, data in {**contents, "PKG-INFO": metadata()}.items():
+        for name, data in {**contents, "PKG-INFO": metadata(), "LICENSE": licence()}.items():
             entry = tarfile.TarInfo(f"{NAME}/{name}")
             entry.size = len(data)
             archive.addfile(entry, io.BytesIO(data))

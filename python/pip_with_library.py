@@ -68,7 +68,7 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
 
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
-    patterns = ["LICENSE", "decree.map", "pyproject.toml", "scripts/plain-sources", "scripts/hardening", "include/decree/*.h",
+    patterns = ["decree.map", "pyproject.toml", "scripts/plain-sources", "scripts/hardening", "include/decree/*.h",
                 "src/**/*.[ch]", "python/pyproject.toml", "python/pip_*.py", "python/decree/*.py", "python/decree/py.typed"]
     files = {str(path.relative_to(SOURCE)): path.read_bytes() for pattern in patterns for path in sorted(SOURCE.glob(pattern))}
     sdist_directory = os.path.abspath(sdist_directory)

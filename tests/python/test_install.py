@@ -55,5 +55,12 @@ def test_a_missing_or_old_library(path, words, monkeypatch):
 def test_an_editable_wheel_names_the_source(tmp_path, monkeypatch):
     monkeypatch.chdir(f"{SOURCE}/python")
     shutil.unpack_archive(tmp_path / pip_backend.build_editable(tmp_path), tmp_path, "zip")
+    assert "Permission is hereby granted" in next(tmp_path.glob("*.dist-info/LICENSE")).read_text()
     found = run_python(f"import site; site.addsitedir('{tmp_path}'); import decree; print(decree.__file__)", PYTHONPATH="")
     assert os.path.samefile(found.strip(), decree.__file__)
+
+
+@pytest.mark.parametrize("backend", ["pip_backend", "pip_with_library"])
+def test_an_old_python_gets_one_sentence(backend):
+    program = f"import sys; sys.version_info, sys.modules['tomllib'] = (3, 10), None; import {backend}"
+    assert subprocess.run([sys.executable, "-c", program], capture_output=True).stderr.startswith(b"decree needs Python 3.11")
