@@ -178,8 +178,7 @@ class Parent:
         if not is_read and len(call) > self._command_bytes_max:
             raise TooLargeError(f"{error_of(TooLargeError.code)}; the option value_bytes_max sets that")
         if is_proposed := not is_read and self._objects.takes_calls:
-            command = self.upgrader.for_all_members(call)
-            return Request(library().decree_node_propose, (self.session.node, command, len(command)), finish)
+            return Request(library().decree_node_propose, (self.session.node, call, len(call)), finish)
         return Request(library().decree_node_read, (self.session.node,), finish)
 
     def _admit(self, inside: Any) -> None:

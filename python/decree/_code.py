@@ -3,7 +3,7 @@
 
 It covers the class, its bases and the classes of its values. From their functions it follows the global names, closures and
 defaults, to the program's other functions, classes and constants. The code of Python's library and of installed packages counts
-only by name. An object of Python's library counts by what pickle would store. _witness.py catches what all this misses.
+only by name. An object of Python's library counts by what pickle would store. The check of replays catches the rest.
 
 A function counts by its syntax tree, without docstrings and annotations, so comments, line numbers and the release of Python
 do not count. If its source is missing, or is no longer what the interpreter runs, its bytecode counts instead.
@@ -18,15 +18,17 @@ import decimal
 import dis
 import enum
 import functools
+import gc
 import hashlib
 import linecache
 import os
+import pathlib
 import re
 import sys
 import sysconfig
 import types
 import warnings
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -101,6 +103,7 @@ class Survey:
         self.classes: list[type] = []  # the program's own classes that were visited so far
         # The global variables and class attributes that were visited, as pairs of name and value.
         self.named: list[tuple[str, object]] = []
+        self.variables: dict[str, Callable[[], object]] = {}  # reads each variable that a function can change, by name
 
     def run(self, classes: Iterable[type]) -> list[Any]:
         """Returns a description of these classes and of all that they reach.
@@ -131,10 +134,10 @@ class Survey:
     def _is_own_function(self, value: object) -> bool:
         """Returns True for a function of the program itself.
 
-        The methods that dataclasses generates are left out, because they differ between the releases of Python.
+        The functions that Python generates for dataclasses and annotations are left out, because its releases differ in them.
         """
         return (type(value) is FunctionType and self._is_own(value.__globals__.get("__name__"))
-                and not value.__code__.co_qualname.startswith("__create_fn__"))
+                and not value.__code__.co_qualname.startswith("__create_fn__") and value.__code__.co_name != "__annotate__")
 
     def _body(self, function: FunctionType) -> Any:
         code = function.__code__
@@ -165,9 +168,23 @@ class Survey:
         for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
             with contextlib.suppress(ValueError):  # The cell may be empty.
                 reached[name] = cell.cell_contents
+                self.variables[f"{name} in {function.__qualname__}"] = functools.partial(contents_of, cell)
+        for name in {*reached, *(step.argval for step in steps if step.opname == "STORE_GLOBAL")}:
+            self._add_global(function.__globals__, name)
+        for name, words in ("__defaults__", "a default argument"), ("__kwdefaults__", "a default keyword argument"):
+            if getattr(function, name):
+                self.variables[f"{words} of {function.__qualname__}"] = functools.partial(getattr, function, name)
+        for module in reached.values():
+            if type(module) is ModuleType and self._is_own(module.__name__):
+                for name in vars(module).keys() & function.__code__.co_names:
+                    self._add_global(vars(module), name)
         return (self._body(function), self._value((function.__defaults__, function.__kwdefaults__), 0),
                 [(name, self._through_modules(name, value, attributes, passed, ())) for name, value in reached.items()],
                 self._wrapped(function, 0), self._variables(function, 0))
+
+    def _add_global(self, names: dict[str, Any], name: str) -> None:
+        if not issubclass(type(names.get(name)), (type, FunctionType, ModuleType)):
+            self.variables[f"{names['__name__']}.{name}".removeprefix("__main__.")] = functools.partial(names.get, name)
 
     def _through_modules(self, name: str, value: Any, attributes: list[str], passed: set[str], way: tuple[object, ...]) -> Any:
         """Describes a value that a function uses by name.
@@ -190,7 +207,7 @@ class Survey:
         """Returns what pickle would store, or None if it would refuse."""
         try:
             with warnings.catch_warnings(action="ignore"):
-                parts = value.__reduce_ex__(4)
+                parts = (None, value.parts) if isinstance(value, pathlib.PurePath) else value.__reduce_ex__(4)
             if not isinstance(parts, str):
                 parts = (*parts[1:3], *(list(items or ()) for items in parts[3:5]))
         except Exception:
@@ -276,6 +293,10 @@ def sort_key(value: Any) -> str:
     return ascii(list(map(sort_key, value))) if isinstance(value, tuple) else re.sub(" at 0x[0-9a-f]+", "", ascii(value))
 
 
+def contents_of(cell: types.CellType) -> object:
+    return next(iter(gc.get_referents(cell)), None)  # The cell may be empty.
+
+
 def is_special(name: str) -> bool:
     return name.startswith("__") and name.endswith("__")
 
@@ -310,8 +331,16 @@ class Program:
 
     code: str  # the fingerprint of the class
     context: decimal.Context  # the decimal context in which the methods run
-    class_names: set[str]  # the names of all classes that the fingerprint covers, even if the option `types` lacks them
+    classes: list[Any]  # all classes that the fingerprint covers, even if the option `types` lacks them
     constants: dict[str, object]  # the program's constants whose class is in the option `types`, by name
+    variables: dict[str, Callable[[], object]]
+    names_defaultdict: bool
+
+    def unsaved(self) -> dict[str, object]:
+        """Returns the present values of the class attributes, and of the other variables that the methods can change."""
+        return {f"{kind.__name__}.{name}": value for kind in self.classes if not issubclass(kind, (enum.Enum, tuple))
+                for name, value in vars(kind).copy().items() if type(value) is not FunctionType and name[-2:] != "__"
+                } | {name: read() for name, read in self.variables.items()}
 
 
 def survey_program(kind: type, value_classes: Iterable[type]) -> Program:
@@ -320,4 +349,4 @@ def survey_program(kind: type, value_classes: Iterable[type]) -> Program:
     found = survey.run([kind, *listed]), settings_of(context)
     plain = {each for each in listed if not issubclass(each, enum.Enum) and not is_named_tuple(each)}
     return Program(hashlib.blake2b(ascii(found).encode(), digest_size=8).hexdigest(), context,
-                   {each.__name__ for each in survey.classes}, constants_in(survey.named, plain))
+                   survey.classes, constants_in(survey.named, plain), survey.variables, "defaultdict" in ascii(found))

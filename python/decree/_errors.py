@@ -143,6 +143,15 @@ class RefusedError(Error):
     code = -17
 
 
+class Unknown(Exception):
+    """The bytes are well-formed, but need a class, method or field that this program lacks."""
+
+    def __init__(self, text: str, needed: str = "", unlisted: str = "") -> None:
+        super().__init__(text)
+        self.needed = needed  # what is missing, in words that blame no other member
+        self.unlisted = unlisted  # the name of the class, if the option types lacks it
+
+
 class Fate(enum.Enum):
     """The reason why a node takes no further part in its cluster."""
 

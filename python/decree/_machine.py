@@ -82,7 +82,6 @@ class Adapter:
             raise TypeError(f"the machine must be an object, not a class; write {machine.__name__}()")
         self.machine = machine
         self._callbacks = callbacks
-        self.slot = 0  # the slot of the last applied command
         self._after_apply = getattr(machine, "decree_applied", None)  # Only the machine of a Replicated has this hook.
         self._is_changed = False
         self._coming_version: int | None = None  # the machine version of the state that is being loaded
@@ -127,7 +126,6 @@ class Adapter:
         self._attach_state(struct)
 
     def _apply(self, _context: int, slot: int, command: int, size: int) -> None:
-        self.slot = slot
         self._result = self._rejection = None
         if self._callbacks.failure is None:
             self._is_changed = True

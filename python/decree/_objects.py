@@ -6,8 +6,11 @@ fence is None, or the name and token of a lock that must still be held. The save
 object, names of its first attributes, (last token or renewal, {name of a lock: (owner, token, renewal, ttl)})), a line feed,
 and the JSON {name of a dict: {encoded key: encoded value}}. The object itself is the value with the number 0. Commit 6e11e43a
 is the first that writes both.
+
+The names of the first attributes are followed by one text for each class, which earlier releases ignore: "class:NAME", or
+"class:" for the object, and then its fields (_fields.py), with spaces between them.
 """
-import contextlib
+import enum
 import functools
 import inspect
 import json
@@ -16,13 +19,17 @@ import time
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from ._errors import LockLostError, Rejected
+from ._code import Program, survey_program
+from ._effects import CONTAINERS, VALUES_MAX, ReadGuard, Snapshot, cached_properties, has_own_state, reachable
+from ._errors import LockLostError, MisuseError, Rejected, Unknown
+from ._fields import Changes, fields_of, is_positional
 from ._machine import NotSaved
-from ._values import BUILT_IN, Codec, Unknown, attributes_of, set_attributes
+from ._values import BUILT_IN, Codec, Writer, as_dict, attributes_of, replace_attributes
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 STATE_VERSION = 1
+DEFAULTDICT = b'["defaultdict"'
 REPORT_SECONDS = 10.0  # While the state cannot be saved or compared, an error is logged at this interval.
 CONTAINER_METHODS = ("__bool__", "__contains__", "__delitem__", "__getitem__", "__iter__", "__len__", "__setitem__")
 
@@ -189,7 +196,9 @@ class Locks:
 
 
 class Objects:
-    def __init__(self, target: object, codec: Codec, logger: logging.Logger) -> None:
+    values_max = VALUES_MAX
+
+    def __init__(self, target: object, codec: Codec, logger: logging.Logger, program: Program | None = None) -> None:
         if isinstance(target, type):
             raise TypeError(f"the target must be an object, not a class; write {target.__name__}()")
         if isinstance(target, tuple(BUILT_IN.values())) and not hasattr(target, "__setstate__"):
@@ -200,8 +209,17 @@ class Objects:
         self.methods = {"object": methods_of(target), "dicts": methods_of(self._dicts), "locks": methods_of(self._locks)}
         self._first = codec.encode(attributes_of(target), target, is_state=True)
         self._first_names = [] if hasattr(target, "__setstate__") else list(attributes_of(target))
-        self._cached = [name for name in dir(type(target))
-                        if isinstance(inspect.getattr_static(type(target), name), functools.cached_property)]
+        self._program = program or survey_program(type(target), [])
+        listed = {name: kind for name, kind in codec.kinds.items() if name not in BUILT_IN and not issubclass(kind, enum.Enum)}
+        self._listed, self._classes = set(listed.values()), {**listed, "class:": type(target)}
+        self._fields = {name: fields_of(kind) for name, kind in self._classes.items()}
+        self._fields["class:"] += [name for name in self._first_names if name not in self._fields["class:"]]
+        self.changes = Changes({})  # what the last load has found
+        self._has_defaultdicts = self._program.names_defaultdict or DEFAULTDICT in self._first
+        self._guard: ReadGuard | None = None
+        self._first_values = reachable(target, {*CONTAINERS, *self._listed})
+        self._unsaved = self._snapshot()
+        self._reported: set[str] = set()
         self._reports_at = 0.0
 
     def _report(self, text: str) -> None:
@@ -212,6 +230,28 @@ class Objects:
     def _report_unsaved(self, error: Exception) -> None:
         self._report("the state cannot be saved, so the journal grows, the class cannot change, and nothing notices if members "
                      f"differ: {error}")
+
+    def report_once(self, text: str) -> None:
+        if text not in self._reported:
+            self._reported.add(text)
+            self._logger.warning("%s", text)
+
+    def _snapshot(self) -> Snapshot:
+        """Copies what the methods can reach outside the state. A first value that came from there is a part of the state."""
+        classes = {kind for kind in self._program.classes if not issubclass(kind, enum.Enum) and not cached_properties(kind)}
+        return Snapshot(self._program.unsaved, classes, self.values_max, self._first_values)
+
+    def _check_unsaved(self, method: str) -> MisuseError | None:
+        """Reports what a call has changed outside the state. Only an attribute of the object's class is an error, because
+        other variables may be caches or metrics, and other threads may change them."""
+        error = None
+        for name in self._unsaved.changed():
+            text = (f"{method} has changed {name}, which is not saved, so a restart loses that change; keep the value in an "
+                    "attribute of self, and set it in __init__")
+            self.report_once(text)
+            if name.startswith(tuple(f"{base.__name__}." for base in type(self.target).__mro__)):
+                error = MisuseError(text)
+        return error
 
     def _parse(self, call: bytes) -> tuple[str, str, tuple[Any, ...], dict[str, Any]]:
         try:
@@ -242,9 +282,22 @@ class Objects:
             return None, error
         if name not in self.methods[target]:
             raise Unknown(f"another member has called the method {name}, which this program lacks; upgrade it")
+        if target != "object":
+            return self._outcome(target, name, arguments, keywords)
+        self._guard = None
+        self._has_defaultdicts |= DEFAULTDICT in call
+        if self._unsaved.changed():
+            self._unsaved = self._snapshot()
+        result, raised = self._outcome(target, name, arguments, keywords)
+        return result, self._check_unsaved(name) or raised
+
+    def _outcome(self, target: str, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> tuple[Any, Any]:
         try:
             return self._run(target, name, arguments, keywords), None
-        except (MemoryError, Unknown):
+        except MemoryError as error:
+            raise MemoryError(f"in {name}. Each start runs this call again, so provide more memory; or let the method refuse it "
+                              f'with another exception, and pass code="{self._program.code}" to Replicated') from error
+        except Unknown:
             raise
         except Exception as error:
             # A TypeError may mean that the caller has another version of the method, with other parameters. In that case
@@ -253,39 +306,49 @@ class Objects:
                 inspect.signature(self.methods[target][name]).bind(*arguments, **keywords)
             return None, error
 
-    def query(self, call: bytes) -> Any:
-        target, name, arguments, keywords = self._parse(call)
-        absent = [each for each in self._cached if each not in vars(self.target)]
+    def read(self, name: str, function: Callable[[], Any]) -> Any:
+        """Runs code of the program that must leave the state as it is."""
+        self._guard = self._guard or ReadGuard(self.target, self._listed, self.values_max, self._has_defaultdicts)
         try:
+            return function()
+        finally:
+            if changed := self._guard.undo():
+                self._guard = None
+                raise MisuseError(f"{name} has changed {type(self.target).__name__}.{changed[0]}, but a read runs at only one "
+                                  "member; make it a method without @decree.reads")
+
+    def query(self, call: bytes) -> Any:
+        def run() -> Any:
             if name in self.methods[target]:
                 return self._run(target, name, arguments, keywords)
             if callable(value := getattr(self.target, name)) and type(value) not in self.codec.names:
                 raise TypeError(f"{name} has not run, because a {type(value).__name__} cannot be replicated; "
                                 "call it from a plain method")
             return value
-        finally:
-            # Remove the values of cached_property that the read has stored. Otherwise this member's state would differ from
-            # the others.
-            for each in absent:
-                vars(self.target).pop(each, None)
+
+        target, name, arguments, keywords = self._parse(call)
+        return run() if target != "object" or name in getattr(self.target, "__dict__", ()) else self.read(name, run)
 
     def _tables(self) -> bytes:
         return json.dumps(self._dicts.tables, ensure_ascii=False).encode(errors="surrogatepass")
 
-    def contents(self, simplify: Callable[[bytes], bytes] = bytes) -> bytes | None:
+    def contents(self, writer_class: type[Writer] = Writer) -> bytes | None:
         """Returns bytes that are equal for equal states, or None if this state has no such bytes."""
         try:
-            head = self.codec.canonical((attributes_of(self.target), self._locks.last, self._locks.holders), self.target)
+            state = attributes_of(self.target), self._locks.last, self._locks.holders
+            head = self.codec.canonical(state, self.target, writer_class=writer_class)
         except (TypeError, ValueError) as error:
             self._report_unsaved(error)
             return None
         if head is None:
             self._report("nothing notices if members differ, because a set has objects with equal attributes; use a list")
-        return head and simplify(head) + self._tables()
+        self._has_defaultdicts |= DEFAULTDICT in (head or b"")
+        return head and head + self._tables()
 
     def save(self) -> bytes:
+        names = self._first_names + [" ".join([name, *fields]) for name, fields in sorted(self._fields.items())]
         try:
-            state = STATE_VERSION, attributes_of(self.target), self._first_names, (self._locks.last, self._locks.holders)
+            state = STATE_VERSION, attributes_of(self.target), names, (self._locks.last, self._locks.holders)
             head = self.codec.encode(state, self.target, is_state=True)
         except (TypeError, ValueError) as error:
             self._report_unsaved(error)
@@ -295,7 +358,12 @@ class Objects:
     def _parse_state(self, state: bytes) -> tuple[Any, ...]:
         head, _, rest = state.partition(b"\n")
         try:
-            version, *parts = self.codec.decode(head, self.target)
+            names = [each for part in json.loads(text_of(head))[3:4] for each in part[1:] if type(each) is str]
+            fields = {name: rest for name, *rest in (each.split(" ") for each in names if each.startswith("class:"))}
+            saved = {"class:": names} | fields  # Earlier releases name only the first attributes.
+            self.changes = Changes({kind: (saved[name], self._fields[name]) for name, kind in self._classes.items()
+                                    if saved.get(name, self._fields[name]) != self._fields[name] and saved[name]})
+            version, *parts = self.codec.decode(head, self.target, changes=self.changes)
             if type(version) is int and version > STATE_VERSION:
                 raise Unknown("the saved state is of a later release of decree")
             attributes, known, (last, holders) = parts
@@ -305,8 +373,18 @@ class Objects:
                     and is_table(holders, lambda holder: has_types(holder, str, int, int, float))
                     and is_table(tables, lambda table: is_table(table, lambda text: type(text) is str))):
                 raise ValueError("a part is malformed")
-        except (ValueError, TypeError, RecursionError) as error:
+        except (ValueError, TypeError, KeyError, RecursionError) as error:
             raise ValueError(f"the saved state is not that of a decree.Replicated: {error}") from None
+        self.changes.unnamed = [kind.__name__ for name, kind in self._classes.items()
+                                if name not in saved and is_positional(kind) and name.encode() in state]
+        # The values of a Dict stay encoded, so they can have classes that this program does not list.
+        self._fields |= {name: each for name, each in fields.items() if name not in self._classes}
+        if marks := [f'["{self.codec.names[kind]}",' for kind in self.changes.fields if kind in self._listed]:
+            for table in tables.values():
+                for key, text in table.items():
+                    if any(mark in text for mark in marks):
+                        value = self.codec.decode(text.encode(errors="surrogatepass"), changes=self.changes)
+                        table[key] = text_of(self.codec.encode(value))
         return attributes, known, last, holders, tables
 
     def load(self, state: bytes) -> None:
@@ -315,10 +393,14 @@ class Objects:
         attributes, known, locks.last, locks.holders, self._dicts.tables = self._parse_state(state)
         locks.heard = {name: locks.heard[name] if earlier.get(name) == holder else time.monotonic()
                        for name, holder in locks.holders.items()}
+        self._guard, old = None, []
+        self._has_defaultdicts |= DEFAULTDICT in state
         if not hasattr(self.target, "__setstate__"):
-            first = self.codec.decode(self._first, self.target)
+            first, old = self.codec.decode(self._first, self.target), attributes_of(self.target)
             attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}
-            for name in attributes_of(self.target):  # All are deleted, so that they come back in the saved order.
-                with contextlib.suppress(AttributeError):
-                    object.__delattr__(self.target, name)
-        set_attributes(self.target, attributes)
+        elif not has_own_state(self.target) and not is_positional(type(self.target)):
+            replace_attributes(self.target, as_dict(self.codec.decode(self._first, self.target)))  # as at a start
+        self.codec.set_state(self.target, attributes, self.changes, old)
+        for name in sorted(self.changes.unused):
+            self.report_once(f"the saved state has {name}, which this program does not set; check that its value is converted "
+                             "or no longer needed")

@@ -6,17 +6,19 @@ import functools
 import inspect
 import logging
 import re
+import zlib
 from collections.abc import Callable, Iterable
 from typing import Any, NoReturn
 
 from ._calls import Caller
 from ._code import survey_program
-from ._earlier import VERSIONS
-from ._errors import InvalidError, LockedError, TimedOutError
-from ._keeping import compare_contents, save_before_close
+from ._errors import Error, InvalidError, LockedError, TimedOutError, VersionError
+from ._library import call_explained, library
 from ._node import Node
 from ._objects import CONTAINER_METHODS, Objects
-from ._upgrades import CODE, Upgrades
+from ._session import RETRY_SECONDS
+from ._threads import pause
+from ._upgrades import CODE, VERSIONS, Upgrades
 from ._values import Codec
 from ._waiting import Deadline, Future
 from ._witness import Witness
@@ -24,8 +26,9 @@ from ._witness import Witness
 # A member that is alone in its cluster checks its state at the start, with a read that has this timeout. That read takes long
 # only if the disk is full.
 CHECK_SECONDS = 10
-UNCHECKED = ("this start has run %d old call(s) again, and could not check that they gave the same state as before. The class is "
-             "the same, so this matters only if a method is not deterministic, or if a package or setting has changed")
+DRAIN_SECONDS = 1.0
+SAVE_MS = 10_000
+DIGEST_VERSION = 0x70790002
 
 
 class Nothing:
@@ -85,6 +88,22 @@ def container_class(base: type, names: tuple[str, ...]) -> type:
     return type(base.__name__, (base,), body | {"__module__": base.__module__})
 
 
+def save_before_close(node: Node[Upgrades]) -> None:
+    """Makes the node save its state before it closes. The next start then replays no call, so the class may change in between."""
+    def save() -> None:
+        deadline = Deadline(DRAIN_SECONDS)
+        while session.has_requests and deadline.left() > 0:
+            pause(RETRY_SECONDS)
+        if machine.calls > 0 and not machine.lacks_state:
+            try:
+                call_explained(library().decree_node_save_wait, session.node, SAVE_MS)
+            except Error as error:
+                session.logger.warning("the state was not saved, so the next start may need the same class: %s", error)
+
+    session, machine = node._session, node.machine
+    session.before_close, session.after_end = save, machine.witness.note_end
+
+
 class Replicated:
     """Opens a member of a cluster whose state is an object, and takes the place of that object.
 
@@ -119,25 +138,26 @@ class Replicated:
         target, codec = Nothing() if target is None else target, Codec(types)
         program = survey_program(type(target), types)
         codec.name_constants(program.constants)
-        machine = Upgrades(Objects(target, codec, logger), dataclasses.replace(program, code=code or program.code),
-                           Witness(options.get("data_dir")), logger)
+        program = dataclasses.replace(program, code=code or program.code)
+        machine = Upgrades(Objects(target, codec, logger, program), program, Witness(options.get("data_dir")), logger)
         options.setdefault("ids_by_name", options.get("hub") is None)
+        # With a version of its own, a member checks its replays, but compares with no peer.
+        version = DIGEST_VERSION if compare_states else zlib.crc32(ascii(options.get("name")).encode())
         try:
-            node = Node(machine, versions=VERSIONS, **options)
+            node = Node(machine, versions=VERSIONS, digest=Upgrades.digest, digest_version=version, **options)
+        except VersionError as error:
+            accept = f"run the member once with compare_states={not compare_states}, and make a call"
+            raise VersionError(str(error).replace("raise the version of the digest", accept)) from None
         except LockedError as error:
             raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
                               "for gunicorn, use --preload") from None
         try:
             caller = Caller(node)
-            if compare_states:
-                compare_contents(node)
             if node.data_dir is not None:
                 save_before_close(node)
                 if len(caller.upgrader.members()) == 1:
                     with contextlib.suppress(TimedOutError):
                         node.read(caller.upgrader.check_alone, timeout=CHECK_SECONDS)
-                if machine.unchecked_calls > 0:
-                    logger.warning(UNCHECKED, machine.unchecked_calls)
         except BaseException:
             node.close()
             raise

@@ -15,7 +15,7 @@ from . import _abi
 from ._callbacks import Callbacks, describe
 from ._code import survey_program
 from ._convert import U32_MAX, to_bytes, to_integer, to_optional, wrong_type
-from ._errors import ConflictError, Rejected, SimulationError, TooLargeError
+from ._errors import ConflictError, MisuseError, Rejected, SimulationError, TooLargeError
 from ._library import decode, error_of, library
 from ._machine import FAILED, Adapter, NotSaved, check_function, digest_number
 from ._objects import Objects
@@ -200,16 +200,21 @@ class Simulator:
 
 
 class SimulatedObjects(Objects):
-    context: decimal.Context
+    values_max = 10_000
     # All machines share this dict. The key True exists once any call has returned. The key False has the last exception of a
     # call.
     outcomes: dict[bool, Exception | None]
 
     def apply(self, call: bytes) -> tuple[Any, Exception | None]:
-        with decimal.localcontext(self.context):
-            result, error = super().apply(call)
+        parts = _, name, _, _ = self._parse(call)
+        is_read = hasattr(self.methods["object"].get(name), "decree_reads")
+        with decimal.localcontext(self._program.context):
+            result, error = self.read(name, lambda: self._outcome(*parts)) if is_read else super().apply(call)
         self.outcomes[error is None] = error
         return self.codec.decode(self.codec.encode(result)), error
+
+    def report_once(self, text: str) -> None:
+        raise MisuseError(text)
 
     def save(self) -> bytes:
         """Saves the state, and fails the test if that is impossible. A real member would continue instead, with a growing
@@ -230,8 +235,8 @@ def is_for_replicated(make: Callable[[], object]) -> bool:
 def for_objects(functions: dict[str, Any], types: tuple[type, ...], outcomes: dict[bool, Exception | None]) -> dict[str, Any]:
     """Adapts the user's functions, which work on the object of a Replicated, to the machine that wraps this object."""
     def machine() -> Objects:
-        objects = SimulatedObjects(functions["machine"](), codec, logging.getLogger("decree"))
-        objects.context, objects.outcomes = program.context, outcomes
+        objects = SimulatedObjects(functions["machine"](), codec, logging.getLogger("decree"), program)
+        objects.outcomes = outcomes
         return objects
 
     def command(random: Random, client: int) -> bytes:
@@ -255,13 +260,17 @@ def for_objects(functions: dict[str, Any], types: tuple[type, ...], outcomes: di
     def on_target(function: Callable[[Any], object]) -> Callable[[Objects], object]:
         return lambda objects: function(objects.target)
 
+    def query(random: Random, client: int) -> Callable[[Objects], object]:
+        function = functions["query"](random, client)
+        return lambda objects: objects.read("a query", lambda: function(objects.target))
+
     codec, program = Codec(types), survey_program(type(functions["machine"]()), types)
     codec.name_constants(program.constants)
     methods = machine().methods["object"]
     adapted: dict[str, Any] = {"digest": digest, "machine": machine, "command": command, "done": done}
     adapted |= {name: on_target(functions[name]) for name in ("digest", "check", "end") if name in functions}
     if "query" in functions:
-        adapted["query"] = lambda random, client: on_target(functions["query"](random, client))
+        adapted["query"] = query
     return functions | adapted
 
 
@@ -276,7 +285,8 @@ def simulate(machine: Callable[[], M], command: Callable[[Random, int], Any], *,
     """Runs machines in simulated clusters with crashes, partitions, failing disks and changes of members.
 
     Raises SimulationError if two machines differ after the same commands, or if one of your functions raises an exception.
-    With the class of a Replicated, it also does so if every call has raised one.
+    With the class of a Replicated, it also does so if every call has raised one, if a read changes the state, or if a call
+    changes a variable that is not saved.
     All machines share this process and its clock, so a use of hash(), of the order of a set, or of a deadline may pass.
 
     machine()               makes a new machine, or a new object for Replicated; usually its class

@@ -14,11 +14,10 @@ from collections.abc import Callable
 from typing import Any
 
 from . import _abi
-from ._earlier import EXACT_NAME, NoPlainForm, plain_call
 from ._errors import Error, FullError, LostError, VersionError
 from ._library import library
 from ._machine import Adapter, NotSaved
-from ._members import Members, members_of
+from ._members import members_of
 from ._session import RETRY_SECONDS, Request, Session
 from ._threads import pause, start_thread
 from ._upgrades import ANNOUNCEMENT, CALLS, FROZEN, SHARED, Step, Upgrades
@@ -33,7 +32,8 @@ RESUME_SECONDS = 10.0  # If the peers could not save their state for this member
 COURTESY_SECONDS = 0.1
 REMEDY = ("Start the earlier program once more, and stop it cleanly after a read has succeeded here; nothing is lost. "
           "If it logs that the state cannot be saved, first add the class that it names to its types, and change nothing else. "
-          'If the change cannot alter what any call does, pass code="{code}" to Replicated instead')
+          "If the change alters no call's result, or only mends a call at which the earlier program stops, as with MemoryError, "
+          'pass code="{code}" to Replicated instead')
 
 
 @dataclasses.dataclass
@@ -77,11 +77,9 @@ class Upgrader:
         # This list needs no lock. It is used only by the upgrader's thread, and by reads during which that thread waits.
         self._jobs: list[Job] = []
         self._is_closed = self._has_warned = self._runs_singly = False
-        self._warnings: set[str] = set()  # the warnings about members of release 0.3.0 that were logged already
         self._resumes, self._announces_at = self._machine.resumes, 0.0
         self._machine.member = session.id
         self._machine.on_step = self._ring
-        self._machine.earlier.versions = self._versions
         session.cleanups.callback(self._close)
         start_thread("decree-upgrader", self._run)
 
@@ -100,58 +98,17 @@ class Upgrader:
         self._is_closed = True
         self._ring()
 
-    def _members(self) -> Members:
+    def members(self) -> list[str]:
         members = _abi.decree_member_list()
         self._session.call(library().decree_node_members, self._session.node, members)
-        return members_of(members)
-
-    def members(self) -> list[str]:
-        return [str(member.id) for member in self._members()]
-
-    def _versions(self) -> dict[str, int]:
-        session = self._session
-        return {member.name or str(member.id): session.call(library().decree_node_member_version, session.node, member.id)
-                for member in self._members() if member.id != session.id}
-
-    def _warn_once(self, text: str) -> None:
-        if text not in self._warnings:
-            self._warnings.add(text)
-            self._session.logger.warning("%s", text)
-
-    def for_all_members(self, call: bytes) -> bytes:
-        """Returns the call in a form that all members can read. Raises VersionError if it has none."""
-        if EXACT_NAME not in call or (earlier := self._machine.earlier_member()) is None:
-            return call
-        try:
-            plain = plain_call(call)
-        except NoPlainForm as error:
-            raise VersionError(f"{earlier}, which cannot read a {error}; upgrade the package there first") from None
-        if plain != call:
-            self._warn_once(f"{earlier}. Until it is upgraded, values are copied as in that release: a time keeps only its "
-                            "offset from UTC, not its zone or fold")
-        return plain
-
-    def _awaited_upgrade(self) -> str | None:
-        """Returns the reason why this member must not announce its fingerprint yet, or None."""
-        machine, code = self._machine, self._machine.progress.code
-        if machine.takes_calls or code is None or (earlier := machine.earlier_member()) is None:
-            return None
-        text = f"this member needs the state of a peer, but {earlier}, which cannot follow that; upgrade the package there"
-        return text if code == machine.code else (f"{text}. The class has the code {machine.code} here, and {code} in the "
-                                                  f'cluster. If both do the same, you can pass code="{code}" to Replicated')
+        return [str(member.id) for member in members_of(members)]
 
     def obstacle(self) -> str | None:
         """Returns a text if calls have to wait because of this member's version of the class. Otherwise returns None."""
-        if (awaited := self._awaited_upgrade()) is not None:
-            return awaited
         if not self._machine.lacks_state:
             return None
-        if self._machine.has_strayed:
-            return ("the old calls have given another state than they did before, and no running member has the right one. If "
-                    "the program has changed, start the earlier one once more, and stop it cleanly; nothing is lost. If a "
-                    "method is not deterministic, or you accept what the calls give now, delete the file "
-                    f"{self._machine.witness.path}, and start again")
-        code = self._machine.progress.code
+        if (code := self._machine.progress.code) == self._machine.code:
+            return "this member has differed from a majority, and needs the state of a peer; start the other members"
         return (f"the class has changed from the code {code} to {self._machine.code}. Calls that ran under the earlier code "
                 f"must not run again under this one, and no running member has a state that includes them. "
                 + REMEDY.format(code=code))
@@ -166,8 +123,7 @@ class Upgrader:
                     continue
             except Exception as error:
                 self._end_jobs(len(self._jobs), error)
-            is_settled = self._machine.earlier_member() is None and self._machine.takes_calls
-            self._sleep(None if is_settled and not self._jobs and not self._machine.witness.is_behind else LOOK_SECONDS)
+            self._sleep(None if self._machine.takes_calls and not self._jobs else LOOK_SECONDS)
         self._gather()
         self._end_jobs(len(self._jobs), self._session.refusal())
 
@@ -224,9 +180,6 @@ class Upgrader:
         """Plans the next step of the upgrade, and proposes it. Returns True if there may be more to do at once."""
         machine, began = self._machine, time.monotonic()
         self._release(lambda job: machine.takes_calls or (job.is_read and machine.progress.mode == SHARED))
-        if machine.witness.is_due:
-            with contextlib.suppress(LostError):
-                self._perform(self._read(Upgrades.note_state))
         if machine.takes_calls:
             if self._has_warned:  # The level is that of the warning, so a log that has one has both.
                 self._session.logger.warning("the code %s is in force, and calls run at full speed again", machine.code)
@@ -271,12 +224,7 @@ class Upgrader:
         if machine.takes_calls:
             return Plan()
         if progress.mode == CALLS and progress.code is None:
-            is_first = machine.is_new and machine.earlier_member() is None
-            return Plan(dataclasses.replace(step, verb="claim"), machine.state() if is_first else b"")
-        if machine.earlier_member() is not None:
-            if (awaited := self._awaited_upgrade()) is not None:
-                self._warn_once(awaited)
-            return Plan()
+            return Plan(dataclasses.replace(step, verb="claim"), machine.state() if machine.is_new else b"")
         if len(members) == 1:
             self.check_alone(machine)
         else:

@@ -9,16 +9,14 @@ The replicated state names the code in force, by the fingerprint of _code.py, an
     SHARED   The log has changes to the bytes of the state, which members with any code can follow. A call runs only at the
              member that takes it. When all members have announced the same code, one of them puts that in force.
 
-A member also lacks the state if its replay does not reach the digest that _witness.py has noted. A member with a decimal
-context of its own announces its code once, even if that is unchanged, because release 0.3.0 ignores the context. It does so
-as soon as no member of that release is left.
+A member with a decimal context of its own announces its code once, even if that is unchanged, because calls before the first
+announcement run without that context.
 
 Each step raises the revision, and a change counts only if it was made from the present revision. So of two members that run
 calls at the same time, one has to run its calls again. _upgrader.py proposes the steps.
 
-An announcement is a call of the method decree_upgrade, with the member's id, its code, and whether it lacks the state. It
-would stop a member of release 0.3.0, so it waits until _earlier.py finds none. That release ignores the other steps. Each of
-them is the byte 0xff, the JSON of a Step, a line feed, and data:
+An announcement is a call of the method decree_upgrade, with the member's id, its code, and whether it lacks the state.
+Each other step is the byte 0xff, the JSON of a Step, a line feed, and data:
 
     piece    data is a part of the data of the member's next step
     claim    puts the first code in force; data is the first state, or is empty if release 0.3.0 has taken part
@@ -26,14 +24,14 @@ them is the byte 0xff, the JSON of a Step, a line feed, and data:
     settle   does the same, and puts the code in force
     resume   returns from FROZEN to CALLS, because the state cannot be saved
 
-Until the first announcement, a saved state is that of Objects, with the code in a first dict of its own, so release 0.3.0 can
-load it. That dict also has the key "upgraded" if its writer knows of no member of that release. Later the state is ["tuple",2],
-the JSON of a Progress, and the state of Objects, with line feeds between them. Commit ccb9aa75 is the first that writes these
-forms, and commit a048c341 the first that writes that key.
+A saved state is ["tuple",2], the JSON of a Progress, and the state of Objects, with line feeds between them. Release 0.3.0
+saved only the state of Objects. So did 0.4.0 until the first announcement, with the code in a first dict of its own. Commit
+ccb9aa75 is the first that writes these forms, and commit a048c341 the first that adds the key "upgraded" to that dict.
 """
 import contextlib
 import dataclasses
 import decimal
+import hashlib
 import json
 import logging
 import re
@@ -41,21 +39,18 @@ from collections.abc import Callable
 from typing import Any
 
 from ._code import Program, settings_of
-from ._earlier import EXACT_FORM, EarlierMembers, NoPlainForm, plain_value
-from ._errors import LostError, Rejected, VersionError
+from ._errors import LostError, Rejected, Unknown, VersionError
 from ._exact import MissingZone
 from ._machine import NotSaved
 from ._objects import Objects
-from ._values import Unknown
-from ._witness import Witness, digest_of
+from ._witness import Witness
 
+VERSIONS = range(1, 3)  # Version 2 never comes into force. Release 0.4.0 takes a member without it for one of 0.3.0.
 CALLS, FROZEN, SHARED = "calls", "frozen", "shared"
 CODE = "[0-9a-zA-Z._-]{1,64}"
 ANNOUNCEMENT = '["tuple","object","decree_upgrade",["tuple",%d,"%s",%d],["dict"],null]'
 ANNOUNCED = re.compile(re.escape(ANNOUNCEMENT).replace("%d", r"(\d{1,10})").replace("%s", f"({CODE})").encode())
-CODE_TABLE = b'\n{"decree: code": {"": "%s"%s}'
-UPGRADED = b', "upgraded": ""'
-SAVED_CODE = re.compile(rb'\{"decree: code": \{"": "(%s)"(%s)?\}(?:, )?' % (CODE.encode(), UPGRADED))
+SAVED_CODE = re.compile(rb'\{"decree: code": \{"": "(%s)"(?:, "upgraded": "")?\}(?:, )?' % CODE.encode())
 LATER_STATE = b'["tuple",2]\n'
 STEP = b"\xff"
 
@@ -102,32 +97,20 @@ class Progress:
     pieces: dict[str, list[Any]] = dataclasses.field(default_factory=dict)
 
 
-def plain_if_possible(data: bytes) -> bytes:
-    with contextlib.suppress(NoPlainForm, Unknown):
-        return plain_value(data)
-    return data
-
-
 class Upgrades:
     def __init__(self, objects: Objects, program: Program, witness: Witness, logger: logging.Logger) -> None:
         self.objects, self.code, self.witness, self._logger = objects, program.code, witness, logger
         self._program = program
         self._has_own_context = settings_of(program.context) != settings_of(decimal.Context())
-        # True if this member lacks the state because its replay did not reproduce the state of its last run.
-        self.has_strayed = False
         self.target = self.decree_target = objects.target  # Adapter.claim() reserves this object for one node.
         self.codec, self.methods = objects.codec, objects.methods
         self.progress = Progress()
-        self.earlier = EarlierMembers()
         self.image: bytes | None = None  # the state as bytes; None: only the objects have it, or this member lacks it
         self.lacks_state = False
         self.is_new = True  # true until a call has run or a state was loaded
         self.calls = 0  # the number of calls that this member has run since self.image was last set
-        self.unchecked_calls = 0  # the number of applied calls that were not checked against the last run's note (_witness.py)
-        self._has_run_call = False  # The last command was a call, and this member has run it.
         # Two counters since this start: the steps of other members that came too late to take effect, and the resume steps.
         self.lost_steps = self.resumes = 0
-        self.changes = 0  # counts all commands and loads
         self.member = 0
         self.on_step: Callable[[], None] = lambda: None
         self._loaded: bytes | None = objects.save()  # the saved state that is known to equal self.objects now, or None
@@ -135,11 +118,7 @@ class Upgrades:
     @property
     def takes_calls(self) -> bool:
         return (self.progress.mode == CALLS and self.progress.code == self.code and not self.lacks_state
-                and (self.progress.revision > 0 or not self._has_own_context or self.earlier_member() is not None))
-
-    def earlier_member(self) -> str | None:
-        """Works as EarlierMembers.find(). After the first announcement there is no such member, because that command stops it."""
-        return self.earlier.find() if self.progress.revision == 0 else None
+                and (self.progress.revision > 0 or not self._has_own_context))
 
     def _in_context(self) -> contextlib.AbstractContextManager[Any]:
         # Before any code is in force, keep the thread's decimal context, because release 0.3.0 ran these calls in it.
@@ -148,13 +127,16 @@ class Upgrades:
         return decimal.localcontext(self._program.context if self.progress.revision > 0 else decimal.Context())
 
     def _set_image(self, image: bytes) -> None:
-        self.image, self.lacks_state, self.has_strayed, self.calls = image, False, False, 0
+        self.image, self.lacks_state, self.calls = image, False, 0
 
     def _load_image(self) -> None:
         if self.image is not None and self._loaded != self.image:
             self._loaded = None
             self.objects.load(self.image)
             self._loaded = self.image
+            for name in self.objects.changes.unnamed if self.progress.code not in (None, self.code) else ():
+                self.objects.report_once(f"an earlier release of decree has saved {name} by position; if its fields have "
+                                         "changed places since, so have their values")
 
     def open_image(self) -> None:
         """Loads self.image into the objects. Raises VersionError if this program cannot read what other code has saved."""
@@ -175,8 +157,6 @@ class Upgrades:
 
     def apply(self, command: bytes) -> Any:
         """For a call, returns its result and its exception. For a step or an announcement, returns whether it took effect."""
-        self.changes += 1
-        self._has_run_call = False
         if announcement := ANNOUNCED.fullmatch(command):
             counts = self._announce(announcement[1].decode(), announcement[2].decode(), announcement[3] != b"0")
         elif command.startswith(STEP):
@@ -188,41 +168,20 @@ class Upgrades:
         return counts
 
     def decree_applied(self, slot: int, command: bytes) -> None:
-        """Compares the state with the last run's note (_witness.py), or writes a new note.
-
-        It runs after each apply, before the caller gets its result.
-        """
-        noted = self.witness.reach(slot, command)
-        if self.calls == 0 or self.lacks_state:
-            return
-        if noted is None:
-            was_behind = self.witness.is_behind
-            self.unchecked_calls += self.witness.awaited is None and self.progress.code is not None and self._has_run_call
-            self.witness.note_if_cheap(self._contents)
-            if self.witness.is_behind and not was_behind:
-                self.on_step()
-        elif noted != digest_of(self._contents() or b""):
-            self.lacks_state = self.has_strayed = True
-            self._logger.warning("the calls up to slot %d have not given this member the right state, so it needs that of a "
-                                 "peer; a method is not deterministic, or the program has changed", slot)
+        if self.witness.is_wrong(slot, command, self.objects if self.calls > 0 and not self.lacks_state else None):
+            self.lacks_state = True
             self.on_step()
-
-    def note_state(self) -> None:
-        self.witness.note_now(lambda: self._contents() if self.calls > 0 and not self.lacks_state else None)
 
     def _call(self, call: bytes) -> tuple[Any, Exception | None]:
         if self.progress.mode != CALLS:
             return None, Postponed()
         self.is_new = False
-        if self.progress.code is None or EXACT_FORM in call:
-            self.earlier.may_exist = self.progress.code is None
         if self.progress.code not in (None, self.code) or self.lacks_state:
             self.image, self.lacks_state = None, True
             return None, LostError("the call has run at the members with other code, so its result is not known here")
         self._load_image()
         self.image = self._loaded = None
         self.calls += 1
-        self._has_run_call = True
         # No member of release 0.3.0 is left, so every member that runs this call has the same code. If the call does not fit
         # that code, all of them can refuse it alike.
         if self.progress.revision > 0:
@@ -232,7 +191,7 @@ class Upgrades:
                 # Only this computer lacks the time zone, so the others have run the call.
                 if isinstance(error.__cause__, MissingZone):
                     raise
-                if isinstance(error, Unknown) and error.unlisted in self._program.class_names:
+                if isinstance(error, Unknown) and error.unlisted in (each.__name__ for each in self._program.classes):
                     # Another member may have the same code and list this class in `types`. That member has run the call.
                     raise
                 return None, VersionError(f"the call does not fit the code in force: {error}")
@@ -275,12 +234,14 @@ class Upgrades:
 
     def _claim(self, code: str, first_state: bytes) -> None:
         self.progress = Progress(code)
-        self.earlier.may_exist |= not first_state
         if self.is_new and first_state:
-            if code == self.code and first_state != self._loaded:
-                self._logger.warning("the object was made with other first values than those with which its cluster began; "
-                                     "this member uses those of the cluster")
+            own = self._loaded
             self._set_image(first_state)
+            if code == self.code and first_state != own:
+                self._load_image()
+                if self.objects.save() != own:
+                    self._logger.warning("the object was made with other first values than those with which its cluster "
+                                         "began; this member uses those of the cluster")
         # This member has replayed calls from release 0.3.0, but they first ran under other code. So its state cannot be
         # trusted.
         elif code != self.code and self.calls > 0:
@@ -292,6 +253,10 @@ class Upgrades:
         finish() receives the index, the result and the exception of each call.
         """
         self.open_image()
+        # The earlier code would misread a converted state. So only the step that ends the upgrade, which has no calls, shares it.
+        if calls and self.objects.changes.converted and self.code != self.progress.code:
+            raise VersionError(f"this one converts the state of {min(self.objects.changes.converted)}. Call a member with the "
+                               "earlier code, or upgrade or remove all of those")
         self._loaded = None
         for index, call in enumerate(calls):
             with self._in_context():
@@ -309,43 +274,26 @@ class Upgrades:
 
     # ---- the state ----
 
-    def _contents(self) -> bytes | None:
-        """Returns the bytes by which states are compared.
-
-        Before the first announcement, values are reduced to their plain forms. Release 0.3.0 did that at each save, so members
-        that were upgraded from it may differ in those details.
-        """
-        return self.objects.contents(plain_if_possible) if self.progress.revision == 0 else self.objects.contents()
-
-    def contents(self) -> bytes | None:
-        """Returns bytes that are equal at all members with equal states, or None."""
-        if self.progress.mode == SHARED:
-            return self.image
-        if not self.takes_calls:
-            return None
-        self._load_image()
-        return self._contents()
+    def digest(self) -> bytes:
+        """Raises NotSaved if this member has no state that must equal that of its peers, and that of its last run."""
+        contents = self.image if self.progress.mode == SHARED else None
+        if self.takes_calls:
+            self._load_image()
+            # A load may rightly change the state, as by a new attribute.
+            if self.witness.slot == 0 if self.image is None else self.objects.save() == self.image:
+                contents = self.objects.contents()
+        if contents is None:
+            raise NotSaved
+        return hashlib.blake2b(contents).digest()
 
     def save(self) -> bytes:
         progress = self.progress
         if progress.code is None and self.is_new:
             raise NotSaved
-        # Do not save until the replay is checked against the last run's digest, because the state may be wrong.
-        if self.calls > 0 and self.witness.awaited is not None:
+        # Do not save until the replay is checked against the note of _witness.py, because the state may be wrong.
+        if self.calls > 0 and self.witness.slot > 0:
             raise NotSaved
-        state = self.state()
-        if progress.revision > 0:
-            return LATER_STATE + json.dumps(vars(progress)).encode() + b"\n" + state
-        earlier = self.earlier_member()
-        # Do not save while a step is incomplete. Nor save a form of _exact.py while a member may run release 0.3.0: if that
-        # member is behind, it would receive this state and could not read it.
-        if progress.pieces or (earlier is not None and EXACT_FORM in state):
-            raise NotSaved
-        if progress.code is None:
-            return state
-        head, _, tables = state.partition(b"\n{")
-        table = CODE_TABLE % (progress.code.encode(), UPGRADED if earlier is None else b"")
-        return head + table + (b"" if tables == b"}" else b", ") + tables
+        return LATER_STATE + json.dumps(vars(progress)).encode() + b"\n" + self.state()
 
     def load(self, state: bytes) -> None:
         if state.startswith(LATER_STATE):
@@ -353,12 +301,9 @@ class Upgrades:
             self.progress = Progress(**json.loads(head))
         elif saved := SAVED_CODE.match(state, state.find(b"\n") + 1):
             self.progress, image = Progress(saved[1].decode()), state[:saved.start() + 1] + state[saved.end():]
-            self.earlier.may_exist = saved[2] is None
         else:
             self.progress, image = Progress(), state
-            self.earlier.may_exist = True
         self.is_new = False
-        self.changes += 1
         self._set_image(image)
         if self.takes_calls or self.progress.code is None:
             self._load_image()

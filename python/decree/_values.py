@@ -15,8 +15,7 @@ Further parts, which release 0.3.0 ignores, keep a meaning when the program chan
 for a Flag, the names of its bits with "|" between them, and the bits that have no name. In a state, the attributes of a
 constant of the program are followed by its name. Commit 5d60385f is the first that writes these parts.
 
-Values that those forms would change have the forms of _exact.py. A reader of release 0.3.0 takes their names for classes that
-it lacks, and would stop. So _earlier.py keeps them away from such a member.
+Values that those forms would change have the forms of _exact.py.
 """
 import base64
 import collections
@@ -34,6 +33,8 @@ from collections.abc import Callable, Iterable, ItemsView, KeysView, ValuesView
 from typing import Any
 
 from . import _exact
+from ._errors import Unknown
+from ._fields import Changes, mentions
 
 DEPTH_MAX = 100
 SCALARS = {type(None), bool, int, float, str}
@@ -54,21 +55,18 @@ BUILT_IN = {kind.__name__: kind
             for kind in (*TEXTS, *MAPPINGS, float, str, list, tuple, set, frozenset, bytearray, collections.deque)}
 
 
-class Unknown(Exception):
-    """The bytes are well-formed, but need a class, method or field that this program lacks."""
+def as_dict(state: Any) -> dict[str, Any]:
+    """Returns a copy of a result of __getstate__. For a class with __slots__, that is a pair of dicts."""
+    return {**(state[0] or {}), **(state[1] or {})} if isinstance(state, tuple) else {**(state or {})}
 
-    def __init__(self, text: str, needed: str = "", unlisted: str = "") -> None:
-        super().__init__(text)
-        self.needed = needed  # what is missing, in words that blame no other member
-        self.unlisted = unlisted  # the name of the class, if the option types lacks it
+
+def all_attributes(value: object) -> dict[str, Any]:
+    return as_dict(getattr(object, "__getstate__")(value))
 
 
 def attributes_of(value: Any) -> Any:
-    state = value.__getstate__()
-    if hasattr(value, "__setstate__"):
-        return state
-    parts = state if isinstance(state, tuple) else (state,)  # For a class with __slots__, the state is a pair of dicts.
-    return {name: each for part in parts for name, each in (part or {}).items()}
+    """Returns what is saved of an object."""
+    return value.__getstate__() if hasattr(value, "__setstate__") else as_dict(value.__getstate__())
 
 
 def has_nan(key: Any) -> bool:
@@ -118,11 +116,11 @@ def dump(tree: Any) -> bytes:
     return json.dumps(tree, ensure_ascii=False, check_circular=False, separators=(",", ":")).encode(errors="surrogatepass")
 
 
-def set_attributes(value: Any, state: Any) -> None:
-    if hasattr(value, "__setstate__"):
-        value.__setstate__(state)
-        return
-    for name, each in state.items():
+def replace_attributes(value: object, attributes: dict[str, Any], old: Iterable[str] | None = None) -> None:
+    for name in all_attributes(value) if old is None else old:  # All are deleted, so that they come back in the given order.
+        with contextlib.suppress(AttributeError):
+            object.__delattr__(value, name)
+    for name, each in attributes.items():
         if isinstance(getattr(type(value), name, None), types.MemberDescriptorType):
             object.__setattr__(value, name, each)
         else:
@@ -158,7 +156,7 @@ class Codec:
         name = self._constant_names.get(id(value))
         return name if name is not None and self._plain_bytes(value) == self._constants[name][1] else None
 
-    def _constant_for(self, name: str, copy: object) -> object:
+    def constant_for(self, name: str, copy: object) -> object:
         """Returns the program's constant with this name, to replace a decoded copy of it. Returns the copy if the constant
         does not fit.
 
@@ -186,20 +184,45 @@ class Codec:
                 raise ValueError(f"a value cannot be replicated, because its copy fails: {error.__cause__!r}") from None
         return data
 
-    def canonical(self, value: object, *known: object) -> bytes | None:
+    def canonical(self, value: object, *known: object, writer_class: "type[Writer] | None" = None) -> bytes | None:
         """Returns bytes that are equal for equal states in all processes, or None if this state has no such bytes.
 
-        Two harmless differences between members are ignored. One is whether two uses of a frozen dataclass's constant are the
-        same object, which a load can change. The other is the empty values that a read adds to a defaultdict at one member.
+        It does not count whether two equal objects of a frozen dataclass are the same object, because a load can change that.
         """
-        writer = Writer(self.names, known, takes_views=False, compares=True)
+        writer = (writer_class or Writer)(self.names, known, takes_views=False, compares=True)
         data = dump(writer.write(value, 0))
         return None if writer.has_twins else data
 
-    def decode(self, data: bytes, *known: object, checks_keys: bool = False) -> Any:
+    def _outline(self, state: Any, owner: object) -> bytes | None:
+        with contextlib.suppress(Exception):  # The state may refer to objects that are not complete yet.
+            return self.canonical({key: state[key] for key in sorted(state, key=repr)} if type(state) is dict else state, owner)
+        return None
+
+    def set_state(self, value: Any, state: Any, changes: Changes | None, old: Iterable[str] = ()) -> None:
+        """Gives an object its saved state, in place of the attributes `old`."""
+        kind, setter = type(value), getattr(value, "__setstate__", None)
+        if setter is None:
+            if changes is not None:
+                changes.check(kind, state)
+            replace_attributes(value, state, old)
+        elif changes is None or (setter.__module__ == "dataclasses" and kind not in changes.fields):
+            setter(state)
+        elif setter.__module__ == "dataclasses":
+            replace_attributes(value, changes.by_name(kind, state) if type(state) is list else state)
+        else:
+            saved = dict(state) if type(state) is dict else {}
+            earlier, before = all_attributes(value), self._outline(state, value)
+            setter(state)
+            if type(after := attributes_of(value)) is dict:  # A new attribute from __init__ is no conversion.
+                after = {name: each for name, each in after.items()
+                         if name in saved or each is not earlier.get(name, self) or mentions(setter, name)}
+            is_converted = self._outline(after, value) != before
+            changes.check(kind, saved if is_converted else all_attributes(value), is_converted)
+
+    def decode(self, data: bytes, *known: object, checks_keys: bool = False, changes: Changes | None = None) -> Any:
         """Returns the value that encode() has written. Raises Unknown, or ValueError for malformed bytes."""
         try:
-            reader = Reader(self.kinds, known, self._constant_for)
+            reader = Reader(self, known, changes)
             value = reader.read(json.loads(data.decode(errors="surrogatepass")), 0)
             if checks_keys:
                 reader.check_keys()
@@ -303,9 +326,6 @@ class Writer:
         if factory is not None and factory not in self.names:
             raise TypeError("the factory of a replicated defaultdict must be a class, such as list or int")
         head = [factory and self.names[factory]] if isinstance(value, collections.defaultdict) else []
-        if self.compares and factory in BUILT_IN.values():
-            keys = [key for key, each in value.items() if type(each) is not factory or each]
-            return head + [part for key in self.sorted_items(keys, depth) for part in (key, value[key])]
         return head + [part for item in value.items() for part in item]
 
 
@@ -317,7 +337,7 @@ def build(kind: type, function: Callable[..., Any], *arguments: object) -> Any:
     """
     try:
         return function(*arguments)
-    except MemoryError:
+    except (MemoryError, Unknown):
         raise
     except Exception as error:
         raise Unknown(f"another member has another version of the class {kind.__name__}; upgrade this program",
@@ -325,8 +345,8 @@ def build(kind: type, function: Callable[..., Any], *arguments: object) -> Any:
 
 
 class Reader:
-    def __init__(self, kinds: dict[str, Any], known: Iterable[object], constant_for: Callable[[str, object], object]) -> None:
-        self.kinds, self.constant_for = kinds, constant_for
+    def __init__(self, codec: Codec, known: Iterable[object], changes: Changes | None) -> None:
+        self.codec, self.kinds, self.changes = codec, codec.kinds, changes
         self.seen = list(known)
         self.keyed: list[tuple[Any, int]] = []  # each set and dict, with the number of keys that it was given
 
@@ -364,6 +384,9 @@ class Reader:
         if issubclass(kind, enum.Enum):
             return member_of(kind, *parts)
         if is_named_tuple(kind):
+            if self.changes is not None and kind in self.changes.fields:
+                named = kind._field_defaults | self.changes.by_name(kind, list(parts))
+                return build(kind, kind._make, (named[name] for name in kind._fields))
             return build(kind, kind._make, list(parts))
         if kind is tuple:
             return tuple(parts)
@@ -389,10 +412,10 @@ class Reader:
         elif kind.__name__ == tree[0]:
             value.extend(bytes.__bytes__(next(parts)) if kind is bytearray else parts)
         else:
-            state = next(parts)
-            build(kind, set_attributes, value, state if hasattr(value, "__setstate__") else dict(state.items()))
+            state = next(parts) if hasattr(value, "__setstate__") else dict(next(parts).items())
+            build(kind, self.codec.set_state, value, state, self.changes)
             if dataclasses.is_dataclass(kind):
                 build(kind, add_new_fields, value)
             if len(tree) > 2:
-                value = self.seen[number] = self.constant_for(tree[2], value)
+                value = self.seen[number] = self.codec.constant_for(tree[2], value)
         return value

@@ -135,7 +135,7 @@ class Replicated(Talk):
 
     def check(self, values):
         assert self.ask("check -").split() == values["names"]
-        assert self.release < (0, 4) or self.ask("warnings -") == "[]", "a start warns if python.witness does not confirm it"
+        assert self.release < (0, 4) or self.ask("warnings -") == "[]"
 
     def add(self, values):
         values["names"].append(f"today{len(values['names'])}")

@@ -6,9 +6,8 @@ import enum
 import fractions
 import importlib
 import logging
-import math
 import os
-import re
+import pathlib
 import shutil
 import sys
 
@@ -16,10 +15,9 @@ import pytest
 
 import decree
 from bed import NAMES, WAIT
-from decree import _objects, _witness
+from decree import _objects
 from decree._code import survey_program
 from decree._values import Codec, Unknown
-from e2e.wait import wait_until
 
 FEES = [  # Each case has the head of the module, and the expression for the fee.
     ("import types; C = types.SimpleNamespace(fee=FEE)", "C.fee"),
@@ -53,6 +51,20 @@ def test_the_fingerprint_sees(head, fee, tmp_path, monkeypatch):
 
     path = sys.path
     assert code_of(tmp_path / "a", 1) == code_of(tmp_path / "b", 1) != code_of(tmp_path / "c", 7)
+
+
+@dataclasses.dataclass
+class Annotated:
+    size: int = 0
+    HOME = pathlib.PurePath("/a/b")
+
+    def plan(self):
+        def inner(fee: int) -> Plan:
+            return f"{fee:>3}"
+
+
+def test_the_release_of_python_does_not_count():
+    assert survey_program(Annotated, []).code == "c1510ae0a8100db4"
 
 
 class Plan:
@@ -89,62 +101,33 @@ def killed_copy(data_dir, folder):
     return shutil.copytree(data_dir, folder)
 
 
-def test_an_unseen_change_rewrites_nothing(tmp_path, monkeypatch):
-    monkeypatch.setenv("BANK_FEE", "1")
-    with decree.Replicated(Bank(), data_dir=tmp_path / "a", compare_states=False) as bank:
-        assert bank.book() == 99
-        copy = killed_copy(tmp_path / "a", tmp_path / "b")
-    monkeypatch.setenv("BANK_FEE", "7")
+def close_unsaved(member):
+    member.node._session.before_close = lambda: None
+    member.close()
+
+
+@pytest.mark.parametrize("compares", [True, False])
+def test_an_unseen_change_rewrites_nothing(tmp_path, monkeypatch, compares):
+    def start(fee):
+        monkeypatch.setenv("BANK_FEE", fee)
+        return decree.Replicated(Bank(), data_dir=tmp_path, compare_states=compares)
+
+    bank = start("1")
+    assert bank.book() == 99
+    close_unsaved(bank)
     for _ in range(2):
-        with pytest.raises(decree.VersionError, match="start the earlier one"):
-            decree.Replicated(Bank(), data_dir=copy)
-    monkeypatch.setenv("BANK_FEE", "1")
-    decree.Replicated(Bank(), data_dir=copy).close()
-    monkeypatch.setenv("BANK_FEE", "7")
-    with decree.Replicated(Bank(), data_dir=copy) as bank:
+        with pytest.raises(decree.VersionError, match="another state"):
+            start("7")
+    start("1").close()
+    with start("7") as bank:
         assert bank.book() == 192
 
 
-@pytest.mark.parametrize("cause", ["power cut", "load", "unlisted value", None])
-def test_a_replay_that_cannot_be_checked_says_so(tmp_path, monkeypatch, caplog, cause):
-    monkeypatch.setenv("BANK_FEE", "1")
-    with decree.Replicated(Bank(), data_dir=tmp_path / "a", compare_states=False) as bank:
-        bank.node._session.before_close = lambda: None
-        bank.book()
-        if cause == "load":
-            monkeypatch.setattr(_witness, "CREDIT_SECONDS", -math.inf)
-            monkeypatch.setattr(_witness.Witness, "is_due", False)
-        bank.choose() if cause == "unlisted value" else bank.book()
-    if cause == "power cut":
-        (tmp_path / "a" / _witness.FILE_NAME).write_bytes(b"")
-    with decree.Replicated(Bank(), data_dir=tmp_path / "a") as bank:
-        bank.node._session.before_close = lambda: None
-    count = {"power cut": ["2"], None: []}.get(cause, ["1"])
-    assert re.findall(r"run (\d+) old call.* could not check", caplog.text) == count
-
-
-@pytest.mark.parametrize("data_dir", ["~/deep/a", "link/../a"])
-def test_the_note_is_in_the_folder_of_the_node(tmp_path, monkeypatch, data_dir):
-    monkeypatch.setenv("HOME", str(tmp_path))
-    monkeypatch.chdir(tmp_path)
-    (tmp_path / "deep/er").mkdir(parents=True)
-    (tmp_path / "link").symlink_to("deep/er")
-    monkeypatch.setenv("BANK_FEE", "1")
-    with decree.Replicated(Bank(), data_dir=data_dir) as bank:
-        bank.node._session.before_close = lambda: None
-        bank.book()
-    monkeypatch.setenv("BANK_FEE", "7")
-    with pytest.raises(decree.VersionError, match="another state"):
-        decree.Replicated(Bank(), data_dir=data_dir).close()
-
-
-def test_the_note_catches_up_after_a_load(tmp_path, monkeypatch):
-    monkeypatch.setenv("BANK_FEE", "1")
-    monkeypatch.setattr(_witness, "CREDIT_SECONDS", -math.inf)
-    for compares in True, False:
-        with decree.Replicated(Bank(), data_dir=tmp_path / str(compares), compare_states=compares) as bank:
-            bank.book()
-            wait_until(lambda: _witness.Witness(tmp_path / str(compares)).awaited, WAIT, "the note is written")
+def test_a_new_attribute_under_the_same_code_contradicts_no_note(tmp_path):
+    for bank in Bank(), Bank():
+        vars(bank)[f"new{id(bank)}"] = 0
+        with decree.Replicated(bank, data_dir=tmp_path) as opened:
+            assert opened.cents() == "0.12"
 
 
 class Pool:
@@ -165,19 +148,27 @@ def test_the_order_of_a_set_rewrites_nothing(tmp_path):
         pool.node.save()
         assert pool.take() == 8
         pool.node._session.before_close = lambda: None
-    with pytest.raises(decree.VersionError, match="not deterministic"):
+    with pytest.raises(decree.VersionError, match="another state"):
         decree.Replicated(Pool(), data_dir=tmp_path / "a")
 
 
-def test_a_wrong_replay_gives_way_to_the_state_of_a_peer(on_hub, tmp_path, monkeypatch):
+def test_a_lagging_member_rewrites_nothing(on_hub, tmp_path, monkeypatch):
+    def start(name):
+        return decree.Replicated(Bank(), name=name, data_dir=tmp_path / name, **on_hub)
+
     monkeypatch.setenv("BANK_FEE", "1")
-    a, b, c = (decree.Replicated(Bank(), name=name, data_dir=tmp_path / name, **on_hub) for name in NAMES)
-    assert c.book() == a.balance == b.balance == 99
-    c.node._session.before_close = lambda: None  # Like a kill, this close does not save.
+    a, b, c = map(start, NAMES)
+    c.book()
     c.close()
+    assert a.book() == b.balance == 198
+    close_unsaved(a), close_unsaved(b)
     monkeypatch.setenv("BANK_FEE", "7")
-    c = decree.Replicated(Bank(), name="c", data_dir=tmp_path / "c", **on_hub)
-    assert (c.balance, c.book(), a.balance) == (99, 192, 192)
+    with start("c"):
+        for name in "ab":
+            with pytest.raises(decree.VersionError, match="another state"):
+                start(name)
+    monkeypatch.setenv("BANK_FEE", "1")
+    assert [each.balance for each in list(map(start, NAMES))] == [198] * 3
 
 
 class Odd:

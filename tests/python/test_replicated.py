@@ -193,7 +193,8 @@ def test_hostile_bytes_are_refused():
     assert [objects.apply(call)[1] for call in calls] == [None] * 3
     state = objects.save()
     assert state == (b'["tuple",1,["dict","orders",["list",["class:Order",["list","tea",["class:Colour",1,"RED"]]]],'
-                     b'"same_orders",["ref",2]],["list","orders","same_orders"],["tuple",1,["dict","l",["tuple","me",1,1,1.5]]]]'
+                     b'"same_orders",["ref",2]],["list","orders","same_orders","class: orders same_orders",'
+                     b'"class:Order item colour"],["tuple",1,["dict","l",["tuple","me",1,1,1.5]]]]'
                      b'\n{"d": {"1": "2"}}')
     for data in damaged(state):
         other = new_objects()

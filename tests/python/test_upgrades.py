@@ -132,14 +132,16 @@ def test_after_a_kill_other_code_is_refused_with_its_remedies(tmp_path):
     decree.Replicated(new_account(0), data_dir=tmp_path).close()
     with decree.Replicated(new_account(1), data_dir=tmp_path) as account:
         assert account.balance == 10
-    book_and_die()
+    with decree.Replicated(new_account(0), data_dir=tmp_path) as account:
+        account.book()
+        account.node._session.before_close = lambda: None
     code = re.search('code="(.*?)"', str(caught.value))[1]
     # With `code`, the user has claimed that the class is unchanged, which is wrong.
-    with pytest.raises(decree.VersionError, match="another state") as caught:
+    with pytest.raises(decree.VersionError, match="another state.*compare_states=False"):
         decree.Replicated(new_account(1), data_dir=tmp_path, code=code)
-    os.remove(re.search("delete the file (.*?), ", str(caught.value))[1])
-    with decree.Replicated(new_account(1), data_dir=tmp_path, code=code) as account:
-        assert account.balance == 19
+    for compares, balance in (False, 28), (True, 37):
+        with decree.Replicated(new_account(1), data_dir=tmp_path, code=code, compare_states=compares) as account:
+            assert account.book() == balance
 
 
 def test_a_state_that_the_new_code_cannot_load_is_refused(tmp_path):
@@ -288,10 +290,6 @@ class Stamps:
     def stamp(self, value):
         self.stamps.append(value)
 
-    @decree.reads
-    def spoil(self):
-        self.stamps.append("only here")
-
 
 def test_other_first_values_are_noticed_and_not_used(on_hub, tmp_path, caplog):
     members = [decree.Replicated(Stamps(name), name=name, **on_hub) for name in NAMES]
@@ -300,7 +298,8 @@ def test_other_first_values_are_noticed_and_not_used(on_hub, tmp_path, caplog):
 
 def test_states_are_compared_by_default(on_hub):
     a, b, c = (decree.Replicated(Stamps(0), name=name, **on_hub) for name in NAMES)
-    c.spoil()
+    assert c.stamps == [0]
+    c.node.read(lambda machine: machine.target.stamp("only here"))
     a.stamp(1)
     with pytest.raises(decree.EndedError) as caught:
         c.node.wait_closed(WAIT)

@@ -144,12 +144,9 @@ def test_equal_sets_of_objects_have_equal_bytes():
     assert CODEC.canonical(new_set([1, 1])) is None
 
 
-def test_harmless_differences_are_not_compared():
-    read, unread = collections.defaultdict(int), collections.defaultdict(int)
-    assert read["b"] == read["c"] == 0
-    for each in read, unread:
-        each.update(a=1, b=2)
-    assert CODEC.canonical(read) == CODEC.canonical(unread) != CODEC.canonical(collections.defaultdict(int, a=1))
+def test_only_harmless_differences_are_not_compared():
+    tables = {"a": 1, "b": 2}, {"b": 2, "a": 1}, {"a": 1, "b": 2, "c": 0}
+    assert len({CODEC.canonical(collections.defaultdict(int, table)) for table in tables}) == 3
     assert CODEC.canonical([Frozen(1)] * 2) == CODEC.canonical([Frozen(1), Frozen(1)])
 
 
