@@ -8,7 +8,7 @@ and the JSON {name of a dict: {encoded key: encoded value}}. The object itself i
 is the first that writes both.
 
 The names of the first attributes are followed by one text for each class, which earlier releases ignore: "class:NAME", or
-"class:" for the object, and then its fields (_fields.py), with spaces between them.
+"class:" for the object, and then its fields (_fields.py), with spaces between them. Commit 110d6cb7 first writes them.
 """
 import enum
 import functools
