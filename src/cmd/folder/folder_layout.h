@@ -13,7 +13,7 @@
  *
  * A folder that was taken over has a symbolic link member/.touch to "decree". At its start, etcd 3.4 to 3.7 writes and
  * deletes a file of that name, so it fails while member/decree is a folder. Once that folder is gone, etcd deletes the
- * link, and leaves an empty file member/decree.
+ * link, and leaves an empty file member/decree. Commit f18d9aec is the first that makes the link.
  *
  * With --wal-dir, the journal is in WAL_DIR/decree, except in the flat layout. The file "journal-dir" then holds that path
  * and a newline. A start checks only whether this file exists, to notice that the flag --wal-dir is missing. A salvage

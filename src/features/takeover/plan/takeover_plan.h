@@ -31,7 +31,7 @@
  * Commit 73115223 is the first that sends version 1 in this form.
  *
  * KEY SUMS follow a claim that is sent, and are not stored: applied; count; of each: revision, sum (etcd_key_sums.h).
- * Releases up to 0.4.0 send none, and ignore them.
+ * Commit f18d9aec is the first that sends them. Earlier releases ignore them.
  */
 #ifndef DECREE_MEMBER_TAKEOVER_PLAN_H
 #define DECREE_MEMBER_TAKEOVER_PLAN_H
