@@ -18,6 +18,7 @@
 #endif
 #define UNIX_EPOCH_MS 210866760000000 /* 1970 as SQLite's Julian time */
 #define NO_ROWID INT64_MAX
+#define NO_DELETION "DELETE FROM decree_position WHERE 0"
 
 /* ---- the same time and random numbers at all members ---- */
 
@@ -265,7 +266,7 @@ int connection_open(struct connection *connection, const char *path, int flags)
     sqlite3_drop_modules(connection->db, modules);
     sqlite3_db_config(connection->db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
     sqlite3_limit(connection->db, SQLITE_LIMIT_LENGTH, VALUE_BYTES_MAX);
-    sqlite3_busy_timeout(connection->db, 1000);
+    sqlite3_busy_timeout(connection->db, INT32_MAX);
     sqlite3_set_authorizer(connection->db, authorize, connection);
     sqlite3_update_hook(connection->db, on_update, connection);
     sqlite3_progress_handler(connection->db, 1000000, on_million_steps, connection);
@@ -279,7 +280,7 @@ void connection_close(struct connection *connection)
     connection->db = NULL;
 }
 
-int connection_ask(struct connection *connection, const char *sql, sqlite3_int64 *ret_number)
+static int connection_ask(struct connection *connection, const char *sql, sqlite3_int64 *ret_number)
 {
     sqlite3_stmt *row;
     int code = sqlite3_prepare_v2(connection->db, sql, -1, &row, NULL);
@@ -375,11 +376,13 @@ int connection_run(struct connection *connection, const uint8_t *head, const cha
             code = SQLITE_AUTH;
     }
     connection->is_guarded = false;
-    /* Commit. The DELETE removes nothing, but it makes the command fail if the user has created
-     * a foreign key that refers to the table decree_position. */
+    /* The DELETE removes nothing. But it fails if the user has made a foreign key that refers to
+     * decree_position, and in a trial also if SQLite cannot load the new schema. */
     if (code == SQLITE_OK && !sqlite3_get_autocommit(connection->db))
-        code = sqlite3_exec(connection->db, "DELETE FROM decree_position WHERE 0; COMMIT", NULL,
-                            NULL, NULL);
+        code = sqlite3_exec(connection->db,
+                            connection->is_trial ? "PRAGMA writable_schema = RESET; " NO_DELETION
+                                                 : NO_DELETION "; COMMIT",
+                            NULL, NULL, NULL);
     if (answer != NULL && code != SQLITE_OK)
         add_error(connection, answer);
     else if (answer != NULL)

@@ -24,6 +24,7 @@ struct connection {
     bool is_marked;      /* The command begins with SQL_MARK_KEYS_ON or SQL_MARK_KEYS_OFF. */
     bool changes_schema; /* The command has touched the schema or the statistics. */
     bool checks_keys;    /* The present statement is PRAGMA foreign_key_check. */
+    bool is_trial;       /* The command is not committed. */
     bool is_disk_full;
     char *new_table; /* The present statement creates this table. */
     const char *refusal;
@@ -35,9 +36,6 @@ struct connection {
  * error. */
 int connection_open(struct connection *connection, const char *path, int flags);
 void connection_close(struct connection *connection);
-
-/* Runs one of the machine's own queries, whose answer is a number. */
-int connection_ask(struct connection *connection, const char *sql, sqlite3_int64 *ret_number);
 
 /* Runs the user's statements, and adds their rows or their error to the answer. Returns SQLite's code. */
 int connection_run(struct connection *connection, const uint8_t *head, const char *sql,

@@ -8,14 +8,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "sqlite_connection.h"
 
 #define PATH_BYTES 1024
-/* The pause between two digests is this many times as long as computing the first one took. */
-#define DIGEST_REST_FACTOR 20
 
 struct database {
     struct connection writer;
@@ -25,39 +22,13 @@ struct database {
     sqlite3_str *results;
     sqlite3_int64 saved, save_size;
     FILE *incoming;
-    uint64_t slot;                   /* the slot of the last command */
-    uint64_t digest, next_digest_ns; /* digest is a cache; each change resets it to 0 */
+    uint64_t digest; /* a cache; each change resets it to 0 */
 };
 
 static const char *path_of(const struct database *database, const char *name, char *path)
 {
     snprintf(path, PATH_BYTES, "%s/%s", database->folder, name);
     return path;
-}
-
-/* Each query opens its own connection. So it sees the last commit, and the writer continues
- * meanwhile. */
-char *database_query(struct database *database, const char *sql)
-{
-    sqlite3_str *answer = sqlite3_str_new(NULL);
-    struct connection reader;
-    uint8_t head[SQL_HEAD_BYTES];
-    char path[PATH_BYTES], *text;
-    int code;
-
-    database_write_head(head);
-    pthread_mutex_lock(&database->swap);
-    code = connection_open(&reader, path_of(database, "main.db", path), SQLITE_OPEN_READONLY);
-    reader.is_marked = true;
-    if (code == SQLITE_OK)
-        code = connection_run(&reader, head, sql, answer);
-    else
-        sqlite3_str_appendf(answer, SQL_ANSWER_ERROR "%s", sqlite3_errstr(code));
-    connection_close(&reader);
-    pthread_mutex_unlock(&database->swap);
-    text = code == SQLITE_READONLY ? NULL : sqlite3_mprintf("%s", sqlite3_str_value(answer));
-    sqlite3_free(sqlite3_str_finish(answer));
-    return text;
 }
 
 /* ---- the machine: open, apply, sync ---- */
@@ -92,7 +63,6 @@ static int store_position(struct database *database, const char *before,
 {
     char sql[256];
 
-    database->slot = position->slot;
     database->digest = 0;
     sqlite3_db_config(database->writer.db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
     snprintf(
@@ -155,12 +125,13 @@ static int machine_open(void *context, struct decree_position *ret_position)
     return error;
 }
 
-/* Returns true if all members get this error alike, as for a mistake in the SQL. A full disk or a
- * damaged file concerns only this member. */
+/* Returns true if all members get this error alike, as for a mistake in the SQL, or an index that
+ * SQL has made wrong. A full disk or a damaged file concerns only this member. */
 static bool fails_everywhere(const struct connection *connection, int code)
 {
     return code == SQLITE_ERROR || code == SQLITE_CONSTRAINT || code == SQLITE_MISMATCH ||
            code == SQLITE_TOOBIG || code == SQLITE_AUTH || code == SQLITE_INTERRUPT ||
+           sqlite3_extended_errcode(connection->db) == SQLITE_CORRUPT_INDEX ||
            (code == SQLITE_FULL && !connection->is_disk_full);
 }
 
@@ -234,6 +205,48 @@ static int machine_sync(void *context)
     sqlite3_file *log = file_of(context, SQLITE_FCNTL_JOURNAL_POINTER);
 
     return check(context, log->pMethods->xSync(log, SQLITE_SYNC_FULL));
+}
+
+/* ---- queries and trials ---- */
+
+/* Runs a query or a trial on a connection of its own, which sees the last commit. The writer
+ * continues during a query, and waits for a trial. */
+static char *run_apart(struct database *database, const char *query,
+                       const struct decree_entry *trial)
+{
+    sqlite3_str *answer = sqlite3_str_new(NULL);
+    struct connection own;
+    uint8_t head[SQL_HEAD_BYTES];
+    char path[PATH_BYTES];
+    int code;
+
+    database_write_head(head);
+    pthread_mutex_lock(&database->swap);
+    code = connection_open(&own, path_of(database, "main.db", path),
+                           trial != NULL ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY);
+    own.is_marked = true;
+    own.is_trial = trial != NULL;
+    if (code == SQLITE_OK && own.is_trial)
+        code = sqlite3_exec(own.db, "BEGIN IMMEDIATE", NULL, NULL, NULL);
+    if (code != SQLITE_OK)
+        sqlite3_str_appendf(answer, SQL_ANSWER_ERROR "%s", sqlite3_errstr(code));
+    else if (trial != NULL ? run_command(&own, trial, answer) == SQLITE_OK
+                           : connection_run(&own, head, query, answer) == SQLITE_READONLY)
+        sqlite3_str_reset(answer);
+    connection_close(&own);
+    pthread_mutex_unlock(&database->swap);
+    return sqlite3_str_finish(answer); /* NULL if it is empty */
+}
+
+char *database_query(struct database *database, const char *sql)
+{
+    return run_apart(database, sql, NULL);
+}
+
+char *database_try(struct database *database, const uint8_t *command, size_t size)
+{
+    return run_apart(database, NULL,
+                     &(struct decree_entry){.data = command, .size = (uint32_t)size});
 }
 
 /* ---- the machine: a copy for a peer ---- */
@@ -418,31 +431,12 @@ static uint64_t sum_contents(sqlite3 *db)
     return sqlite3_finalize(query) == SQLITE_OK && code == SQLITE_OK ? sum | 1 : 0;
 }
 
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
-}
-
-/* A digest is expensive, so after each one the member returns 0 for a while. But members that
- * pause at different times might never compute a digest of the same state. So even during a
- * pause, a member computes one if the slot is a multiple of a certain power of two. That power
- * grows with the database, which keeps the average work per command small. */
 uint64_t database_digest(void *context)
 {
     struct database *database = context;
-    uint64_t began_ns = now_ns(), power = database->slot & -database->slot;
-    sqlite3_int64 pages = 0;
 
-    if (database->digest != 0 || database->writer.db == NULL ||
-        connection_ask(&database->writer, "PRAGMA page_count", &pages) != SQLITE_OK)
-        return database->digest;
-    if (began_ns >= database->next_digest_ns || power >= (uint64_t)pages / 64) {
+    if (database->digest == 0 && database->writer.db != NULL)
         database->digest = sum_contents(database->writer.db);
-        database->next_digest_ns = began_ns + DIGEST_REST_FACTOR * (now_ns() - began_ns);
-    }
     return database->digest;
 }
 

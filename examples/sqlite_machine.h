@@ -40,8 +40,7 @@ struct decree_disk_machine database_machine(struct database *database);
  * on, and the SQL must use no pragma. */
 extern const struct decree_machine_versions database_versions;
 
-/* For decree_node_compare_states(): a checksum of the schema and of all rows. A large database returns 0 for some of its
- * states, to limit the time that it spends on them. */
+/* Returns a checksum of the schema and of all rows. */
 uint64_t database_digest(void *context);
 
 /* Writes the first SQL_HEAD_BYTES of a command: the present time, and random bytes. */
@@ -51,5 +50,9 @@ void database_write_head(uint8_t *head);
  * as an answer, to be freed with sqlite3_free(). Returns NULL if the statement writes, and so must
  * be proposed. */
 char *database_query(struct database *database, const char *sql);
+
+/* Runs a command at this member alone, and undoes it. Returns its error as database_query() does,
+ * or NULL if it may be proposed. So SQL that breaks SQLite does not reach the other members. */
+char *database_try(struct database *database, const uint8_t *command, size_t size);
 
 #endif

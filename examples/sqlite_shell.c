@@ -47,8 +47,6 @@ struct shell {
     /* The kind of the last statement: BEGIN, COMMIT, ROLLBACK, SAVEPOINT, KEYS, or empty. */
     char verb[16];
     sqlite3_str *transaction; /* the statements since BEGIN; NULL: outside of one */
-    /* This pipe wakes the shell when a change of members has ended. */
-    int changed[2];
     bool bails, has_failed, quits;
 };
 
@@ -74,7 +72,7 @@ static void say_answer(struct shell *shell, const char *answer)
 /* Copies the result of a command, which is only valid during this call. */
 static void copy_result(void *argument, void *result)
 {
-    *(char **)argument = strdup(result);
+    *(char **)argument = sqlite3_mprintf("%s", (const char *)result);
 }
 
 static bool has_foreign_keys(const struct shell *shell)
@@ -95,8 +93,9 @@ static void propose_marked(struct shell *shell, const char *mark, const char *sq
     if (command != NULL) {
         database_write_head(command);
         snprintf((char *)command + SQL_HEAD_BYTES, size + 1 - SQL_HEAD_BYTES, "%s%s", mark, sql);
-        error = decree_node_propose_wait(shell->node, command, size, TIMEOUT_MS, copy_result,
-                                         &answer);
+        if ((answer = database_try(shell->database, command, size)) == NULL)
+            error = decree_node_propose_wait(shell->node, command, size, TIMEOUT_MS, copy_result,
+                                             &answer);
     }
     if (answer != NULL)
         say_answer(shell, answer);
@@ -104,7 +103,7 @@ static void propose_marked(struct shell *shell, const char *mark, const char *sq
         say_error(shell, "a transaction has at most 40 MiB; divide it with COMMIT and BEGIN");
     else
         say_error(shell, decree_error_text(error != 0 ? error : DECREE_NOMEM));
-    free(answer);
+    sqlite3_free(answer);
     free(command);
 }
 
@@ -134,12 +133,13 @@ static void propose(struct shell *shell, const char *sql)
             "foreign keys can be off only after all members have run this release together; start or upgrade the others");
 }
 
-/* Runs a statement outside a transaction. After the linearizable read, this member has all earlier
- * writes, so it answers a query by itself. Only a statement that writes is proposed. */
-static void run_alone(struct shell *shell, const char *sql)
+/* Runs a statement or a whole transaction. After the linearizable read, this member has all
+ * earlier writes, so it answers a single query by itself. All else is proposed. */
+static void run_sql(struct shell *shell, const char *sql)
 {
     int error = decree_node_read_wait(shell->node, TIMEOUT_MS, NULL, NULL);
-    char *answer = error == 0 ? database_query(shell->database, sql) : NULL;
+    char *answer = error == 0 && shell->transaction == NULL ? database_query(shell->database, sql)
+                                                            : NULL;
 
     if (error != 0)
         say_error(
@@ -195,7 +195,7 @@ static void run_statement(struct shell *shell, const char *sql)
     code = sqlite3_exec(shell->parser, sql, print_row, NULL, NULL);
     commits = strcmp(shell->verb, "COMMIT") == 0;
     if (open == NULL && shell->verb[0] == '\0') {
-        run_alone(shell, sql);
+        run_sql(shell, sql);
     } else if (strcmp(shell->verb, "KEYS") == 0) {
         if (code != SQLITE_OK)
             say_error(shell, sqlite3_errmsg(shell->parser));
@@ -207,7 +207,7 @@ static void run_statement(struct shell *shell, const char *sql)
         if (commits && sqlite3_str_errcode(open) != SQLITE_OK)
             say_error(shell, "the transaction is too large");
         else if (commits && sqlite3_str_length(open) > 0)
-            propose(shell, sqlite3_str_value(open));
+            run_sql(shell, sqlite3_str_value(open));
         sqlite3_free(sqlite3_str_finish(open));
         shell->transaction = NULL;
         if (!has_foreign_keys(shell))
@@ -237,22 +237,12 @@ static const char *run_statements(struct shell *shell, char *text)
 
 /* ---- members ---- */
 
-static void on_changed(void *argument, int error, decree_node_id added, const char *text)
-{
-    struct shell *shell = argument;
-
-    (void)added;
-    if (error != 0)
-        say_error(shell, text);
-    if (write(shell->changed[1], "", 1) != 1)
-        abort();
-}
-
 static void run_member_command(struct shell *shell, char *line)
 {
     static const char *const roles[] = {"", "voter", "learner", "joining", "leaving"};
     struct decree_change change = {.kind = DECREE_CHANGE_REMOVE};
     struct decree_member_list list;
+    char *why = NULL;
     int error;
 
     decree_node_members(shell->node, &list);
@@ -270,11 +260,10 @@ static void run_member_command(struct shell *shell, char *line)
     if (change.member == 0 && change.to == NULL) {
         say_error(shell, "no such command or member");
         fputs(HELP, stdout);
-    } else if ((error = decree_node_change(shell->node, &change, on_changed, shell)) != 0) {
-        say_error(shell, decree_error_text(error));
-    } else if (read(shell->changed[0], line, 1) != 1) {
-        abort();
+    } else if ((error = decree_node_change_wait(shell->node, &change, NULL, &why)) != 0) {
+        say_error(shell, why != NULL ? why : decree_error_text(error));
     }
+    free(why);
 }
 
 /* ---- the program ---- */
@@ -283,9 +272,9 @@ static void run_dot_command(struct shell *shell, char *line)
 {
     line[strcspn(line, ";\r\n")] = '\0';
     if (strcmp(line, ".tables") == 0)
-        run_alone(shell, "SELECT name " USERS_OBJECTS " AND type IN ('table', 'view') ORDER BY 1");
+        run_sql(shell, "SELECT name " USERS_OBJECTS " AND type IN ('table', 'view') ORDER BY 1");
     else if (strcmp(line, ".schema") == 0)
-        run_alone(shell, "SELECT sql || ';' " USERS_OBJECTS);
+        run_sql(shell, "SELECT sql || ';' " USERS_OBJECTS);
     else if (strcmp(line, ".bail on") == 0 || strcmp(line, ".bail off") == 0)
         shell->bails = strcmp(line, ".bail on") == 0;
     else if (strcmp(line, ".help") == 0)
@@ -344,8 +333,11 @@ int main(int argc, char **argv)
     char folder[128], data_dir[160], *why = NULL;
     struct shell shell = {.bails = !isatty(STDIN_FILENO)};
     struct decree_disk_machine machine;
-    struct decree_node_extras extras = {
-        .struct_size = sizeof(extras), .disk_machine = &machine, .versions = &database_versions};
+    struct decree_node_extras extras = {.struct_size = sizeof(extras),
+                                        .disk_machine = &machine,
+                                        .versions = &database_versions,
+                                        .digest_version = 1,
+                                        .digest = database_digest};
     /* A checkpoint costs only a sync of the database, so the journal can be short. */
     struct decree_node_options options = {.data_dir = data_dir,
                                           .journal_bytes = 4 << 20,
@@ -363,7 +355,7 @@ int main(int argc, char **argv)
     setenv("TZ", "UTC0", 1); /* 'localtime' must be the same at all members */
     tzset();
     if ((mkdir(folder, 0700) != 0 && errno != EEXIST) ||
-        (shell.database = database_new(folder)) == NULL || pipe(shell.changed) != 0 ||
+        (shell.database = database_new(folder)) == NULL ||
         sqlite3_open(":memory:", &shell.parser) != SQLITE_OK) {
         perror(folder);
         return 1;
@@ -371,12 +363,10 @@ int main(int argc, char **argv)
     sqlite3_db_config(shell.parser, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
     sqlite3_set_authorizer(shell.parser, note_verb, &shell);
     machine = database_machine(shell.database);
-    if (decree_node_open_with(&shell.node, &options, &extras, &why) == 0) {
-        decree_node_compare_states(shell.node, database_digest, 1);
+    if (decree_node_open_with(&shell.node, &options, &extras, &why) == 0)
         read_input(&shell);
-    } else {
+    else
         fprintf(stderr, "sqlite_shell: %s\n", why);
-    }
     decree_node_close(shell.node);
     database_free(shell.database);
     sqlite3_close(shell.parser);

@@ -114,6 +114,18 @@ class SqliteTest(unittest.TestCase):
         member.send(".quit")
         self.assertEqual(member.process.wait(TIMEOUT), 1)  # the status is 1 because some statements above have failed
 
+    def test_sql_that_breaks_sqlite_fails_and_ends_no_member(self):
+        self.assertEqual(self.script("""
+            CREATE TABLE task(id INTEGER PRIMARY KEY, state, due); INSERT INTO task VALUES (1, 'done', 5), (2, 'new', 6);
+            CREATE INDEX open_tasks ON task(due) WHERE state <> "done"; ALTER TABLE task ADD COLUMN done DEFAULT 0;
+            CREATE INDEX new_tasks ON task(state) WHERE state = "new"; ALTER TABLE task ADD COLUMN new DEFAULT 0;"""), (0, []))
+        for sql in ["DELETE FROM task WHERE id = 1;",  # an index lacks this row
+                    # An index keeps the deleted row.
+                    'BEGIN; DELETE FROM task WHERE id = 2; SELECT due FROM task INDEXED BY new_tasks WHERE state = "new"; COMMIT;']:
+            with self.subTest(sql):
+                self.assertEqual(self.script(f".bail off\n{sql} UPDATE task SET due = 7 WHERE id = 2 RETURNING state;"),
+                                 (1, ["Error: database disk image is malformed", "new"]))
+
     def test_the_recipe_for_changing_a_table(self):
         self.assertEqual(self.script("""
             CREATE TABLE team(id INTEGER PRIMARY KEY, name); CREATE TABLE player(team REFERENCES team ON DELETE CASCADE);
@@ -183,11 +195,9 @@ class SqliteTest(unittest.TestCase):
         odd = self.member("n3", entries, stderr=subprocess.PIPE)
         self.assertEqual(odd.ask("""CREATE TABLE "a""b"(k PRIMARY KEY, v, w AS (json(k))) WITHOUT ROWID; CREATE TABLE t(v);
                                     INSERT INTO t VALUES (0.5);"""), [])
-        odd.kill()
-        odd.process.stderr.close()
-        with contextlib.closing(sqlite3.connect(self.folder + "/sqlite-n3/main.db")) as file, file:
+        with contextlib.closing(sqlite3.connect(self.folder + "/sqlite-n3/main.db", TIMEOUT)) as file, file:
             file.execute("UPDATE t SET v = 0.25")
-        odd.start()
+        self.assertEqual(members[0].ask("CREATE TABLE later(v);"), [])
         with odd.process.stderr as log:
             self.assertTrue(any("diverged" in line for line in log))
             odd.send(".quit")
@@ -196,6 +206,13 @@ class SqliteTest(unittest.TestCase):
         odd.stderr = None
         odd.start()
         self.assertEqual([member.ask("SELECT v FROM t;") for member in (*members, odd)], [["0.5"]] * 3)
+
+    def test_a_file_that_was_changed_during_a_stop_is_refused(self):
+        self.script("CREATE TABLE t(v); INSERT INTO t VALUES (100);")
+        for value, outcome in (90, (1, [])), (100, (0, ["100"])):
+            with contextlib.closing(sqlite3.connect(self.folder + "/sqlite-n1/main.db")) as file, file:
+                file.execute("UPDATE t SET v = ?", [value])
+            self.assertEqual(self.script("SELECT v FROM t;"), outcome)
 
     def test_cluster(self):
         entries = [f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(free_ports(4))]
@@ -236,4 +253,4 @@ class SqliteTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    unittest.main(argv=sys.argv[1:])
