@@ -49,9 +49,11 @@ static int load(void *context, const void *data, size_t size)
     return 0;
 }
 
+/* This is the digest of counter.c, so the two programs can share a cluster. */
 static uint64_t digest(void *context)
 {
-    return decree_buffer_digest(context, save);
+    (void)context;
+    return 2 * sum + 1;
 }
 
 DECREE_MACHINE(counter_machine, apply, save, load)

@@ -11,6 +11,7 @@ package main
 #include <decree/node.h>
 
 extern void *counterApply(void *context, decree_slot slot, uint8_t *data, uint32_t size);
+extern uint64_t counterDigest(void *context);
 extern void counterTake(void *argument, void *result);
 */
 import "C"
@@ -23,7 +24,7 @@ import (
 	"unsafe"
 )
 
-// The state. Only the node's loop thread touches it, in the two functions below.
+// The state. Only the node's loop thread touches it, in the three functions below.
 var sum int64
 
 //export counterApply
@@ -32,6 +33,13 @@ func counterApply(context unsafe.Pointer, slot C.decree_slot, data *C.uint8_t, s
 		sum += int64(binary.LittleEndian.Uint64(unsafe.Slice((*byte)(data), size)))
 	}
 	return nil
+}
+
+// With a digest, the node checks each replay, and compares its state with its peers.
+//
+//export counterDigest
+func counterDigest(context unsafe.Pointer) C.uint64_t {
+	return C.uint64_t(2*sum + 1)
 }
 
 // The node calls this directly after it has applied the caller's command, while the caller waits.
@@ -48,7 +56,8 @@ func open(name, cluster string) *C.struct_decree_node {
 
 	options.name, options.cluster, options.data_dir = C.CString(name), C.CString(cluster), C.CString("counter-"+name)
 	options.machine.apply = (*[0]byte)(C.counterApply)
-	if C.decree_node_open_with(&node, &options, nil, &why) != 0 {
+	extras := C.struct_decree_node_extras{struct_size: C.sizeof_struct_decree_node_extras, digest: (*C.decree_digest)(C.counterDigest)}
+	if C.decree_node_open_with(&node, &options, &extras, &why) != 0 {
 		log.Fatal(C.GoString(why))
 	}
 	for _, text := range []*C.char{options.name, options.cluster, options.data_dir} {

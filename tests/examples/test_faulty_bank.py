@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""test_faulty_bank.py BANK1 FAULTY -- a member that applies version 1 differently ends, and the old program repairs it."""
+"""test_faulty_bank.py BANK1 FAULTY -- a member that applies version 1 differently is refused, and the old program goes on."""
 import sys
-import time
 import unittest
 
 import test_bank
@@ -11,10 +10,9 @@ PATIENCE_SECONDS = 120
 
 class FaultyBankTest(test_bank.BankTest):
     def test_a_faulty_upgrade_is_noticed(self):
-        deadline = time.monotonic() + PATIENCE_SECONDS
         self.start(0, test_bank.NEW)
-        while "has another state" not in self.ask(0, "deposit 1 0"):
-            self.assertLess(time.monotonic(), deadline)
+        self.assertEqual(self.processes[0].wait(PATIENCE_SECONDS), 1)
+        self.assertIn("has another state than it had before", (self.folder / "errors0").read_text(encoding="utf-8"))
         self.start(0, test_bank.OLD)
         self.expect_balances()
 

@@ -107,7 +107,8 @@ static uint32_t first_batch(decree_lsn persisted)
 {
     struct decree_disk_machine machine = {.open = open_empty};
     struct view view = {.is_started = true, .versions = {1, 1}, .version = 1};
-    struct applier applier = {.view = &view};
+    struct replay_check replay = {.view = &view};
+    struct applier applier = {.view = &view, .replay = &replay};
     uint32_t count = 0;
 
     applier_open(&applier,

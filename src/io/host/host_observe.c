@@ -117,15 +117,23 @@ void host_on_checkpoint(void *context, decree_slot slot, uint64_t bytes, uint64_
              host->name, slot, bytes, duration_ns / MS_NS);
 }
 
+static bool host_is_embedded(const struct host *host)
+{
+    return host->members.wording == REFUSAL_IN_LIBRARY || host->members.wording == REFUSAL_IN_GROUP;
+}
+
 void host_on_checkpoint_refused(void *context)
 {
     struct host *host = context;
 
-    log_warn(host->logger, "checkpoint_waits",
-             "node=%s reason=\"the journal grows, because the state machine cannot save its state: "
-             "its files cannot be written, or "
-             "other members may have commands that this release does not know\"",
-             host->name);
+    log_warn(
+        host->logger, "checkpoint_waits",
+        "node=%s reason=\"the journal grows, because the state machine cannot save its state: "
+        "%s\"",
+        host->name,
+        host_is_embedded(host)
+            ? "its function save or save_begin keeps failing"
+            : "its files cannot be written, or other members may have commands that this release does not know");
 }
 
 static void warn_of_versions(const struct host *host, decree_node_id peer)
@@ -202,9 +210,8 @@ void host_on_transfer_begin(void *context, decree_node_id from, uint64_t bytes)
 bool host_explain_load(const struct host *host, int error, char *ret_text)
 {
     const char *call = host->engine != NULL ? engine_failed_load(host->engine) : NULL;
-    enum refusal_wording wording = host->members.wording;
 
-    if (call == NULL || (wording != REFUSAL_IN_LIBRARY && wording != REFUSAL_IN_GROUP))
+    if (call == NULL || !host_is_embedded(host))
         return false;
     (void)snprintf(
         ret_text, HOST_TROUBLE_BYTES,
