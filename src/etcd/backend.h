@@ -107,9 +107,16 @@ struct backend_status {
     /* A human-readable text if a leader is known but commands are not decided. Otherwise it is
      * NULL. */
     const char *stall;
+    /* If not NULL, this text names a lost file, and the member takes no part in its cluster. */
+    const char *lost_file;
     /* A human-readable description of a problem, or NULL. It is valid until the next turn. */
     const char *trouble;
 };
+
+#define LOST_FILE_ADVICE                                                                                   \
+    "If the other members have no quorum, first save this member's data with `decree snapshot save FILE` " \
+    "at its endpoint, because a stop loses them. Then put the files back and restart it, or replace it, "  \
+    "or restore the snapshot."
 
 /* The completion of call_acceptor(), which is called once. `reply` is borrowed for the call.
  * `error` is 0 or LOST, and with LOST `reply` is NULL. */

@@ -337,9 +337,11 @@ static int writer_complete(struct checkpoint_writer *writer, struct store_error 
 {
     const struct checkpoint_place *place = &writer->place;
     uint8_t data[CHECKPOINT_HEADER_BYTES];
-    int result = checkpoint_find(place->fs, place->directory, &writer->header.number, error);
+    uint64_t found = 0;
+    int result = checkpoint_find(place->fs, place->directory, &found, error);
 
-    writer->header.number++;
+    /* A checkpoint that was moved away may return, and must not count as the latest then. */
+    writer->header.number = (found > writer->previous ? found : writer->previous) + 1;
     if (result == 0 && writer->filled > 0)
         result = writer_put_piece(writer, writer->piece, writer->filled, error);
     if (result != 0)

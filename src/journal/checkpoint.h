@@ -113,6 +113,8 @@ enum checkpoint_stage {
 
 /* A writer of a checkpoint file. It is all zero while nothing is being written. */
 struct checkpoint_writer {
+    uint64_t
+        previous; /* The new number is higher than this. The caller may set it after the open. */
     struct checkpoint_place place;
     enum checkpoint_stage stage;
     /* The new file. In the stage CHECKPOINT_FREE, it is the previous checkpoint's file. */

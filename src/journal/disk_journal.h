@@ -243,4 +243,13 @@ void disk_journal_abandon(struct disk_journal *journal, const struct store_error
  * directory. NULL is allowed. */
 void disk_journal_close(struct disk_journal *journal);
 
+/* The numbers of the files that a restart reads. */
+struct journal_files {
+    uint64_t first, current, last; /* segments; those after the current one are prepared */
+    uint64_t loaded_checkpoint;    /* 0: none */
+};
+
+/* needed_lsn is the first record that a restart needs, or 0 for that of the last cut. */
+struct journal_files disk_journal_files(const struct disk_journal *journal, decree_lsn needed_lsn);
+
 #endif

@@ -225,6 +225,15 @@ decree_lsn disk_journal_needed_lsn(const struct disk_journal *journal)
     return journal->needed_lsn;
 }
 
+struct journal_files disk_journal_files(const struct disk_journal *journal, decree_lsn needed_lsn)
+{
+    uint32_t replaced = segment_table_before(&journal->segments,
+                                             max_u64(needed_lsn, journal->needed_lsn));
+
+    return (struct journal_files){journal->segments.first + replaced, journal->segment,
+                                  journal->segment_last, journal->checkpoint};
+}
+
 void disk_journal_measure(const struct disk_journal *journal, struct journal_sizes *ret_sizes)
 {
     const struct segment_table *segments = &journal->segments;

@@ -211,6 +211,22 @@ static int system_lock(struct fs *fs, const char *path, int *ret_file)
     return 0;
 }
 
+static int system_stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stamp)
+{
+    struct os_file_facts facts;
+    int result = os_file_describe(path, &facts);
+
+    (void)fs;
+    if (result == 0) {
+        const uint64_t parts[] = {facts.device, facts.number, facts.born_ns};
+
+        *ret_stamp = (struct fs_stamp){.id = checksum(parts, sizeof(parts), 0),
+                                       .bytes = facts.bytes,
+                                       .modified_ns = facts.modified_ns};
+    }
+    return result;
+}
+
 /* The number need not be secret. It only has to differ from the numbers of other directories. */
 static uint64_t system_random(struct fs *fs)
 {
@@ -242,6 +258,7 @@ static const struct fs_ops system_ops = {
     .unlink = system_unlink,
     .list = system_list,
     .lock = system_lock,
+    .stamp = system_stamp,
     .random = system_random,
     .direct = &fs_system_direct,
 };

@@ -35,6 +35,13 @@ enum fs_open_mode {
     FS_OPEN_CREATE    /* creates or empties a file, and opens it for reading and writing */
 };
 
+/* Describes the file at a path. */
+struct fs_stamp {
+    uint64_t id; /* differs between files */
+    uint64_t bytes, modified_ns;
+    const char *directory; /* where the file is, if not in the path's directory; otherwise NULL */
+};
+
 struct fs_ops {
     int (*open)(struct fs *fs, const char *path, enum fs_open_mode mode, int *ret_file);
     void (*close)(struct fs *fs, int file);
@@ -82,6 +89,9 @@ struct fs_ops {
     /* Opens and locks the file, and creates it if it is missing. The lock lasts until close() or
      * the end of the process. Returns -EWOULDBLOCK if the file is locked already. */
     int (*lock)(struct fs *fs, const char *path, int *ret_file);
+
+    /* Needs no descriptor. May be NULL; the files are then not watched (file_watch.h). */
+    int (*stamp)(struct fs *fs, const char *path, struct fs_stamp *ret_stamp);
 
     uint64_t (*random)(struct fs *fs); /* returns a random number for a new data directory */
 

@@ -65,6 +65,19 @@ static int split_unlink(struct fs *fs, const char *path)
     return result == -ENOENT ? split->inner->ops->unlink(split->inner, other) : result;
 }
 
+static int split_stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stamp)
+{
+    const struct fs_split *split = split_of(fs);
+    char room[FS_PATH_MAX];
+    const char *other = moved(split, path, room);
+    int result = split->inner->ops->stamp(split->inner, path, ret_stamp);
+
+    if (result == -ENOENT && other != path &&
+        (result = split->inner->ops->stamp(split->inner, other, ret_stamp)) == 0)
+        ret_stamp->directory = split->segments;
+    return result;
+}
+
 /* Renames a file within the directory where it lies. After a rename in the segments' directory,
  * any file with the new name in the data directory is removed. Lookups would otherwise find that
  * file instead of the renamed one. */
@@ -207,6 +220,7 @@ struct fs *fs_split_init(struct fs_split *split, struct fs *inner, const char *d
     split->ops.rename = split_rename;
     split->ops.sync_directory = split_sync_directory;
     split->ops.list = split_list;
+    split->ops.stamp = inner->ops->stamp != NULL ? split_stamp : NULL;
     if (inner->ops->direct == NULL)
         return &split->fs;
     split->direct = (struct fs_direct_ops){

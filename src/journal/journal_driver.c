@@ -409,7 +409,7 @@ void driver_init(struct journal_driver *driver, const struct journal_executor *e
                                        .keep_members = port_keep_members,
                                        .has_kept_members = port_has_kept_members};
     driver->executor = *executor;
-    jobs_init(&driver->jobs, disk, options, &start);
+    jobs_init(&driver->jobs, disk, options, limits->check_ns != 0, &start);
     schedule_init(&driver->schedule, limits, &start);
     driver->answers_end = &driver->answers;
     driver->delivered = start.lsn;

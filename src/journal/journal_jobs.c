@@ -7,8 +7,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "directory.h"
+#include "file_watch.h"
+#include "fs_util.h"
 #include "member_event.h"
 #include "members_file.h"
+
+/* One check looks at no more files than this, so a process with many groups stays cheap. */
+#define CHECKED_FILES_MAX 512u
 
 static void log_failure(const struct journal_jobs *jobs, const char *event, const struct job *job)
 {
@@ -34,15 +40,127 @@ static void log_way_of_writes(struct journal_jobs *jobs)
             file_system);
 }
 
+/* ---- the files that a restart needs ---- */
+
+static void jobs_watch(const struct journal_jobs *jobs, const char *name, unsigned flags)
+{
+    file_watch_add(jobs->options.watch, jobs->place.directory, name, flags);
+}
+
+static void jobs_suspend(const struct journal_jobs *jobs, const char *name)
+{
+    file_watch_suspend(jobs->options.watch, jobs->place.directory, name);
+}
+
+static void jobs_unwatch(const struct journal_jobs *jobs, const char *name)
+{
+    file_watch_drop(jobs->options.watch, jobs->place.directory, name);
+}
+
+/* Brings the watched segments up to date. Call it before a cut, with the cut's lsn, and after any
+ * job that may begin a segment. It uses the disk only if the segments have changed. */
+static void jobs_watch_segments(struct journal_jobs *jobs, decree_lsn needed_lsn)
+{
+    struct journal_files old = jobs->watched, now = disk_journal_files(jobs->disk, needed_lsn);
+    char name[FS_NAME_MAX];
+
+    jobs->watched = now;
+    if (old.first == now.first && old.current == now.current && old.last == now.last)
+        return;
+    for (uint64_t number = old.first != 0 ? old.first : now.first; number <= now.last; number++) {
+        bool changes_role = (number == old.current) != (number == now.current);
+
+        segment_name(name, number);
+        if (changes_role && number == old.current)
+            jobs_suspend(jobs, name);
+        else if (changes_role || number < now.first)
+            jobs_unwatch(jobs, name);
+        if (number >= now.first && (changes_role || number > old.last))
+            jobs_watch(jobs, name, number == now.current ? FILE_OPEN : 0);
+    }
+}
+
+/* Writes the name of the latest checkpoint. Returns false if there is none. */
+static bool jobs_name_checkpoint(struct journal_jobs *jobs, char name[static FS_NAME_MAX])
+{
+    uint64_t number = atomic_load(&jobs->checkpoint_number);
+
+    if (number != 0)
+        fs_numbered_name(name, number, CHECKPOINT_ENDING);
+    return number != 0;
+}
+
+/* Watches this checkpoint in the place of the previous one. 0 stands for none. */
+static void jobs_watch_checkpoint(struct journal_jobs *jobs, uint64_t number, unsigned flags)
+{
+    char name[FS_NAME_MAX];
+
+    if (jobs_name_checkpoint(jobs, name))
+        jobs_unwatch(jobs, name);
+    atomic_store(&jobs->checkpoint_number, number);
+    if (jobs_name_checkpoint(jobs, name))
+        jobs_watch(jobs, name, jobs->checks_files ? flags | FILE_RENEWABLE : flags);
+}
+
+static void jobs_watch_all(struct journal_jobs *jobs)
+{
+    jobs_watch(jobs, IDENTITY_NAME, 0);
+    jobs_watch(jobs, MEMBERS_NAME, FILE_OPTIONAL);
+    jobs_watch(jobs, END_MARK_NAME, FILE_OPTIONAL | FILE_OPEN);
+    jobs_watch(jobs, LOCK_NAME, FILE_OPTIONAL | FILE_OPEN);
+    if (jobs->options.other_file != NULL)
+        jobs_watch(jobs, jobs->options.other_file, FILE_OPTIONAL);
+    jobs_watch_segments(jobs, 0);
+    jobs_watch_checkpoint(jobs, jobs->watched.loaded_checkpoint, FILE_OPTIONAL);
+}
+
+static void jobs_unwatch_all(struct journal_jobs *jobs)
+{
+    const char *const names[] = {
+        IDENTITY_NAME, MEMBERS_NAME, END_MARK_NAME, LOCK_NAME, jobs->options.other_file, NULL};
+    char name[FS_NAME_MAX];
+
+    for (size_t i = 0; names[i] != NULL; i++)
+        jobs_unwatch(jobs, names[i]);
+    for (uint64_t number = jobs->watched.first; number <= jobs->watched.last; number++) {
+        segment_name(name, number);
+        jobs_unwatch(jobs, name);
+    }
+    jobs_watch_checkpoint(jobs, 0, 0);
+}
+
+static int run_check(struct journal_jobs *jobs, struct job *job)
+{
+    struct file_watch *watch = jobs->options.watch;
+    char name[FS_NAME_MAX];
+    bool has_checkpoint = jobs_name_checkpoint(jobs, name);
+    bool was_missing = has_checkpoint && file_watch_misses(watch, jobs->place.directory, name);
+    int result = file_watch_check(watch, CHECKED_FILES_MAX, &job->error);
+
+    if (result != 0 || !has_checkpoint)
+        return result;
+    job->outcome.is_damaged = file_watch_misses(watch, jobs->place.directory, name);
+    if (job->outcome.is_damaged && !was_missing)
+        log_warn(jobs->options.logger, "checkpoint_missing",
+                 "path=%s/%s effect=\"the member writes a new one\" hint=\"find out what changes "
+                 "files in this folder\"",
+                 jobs->place.directory, name);
+    return 0;
+}
+
+/* ---- beginning and end ---- */
+
 void jobs_init(struct journal_jobs *jobs, struct disk_journal *disk,
-               const struct journal_thread_options *options, struct schedule_start *ret_start)
+               const struct journal_thread_options *options, bool checks_files,
+               struct schedule_start *ret_start)
 {
     uint64_t dropped = disk_journal_dropped_bytes(disk);
     decree_lsn lsn = disk_journal_synced_lsn(disk);
 
     assert(lsn == disk_journal_written_lsn(disk));
-    *jobs = (struct journal_jobs){.options = *options, .disk = disk};
+    *jobs = (struct journal_jobs){.options = *options, .disk = disk, .checks_files = checks_files};
     disk_journal_checkpoint_place(disk, &jobs->place);
+    jobs_watch_all(jobs);
     if (dropped > 0)
         log_warn(options->logger, "journal_tail_dropped",
                  "lsn=%" PRIu64 " bytes=%" PRIu64 " reason=\"the last write was cut off\"", lsn,
@@ -61,6 +179,7 @@ void jobs_init(struct journal_jobs *jobs, struct disk_journal *disk,
 
 void jobs_release(struct journal_jobs *jobs)
 {
+    jobs_unwatch_all(jobs);
     segment_abandon(&jobs->segment);
     checkpoint_writer_abandon(&jobs->checkpoint);
     checkpoint_reader_close(&jobs->sending);
@@ -80,6 +199,7 @@ static int run_write(struct journal_jobs *jobs, struct job *job)
         return 0;
     result = disk_journal_write(jobs->disk, records, job->u.write.count, &outcome->count,
                                 &job->error);
+    jobs_watch_segments(jobs, 0);
     outcome->bytes = disk_journal_frame_bytes(jobs->disk);
     outcome->wants_segment = disk_journal_wants_segment(jobs->disk);
     outcome->is_direct = disk_journal_is_direct(jobs->disk);
@@ -116,14 +236,19 @@ bool jobs_end_direct(struct journal_jobs *jobs, struct job *job, bool wait)
     return true;
 }
 
-static void run_fail(struct journal_jobs *jobs, const struct store_error *error)
+/* A sync of a directory fails if the directory is gone, so this first looks for lost files. */
+static int run_fail(struct journal_jobs *jobs, struct job *job)
 {
+    int result = file_watch_check(jobs->options.watch, CHECKED_FILES_MAX, &job->error);
+    const struct store_error *error = result != 0 ? &job->error : job->u.failure;
+
     disk_journal_abandon(jobs->disk, error);
     log_error(jobs->options.logger,
-              error->code == DECREE_NOMEM ? "journal_failed" : "journal_sync_failed",
+              error->code == DECREE_NOMEM || result != 0 ? "journal_failed" : "journal_sync_failed",
               "errno=%d reason=\"%s\"", error->system_errno, error->text);
     if (jobs->options.fatal != NULL)
         jobs->options.fatal(jobs->options.fatal_context, error->text);
+    return result;
 }
 
 /* ---- the writer's other files ---- */
@@ -133,7 +258,11 @@ static int run_members(struct journal_jobs *jobs, struct job *job)
     int result;
 
     assert(job->u.members.after <= disk_journal_synced_lsn(jobs->disk));
+    jobs_suspend(jobs, IDENTITY_NAME);
+    jobs_suspend(jobs, MEMBERS_NAME);
     result = members_file_write(jobs->disk, &job->u.members.members, &job->error);
+    jobs_watch(jobs, IDENTITY_NAME, 0);
+    jobs_watch(jobs, MEMBERS_NAME, result == 0 ? 0 : FILE_OPTIONAL);
     if (result != 0 && !jobs->members_fail && !job->error.fatal)
         log_failure(jobs, "members_not_stored", job);
     jobs->members_fail = result != 0;
@@ -142,8 +271,11 @@ static int run_members(struct journal_jobs *jobs, struct job *job)
 
 static int run_permit(struct journal_jobs *jobs, struct job *job)
 {
-    int result = disk_journal_permit_checkpoints(jobs->disk, &job->error);
+    int result;
 
+    jobs_suspend(jobs, IDENTITY_NAME);
+    result = disk_journal_permit_checkpoints(jobs->disk, &job->error);
+    jobs_watch(jobs, IDENTITY_NAME, 0);
     if (result != 0 && !job->error.fatal)
         log_warn(jobs->options.logger, "checkpoints_not_permitted", "reason=\"%s\"",
                  job->error.text);
@@ -158,6 +290,7 @@ static void run_cut(struct journal_jobs *jobs, struct job *job)
 
     if (order->first_lsn != 0)
         disk_journal_appended_again(jobs->disk, order->again_bytes);
+    jobs_watch_segments(jobs, order->first_lsn);
     disk_journal_keep_spares(jobs->disk, order->spare_bytes);
     outcome->bytes = bytes = disk_journal_cut(jobs->disk, order->first_lsn, order->tail_bytes);
     while (job->type == JOB_MAKE_ROOM && bytes > 0)
@@ -261,7 +394,9 @@ static int run_send(struct journal_jobs *jobs, struct job *job)
                      job->error.text);
         checkpoint_reader_close(&jobs->sending);
         job->outcome.is_damaged = is_open || result == DECREE_CORRUPT ||
-                                  job->error.system_errno == EIO;
+                                  job->error.system_errno == EIO ||
+                                  (result == DECREE_NOT_FOUND &&
+                                   disk_journal_has_checkpoint(jobs->disk));
         return result;
     }
     job->outcome = (struct job_outcome){
@@ -299,6 +434,7 @@ static int run_checkpoint(struct journal_jobs *jobs, struct job *job)
     if (order->first) {
         checkpoint_writer_abandon(writer);
         result = checkpoint_writer_open(writer, &jobs->place, &job->error);
+        writer->previous = atomic_load(&jobs->checkpoint_number);
     } else if (writer->stage == CHECKPOINT_NONE) {
         result = store_error_set(&job->error, DECREE_CLOSED, 0, "the checkpoint was given up");
     }
@@ -314,6 +450,8 @@ static int run_checkpoint(struct journal_jobs *jobs, struct job *job)
                                                                        .text = job->error.text});
         return result;
     }
+    if (writer->stage == CHECKPOINT_REMOVE)
+        jobs_watch_checkpoint(jobs, writer->header.number, 0);
     job->outcome = (struct job_outcome){.bytes = writer->header.bytes,
                                         .is_complete = writer->stage == CHECKPOINT_NONE,
                                         .is_named = writer->stage >= CHECKPOINT_REMOVE,
@@ -325,14 +463,16 @@ static int job_run(struct journal_jobs *jobs, struct job *job)
 {
     switch (job->type) {
     case JOB_FAIL:
-        run_fail(jobs, job->u.failure);
-        break;
+        return run_fail(jobs, job);
+    case JOB_CHECK:
+        return run_check(jobs, job);
     case JOB_MAKE_ROOM:
     case JOB_CUT:
         run_cut(jobs, job);
         break;
     case JOB_TAKE_SEGMENT:
         disk_journal_order_done(jobs->disk, job->u.is_made);
+        jobs_watch_segments(jobs, 0);
         break;
     case JOB_WRITE:
         return run_write(jobs, job);
@@ -354,6 +494,7 @@ static int job_run(struct journal_jobs *jobs, struct job *job)
         disk_journal_seal(jobs->disk);
         break;
     case JOB_ORDER_SEGMENT:
+        jobs_watch_segments(jobs, 0);
         jobs->segment = (struct segment_maker){.is_open = false};
         job->outcome.is_complete = disk_journal_order_segment(jobs->disk, &jobs->segment.order);
         if (job->outcome.is_complete && job->u.cut.spare_bytes > 0)

@@ -4,6 +4,8 @@
 #ifndef DECREE_STORE_JOURNAL_JOBS_H
 #define DECREE_STORE_JOURNAL_JOBS_H
 
+#include <stdatomic.h>
+
 #include "checkpoint.h"
 #include "journal_schedule.h"
 #include "journal_thread.h"
@@ -24,10 +26,14 @@ struct journal_jobs {
     struct checkpoint_place place;
     struct segment_maker segment;
     struct checkpoint_writer checkpoint;
+    /* The number of the latest checkpoint, or 0. The worker that checks the files reads it too. */
+    _Atomic uint64_t checkpoint_number;
+    bool checks_files;
 
     /* These fields belong to the writer's thread. The exception is a JOB_DIRECT, during which the
      * owner's thread uses `disk` instead of the writer. */
     struct disk_journal *disk;
+    struct journal_files watched; /* the segments that options.watch has */
     struct checkpoint_reader sending;
     struct journal_answer *answer; /* the answer of the last job, which the caller takes, or NULL */
     uint64_t cut_bytes;            /* the size of the segments that JOB_CUT has deleted so far */
@@ -36,9 +42,11 @@ struct journal_jobs {
     bool is_direct, members_fail;
 };
 
-/* Takes over the disk, which is open and recovered. */
+/* Takes over the disk, which is open and recovered. Without checks_files, another journal checks
+ * options->watch, so this one cannot renew a missing checkpoint. */
 void jobs_init(struct journal_jobs *jobs, struct disk_journal *disk,
-               const struct journal_thread_options *options, struct schedule_start *ret_start);
+               const struct journal_thread_options *options, bool checks_files,
+               struct schedule_start *ret_start);
 
 /* Abandons unfinished segments and checkpoints. The disk belongs to the caller again. */
 void jobs_release(struct journal_jobs *jobs);

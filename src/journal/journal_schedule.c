@@ -47,7 +47,7 @@ void schedule_init(struct journal_schedule *schedule, const struct schedule_limi
     assert(limits->fill_bytes > 0);
     memset(schedule, 0, sizeof(*schedule));
     schedule->limits = *limits;
-    schedule->workers[WORKER_SEGMENTS].asleep_until_ns = NEVER;
+    schedule->workers[WORKER_SEGMENTS].asleep_until_ns = due_if(limits->check_ns != 0, 0);
     schedule->workers[WORKER_CHECKPOINTS].asleep_until_ns = NEVER;
     schedule->state = start->state;
     schedule->is_direct = start->is_direct;
@@ -480,6 +480,15 @@ static void done_members(struct journal_schedule *schedule, const struct job *jo
 
 /* ---- jobs ---- */
 
+static void done_check(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    schedule->check_ns = now_ns + schedule->limits.check_ns;
+    if (!job->outcome.is_damaged)
+        return;
+    schedule->state.is_damaged = true;
+    wake_owner(schedule);
+}
+
 static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_type type)
 {
     bool is_filling = schedule->segment.state == SEGMENT_FILLING;
@@ -524,6 +533,8 @@ static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_typ
     case JOB_FILL:
         return due_if(is_filling && !is_ending(schedule),
                       schedule->segment.is_awaited ? 0 : schedule->segment.due_ns);
+    case JOB_CHECK:
+        return due_if(schedule->limits.check_ns != 0 && !is_ending(schedule), schedule->check_ns);
     case JOB_DROP_CHECKPOINT:
         return due_if(is_cancelled && !schedule->checkpoint.is_named, 0);
     case JOB_PIECE:
@@ -596,6 +607,7 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
     case JOB_ORDER_SEGMENT:
         schedule_give_tail(schedule, job);
         break;
+    case JOB_CHECK:
     case JOB_PERMIT:
     case JOB_DROP_SEGMENT:
     case JOB_DIRECT:
@@ -670,6 +682,7 @@ void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64
         done_direct(schedule, job, now_ns);
         break;
     case JOB_FAIL:
+        schedule->failure = job->outcome.result != 0 ? job->error : schedule->failure;
         schedule->is_dead = schedule->trouble.is_news = true;
         wake_owner(schedule);
         break;
@@ -703,6 +716,9 @@ void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64
     case JOB_DROP_SEGMENT:
     case JOB_FILL:
         done_fill(schedule, job, now_ns);
+        break;
+    case JOB_CHECK:
+        done_check(schedule, job, now_ns);
         break;
     case JOB_PIECE:
     case JOB_FINISH:

@@ -36,6 +36,11 @@
  *     that moment.
  *  8. The previous checkpoint's file is shrunk only after its name was deleted, and only if no reader for a peer has
  *     it open or may be opening it.
+ *
+ * A durable record is of no use if a restart does not find its file:
+ *
+ *  9. The files are checked every check_ns, by a worker for which no batch waits. A missing checkpoint counts as a
+ *     damaged one, so a new one is due. After the loss of any other file the schedule fails, as in rule 3.
  */
 #ifndef DECREE_STORE_JOURNAL_SCHEDULE_H
 #define DECREE_STORE_JOURNAL_SCHEDULE_H
@@ -54,6 +59,7 @@ struct schedule_limits {
     /* The length of one second, which a simulation may shorten. The pauses before retries are
      * multiples or fractions of it. */
     uint64_t second_ns;
+    uint64_t check_ns; /* the time between two checks of the files; 0: there are none */
     /* A checkpoint that is being sent stays open until the peer has been silent for this long. */
     uint64_t hold_ns;
     /* If not 0, a checkpoint is due when the journal has grown by this much. With 0, the
@@ -101,7 +107,8 @@ enum job_type {
     JOB_ORDER_SEGMENT,
     /* These are the jobs of the worker that makes segments. */
     JOB_DROP_SEGMENT,
-    JOB_FILL, /* does one segment_step() */
+    JOB_FILL,  /* does one segment_step() */
+    JOB_CHECK, /* does one file_watch_check() */
     /* These are the jobs of the worker that writes checkpoints. */
     JOB_DROP_CHECKPOINT,
     JOB_PIECE,
@@ -157,7 +164,7 @@ struct job_outcome {
     /* After this step, no written bytes of the checkpoint are only in the page cache. The worker
      * may then pause, to leave the disk to the journal. */
     bool has_flushed;
-    bool is_damaged; /* The checkpoint that is being sent is damaged. */
+    bool is_damaged; /* The latest checkpoint is damaged or missing. */
     /* The number and the digest of the checkpoint that is being sent. They are 0 if none is
      * open. */
     uint64_t number, digest;
@@ -218,7 +225,7 @@ struct journal_schedule {
     unsigned wakes; /* a bit for each worker that has to be woken; the caller clears them */
     struct journal_state state;
     bool is_direct, is_stopping, is_dead;
-    /* Why the journal has failed. This is written once, and its code is 0 until then. */
+    /* Why the journal has failed. Its code is 0 until then. JOB_FAIL may find a deeper cause. */
     struct store_error failure;
 
     struct record_list queued, batch;
@@ -286,8 +293,8 @@ struct journal_schedule {
     bool may_have_spares;
     /* The last checkpoint that was begun has a format that earlier releases cannot read. */
     bool is_upgraded;
-    /* The earliest times at which JOB_MEMBERS, JOB_PERMIT and JOB_CUT may run. */
-    uint64_t members_ns, permit_ns, cut_ns;
+    /* The earliest times at which JOB_MEMBERS, JOB_PERMIT, JOB_CUT and JOB_CHECK may run. */
+    uint64_t members_ns, permit_ns, cut_ns, check_ns;
 
     /* Only the owner's thread changes the following fields and the job of WORKER_OWNER, so it reads
      * them without a lock. */
@@ -321,7 +328,7 @@ struct schedule_news {
     uint64_t checkpoint_bytes; /* the size of the checkpoint, if it is now finished */
 };
 
-/* Sets up the schedule. The writer counts as awake at first. */
+/* Sets up the schedule. The writer counts as awake at first, and so does the worker that checks files. */
 void schedule_init(struct journal_schedule *schedule, const struct schedule_limits *limits,
                    const struct schedule_start *start);
 void schedule_release(struct journal_schedule *schedule);

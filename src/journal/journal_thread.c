@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "file_watch.h"
 #include "journal_driver.h"
 #include "thread_util.h"
 #include "time_units.h"
@@ -28,6 +29,7 @@ struct journal_thread {
     struct journal_driver driver; /* This must be the first field. */
     pthread_mutex_t mutex;
     struct worker_thread workers[WORKERS_END];
+    struct file_watch *own_watch;
 };
 
 static void thread_lock(struct journal_driver *driver)
@@ -108,6 +110,7 @@ static void thread_free(struct journal_thread *thread)
         pthread_cond_destroy(&thread->workers[worker].woken);
     pthread_mutex_destroy(&thread->mutex);
     driver_release(&thread->driver);
+    file_watch_free(thread->own_watch);
     free(thread);
 }
 
@@ -120,11 +123,25 @@ static void thread_close(struct journal *journal)
     disk_journal_close(disk);
 }
 
-int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal *disk,
-                         const struct journal_thread_options *options)
+static bool thread_init_driver(struct journal_thread *thread, struct disk_journal *disk,
+                               struct journal_thread_options options, struct schedule_limits limits)
 {
     static const struct journal_executor executor = {thread_lock, thread_unlock, thread_clock,
                                                      thread_wake};
+    struct checkpoint_place place;
+
+    disk_journal_checkpoint_place(disk, &place);
+    if (options.watch == NULL && place.fs->ops->stamp != NULL &&
+        (options.watch = thread->own_watch = file_watch_new(place.fs)) == NULL)
+        return false;
+    limits.check_ns = options.watch != NULL ? SECOND_NS : 0;
+    driver_init(&thread->driver, &executor, disk, &options, &limits);
+    return true;
+}
+
+int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal *disk,
+                         const struct journal_thread_options *options)
+{
     static const char *const names[] = {[WORKER_WRITER] = "decree-journal",
                                         [WORKER_SEGMENTS] = "decree-segment",
                                         [WORKER_CHECKPOINTS] = "decree-checkpt"};
@@ -151,9 +168,10 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
     struct journal_thread *thread = calloc(1, sizeof(*thread));
 
     assert(options->wake != NULL);
-    if (thread == NULL)
+    if (thread == NULL || !thread_init_driver(thread, disk, *options, limits)) {
+        free(thread);
         return DECREE_NOMEM;
-    driver_init(&thread->driver, &executor, disk, options, &limits);
+    }
     thread->driver.ops.close = thread_close;
     pthread_mutex_init(&thread->mutex, NULL);
     for (enum worker worker = WORKER_WRITER; worker < WORKERS_END; worker++)

@@ -11,7 +11,7 @@
  *
  * When a sync of any file fails, the page cache cannot be trusted any more. The journal has then failed: it
  * writes nothing more, and reports no further record as persisted. It also fails if it has no memory for a
- * record.
+ * record, or if a file is lost (file_watch.h).
  */
 #ifndef DECREE_STORE_JOURNAL_THREAD_H
 #define DECREE_STORE_JOURNAL_THREAD_H
@@ -22,6 +22,7 @@
 
 #include "disk_journal.h"
 
+struct file_watch;
 struct journal_thread;
 
 struct journal_thread_options {
@@ -39,6 +40,9 @@ struct journal_thread_options {
      * that ends its process at once, and may be NULL. */
     void (*fatal)(void *context, const char *sentence);
     void *fatal_context;
+    /* The journal lists its files here. With NULL, journal_thread_start() makes a watch of its own. */
+    struct file_watch *watch;
+    const char *other_file;      /* a further name in the directory to be watched, or NULL */
     const struct logger *logger; /* may be NULL */
     /* If not 0, a checkpoint is due when the journal has grown by this much. With 0, the
      * threshold depends on the size of the last checkpoint. */

@@ -7,7 +7,7 @@ journal_sources = [
   'disk_journal_small.c', 'end_mark.c', 'fetch.c', 'format.c', 'frame.c', 'fs.c', 'fs_direct.c', 'fs_owner.c', 'fs_split.c',
   'fs_trial.c', 'fs_util.c', 'identity.c', 'journal_driver.c', 'journal_jobs.c', 'journal_thread.c', 'members_file.c',
   'recovery.c', 'salvage.c', 'salvage_read.c', 'segment.c', 'segment_scan.c', 'segment_table.c', 'slot_index.c',
-  'system_pages.c',
+  'system_pages.c', 'file_watch.c', 'file_watch_threads.c',
 ]
 journal_records = files('record.c') # pure too; the groups use it
 journal_lib = static_library('journal', run_command(units, ' '.join(journal_sources), check: true).stdout().split('\n'),

@@ -153,6 +153,27 @@ static char *limit_unescape(char *path)
     return path;
 }
 
+static void limit_keep_mount(struct memory_limit *limit, const char *place, const char *top,
+                             bool is_version_1)
+{
+    size_t used = strlen(limit->mounts), room = sizeof(limit->mounts) - used;
+
+    if (snprintf(limit->mounts + used, room, "%c %s %s ", is_version_1 ? '1' : '2', top, place) >=
+        (int)room)
+        limit->has_mounts = false;
+}
+
+static void limit_of_kept_mounts(struct limit_search *search, struct memory_limit earlier)
+{
+    memcpy(search->limit.mounts, earlier.mounts, sizeof(earlier.mounts));
+    for (char *rest = earlier.mounts; *rest != '\0';) {
+        bool is_version_1 = *strsep(&rest, " ") == '1';
+        const char *top = limit_unescape(strsep(&rest, " "));
+
+        limit_of_mount(search, limit_unescape(strsep(&rest, " ")), top, is_version_1);
+    }
+}
+
 /* Reads the limits for a line of /proc/self/mountinfo, which is "ID PARENT DEVICE TOP PLACE OPTIONS
  * ... - TYPE SOURCE OPTIONS". */
 static void limit_take_mount(struct limit_search *search, char *line)
@@ -170,8 +191,10 @@ static void limit_take_mount(struct limit_search *search, char *line)
     type = strsep(&rest, " ");
     (void)strsep(&rest, " ");
     is_version_1 = strcmp(type, "cgroup") == 0 && limit_names_memory(rest);
-    if (top != NULL && place != NULL && (is_version_1 || strcmp(type, "cgroup2") == 0))
-        limit_of_mount(search, limit_unescape(place), limit_unescape(top), is_version_1);
+    if (top == NULL || place == NULL || (!is_version_1 && strcmp(type, "cgroup2") != 0))
+        return;
+    limit_keep_mount(&search->limit, place, top, is_version_1);
+    limit_of_mount(search, limit_unescape(place), limit_unescape(top), is_version_1);
 }
 
 static void limit_each_line(struct limit_search *search, const char *name,
@@ -203,11 +226,18 @@ static uint64_t limit_of_resource(bool is_address_space)
 
 struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes)
 {
+    return memory_limit_renew(root, &(struct memory_limit){.option_bytes = option_bytes});
+}
+
+struct memory_limit memory_limit_renew(const char *root, const struct memory_limit *earlier)
+{
+    uint64_t option_bytes = earlier->option_bytes;
     struct limit_search search = {.root = root,
                                   .groups = {"/", "/"},
                                   .limit = {.bytes = UINT64_MAX,
                                             .source = MEMORY_MACHINE,
                                             .option_bytes = option_bytes,
+                                            .has_mounts = true,
                                             .data_bytes = limit_of_resource(false),
                                             .address_bytes = limit_of_resource(true)}};
 
@@ -215,7 +245,10 @@ struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes)
     limit_lower(&search.limit, option_bytes, MEMORY_OPTION);
     limit_lower(&search.limit, uv_get_total_memory(), MEMORY_MACHINE);
     limit_each_line(&search, "proc/self/cgroup", limit_take_group);
-    limit_each_line(&search, "proc/self/mountinfo", limit_take_mount);
+    if (earlier->has_mounts && !earlier->is_in_doubt)
+        limit_of_kept_mounts(&search, *earlier);
+    else
+        limit_each_line(&search, "proc/self/mountinfo", limit_take_mount);
     limit_of_mount(&search, "/sys/fs/cgroup", "/", false);
     limit_of_mount(&search, "/sys/fs/cgroup/memory", "/", true);
     limit_lower(&search.limit, search.limit.data_bytes, MEMORY_RLIMIT_DATA);

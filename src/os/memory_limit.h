@@ -29,11 +29,18 @@ struct memory_limit {
     uint64_t option_bytes; /* the user's limit, as passed to memory_limit_find() */
     /* The process lacked a descriptor or memory to read a file, so the true limit may be lower. */
     bool is_in_doubt;
+    /* The mounts of the hierarchies with limits of memory, as "VERSION TOP PLACE " for each. A busy machine
+     * has thousands of other mounts, so their list is read again only if has_mounts is false. */
+    char mounts[1024];
+    bool has_mounts;
 };
 
 /* Returns the lowest limit. `root` is "", or a folder that stands in for /, with a proc/ and a sys/
  * of its own. option_bytes is the user's limit, or 0. */
 struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes);
+
+/* Reads the limits again, in the mounts of control groups that `earlier` has found. */
+struct memory_limit memory_limit_renew(const char *root, const struct memory_limit *earlier);
 
 /* Returns one word that names the source of a limit, for logs and labels. */
 const char *memory_source_name(enum memory_source source);

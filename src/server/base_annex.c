@@ -15,7 +15,7 @@
 #define ANNEX_PORTION_BYTES ((size_t)32 << 10)
 
 const char *const base_annex_names[ANNEX_STREAMS] = {
-    [ANNEX_LOG] = "base.log", [ANNEX_REGISTERS] = REGISTER_BACKUP_NAME};
+    [ANNEX_LOG] = BASE_LOG_NAME, [ANNEX_REGISTERS] = REGISTER_BACKUP_NAME};
 
 /* ---- the streams ---- */
 

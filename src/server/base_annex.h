@@ -20,6 +20,8 @@
 #include "log_state.h"
 #include "register_backup.h"
 
+#define BASE_LOG_NAME "base.log"
+
 extern const char *const base_annex_names[ANNEX_STREAMS];
 
 /* ---- loading and checking a snapshot's ordered log and registers, from any source ---- */

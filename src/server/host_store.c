@@ -32,6 +32,7 @@
 #define FILE_BYTES_MAX (64 * MIB)
 #define SMALL_BYTES (4 * MIB)
 #define SLACK_BYTES (32 * MIB)
+#define WARN_OF_LOSS_NS (30 * SECOND_NS)
 #define KIND_BYTES 32u /* room for the name of a file system */
 
 /* ---- memory and files ---- */
@@ -121,6 +122,33 @@ static struct slab_limits store_limits(const struct memory_budget *budget, const
         .block = SLAB_FILES_BLOCK_BYTES};
 }
 
+/* Has the store write missing slab files again, from their mappings. After a final loss, it keeps
+ * telling the operator what to do. */
+static void follow_needed_files(struct host_store *store, uint64_t now_ns)
+{
+    unsigned alarms = atomic_load(&store->needed_files->alarms);
+    const char *loss = host_lost_file(store->host);
+    struct slab_file *file = NULL;
+
+    if (loss != NULL && now_ns >= store->warn_of_loss_ns) {
+        store->warn_of_loss_ns = now_ns + WARN_OF_LOSS_NS;
+        log_error(store->backend.stores.logger, "file_lost",
+                  "reason=\"%s\" effect=\"this member votes no more\" hint=\"" LOST_FILE_ADVICE
+                  "\"",
+                  loss);
+    }
+    if (loss != NULL || alarms == store->seen_alarms)
+        return;
+    store->seen_alarms = alarms;
+    while ((file = slab_folder_next(&store->folder, file)) != NULL) {
+        if (!slab_files_miss(store->files, file->number))
+            continue;
+        slab_folder_note_flaw(&store->folder, file, SLAB_MISSING);
+        store->folder.wants_list |= file->store == NULL;
+    }
+    kv_retry_files(store->backend.stores.kv);
+}
+
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
 {
     struct kv_stores *stores = &store->backend.stores;
@@ -140,6 +168,8 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
     kv_stats(stores->kv, &stats);
     member_memory_follow(memory, &stats);
     if (store->backend.node.context != NULL)
+        follow_needed_files(store, now_ns);
+    if (store->backend.node.context != NULL && host_lost_file(store->host) == NULL)
         wait_ms = disk_watch_turn(&store->watch, &store->backend, store->host, &stats, now_ns);
     return is_burst ? min_u64(BURST_CHECK_NS / MS_NS, wait_ms) : wait_ms;
 }
@@ -227,6 +257,12 @@ static void node_describe(void *context, struct backend_status *status)
     status->is_disk_low = store->backend.quota.is_disk_low;
     status->is_disk_full = host_disk_is_full(store->host) || store->watch.shortage.is_on;
     status->trouble = host_trouble(store->host);
+    if ((status->lost_file = host_lost_file(store->host)) != NULL) {
+        status->leader_id = 0;
+        status->expects_leader = false;
+        status->leaderless_reason = "this member votes no more; see file_lost in its log";
+        return;
+    }
     if (status->trouble == NULL && status->is_disk_full)
         status->trouble =
             "the disk has no room for the cluster's data; see disk_too_small in the log";
@@ -328,6 +364,7 @@ void host_store_release(struct host_store *store)
     if (store->folder.is_given_up)
         close(lock);
     slab_files_close(store->files);
+    file_watch_free(store->needed_files);
     store->files = NULL;
 }
 
@@ -364,13 +401,17 @@ uint64_t host_store_segment_bytes_max(const struct host_store *store)
     return file_bytes_for(journal_dir != NULL ? journal_dir : store->data_dir);
 }
 
-int host_store_use_disks(struct host_store *store, const char *journal_dir, char *error_text)
+int host_store_use_disks(struct host_store *store, struct fs *fs, const char *journal_dir,
+                         char *error_text)
 {
     char folder[SLAB_FILES_PATH_BYTES], kind[KIND_BYTES];
     int error = disk_watch_init(&store->watch, store->data_dir, journal_dir);
 
     if (error != 0)
         return sentence_explain(error_text, error);
+    if ((store->needed_files = file_watch_new(fs != NULL ? fs : fs_system())) == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    slab_files_watch(store->files, store->needed_files);
     find_existing(store->data_dir, folder);
     error = slab_files_try_mapping(folder);
     if (error == 0)

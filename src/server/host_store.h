@@ -25,6 +25,9 @@ struct host_store {
      * host_store_upkeep(). */
     uint64_t noted_bytes, noted_taken_bytes;
     struct disk_watch watch;
+    struct file_watch *needed_files; /* NULL until host_store_use_disks() */
+    unsigned seen_alarms;            /* the alarms of needed_files that were handled */
+    uint64_t warn_of_loss_ns;
     struct slab_files *files; /* NULL: the folder is not open */
     struct slab_folder folder;
     /* If this is set, host_store_release() deletes the slab files, to make room for a peer's state;
@@ -62,7 +65,8 @@ struct kv_options host_store_options(struct host_store *store);
 /* Tests the file system, and begins to watch the free disk space. Call this before the node starts.
  * journal_dir is borrowed, and is NULL if the journal is in the data directory. Errors, with an
  * explanation in error_text: IO, if the file system cannot hold slab files; NOMEM. */
-int host_store_use_disks(struct host_store *store, const char *journal_dir, char *error_text);
+int host_store_use_disks(struct host_store *store, struct fs *fs, const char *journal_dir,
+                         char *error_text);
 
 /* Returns the largest size for a file of the journal that suits its disk. Call it after
  * host_store_use_disks(). */

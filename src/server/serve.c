@@ -258,9 +258,14 @@ static struct host_memory member_node_memory(const struct member_memory *memory)
                                 .salvage = memory->stores};
 }
 
+/* After the loss of a file the process stays, because it may have the last copy of the data. */
 static void on_journal_failed(void *context, const char *sentence)
 {
-    process_features_on_sudden_end(context, sentence);
+    struct member *member = context;
+
+    if (file_watch_has_loss(member->store.needed_files))
+        return;
+    process_features_on_sudden_end(member->features, sentence);
     failed_journal_exit(NULL, sentence);
 }
 
@@ -298,7 +303,8 @@ static int member_open_node(struct member *member, char *error_text)
         .peers_poll = serve_spin_ns(options) > 0,
         .cached_writes = options->settings.cached_writes,
         .journal_failed = on_journal_failed,
-        .journal_failed_context = member->features,
+        .journal_failed_context = member,
+        .watch = member->store.needed_files,
         .memory = member_node_memory(&member->memory),
         .failpoints = member->failpoints,
         .logger = options->logger,
@@ -507,6 +513,10 @@ static int member_run(struct member *member, char *error_text)
         start_signals(member);
         if (base_is_obsolete(member))
             (void)snapshot_base_shrink(member->options->data_dir);
+        for (const char *const *name = member->options->needed_files; name != NULL && *name != NULL;
+             name++)
+            file_watch_add(member->store.needed_files, member->options->data_dir, *name,
+                           FILE_OPTIONAL);
         serve_warn_of_hosts(member->options, &member->tls);
         member_notice_auth(member);
         member_log_console(member);
@@ -565,7 +575,7 @@ static int init_machines(struct member *member, bool restored, char *error_text)
 
     if (error != 0)
         return sentence_explain(error_text, error);
-    error = host_store_use_disks(&member->store, member->options->journal_dir, error_text);
+    error = host_store_use_disks(&member->store, options->fs, options->journal_dir, error_text);
     if (error != 0)
         return error;
     member->begins_with_base = restored;
@@ -607,7 +617,7 @@ static int open_store(struct member *member, char *error_text)
 /* Returns why the stopped member must start again, or NULL if it stays stopped. */
 static const char *restart_reason(const struct member *member, int error)
 {
-    if (member->has_signal)
+    if (member->has_signal || file_watch_has_loss(member->store.needed_files))
         return NULL;
     if (repair_mends(member->fate) || (member->store.gives_up && error == 0))
         return "the start repairs the data folder";

@@ -77,7 +77,7 @@ void serve_follow_limit(struct member *member)
 
     if (member->stopping || member->store.host == NULL || !is_time_to_look(member))
         return;
-    limit = memory_limit_find("", member->options->memory_limit.option_bytes);
+    limit = memory_limit_renew("", &member->options->memory_limit);
     /* If the memory limit cannot be read now, the CPU quota cannot be read either. */
     if (limit.is_in_doubt)
         return;

@@ -65,7 +65,9 @@ struct serve_options { /* borrowed until serve_run() returns */
      * its own address in `cluster`. */
     struct serve_addresses peers;      /* at most one */
     struct serve_addresses more_peers; /* further addresses for peers */
-    struct memory_limit memory_limit;  /* see memory_limit_find() */
+    /* The names of further files that a restart needs if they exist, up to a NULL. May be NULL. */
+    const char *const *needed_files;
+    struct memory_limit memory_limit; /* see memory_limit_find() */
     /* The user has set settings.spin_us, so that value applies regardless of the CPU quota. */
     bool is_spin_given;
     /* The loopback address of the port that arms failpoints, or NULL for no failpoints. */

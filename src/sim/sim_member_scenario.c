@@ -2,9 +2,12 @@
 /* sim_member_scenario.c -- scripts in which members leave, return, differ, or come with a wrong folder. After each
  * one, the operator makes all nodes voters again. */
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "folder_damage.h"
+#include "fs_util.h"
 #include "sim_scenario_inside.h"
 
 #define LIMIT_ELECTIONS 20u
@@ -94,6 +97,78 @@ static void script_expect_fate(struct sim_run *run, const struct sim_node *node,
     sim_run_for(run, 2 * run->options.election);
     sim_run_expect(run, node->member.fate == fate, "fate %u at node %u, not %u", fate, node->id,
                    node->member.fate);
+}
+
+/* ---- files that are lost while their node runs ---- */
+
+#define LISTED_FILES_MAX 64u
+
+struct file_list {
+    char paths[LISTED_FILES_MAX][FS_NAME_MAX + sizeof(SIM_FOLDER)];
+    unsigned count;
+};
+
+static int file_list_add(void *context, const char *name)
+{
+    struct file_list *list = context;
+
+    assert(list->count < LISTED_FILES_MAX);
+    (void)snprintf(list->paths[list->count++], sizeof(list->paths[0]), SIM_FOLDER "/%s", name);
+    return 0;
+}
+
+void scenario_prepare_lost_file(struct sim_options *options)
+{
+    scenario_prepare_cuts(options);
+    options->nodes = 3;
+    options->spare_bytes = 2 * options->segment_bytes;
+    options->checks_files = true;
+}
+
+/* Harms one file of the node, or all of them. Returns true if a checkpoint was the only one. */
+static bool script_harm_files(const struct sim_run *run, struct sim_node *node)
+{
+    struct fs *fs = disk_fs(node->disk);
+    struct file_list list = {.count = 0};
+    uint64_t chosen;
+
+    (void)fs->ops->list(fs, SIM_FOLDER, file_list_add, &list);
+    chosen = run->options.seed / DISK_PUT_COPY % (list.count + 1);
+    for (unsigned i = 0; i < list.count; i++)
+        if (chosen == i || chosen == list.count)
+            disk_harm(node->disk, list.paths[i],
+                      (enum disk_harm)(1 + run->options.seed % DISK_PUT_COPY));
+    return chosen < list.count && strstr(list.paths[chosen], ".checkpoint") != NULL;
+}
+
+/* Either the node stops counting for its peers, or a restart finds all that it needs. The other
+ * nodes rename, reuse and delete their own files meanwhile, and must not raise an alarm. */
+void scenario_script_lost_file(struct sim_run *run)
+{
+    struct sim_node *nodes = run->cluster.nodes, *node = &nodes[1 + run->options.seed % 3];
+    const struct sim_node *peer = &nodes[1 + node->id % 3];
+    bool can_renew, is_counted;
+
+    script_begin(run);
+    sim_run_for(run, 10 * run->options.election);
+    script_drain(run, FIRST_THREE);
+    can_renew = script_harm_files(run, node);
+    sim_run_for(run, 3 * run->options.election);
+    is_counted = engine_progress(peer->engine, node->member.id).heard;
+    sim_run_expect(run, is_counted || !can_renew, "that a new checkpoint replaces the lost one");
+    sim_run_expect(run, is_counted != sim_journal_has_lost_file(&node->journal),
+                   "that a node is silent exactly if it has lost a file");
+    if (!is_counted)
+        script_serve(run, FIRST_THREE & ~NODE(node->id));
+    for (unsigned id = 1; id <= 3; id++)
+        sim_run_expect(run, id == node->id || !sim_journal_has_lost_file(&nodes[id].journal),
+                       "no alarm at node %u", id);
+    sim_node_crash(node, false);
+    if (!is_counted)
+        sim_member_wipe(node);
+    sim_node_restart(node);
+    sim_run_restore_roster(run);
+    script_serve(run, FIRST_THREE);
 }
 
 /* ---- wrong folders ---- */

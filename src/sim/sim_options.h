@@ -146,6 +146,7 @@ struct sim_options {
     /* The nodes do not look for missing register versions by themselves. The lab sets this; see
      * struct engine_members_config. */
     bool without_catch_up;
+    bool checks_files; /* The journals check their files once in a heartbeat (file_watch.h). */
 #define SIM_KNOB_FIELD(name, unit, text) uint64_t name;
     SIM_KNOB_TABLE(SIM_KNOB_FIELD)
 #undef SIM_KNOB_FIELD

@@ -554,6 +554,8 @@ static const struct sim_scenario scenarios[] = {
      scenario_prepare_small_packets, scenario_script_no_better_leader},
     {"crawling_links", "a large command takes most of a minute on each link",
      scenario_prepare_crawling_links, scenario_script_crawling_links},
+    {"lost_file", "the seed selects a file of a running node, and how it loses its name",
+     scenario_prepare_lost_file, scenario_script_lost_file},
     {"damaged_records", "the bits of the seed select the damaged records of each node",
      scenario_prepare_damaged_records, scenario_script_damaged_records},
     {NULL, NULL, NULL, NULL},

@@ -208,6 +208,20 @@ static int tear_down(void **state)
     return nftw(program.folder, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
 }
 
+static void test_a_node_ends_when_its_folder_is_emptied(void **state)
+{
+    struct decree_node *node;
+
+    (void)state;
+    assert_int_equal(decree_node_open(&node, &program.options, NULL), 0);
+    assert_int_equal(outcome_of(decree_node_read(node, on_done, NULL)), 0);
+    while (nftw(program.folder, remove_entry, 4, FTW_DEPTH | FTW_PHYS) != 0)
+        continue; /* The node has just made or renamed a file. */
+    assert_int_equal(mkdir(program.folder, 0700), 0);
+    check_failure(node, ENOENT, "which a restart needs");
+    decree_node_close(node);
+}
+
 /* ---- a failed sync ---- */
 
 static void test_a_node_ends_and_can_be_opened_again(void **state)
@@ -374,6 +388,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(test_a_node_ends_and_can_be_opened_again),
+        STORY(test_a_node_ends_when_its_folder_is_emptied),
         STORY(test_a_log_ends_its_waits),
         STORY(test_a_broadcast_loses_its_message),
         STORY(test_a_journal_without_memory_ends_the_node),

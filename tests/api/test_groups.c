@@ -697,6 +697,23 @@ static void test_a_failed_sync_ends_all_groups(void **state)
     assert_int_equal(read_count(&bs[0]), 1);
 }
 
+static void test_only_an_open_group_needs_its_folder(void **state)
+{
+    char away[512];
+    const char *text;
+
+    (void)state;
+    assert_int_equal(try_open(0, &bs[0], "b", "n1", false), 0);
+    assert_int_equal(try_open(0, &as[0], "a", "n1", false), 0);
+    propose(&as[0]);
+    decree_node_close(bs[0].node);
+    assert_int_equal(decree_group_remove(processes[0], "b", NULL), 0);
+    (void)snprintf(away, sizeof(away), "%s", path_of("away"));
+    assert_int_equal(rename(path_of("a.group"), away), 0);
+    WAIT_UNTIL(decree_node_fate(as[0].node, NULL, &text) == DECREE_FATE_FAILED);
+    assert_non_null(strstr(text, "/a.group"));
+}
+
 /* Makes group "a" fail through a failed sync, and waits until its thread has finished that turn.
  * To wait, it asks for the metrics, which the thread collects only in a later turn. */
 static void fail_group_a(void)
@@ -789,6 +806,7 @@ int main(void)
         TEST(test_a_blocked_machine_holds_up_no_other_group),
         TEST(test_a_group_has_its_own_members),
         TEST(test_a_failed_sync_ends_all_groups),
+        TEST(test_only_an_open_group_needs_its_folder),
         TEST(test_an_order_that_meets_a_failed_sync_is_answered),
     };
 

@@ -93,6 +93,20 @@ static void a_mount_may_be_anywhere_and_begin_at_any_group(void **state)
     expect(0, 7000, "cgroup_v2_max");
 }
 
+static void the_list_of_mounts_is_read_only_once(void **state)
+{
+    struct memory_limit first;
+
+    (void)state;
+    write_text("proc/self", "mountinfo", "33 1 0:3 / /my\\040groups rw - cgroup2 cgroup2 rw\n");
+    first = memory_limit_find(root, 9000);
+    write_text("proc/self", "mountinfo", "");
+    assert_int_equal(memory_limit_renew(root, &first).bytes, 9000);
+    write_text("proc/self", "cgroup", "0::/moved\n");
+    write_text("my groups/moved", "memory.max", "7000\n");
+    assert_int_equal(memory_limit_renew(root, &first).bytes, 7000);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, make_root, remove_root)
@@ -101,6 +115,7 @@ int main(void)
         TEST(a_container_sees_its_group_as_the_top),
         TEST(a_limit_that_cannot_be_read_is_in_doubt),
         TEST(version_1_names_the_limit_of_hidden_parents),
+        TEST(the_list_of_mounts_is_read_only_once),
         TEST(a_mount_may_be_anywhere_and_begin_at_any_group),
     };
 

@@ -64,6 +64,10 @@ foreach name : ['quorum_loss', 'constrained_election', 'chained', 'chained_five'
   test('sim-scenario-' + name + '-2..3', simulate, args: ['--scenario', name, '--seeds', '2..3'], suite: further_seeds, timeout: 120)
 endforeach
 
+# Four kinds of harm, for each file of a folder and for all at once.
+test('sim-scenario-lost_file', simulate, args: ['--scenario', 'lost_file', '--seeds', '0..3'], suite: 'sim', timeout: 180)
+test('sim-scenario-lost_file-4..47', simulate, args: ['--scenario', 'lost_file', '--seeds', '4..47'], suite: further_seeds, timeout: 180)
+
 foreach name : ['old_folder', 'late_witness', 'no_witness']
   test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seeds', '1..6'], suite: unsanitized, timeout: 120)
   test('sim-scenario-' + name + '-7..24', simulate, args: ['--scenario', name, '--seeds', '7..24'], suite: further_seeds, timeout: 300)

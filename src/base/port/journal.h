@@ -18,7 +18,13 @@
 #ifndef DECREE_PORT_JOURNAL_H
 #define DECREE_PORT_JOURNAL_H
 
+#include <errno.h>
+
 #include <decree/paxos.h>
+
+/* trouble() gets this errno if a file that a restart needs is lost. The journal then writes nothing
+ * more. No operation on files has this errno. */
+#define JOURNAL_FILE_LOST EIDRM
 
 struct journal {
     const struct journal_ops *ops;

@@ -2,9 +2,13 @@
 /* serve_folder.c -- prepares the data folder for a start; see serve_folder.h. */
 #include "serve_folder.h"
 
+#include "base_annex.h"
+#include "base_image.h"
 #include "command_feature.h"
+#include "data_folder.h"
 #include "etcd_file.h"
 #include "recovery_trial.h"
+#include "register_backup.h"
 
 int serve_folder_inherit(struct serve_settings *settings, const struct serve_flags *flags,
                          char *sentence)
@@ -40,6 +44,9 @@ static void record_journal_dir(const struct serve_options *options)
 int serve_folder_run(struct serve_settings *settings,
                      int (*run)(struct serve_options *options, char *sentence), char *sentence)
 {
+    static const char *const needed[] = {
+        SNAPSHOT_BASE_NAME, BASE_LOG_NAME, REGISTER_BACKUP_NAME, FOUNDERS_NAME,
+        JOURNAL_DIR_NAME,   "snap/db",     TAKEOVER_RECORD_NAME, NULL};
     struct serve_options *options = &settings->options;
     struct folder_layout *layout = &settings->layout;
     struct etcd_file lock = {.is_open = false};
@@ -54,6 +61,7 @@ int serve_folder_run(struct serve_settings *settings,
     if (error == 0)
         error = folder_layout_open_journal(layout, &options->fs, sentence);
     options->journal_dir = options->fs != NULL ? layout->journal : NULL;
+    options->needed_files = needed;
     options->on_journal_open = record_journal_dir;
     if (error == 0 && layout->wal_dir != NULL && options->fs == NULL)
         log_info(

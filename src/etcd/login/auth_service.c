@@ -821,7 +821,7 @@ static bool login_is_alone(const struct grpc_call *call)
     struct backend_status status;
 
     if (call_method(call)->login != LOGIN_ALSO_ALONE)
-        return false;
+        return call_method(call)->login == LOGIN_WITH_QUORUM && call_meets_last_copy(call);
     backend->ops->status(backend, &status);
     return status.leader_id == 0 && !rights_barrier_is_rebuilding(backend);
 }

@@ -118,11 +118,20 @@ static struct kv_bytes call_token(const struct grpc_call *call)
     return token;
 }
 
+bool call_meets_last_copy(const struct grpc_call *call)
+{
+    struct backend *backend = call_backend(call);
+    struct backend_status status;
+
+    backend->ops->status(backend, &status);
+    return status.lost_file != NULL && backend->ops->roster(backend)->count == 1;
+}
+
 static bool call_takes_alone(const struct grpc_call *call)
 {
     enum method_alone alone = call_method(call)->alone;
 
-    return alone == ALONE_ALWAYS ||
+    return alone == ALONE_ALWAYS || call_meets_last_copy(call) ||
            (alone == ALONE_IF_STALE_LOGINS && call_settings(call)->stale_logins);
 }
 

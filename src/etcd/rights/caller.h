@@ -68,4 +68,8 @@ enum etcd_error caller_identify(struct auth_state *auth, const struct caller_pro
  * result is final. */
 bool caller_token_may_be_new(struct auth_state *auth, struct kv_bytes token);
 
+/* Returns true if the cluster's only member has lost a file. It cannot record a login then, but its
+ * users cannot be outdated either, and root must be able to save a snapshot. */
+bool call_meets_last_copy(const struct grpc_call *call);
+
 #endif

@@ -115,7 +115,7 @@ static void poll_journal(struct host *host)
 
     journal_thread_poll(host->common.journal_thread);
     failure = journal_thread_failure(host->common.journal_thread);
-    if (failure != NULL)
+    if (failure != NULL && !(host->outlives_files && failure->system_errno == JOURNAL_FILE_LOST))
         host_fail(host, failure->system_errno, failure->text);
 }
 
@@ -319,6 +319,11 @@ void host_trim_journal(struct host *host)
 {
     if (host->common.journal_thread != NULL)
         journal_thread_trim(host->common.journal_thread);
+}
+
+const char *host_lost_file(const struct host *host)
+{
+    return host->trouble_errno == JOURNAL_FILE_LOST ? host->trouble : NULL;
 }
 
 const char *host_trouble(const struct host *host)

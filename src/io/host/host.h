@@ -102,6 +102,9 @@ struct host_options {
     struct failpoints *failpoints; /* borrowed; may be NULL; not allowed with a hub */
     /* The file system of the journal. It is borrowed, and the default is fs_system(). */
     struct fs *fs;
+    /* A watch that also has the owner's files. It is borrowed, and may be NULL. With it, the loss of
+     * a file does not end the node, so the owner can still read the state. */
+    struct file_watch *watch;
     const struct logger *logger; /* borrowed; may be NULL */
     /* Called on the journal's thread when the journal has failed, so that the owner can end its
      * process at once. May be NULL. If it returns, the host ends with ENGINE_FATE_FAILED. */
@@ -188,6 +191,9 @@ bool host_catching_up(const struct host *host, char *ret_text, size_t size);
  * error, the state differs from the peers', or a repair is running. It is NULL when all is well,
  * and borrowed until the next turn. */
 const char *host_trouble(const struct host *host);
+
+/* Returns a text that names a lost file (file_watch.h), or NULL if none is lost. */
+const char *host_lost_file(const struct host *host);
 
 /* Returns true if the journal waits for disk space. This member casts no votes meanwhile. */
 bool host_disk_is_full(const struct host *host);

@@ -89,6 +89,7 @@ struct host {
     char dispute[HOST_TROUBLE_BYTES];
     int failure; /* the errno of the failure that has ended the node, or 0 */
     struct fs *fs;
+    bool outlives_files; /* see host_options.watch */
     const struct pages *pages;
     char *data_dir;     /* NULL if nothing is stored on disk */
     bool erases_folder; /* the folder is erased when the host closes */

@@ -135,12 +135,14 @@ void host_fail(struct host *host, int system_errno, const char *what)
     assert(system_errno > 0);
     if (host->fate[0] != '\0')
         return;
-    host->failure = system_errno;
+    host->failure = system_errno == JOURNAL_FILE_LOST ? ENOENT : system_errno;
     (void)snprintf(host->fate, sizeof(host->fate),
                    "%.600s; %s has ended. Close it, %s, and open it again", what, host->name,
-                   system_errno == ENOMEM ? "free some memory" : "check its disk");
+                   system_errno == ENOMEM              ? "free some memory"
+                   : system_errno == JOURNAL_FILE_LOST ? "put its files back or replace the member"
+                                                       : "check its disk");
     log_error(host->logger, "node_failed", "node=%s errno=%d reason=\"%s\"", host->name,
-              system_errno, host->fate);
+              host->failure, host->fate);
 }
 
 int host_failure(const struct host *host)

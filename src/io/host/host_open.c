@@ -221,6 +221,7 @@ static struct host *new_host(const struct host_options *options)
     host->fs = options->failpoints != NULL ? failpoints_fs(options->failpoints) : options->fs;
     if (host->fs == NULL)
         host->fs = fs_system();
+    host->outlives_files = options->watch != NULL;
     host->logger = options->logger;
     host->after_turn = options->after_turn;
     host->before_requests = options->before_requests;

@@ -369,6 +369,7 @@ static int start_journal(struct host *host, const struct host_start *start, char
         .sink = *engine_journal_sink(host->engine),
         .fatal = options->journal_failed,
         .fatal_context = options->journal_failed_context,
+        .watch = options->watch,
         .checkpoint_bytes = options->journal_bytes,
         .logger = host->logger,
         .is_flushed = !options->is_offline,

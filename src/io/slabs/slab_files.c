@@ -9,6 +9,7 @@
 #include <linux/fs.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -21,6 +22,7 @@
 
 #include "arithmetic.h"
 #include "directory.h"
+#include "file_watch.h"
 #include "fs_owner.h"
 #include "fs_util.h"
 #include "safe_map.h"
@@ -66,7 +68,8 @@ struct worker {
 struct slab_files {
     struct slab_files_options options;
     struct slab_disk disk;
-    struct late_syncs *late; /* may be NULL */
+    struct late_syncs *late;  /* may be NULL */
+    struct file_watch *watch; /* may be NULL */
     /* The first two workers take ordinary and urgent jobs. The others punch holes and remove files,
      * and start when they are needed. */
     struct worker workers[WORKERS];
@@ -92,18 +95,41 @@ void slab_files_path(const struct slab_files *files, uint64_t number, char *path
                    files->options.directory, number);
 }
 
+static const char *name_in(const char *path)
+{
+    return strrchr(path, '/') + 1;
+}
+
+void slab_files_watch(struct slab_files *files, struct file_watch *watch)
+{
+    files->watch = watch;
+}
+
+bool slab_files_miss(const struct slab_files *files, uint64_t number)
+{
+    char path[SLAB_FILES_PATH_BYTES];
+
+    slab_files_path(files, number, path);
+    return file_watch_misses(files->watch, files->options.directory, name_in(path));
+}
+
 static int open_numbered(const struct slab_files *files, uint64_t number, int flags)
 {
     char path[SLAB_FILES_PATH_BYTES];
     int file;
 
+    if (flags != O_RDONLY && file_watch_has_loss(files->watch))
+        return -EROFS;
     slab_files_path(files, number, path);
     do
         file = open(path, flags | O_CLOEXEC, 0600);
     while (file < 0 && errno == EINTR);
-    if (file >= 0 && (flags & O_CREAT) != 0)
+    if (file < 0)
+        return -errno;
+    if ((flags & O_CREAT) != 0)
         fs_owner_inherit(path);
-    return file < 0 ? -errno : file;
+    file_watch_add(files->watch, files->options.directory, name_in(path), FILE_RENEWABLE);
+    return file;
 }
 
 static void files_remove(void *context, uint64_t number)
@@ -112,7 +138,8 @@ static void files_remove(void *context, uint64_t number)
     char path[SLAB_FILES_PATH_BYTES];
 
     slab_files_path(files, number, path);
-    if (!files->options.are_unnamed)
+    file_watch_drop(files->watch, files->options.directory, name_in(path));
+    if (!files->options.are_unnamed && !file_watch_has_loss(files->watch))
         (void)unlink(path);
 }
 
@@ -504,9 +531,10 @@ static void files_report(void *context, const struct slab_event *event)
         break;
     case SLAB_FILE_FLAWED:
         log_warn(logger, "slab_file_flawed", "path=%s reason=\"%s\"", path,
-                 event->error == 0            ? "its header is wrong"
-                 : event->error == SLAB_SHORT ? "it is too short"
-                                              : strerror(errno_of(event->error)));
+                 event->error == 0                     ? "its header is wrong"
+                 : event->error == SLAB_SHORT          ? "it is too short"
+                 : slab_files_miss(files, event->file) ? "it is missing, replaced or too short"
+                                                       : strerror(errno_of(event->error)));
         break;
     case SLAB_VALUE_DAMAGED:
         report_damage(files, event, path, "calls that need these values fail");

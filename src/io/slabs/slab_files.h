@@ -25,6 +25,7 @@
 #define SLAB_FILES_PATH_BYTES 4096u
 #define SLAB_FILES_BLOCK_BYTES 4096u
 
+struct file_watch;
 struct slab_files;
 
 #define SLAB_FILES_KEY_BYTES 256u
@@ -67,6 +68,13 @@ void slab_files_note_load(struct slab_files *files);
  * then the kernel writes the files whenever it likes, so the store reads files that may not be
  * durable. Call this before the first job. `late` is borrowed until slab_files_close(). */
 void slab_files_sync_late(struct slab_files *files, struct late_syncs *late);
+
+/* Lists all files in `watch`, which is borrowed until slab_files_close(). Call this before the first
+ * job. Once a file is lost, no other is changed, because the directory may be somebody else's. */
+void slab_files_watch(struct slab_files *files, struct file_watch *watch);
+
+/* Returns true if the watch has found that this file is missing. */
+bool slab_files_miss(const struct slab_files *files, uint64_t number);
 
 /* Locks the data directory with the same lock that the journal uses. The lock is held until
  * *ret_file is closed. Returns 0 or an errno. */

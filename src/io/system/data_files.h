@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "file_watch.h" /* The server adds its files to the journal's watch. */
+
 /* Returns true if the directory has a checkpoint from which the state machine starts. */
 bool data_files_have_checkpoint(const char *directory);
 

@@ -706,10 +706,16 @@ static void engine_on_fetched(void *context, decree_node_id to, const struct dec
         engine_offer_checkpoint(engine, to);
 }
 
+/* After the loss of a file, the member falls silent, so its peers count it as failed. It still has
+ * its state, which may be the last copy. */
 static void engine_on_trouble(void *context, int system_errno, const char *what)
 {
     struct engine *engine = context;
 
+    if (system_errno == JOURNAL_FILE_LOST) {
+        engine->has_lost_file = true;
+        paxos_set_passive(engine->log.paxos, true);
+    }
     if (engine->hooks.on_trouble != NULL)
         engine->hooks.on_trouble(engine->hooks.context, system_errno, what);
 }

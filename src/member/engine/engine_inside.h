@@ -131,6 +131,7 @@ struct engine {
     decree_slot restored_change; /* the last slot with a restored vote for a change of members */
     struct preference preference;
     struct stall stall;
+    bool has_lost_file; /* The journal has reported JOURNAL_FILE_LOST. */
     struct repair repair;
     struct giver giver;
     struct taker taker;
@@ -147,7 +148,8 @@ struct engine {
 
 static inline bool engine_is_silent(const struct engine *engine)
 {
-    return engine->view.fate != ENGINE_FATE_NONE || engine->view.standing.recovering;
+    return engine->view.fate != ENGINE_FATE_NONE || engine->view.standing.recovering ||
+           engine->has_lost_file;
 }
 
 /* Returns true if the peer, which may be NULL, may exchange protocol messages with this node.

@@ -266,6 +266,8 @@ static const char *known_failure(const struct examination *examination)
     if (outage != NULL)
         return outage;
     backend->ops->status(backend, &status);
+    if (status.lost_file != NULL)
+        return status.leaderless_reason;
     if (status.is_disk_full && !examination->as_json)
         return "the disk of this member is full, so it cannot keep up with the cluster";
     if (status.catching_up != NULL)

@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "file_watch.h"
 #include "fs_direct.h"
 #include "journal_driver.h"
 #include "members_file.h"
@@ -20,6 +21,7 @@ struct sim_executor {
     struct sim_journal *journal;
     /* These are the driver's own functions. This file wraps some of them. */
     struct journal_ops shipped;
+    struct file_watch watch;
     uint64_t timer_ns[WORKERS_END]; /* the earliest scheduled wake-up of each sleeping worker */
     uint64_t members_ns;            /* how long the next write of the file "members" takes */
     bool runs;
@@ -281,6 +283,7 @@ static struct schedule_limits draw_limits(struct sim_journal *journal)
     return (struct schedule_limits){
         .idle_ns = journal->options->idle_time,
         .second_ns = 20 * SIM_MILLISECOND,
+        .check_ns = journal->options->checks_files ? journal->options->heartbeat : 0,
         .hold_ns = SIM_SECOND,
         .checkpoint_bytes = scales && prng_below(&journal->luck, 2) == 0 ? 0 : bytes,
         .weight = scales ? CHECKPOINT_DUE_BYTES / bytes : 1,
@@ -324,6 +327,8 @@ void sim_journal_start(struct sim_journal *journal, const struct journal_sink *s
     if (journal->options->medium_fails != 0 ||
         prng_chance(&journal->luck, (uint32_t)journal->options->direct_writes))
         disk_journal_write_directly(journal->journal);
+    file_watch_init(&executor->watch, disk_fs(journal->disk));
+    options.watch = journal->options->checks_files ? &executor->watch : NULL;
     driver_init(&executor->driver, &calls, journal->journal, &options, &limits);
     executor->shipped = *ops;
     ops->append = port_append;
@@ -338,12 +343,16 @@ void sim_journal_start(struct sim_journal *journal, const struct journal_sink *s
     if (journal->members_are_unknown)
         read_members(journal, executor->driver.jobs.place.directory);
     executor_wake(&executor->driver, WORKER_WRITER);
+    if (options.watch != NULL)
+        executor_wake(&executor->driver, WORKER_SEGMENTS);
 }
 
 static void journal_end(struct sim_journal *journal)
 {
-    if (journal->executor->runs)
+    if (journal->executor->runs) {
         driver_release(&journal->executor->driver);
+        file_watch_release(&journal->executor->watch);
+    }
     disk_journal_close(journal->journal);
     disk_stop(journal->disk);
     journal->journal = NULL;
@@ -397,6 +406,11 @@ bool sim_journal_is_durable(const struct sim_journal *journal)
     const struct journal_schedule *schedule = &journal->executor->driver.schedule;
 
     return schedule->synced == schedule->appended;
+}
+
+bool sim_journal_has_lost_file(const struct sim_journal *journal)
+{
+    return file_watch_has_loss(&journal->executor->watch);
 }
 
 bool sim_journal_is_syncing(const struct sim_journal *journal)

@@ -83,6 +83,7 @@ void sim_journal_stall(struct sim_journal *journal, uint64_t until_ns);
 void sim_journal_freeze(struct sim_journal *journal);
 void sim_journal_thaw(struct sim_journal *journal);
 
+bool sim_journal_has_lost_file(const struct sim_journal *journal);
 bool sim_journal_is_syncing(const struct sim_journal *journal);
 
 /* Returns true if a power failure would lose none of the records that were appended since the

@@ -9,6 +9,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,6 +30,7 @@ struct disk {
     unsigned operations_left; /* counts down until the disk stops; 0: no limit */
     struct disk_file **files;
     unsigned file_count;
+    uint64_t files_made;
     struct disk_names seen, platter;
     struct disk_change changes[DISK_CHANGES_MAX];
     unsigned change_count;
@@ -74,6 +76,7 @@ static struct disk_file *disk_new_file(struct disk *disk, bool is_directory)
     disk->files = realloc(disk->files, (disk->file_count + 1) * sizeof(struct disk_file *));
     assert(disk->files != NULL);
     disk->files[disk->file_count] = disk_file_new(is_directory);
+    disk->files[disk->file_count]->id = ++disk->files_made;
     return disk->files[disk->file_count++];
 }
 
@@ -329,6 +332,17 @@ static int disk_lock(struct fs *fs, const char *path, int *ret_file)
     return error;
 }
 
+static int disk_stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stamp)
+{
+    const struct disk_name *name = disk_names_find(&disk_of(fs)->seen, path);
+
+    if (name == NULL)
+        return -ENOENT;
+    *ret_stamp = (struct fs_stamp){
+        .id = name->file->id, .bytes = name->file->size, .modified_ns = name->file->id};
+    return 0;
+}
+
 static uint64_t disk_random(struct fs *fs)
 {
     return prng_next(&disk_of(fs)->prng);
@@ -446,6 +460,7 @@ static const struct fs_ops disk_ops = {
     .unlink = disk_unlink,
     .list = disk_list,
     .lock = disk_lock,
+    .stamp = disk_stamp,
     .random = disk_random,
     .direct = &disk_direct_ops,
 };
@@ -571,6 +586,28 @@ void disk_copy(struct disk *disk, const struct disk *from)
         disk_change(disk, "", name->path, file);
     }
     (void)disk_flush(disk);
+}
+
+void disk_harm(struct disk *disk, const char *path, enum disk_harm harm)
+{
+    struct disk_file *file = disk_names_find(&disk->seen, path)->file, *other;
+    char moved[DISK_PATH_MAX];
+
+    switch (harm) {
+    case DISK_DELETE:
+        disk_change(disk, path, "", NULL);
+        break;
+    case DISK_RENAME:
+        (void)snprintf(moved, sizeof(moved), "%.200s~", path);
+        disk_change(disk, path, moved, file);
+        break;
+    case DISK_PUT_EMPTY:
+    case DISK_PUT_COPY:
+        other = disk_new_file(disk, false);
+        disk_file_put(other, file->cache, harm == DISK_PUT_COPY ? (size_t)file->size : 0, 0);
+        disk_change(disk, "", path, other);
+        break;
+    }
 }
 
 uint64_t disk_unsynced_bytes(const struct disk *disk)

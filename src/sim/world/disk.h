@@ -71,6 +71,12 @@ const struct disk_names *disk_flush(struct disk *disk);
 void disk_wipe(struct disk *disk);
 void disk_copy(struct disk *disk, const struct disk *from);
 
+/* The last two put another file at the path, as a rename or a mount does. */
+enum disk_harm { DISK_DELETE = 1, DISK_RENAME, DISK_PUT_EMPTY, DISK_PUT_COPY };
+
+/* Takes the name of an existing file away. A process that has the file open can still use it. */
+void disk_harm(struct disk *disk, const char *path, enum disk_harm harm);
+
 /* Returns how many bytes a crash could lose now. */
 uint64_t disk_unsynced_bytes(const struct disk *disk);
 

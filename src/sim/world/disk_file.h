@@ -11,6 +11,7 @@
 #include "prng.h"
 
 struct disk_file {
+    uint64_t id; /* counts the files that its disk has made */
     uint8_t *cache, *platter;
     uint64_t size, platter_size, capacity;
     uint64_t filled; /* the end of the written bytes; the rest of the file is only reserved */

@@ -20,7 +20,6 @@
 #define REMOVED_ENDING ".removed"
 #define MEMBERS_ENDING_BYTES 32u
 #define NOTES_NAME "process"
-#define LIFE_NAME "life"
 #define REMOVING_NAME "removing"
 #define LIFE_BYTES 16u
 #define FILE_NAME_BYTES 256u

@@ -30,6 +30,8 @@
 #include "fs_util.h"
 #include "standing.h"
 
+#define LIFE_NAME "life"
+
 /* The path of any file is at most this many bytes longer than DATA_DIR. */
 #define GROUP_PATH_BYTES_MORE 300u
 

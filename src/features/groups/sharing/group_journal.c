@@ -180,7 +180,10 @@ void group_journal_start(struct group_journal *journal, struct sharing *sharing,
 {
     static const struct journal_executor executor = {executor_lock, executor_unlock,
                                                      executor_now_ns, executor_wake};
-    struct journal_thread_options own = {.sink = options->sink, .logger = options->logger};
+    struct journal_thread_options own = {.sink = options->sink,
+                                         .logger = options->logger,
+                                         .watch = options->watch,
+                                         .other_file = options->other_file};
     struct schedule_limits limits = sharing->limits.own;
     struct journal_ops *ops = &journal->driver.ops;
 

@@ -60,7 +60,7 @@ struct group_journal {
 };
 
 /*
- * Takes ownership of `disk`, which must be open on `fs` and recovered. Only sink, logger and
+ * Takes ownership of `disk`, which must be open on `fs` and recovered. Only sink, logger, watch, other_file and
  * checkpoint_bytes of the options are used. The journal's port is driver.port, whose close() does
  * nothing.
  */

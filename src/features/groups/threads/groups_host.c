@@ -7,6 +7,7 @@
 
 #include "arithmetic.h"
 #include "checksum.h"
+#include "file_watch.h"
 #include "group.h"
 #include "group_clerk.h"
 #include "group_journal.h"
@@ -452,6 +453,7 @@ static int host_open_journal(struct groups_host *host, char *sentence)
                                             .is_flushed = true,
                                             .wake_descriptor = host->waker.event.raised,
                                             .logger = options->logger,
+                                            .watch = host->watch,
                                             .checkpoint_bytes = CUT_BYTES};
     struct store_error failure = {.code = 0};
     struct journal_thread *journal;
@@ -545,8 +547,11 @@ static int host_meet_cluster(struct groups_host *host, char *sentence)
 static int host_open_files(struct groups_host *host, char *sentence)
 {
     struct store_error failure;
-    int error = host_open_journal(host, sentence);
+    int error;
 
+    if ((host->watch = file_watch_new(host->folders.fs)) == NULL)
+        return sentence_explain(sentence, DECREE_NOMEM);
+    error = host_open_journal(host, sentence);
     if (error == DECREE_FULL)
         log_warn(host->options.logger, "groups_wait_for_room", "reason=\"%s\"", sentence);
     else if (error != 0)
@@ -591,6 +596,7 @@ static void host_release(struct groups_host *host)
         port->ops->close(port);
     }
     disk_journal_close(host->unreplayed);
+    file_watch_free(host->watch);
     host_write_folds(host, UINT64_MAX);
     pthread_mutex_destroy(&host->folding);
     pthread_mutex_destroy(&host->starting);

@@ -47,6 +47,7 @@ struct groups_host {
     struct sharing sharing; /* must be first */
     struct groups_host_options options;
     struct group_folders folders;
+    struct file_watch *watch; /* has the files of all journals; the shared journal checks it */
     struct crew crew;
     atomic_uint open_files, awake;
 

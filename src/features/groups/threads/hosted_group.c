@@ -6,6 +6,7 @@
 
 #include "engine_compare.h"
 #include "engine_rest.h"
+#include "file_watch.h"
 #include "group.h"
 #include "group_journal.h"
 #include "host_carrier.h"
@@ -112,6 +113,8 @@ static int carrier_start(struct host_carrier *carrier, const struct host_carried
     if (error != 0)
         return error;
     options.logger = &group->journal_logger.logger;
+    options.watch = group->shared->watch;
+    options.other_file = LIFE_NAME;
     group_journal_start(&group->journal, &group->shared->sharing, &group->group, &group->fs,
                         carried->disk, &options);
     /* Close the journal's files now, to save file descriptors (parked_fs.h). A writer thread would
@@ -164,8 +167,12 @@ static bool group_keep_life(struct group *inner, uint64_t life)
 {
     struct hosted_group *group = list_owner(inner, struct hosted_group, group);
     struct store_error error;
+    int result;
 
-    if (group_folder_keep_life(&group->shared->folders, group->name, life, &error) == 0)
+    file_watch_suspend(group->shared->watch, group->path, LIFE_NAME);
+    result = group_folder_keep_life(&group->shared->folders, group->name, life, &error);
+    file_watch_add(group->shared->watch, group->path, LIFE_NAME, FILE_OPTIONAL);
+    if (result == 0)
         return true;
     log_warn(&group->host_logger.logger, "members_not_stored", "errno=%d reason=\"%s\"",
              error.system_errno, error.text);

@@ -415,6 +415,14 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
     findings->audience = audience;
     findings->self = insight_member_name(backend, backend->member_id, audience);
     findings->count = 0;
+    if (status.lost_file != NULL) { /* All else that this member sees follows from its silence. */
+        findings_add(findings,
+                     &(struct finding){"file_lost", LOST_FILE_ADVICE, SEVERITY_CRITICAL,
+                                       .subject = backend->member_id},
+                     "%s votes no more: %s.", findings->self.text,
+                     audience == AUDIENCE_STRANGER ? "a file is lost" : status.lost_file);
+        return;
+    }
     find_no_quorum(findings, backend, &status);
     find_in_store(findings, backend, &status);
     find_no_room(findings, backend->member_id, &status);

@@ -234,7 +234,8 @@ static uint32_t views_voting(const struct views *views)
 
 static uint32_t views_failed_disks(const struct views *views)
 {
-    return views_with(views, "disk_full", 0) | views_with(views, "disk_stuck", DISK_FAILED_MS);
+    return views_with(views, "file_lost", 0) | views_with(views, "disk_full", 0) |
+           views_with(views, "disk_stuck", DISK_FAILED_MS);
 }
 
 /* Computes how many more of these voters may fail. The links of a member that has not answered
@@ -733,6 +734,9 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
     for (size_t i = 0; i < count; i++)
         if (diagnosis_is_usable(diagnoses[i]))
             views_add(&views, diagnoses[i]);
+    /* A member that has lost a file is silent on purpose, so its links are not to blame. */
+    for (uint32_t i = 0; i < views.count; i++)
+        views.missed[i] &= ~views_with(&views, "file_lost", 0);
     ret_judgement->best = views.best;
     judgement_set_states(ret_judgement, &views);
     ret_judgement->failed_disks = views_failed_disks(&views);

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: MIT */
+/* file_watch.h -- lists the files that a restart needs, and checks that they are still at their paths.
+ *
+ * Writes to an open file succeed even if somebody has deleted, renamed or replaced it, or has mounted something
+ * over it. So the code that completes a needed file adds it here, and drops it before it deletes or replaces
+ * it. The journal calls file_watch_check() once a second (rule 9 in journal_schedule.h).
+ *
+ * A file is missing if its path leads nowhere, to another file, or to a shorter one. It is then lost, unless its
+ * owner writes it again. A loss is final. Contents are not read, because checksums cover them.
+ *
+ * Any thread may call these functions, and no disk is used under the lock. A watch may be NULL, and then does nothing.
+ */
+#ifndef DECREE_STORE_FILE_WATCH_H
+#define DECREE_STORE_FILE_WATCH_H
+
+#include <stdatomic.h>
+
+#include "fs.h"
+#include "hash_table.h"
+#include "linked_list.h"
+#include "store_error.h"
+
+/* For this many checks, a file may wait to be written again, or its disk may answer with errors. */
+#define FILE_WATCH_PATIENCE 30u
+
+enum file_watch_flag {
+    FILE_OPTIONAL = 1, /* The file is not added if it does not exist. */
+    /* The owner keeps the file open, so even an exact copy cannot take its place. */
+    FILE_OPEN = 2,
+    FILE_RENEWABLE =
+        4 /* The owner can write the contents to a new file, and then drops this one. */
+};
+
+struct file_watch {
+    struct fs *fs;
+    void (*set_lock)(struct file_watch *watch, bool is_locked); /* NULL with a single thread */
+    /* The working directory at the start, or NULL. A program may leave it later. */
+    char *origin;
+    atomic_uint alarms; /* grows whenever a check misses a renewable file */
+
+    /* The lock protects these fields. */
+    struct hash_table paths;
+    struct list_link files; /* in the order in which they will be checked */
+    uint64_t looks, checks;
+    struct store_error loss; /* its code is 0 until a file is lost */
+};
+
+/* These are for a single thread. `fs` is borrowed, and must have stamp(). */
+void file_watch_init(struct file_watch *watch, struct fs *fs);
+void file_watch_release(struct file_watch *watch);
+
+/* These are for several threads. The first returns NULL if memory runs out. */
+struct file_watch *file_watch_new(struct fs *fs);
+void file_watch_free(struct file_watch *watch);
+
+/* Adds the file that has this name now, unless the name is in the list. */
+void file_watch_add(struct file_watch *watch, const char *directory, const char *name,
+                    unsigned flags);
+void file_watch_drop(struct file_watch *watch, const char *directory, const char *name);
+
+/* Checks a file and drops it. Use this if the name will be added again, which would hide a loss. */
+void file_watch_suspend(struct file_watch *watch, const char *directory, const char *name);
+
+/* Checks the next files, at most count_max. Returns 0 or a fatal error: NOMEM if a file could not
+ * be added, or IO with JOURNAL_FILE_LOST (journal.h). */
+int file_watch_check(struct file_watch *watch, size_t count_max, struct store_error *ret_error);
+
+/* These return what the checks have found, and do not use the disk. */
+bool file_watch_misses(struct file_watch *watch, const char *directory, const char *name);
+bool file_watch_has_loss(struct file_watch *watch);
+
+#endif

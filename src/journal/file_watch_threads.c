@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: MIT */
+/* file_watch_threads.c -- gives a watch of files (file_watch.h) a mutex, which a simulation does not need. */
+#include <pthread.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "file_watch.h"
+#include "fs_util.h"
+
+struct locked_watch {
+    struct file_watch watch; /* must be first */
+    pthread_mutex_t mutex;
+    char origin[FS_PATH_MAX];
+};
+
+static void locked_watch_set(struct file_watch *watch, bool is_locked)
+{
+    if (is_locked)
+        pthread_mutex_lock(&((struct locked_watch *)watch)->mutex);
+    else
+        pthread_mutex_unlock(&((struct locked_watch *)watch)->mutex);
+}
+
+struct file_watch *file_watch_new(struct fs *fs)
+{
+    struct locked_watch *locked = malloc(sizeof(*locked));
+
+    if (locked == NULL)
+        return NULL;
+    file_watch_init(&locked->watch, fs);
+    pthread_mutex_init(&locked->mutex, NULL);
+    locked->watch.set_lock = locked_watch_set;
+    locked->watch.origin = getcwd(locked->origin, sizeof(locked->origin));
+    return &locked->watch;
+}
+
+void file_watch_free(struct file_watch *watch)
+{
+    if (watch == NULL)
+        return;
+    file_watch_release(watch);
+    pthread_mutex_destroy(&((struct locked_watch *)watch)->mutex);
+    free(watch);
+}

@@ -1,0 +1,177 @@
+# SPDX-License-Identifier: MIT
+"""test_lost_files.py -- files and folders that lose their names while their member runs."""
+import os
+import pathlib
+import shutil
+import subprocess
+import urllib.error
+import urllib.request
+
+import pytest
+
+import rpc
+from client_commands import Commands
+from etcd_members import Member
+from nodes import DECREE
+from registers import Registers
+from test_checkpoint import values, write
+from test_from_etcd import run
+from test_full_disk import diagnosis
+from test_slab_files import ALL, KEYS, SMALL_JOURNAL, has_list
+from wait import wait_until
+
+pytestmark = pytest.mark.usefixtures("sandbox")
+
+
+def copy_of(path):
+    subprocess.run(["cp", "-r", path, f"{path}~"], check=True)
+    return f"{path}~"
+
+
+def delete(path):
+    shutil.rmtree(path) if path.is_dir() else path.unlink()
+
+
+def rename(path):
+    path.rename(f"{path}~")
+
+
+def replace(path):
+    """Writes zeros into new files, which may get the numbers of the deleted ones."""
+    for file in [each for each in [path, *path.rglob("*")] if each.is_file()]:
+        size = file.stat().st_size
+        file.unlink()
+        with open(file, "wb") as new:
+            new.truncate(size)
+
+
+def mount_over(path):
+    subprocess.run(["mount", "--bind", copy_of(path), path], check=True)
+
+
+def truncate(path):
+    for file in [each for each in [path, *path.rglob("*")] if each.is_file()]:
+        os.truncate(file, 0)
+
+
+@pytest.fixture
+def new_member(tmp_path):
+    members = []
+
+    def make():
+        (tmp_path / str(len(members))).mkdir()
+        members.append(Member(tmp_path / str(len(members)), "one"))
+        return members[-1]
+    yield make
+    for member in members:
+        member.kill()
+
+
+def assert_stopped(member):
+    with pytest.raises(urllib.error.HTTPError) as caught:
+        urllib.request.urlopen(f"http://{member.endpoint}/readyz", timeout=60)
+    assert b"file_lost" in caught.value.read()
+    assert subprocess.run([DECREE, "put", "late", "1", "--timeout=300ms", "--endpoints", member.endpoint],
+                          capture_output=True).returncode != 0
+
+
+def restored(member, snapshot):
+    run(DECREE, "snapshot", "restore", snapshot, "--name", member.name, "--data-dir", member.data,
+        "--initial-advertise-peer-urls", member.url, *member.flags)
+    return member
+
+
+@pytest.mark.parametrize("harm", [delete, rename, replace, mount_over, truncate])
+def test_a_member_stops_voting_or_a_restart_finds_its_writes(new_member, tmp_path, harm):
+    """Tries each file of a restored member with a separate journal, and both folders."""
+    source = new_member().as_decree().serves()
+    Registers(source).set(b"color", b"red")
+    Commands("--endpoints", source.endpoint)("snapshot", "save", tmp_path / "base")
+    source.kill()
+
+    def start(member, *more):
+        return member.as_decree("--wal-dir", member.data.parent / "wal", *more).serves()
+
+    def filled():
+        member = start(restored(new_member(), tmp_path / "base"), *SMALL_JOURNAL)
+        write(member, range(KEYS), KEYS)
+        wait_until(lambda: has_list(member.data), 60, "the values are in a slab file")
+        assert member.stop() == 0
+        return member
+
+    member = filled()
+    root = member.data.parent
+    original = copy_of(root)
+    files = [path for folder in ("one", "wal") for path in sorted((root / folder).rglob("*")) if path.is_file()]
+    assert {"identity", "members", "base.snapshot", "base.registers"} <= {path.name for path in files}
+    # No start needs these. If that is wrong, the restart below fails.
+    unneeded = [path for path in files if path.name in ("events", "spare") or
+                (path.name == "lock" and (harm is truncate or "wal" in path.parts))]
+    for path in [root / "one", root / "wal", *files]:
+        print(path)
+        # A truncated slab file cannot be written again, and takes half a minute to count as lost.
+        is_renewed = path.suffix == ".checkpoint" or (path.suffix == ".slabs" and harm is not truncate)
+        start(member)
+        harm(path)
+        if is_renewed:
+            event = "slab_file_flawed" if path.suffix == ".slabs" else "checkpoint_missing"
+            wait_until(lambda: "info checkpoint " in member.text().partition(event)[2], 60, "the file is written again")
+        if is_renewed or path in unneeded:
+            member.client.put(b"after", b"1")
+            member.kill()
+            assert start(member).client.delete(b"after").deleted == 1 and values(member) == ALL
+        else:
+            wait_until(lambda: member.process.poll() is not None or "file_lost" in member.text(), 120, "the member notices")
+            if harm is not truncate or member.process.poll() != 74:  # A store ends if it cannot read its keys.
+                assert f'reason="{path}' in member.text()
+                assert_stopped(member)
+        member.kill()
+        if harm is mount_over:
+            subprocess.run(["umount", path], check=True)
+        shutil.rmtree(root)
+        subprocess.run(["cp", "-r", original, root], check=True)
+
+
+def test_the_last_member_gives_a_snapshot(new_member, tmp_path):
+    member = new_member().as_decree(*SMALL_JOURNAL).serves()
+    write(member, range(KEYS), KEYS)
+    wait_until(lambda: has_list(member.data), 60, "the values are in a slab file")
+    decree = Commands("--endpoints", member.endpoint)
+    decree("user", "add", "root:secret")
+    decree("auth", "enable")
+    shutil.rmtree(member.data)
+    assert_stopped(member.says("`decree snapshot save FILE`"))
+    refused = subprocess.run([DECREE, "snapshot", "save", tmp_path / "saved", "--user", "root:wrong",
+                              "--endpoints", member.endpoint], capture_output=True)
+    assert b"authentication failed" in refused.stderr
+    decree("snapshot", "save", tmp_path / "saved", "--user", "root:secret")
+    assert member.stop() == 0 and not member.data.exists()
+    restored(member, tmp_path / "saved").as_decree().serves()
+    decree("auth", "disable", "--user", "root:secret")
+    assert values(member) == ALL
+
+
+def test_the_others_go_on_and_diagnose_counts_the_failure(make_cluster):
+    cluster = make_cluster(3).started()
+    leader = cluster.wait_for_leader()
+    other = next(node for node in cluster.nodes if node is not leader)
+    leader.client.put(b"k", b"1")
+    rename(pathlib.Path(leader.data))
+    wait_until(lambda: "file_lost" in leader.text_of_log(), 60, "the leader notices")
+    assert_stopped(leader)
+
+    def takes_writes():
+        try:
+            return other.client.put(b"k", b"2")
+        except rpc.Failure:
+            return False
+    wait_until(takes_writes, 60, "the others have a leader")
+    for node in other, leader:
+        quorum, findings = diagnosis(node)
+        assert "one more failure stops the cluster" in quorum["text"] and leader.data in findings["file_lost"]
+        assert not findings.keys() & {"link_cut", "no_quorum", "peer_lost"}
+    assert leader.terminate() == 0
+    os.rename(leader.data + "~", leader.data)
+    cluster.start(leader)
+    cluster.wait_for_leader()
+    assert leader.client.range(b"k").kvs[0].value == b"2"
