@@ -175,6 +175,9 @@ struct engine_progress {
     bool in_doubt; /* The member has lost records, and does not vote until it is repaired. */
     /* The member has come back with another data directory, and must be replaced. */
     bool emptied;
+    /* This voter's state has differed from this node's, and no majority has settled that; see
+     * OBJECTIONS in engine_compare.h. */
+    bool differs;
     bool is_stalled; /* Commands cannot be decided (stall.h). This is set only for this node. */
     /* The member would not take the lead now, because it receives a peer's state, or its disk has no
      * room. This is set only for peers. */

@@ -8,6 +8,7 @@
 
 #include "folder_damage.h"
 #include "fs_util.h"
+#include "random_range.h"
 #include "sim_scenario_inside.h"
 
 #define LIMIT_ELECTIONS 20u
@@ -530,6 +531,77 @@ void scenario_script_slow_heartbeats(struct sim_run *run)
     sim_node_crash(slow, false);
     slow->slowness = 0;
     sim_node_restart(slow);
+}
+
+/* ---- members that differ ---- */
+
+void scenario_prepare_wrong_voter(struct sim_options *options)
+{
+    scenario_prepare_six(options);
+    options->nodes = 4;
+    options->compare = 1;
+    options->log_slots_max = 64;
+    options->tail_bytes = 0;
+    options->exchange = options->seed / 12 % 2 == 0 ? RANDOM_MILLION : 0;
+}
+
+/* Node 2 needs a checkpoint before it can vote, and node 3 has a wrong state. Node 2 must get no
+ * copy of either side, even while the other side is silent. */
+static void script_begin_dispute(struct sim_run *run, unsigned leader)
+{
+    struct sim_node *nodes = run->cluster.nodes;
+    decree_slot far;
+
+    script_begin(run);
+    sim_node_crash(&nodes[2], false);
+    far = run->cluster.agreement.highest + 8 * run->options.log_slots_max;
+    while (!run->world.stopped && run->cluster.agreement.highest < far)
+        script_serve(run, NODE(1) | NODE(3));
+    script_drain(run, NODE(1) | NODE(3));
+    if (run->world.stopped || nodes[3].state == SIM_NODE_DOWN)
+        return;
+    sim_tally_spoil(&nodes[3], TALLY_FLIP);
+    sim_run_for(run, 4 * run->options.election);
+    sim_node_restart(&nodes[2]);
+    sim_node_freeze(&nodes[1]);
+    sim_run_for(run, 6 * run->options.election);
+    sim_node_thaw(&nodes[1]);
+    sim_run_for(run, 4 * run->options.election);
+    if (sim_cluster_top_leader(&run->cluster) != leader)
+        liveness_hand_over(&run->workload, NODE(1) | NODE(3), leader, script_limit(run));
+    sim_run_expect(run, sim_node_status(&nodes[2]).decided < far, "that node 2 stays behind");
+}
+
+/* The operator gets rid of node 3. The seed selects the leader and the change, and whether node 3
+ * is stopped before. */
+void scenario_script_wrong_voter(struct sim_run *run)
+{
+    struct sim_cluster *cluster = &run->cluster;
+    uint64_t seed = run->options.seed, wrong;
+    struct roster_change change = {.kind = seed % 3 == 0 ? ROSTER_REPLACE : ROSTER_REMOVE};
+    const struct roster_member *member;
+
+    script_begin_dispute(run, seed % 2 == 0 ? 1 : 3);
+    member = roster_find(&cluster->roster, cluster->nodes[3].member.id);
+    if (run->world.stopped || member == NULL)
+        return;
+    change.target = wrong = member->public_id;
+    if (seed % 3 == 2)
+        admin_draft_set(NODE(1) | NODE(2) | NODE(4), (struct roster_quorums){0, 0}, &change);
+    if (seed % 5 != 0 || change.kind == ROSTER_SET)
+        sim_node_crash(&cluster->nodes[3], false);
+    sim_run_for(run, seed % 7 * 2 * run->options.election);
+    admin_start(&run->faults.admin);
+    run->faults.admin.hurries = true;
+    /* The request may time out while node 2 catches up, but it must take effect. */
+    admin_ask(&run->faults.admin, &cluster->nodes[1], &change);
+    sim_run_for(run, script_limit(run));
+    sim_run_expect(run,
+                   roster_find_public(&cluster->roster, wrong) == NULL &&
+                       roster_is_at_rest(&cluster->roster),
+                   "that the wrong member is gone");
+    script_serve(run, NODE(1) | NODE(2));
+    sim_run_expect(run, !cluster->has_spread, "that no node has copied the wrong state");
 }
 
 /* ---- members that return ---- */

@@ -32,6 +32,8 @@ void scenario_script_repair_waits(struct sim_run *run);
 void scenario_script_stale_roster(struct sim_run *run);
 void scenario_script_recovery(struct sim_run *run);
 void scenario_script_last_member(struct sim_run *run);
+void scenario_prepare_wrong_voter(struct sim_options *options);
+void scenario_script_wrong_voter(struct sim_run *run);
 void scenario_prepare_follower_removed(struct sim_options *options);
 void scenario_script_follower_removed(struct sim_run *run);
 void scenario_prepare_cuts(struct sim_options *options);

@@ -313,6 +313,28 @@ static void a_removed_opponent_counts_no_more(void **state)
     assert_true(n1_offers());
 }
 
+static void on_lost(void *argument, int error, const struct roster_outcome *outcome)
+{
+    (void)argument;
+    (void)outcome;
+    assert_int_equal(error, DECREE_LOST);
+}
+
+static void an_undecided_change_ends_only_the_objection_of_the_voter_that_leaves(void **state)
+{
+    (void)state;
+    stop(n2);
+    stop(n3);
+    run(5 * ELECTION_NS);
+    for (decree_node_id id = 3; id >= 2; id--) {
+        struct roster_change removal = {.kind = ROSTER_REMOVE, .target_id = id};
+
+        assert_int_equal(engine_change(n1->engine, &removal, ELECTION_NS, on_lost, NULL), 0);
+        run(2 * ELECTION_NS);
+        assert_int_equal(engine_progress(n1->engine, 2).differs, id != 2);
+    }
+}
+
 static void a_start_offers_nothing_before_its_first_comparison(void **state)
 {
     (void)state;
@@ -358,6 +380,7 @@ int main(void)
         TEST(a_restarted_opponent_still_counts_until_it_agrees),
         TEST(an_opponent_that_concedes_counts_no_more),
         TEST(a_removed_opponent_counts_no_more),
+        TEST(an_undecided_change_ends_only_the_objection_of_the_voter_that_leaves),
         TEST(a_start_offers_nothing_before_its_first_comparison),
         TEST(a_transfer_that_has_begun_gets_no_further_piece),
         TEST(a_digest_that_is_unknown_at_times_does_not_delay_the_dispute),

@@ -68,7 +68,7 @@ endforeach
 test('sim-scenario-lost_file', simulate, args: ['--scenario', 'lost_file', '--seeds', '0..3'], suite: 'sim', timeout: 180)
 test('sim-scenario-lost_file-4..47', simulate, args: ['--scenario', 'lost_file', '--seeds', '4..47'], suite: further_seeds, timeout: 180)
 
-foreach name : ['old_folder', 'late_witness', 'no_witness']
+foreach name : ['old_folder', 'late_witness', 'no_witness', 'wrong_voter']
   test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seeds', '1..6'], suite: unsanitized, timeout: 120)
   test('sim-scenario-' + name + '-7..24', simulate, args: ['--scenario', name, '--seeds', '7..24'], suite: further_seeds, timeout: 300)
 endforeach

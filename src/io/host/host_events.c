@@ -68,12 +68,13 @@ static void note_dispute(struct host *host, const char *peer, decree_slot slot)
 {
     char text[SENTENCE_BYTES];
 
-    (void)snprintf(text, sizeof(text),
-                   "at slot %" PRIu64 ", %s %s than %s, and the members cannot settle that. Start "
-                   "all members; or stop the wrong one, move its data directory away, and use "
-                   "`%s`",
-                   slot, host->name, difference_text(host_comparison(host).part), peer,
-                   start_replace_command(host->members.wording));
+    (void)snprintf(
+        text, sizeof(text),
+        "at slot %" PRIu64 ", %s %s than %s, and the members cannot settle that. Start "
+        "all members; if that fails, stop the wrong one, move its data directory away, and use "
+        "`%s`",
+        slot, host->name, difference_text(host_comparison(host).part), peer,
+        start_replace_command(host->members.wording));
     (void)snprintf(host->dispute, sizeof(host->dispute), "%.*s", (int)sizeof(host->dispute) - 1,
                    text);
     log_error(host->logger, "members_differ", "node=%s peer=%s slot=%" PRIu64 " reason=\"%s\"",

@@ -187,11 +187,12 @@ void host_on_difference(void *context, enum engine_difference difference, decree
         warn_of_versions(host, id);
         break;
     case ENGINE_WITHHOLDS:
-        log_warn(host->logger, "checkpoint_withheld",
-                 "node=%s peer=%s reason=\"the peer needs a checkpoint, but this node has differed "
-                 "from a voter, and no majority has confirmed its state since. Start that voter, "
-                 "or replace it if its state is the wrong one\"",
-                 host->name, peer);
+        log_warn(
+            host->logger, "checkpoint_withheld",
+            "node=%s peer=%s reason=\"the peer needs a checkpoint, but this node has differed "
+            "from a voter, and no majority has confirmed its state since\" "
+            "hint=\"start that voter; or, if its state is the wrong one, stop it and replace it\"",
+            host->name, peer);
         break;
     }
 }

@@ -347,6 +347,16 @@ static void change_on_refused(struct steward *steward, struct change_request *re
                                                                steward) == 0;
 }
 
+static uint32_t change_leaving_seats(const struct roster *next)
+{
+    uint32_t seats = 0;
+
+    for (uint32_t i = 0; i < next->count; i++)
+        if ((next->members[i].flags & (ROSTER_LEAVING | ROSTER_REMOVED)) != 0)
+            seats |= roster_seat_bit(next->members[i].id);
+    return seats;
+}
+
 /* Checks the request against the latest roster, and proposes it. Without a leader nothing is
  * proposed, so that a change does not happen long after its request. */
 static void change_try(struct steward *steward, struct change_request *request, bool has_leader)
@@ -360,6 +370,7 @@ static void change_try(struct steward *steward, struct change_request *request, 
                    : roster_change_apply(&steward->next, &request->change,
                                          peers_health(steward->peers), steward->prng,
                                          &request->outcome);
+    steward->leaving = accepted ? change_leaving_seats(&steward->next) : 0;
     if (!accepted)
         change_on_refused(steward, request);
     else if (has_leader && !steward->proposing)
@@ -408,6 +419,8 @@ void steward_turn(struct steward *steward, const struct greeting *own)
 
     (void)steward_holds_commands(steward);
     change_expire(steward);
+    if (steward->requests == NULL && !steward->proposing)
+        steward->leaving = 0;
     if (steward->requests != NULL && steward->requests->hands_over &&
         roster_set(&steward->view->standing.roster, ROSTER_REMOVED) == 0)
         change_finish(&steward->requests, 0);

@@ -37,6 +37,8 @@ struct steward {
     /* The queue of requests, oldest first. Only the first one is being worked on. */
     struct change_request *requests;
     bool proposing, reading;
+    /* The seats of the voters that leave if the open request or its proposal takes effect. */
+    uint32_t leaving;
     /* The proposed list of members begins a switch of the machine's version. */
     bool begins_switch;
     /* what this node reports of itself to its peers; valid only during a turn */

@@ -184,8 +184,17 @@ static bool verdict_is_majority(const struct compare *compare, uint32_t set)
     return 2 * membership_size(set & voters) > membership_size(voters);
 }
 
+/* Returns true if an operator has chosen this node's state over that of the voter: the voter is
+ * stopped, and a change is requested in which it leaves and this node stays. */
+static bool verdict_is_given_up(const struct compare *compare, decree_node_id id)
+{
+    return (compare->leaving & roster_seat_bit(id)) != 0 &&
+           (compare->leaving & roster_seat_bit(compare->view->self)) == 0 &&
+           !peers_progress(compare->peers, id).heard;
+}
+
 /* Returns the samples that the member with this index has sent. Returns NULL if they are old, come
- * from before the member's last restart, or are for another roster. */
+ * from before the member's last restart, or are for another roster, or if the member is given up. */
 static const struct samples_note *verdict_note(const struct compare *compare, uint32_t index)
 {
     const struct roster *roster = &compare->view->standing.roster;
@@ -194,6 +203,7 @@ static const struct samples_note *verdict_note(const struct compare *compare, ui
     const struct peer *peer;
 
     if (witness->id != id || witness->note.epoch != roster->epoch ||
+        verdict_is_given_up(compare, id) ||
         compare->view->now_ns - witness->heard_ns >= NOTE_ELECTIONS * compare->view->election_ns)
         return NULL;
     peer = peers_find(compare->peers, id);
@@ -366,6 +376,7 @@ static void verdict_drop_objections(struct compare *compare, decree_slot agreed,
             continue;
         member = roster_find(&compare->view->standing.roster, objection->id);
         if (objection->slot <= agreed || member == NULL ||
+            verdict_is_given_up(compare, member->id) ||
             (member->flags & (ROSTER_LEAVING | ROSTER_REPLACED | ROSTER_REMOVED)) != 0 ||
             verdict_latest_doubt(compare, member) > objection->doubt)
             objection->id = 0;
@@ -383,6 +394,14 @@ static bool verdict_hears_objection(const struct compare *compare)
             if (compare->objections[part][roster_seat(roster->members[i].id) - 1].id != 0 &&
                 verdict_note(compare, i) != NULL)
                 return true;
+    return false;
+}
+
+bool compare_has_objection(const struct compare *compare, decree_node_id member)
+{
+    for (enum sample_part part = 0; part < SAMPLE_PARTS && roster_seat(member) != 0; part++)
+        if (compare->objections[part][roster_seat(member) - 1].id == member)
+            return true;
     return false;
 }
 

@@ -55,6 +55,8 @@ struct compare {
     struct compare_witness witnesses[DECREE_MEMBERS_MAX];
     /* Indexed by the kind of checksum (enum sample_part), and then by seat. */
     struct objection objections[SAMPLE_PARTS][DECREE_MEMBERS_MAX];
+    /* The seats of the voters that leave by a change that is not decided yet. The owner sets it. */
+    uint32_t leaving;
     /* A voter's checksum differs from this node's, and neither has a majority. */
     bool is_unbacked;
     uint64_t unbacked_ns; /* when is_unbacked became true */
@@ -80,5 +82,8 @@ void compare_turn(struct compare *compare);
 /* Returns true while a voter's checksums differ from this node's, or have differed and no majority
  * has agreed with this node since. */
 bool compare_is_contradicted(const struct compare *compare);
+
+/* Returns true while an objection of this member stands. */
+bool compare_has_objection(const struct compare *compare, decree_node_id member);
 
 #endif

@@ -28,7 +28,8 @@
  *
  *   - a majority agrees with this node, at that slot or a later one;
  *   - the voter agrees, or gives up its state;
- *   - an operator removes the voter.
+ *   - an operator removes or replaces the voter. At the node that gets the request, this counts before it is decided,
+ *     because the decision may need the vote of the peer that waits for the checkpoint.
  *
  * Objections are only in memory. So after a start, a node offers no checkpoint until its first comparison (is_checked).
  *

@@ -73,6 +73,7 @@ struct engine {
     uint64_t whole_request;
     /* engine_warn() reports nothing before this time. */
     uint64_t warn_ns;
+    bool was_contradicted; /* compare_is_contradicted() after the last compare_turn() */
     /* The number of the last round of heartbeats. */
     uint64_t round;
     struct {

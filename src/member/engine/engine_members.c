@@ -248,6 +248,7 @@ struct engine_progress engine_progress(const struct engine *engine, decree_node_
 
     progress.is_stalled = is_self && stall_is_on(&engine->stall);
     progress.emptied |= is_self && engine->has_lost_file;
+    progress.differs = compare_has_objection(&engine->compare, member);
     progress.rank = preference_rank_of(&engine->preference, member);
     if (is_self ? core != NULL : members_list_for(engine, peers_find(&engine->peers, member))) {
         struct catch_up_progress lists = catch_up_progress(core, member);
@@ -463,6 +464,24 @@ static struct greeting members_describe(const struct engine *engine)
                              .contact = view->contact};
 }
 
+/* If an operator's request has just ended the objections, it may wait for peers that are too far
+ * behind to vote. These ask only seldom by now, so they get an offer at once. */
+static void members_end_withholding(struct engine *engine)
+{
+    uint32_t window = paxos_config(engine->log.paxos)->log_slots_max / 2;
+    bool has_withheld = engine->was_contradicted;
+
+    engine->was_contradicted = compare_is_contradicted(&engine->compare);
+    if (!has_withheld || engine->was_contradicted || engine->compare.leaving == 0)
+        return;
+    for (uint32_t i = 0; i < engine->peers.count; i++) {
+        struct engine_progress progress = peers_progress(&engine->peers, engine->peers.all[i].id);
+
+        if (progress.heard && progress.applied + window <= engine->view.applied)
+            engine_offer_checkpoint(engine, engine->peers.all[i].id);
+    }
+}
+
 static void members_compare(struct engine *engine)
 {
     scrubber_turn(&engine->scrubber, engine->counters.decisions);
@@ -473,6 +492,8 @@ static void members_compare(struct engine *engine)
         (void)members_know_sums(engine);
     compare_turn(&engine->compare);
     engine_carry_out(engine);
+    if (engine->view.fate == ENGINE_FATE_NONE)
+        members_end_withholding(engine);
 }
 
 static void members_step_parts(struct engine *engine)
@@ -487,6 +508,7 @@ static void members_step_parts(struct engine *engine)
         follow_turn(&engine->follow);
     engine_carry_out(engine);
     steward_turn(&engine->steward, &own);
+    engine->compare.leaving = engine->steward.leaving;
     engine_warn_of_versions(engine);
     if (engine->config.compares && !engine->view.standing.recovering)
         members_compare(engine);
