@@ -77,6 +77,17 @@ def test_a_public_key_verifies_only_proper_tokens(start, folder):
         assert nobody.with_token(bad).read() == BAD_TOKEN, bad
 
 
+def test_the_log_says_why_a_token_is_refused(capfd, start, folder):
+    nobody = serve(start, f"sign-method=ES256,pub-key={folder}/ES256.pub")
+    assert nobody.with_token(signed(exp=1)).read() == BAD_TOKEN and "jwt_refused" not in capfd.readouterr().err
+    for reason, token in {
+            "claim exp": signed(exp=None), "4096 bytes": signed(groups="g" * 4000), "another alg": signed(SECRET, "HS256"),
+            "signature": signed(KEYS["other"]), "claim username": signed(username=None), "claim revision": signed(revision=None),
+            "too high": signed(revision=REVISION + 1), "claim nbf": signed(nbf=2 ** 40), "claim aud": signed(aud="web")}.items():
+        assert nobody.with_token(token).attempt("KV/Put", key=b"k") == BAD_TOKEN
+        assert reason in capfd.readouterr().err
+
+
 @pytest.mark.parametrize("option, ours, others", [
     ("", [None, "etcd", ["web", "decree"]], ["web", ["web"], [], 7]), (",aud=web", [None, "web"], ["etcd"]),
     (",aud=*", ["any"], [])])

@@ -74,15 +74,27 @@ static void test_old_logins_revive_no_token(void **state)
 
     (void)state;
     assert_int_equal(token_table_init(&table, 8, 1), 0);
-    simple_token_note(&table, &login, WALL_MS + 20, 10,
-                      LIFE_MS);                        /* a login that is replayed at a start */
-    simple_token_note(&table, &login, 5, 10, LIFE_MS); /* the same, before the clock is set */
+    simple_token_note(&table, &login, 5, 10, LIFE_MS); /* before the clock is set */
     simple_token_note(&table, &login, WALL_MS + 2000, 9000,
                       LIFE_MS); /* an old login, while the member catches up */
     assert_int_equal(table.count, 0);
-    /* a clock that is a little slow */
-    simple_token_note(&table, &login, WALL_MS - 500, 10, LIFE_MS);
-    assert_int_equal(table.count, 1);
+    token_table_release(&table);
+}
+
+static void test_clocks_may_differ_by_less_than_the_lifetime(void **state)
+{
+    struct simple_token token;
+    struct token_table table;
+
+    (void)state;
+    assert_int_equal(token_table_init(&table, 8, 1), 0);
+    for (uint64_t wall_ms = WALL_MS - LIFE_MS + 1; wall_ms < WALL_MS + LIFE_MS; wall_ms += 333) {
+        struct command login = login_of(&token, WALL_MS);
+
+        simple_token_note(&table, &login, wall_ms, 0, LIFE_MS);
+        assert_non_null(
+            simple_token_use(&table, &system_crypto, text_of(token.text), LIFE_MS - 1, LIFE_MS));
+    }
     token_table_release(&table);
 }
 
@@ -325,6 +337,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_token_lives_while_it_is_used),
         cmocka_unit_test(test_old_logins_revive_no_token),
+        cmocka_unit_test(test_clocks_may_differ_by_less_than_the_lifetime),
         cmocka_unit_test(test_a_user_cannot_evict_the_tokens_of_others),
         cmocka_unit_test(test_a_full_table_keeps_the_tokens_that_are_in_use),
         cmocka_unit_test(test_an_adopted_token_lives_while_it_is_used),

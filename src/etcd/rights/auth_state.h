@@ -23,6 +23,7 @@ struct auth_state {
     const struct logger *logger;
     const char *root_hash; /* NULL unless a new password for root waits to be proposed */
     struct task upkeep;
+    uint64_t warn_ms; /* No JWT with a future revision is logged before this time. */
     uint64_t logins, logins_refused, logins_hashed, requests_over_limit;
     struct auth_tokens tokens;
     struct login_cache login_cache;

@@ -28,6 +28,8 @@ static void tokens_follow_store(struct auth_tokens *tokens)
     tokens->store_changes = tokens->backend->store_changes;
 }
 
+/* A backend has no roster while the member replays its journal. Those logins give no tokens, so a
+ * restart prolongs none. */
 void auth_tokens_on_command(void *context, const struct command *command)
 {
     struct auth_tokens *tokens = context;
@@ -38,7 +40,8 @@ void auth_tokens_on_command(void *context, const struct command *command)
     tokens_follow_store(tokens);
     if (command->u.auth.action == AUTH_DISABLE)
         token_table_forget_tokens(&tokens->table);
-    else if (command->u.auth.action == AUTH_LOGIN)
+    else if (command->u.auth.action == AUTH_LOGIN &&
+             tokens->backend->ops->roster(tokens->backend) != NULL)
         simple_token_note(&tokens->table, command, etcd_wall_ms(tokens->ports),
                           tokens_uptime_ms(tokens), tokens->life_ms);
 }

@@ -229,6 +229,20 @@ static bool call_count(struct grpc_call *call, struct admission *admission)
     return false;
 }
 
+/* A JWT that still seems new after a linearizable read has a revision that the cluster lacks. */
+static void call_log_future_token(struct auth_state *auth, struct kv_bytes token)
+{
+    uint64_t now_ms = tasks_now_ms(auth->tasks);
+
+    if (now_ms < auth->warn_ms || !auth_tokens_are_jwts(&auth->tokens) || !auth_is_on(auth) ||
+        !auth_tokens_may_learn(&auth->tokens, token))
+        return;
+    auth->warn_ms = now_ms + 60000;
+    log_warn(auth->logger, "jwt_refused",
+             "reason=\"the claim revision of a token is too high\" "
+             "hint=\"the issuer must give the number that `decree auth status` prints\"");
+}
+
 bool call_identify(struct grpc_call *call)
 {
     struct auth_state *auth = call_services(call)->auth;
@@ -240,6 +254,8 @@ bool call_identify(struct grpc_call *call)
     admission->proof_error = call_prove(call, &admission->caller);
     if (admission->caller.kind == CALLER_USER)
         return admission->account != NULL || call_count(call, admission);
+    if (admission->has_waited)
+        call_log_future_token(auth, call_token(call));
     if (admission->has_waited || call_method(call)->is_probe || call_method(call)->reads_first ||
         !caller_token_may_be_new(auth, call_token(call)))
         return true;

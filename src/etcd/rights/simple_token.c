@@ -119,21 +119,20 @@ void simple_token_note(struct token_table *table, const struct command *login, u
 {
     struct kv_bytes record = login->u.auth.secret;
     struct known_token *token;
-    uint64_t issued_ms, age_ms;
+    uint64_t issued_ms;
 
     assert(login->u.auth.action == AUTH_LOGIN);
     if (record.size != SIMPLE_TOKEN_RECORD_BYTES || login->caller.kind != CALLER_USER)
         return;
     issued_ms = record_number(record.data + TOKEN_DIGEST_BYTES);
-    age_ms = wall_ms > issued_ms ? wall_ms - issued_ms : 0;
-    if (age_ms >= life_ms || age_ms > uptime_ms || issued_ms > wall_ms + life_ms)
+    if ((wall_ms > issued_ms ? wall_ms - issued_ms : issued_ms - wall_ms) >= life_ms)
         return;
     token = token_table_add(table, record_number(record.data), login->caller.user,
                             SIMPLE_TOKEN_BYTES);
     if (token == NULL)
         return; /* Out of memory. The client will have to log in again. */
     token->revision = login->caller.revision;
-    token->expires_ms = uptime_ms + life_ms - age_ms;
+    token->expires_ms = uptime_ms + life_ms;
     memcpy(token->digest, record.data, TOKEN_DIGEST_BYTES);
 }
 

@@ -10,8 +10,9 @@
  * field `secret` of an AUTH_LOGIN command. The key lets a member find a token without hashing it for
  * each call.
  *
- * The time of issue keeps a member from reviving expired tokens when it replays its journal or catches
- * up. For that to work, the clocks of the members must differ by less than a token's lifetime.
+ * The time of issue keeps a member from reviving expired tokens when it catches up. For that to work,
+ * the clocks of the members must differ by less than a token's lifetime. A smaller age may be only that
+ * difference, so a token's lifetime begins when the member learns of it.
  */
 #ifndef DECREE_ETCD_SIMPLE_TOKEN_H
 #define DECREE_ETCD_SIMPLE_TOKEN_H
@@ -32,8 +33,8 @@ int simple_token_make(const struct etcd_ports *ports, struct simple_token *ret_t
 
 bool simple_token_has_form(struct kv_bytes text);
 
-/* Adds the token of an applied AUTH_LOGIN to the table. Does nothing if the token has expired, or
- * was issued before this process started. */
+/* Adds the token of an applied AUTH_LOGIN to the table. Does nothing if its time of issue is
+ * life_ms or more away from wall_ms. */
 void simple_token_note(struct token_table *table, const struct command *login, uint64_t wall_ms,
                        uint64_t uptime_ms, uint64_t life_ms);
 

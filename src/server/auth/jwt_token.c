@@ -190,6 +190,51 @@ char *jwt_token_make(const struct jwt_keys *keys, const struct jwt_claims *claim
 
 /* ---- reading ---- */
 
+enum jwt_flaw {
+    FLAW_FORM = 1,
+    FLAW_METHOD,
+    FLAW_SIGNATURE,
+    FLAW_USER,
+    FLAW_REVISION,
+    FLAW_END,
+    FLAW_BEGIN,
+    FLAW_AUDIENCE
+};
+
+/* Returns INVALID. A refused client gets only etcd's usual error, so the real cause is logged, each
+ * at most once a minute. */
+static int jwt_refuse(const struct jwt_keys *keys, enum jwt_flaw flaw, uint64_t now_seconds)
+{
+    static const struct {
+        const char *reason, *hint;
+    } texts[] = {
+        [FLAW_FORM] = {"a token has more than 4096 bytes, or is no JWT",
+                       "let the client log in again, or let the issuer add fewer claims"},
+        [FLAW_METHOD] = {"the header of a token names another alg, or has crit",
+                         "the issuer must use the sign-method of --auth-token"},
+        [FLAW_SIGNATURE] = {"the signature of a token does not fit the key",
+                            "the issuer and --auth-token of all members must have the same key"},
+        [FLAW_USER] = {"a token has no valid claim username",
+                       "the issuer must name a user of this cluster there"},
+        [FLAW_REVISION] = {"a token has no valid claim revision",
+                           "the issuer must give the number that `decree auth status` prints"},
+        [FLAW_END] = {"a token has no valid claim exp",
+                      "the issuer must say when the token expires, in seconds since 1970"},
+        [FLAW_BEGIN] = {"the claim nbf of a token is invalid or in the future",
+                        "compare the clocks of the issuer and this member"},
+        [FLAW_AUDIENCE] = {"the claim aud of a token does not name ",
+                           "if the token is meant for this cluster, add aud=NAME to --auth-token"},
+    };
+    static atomic_uint logged_minutes[FLAW_AUDIENCE + 1];
+    const char *audience = keys->audience[0] != '\0' ? keys->audience : "etcd or decree";
+    unsigned minute = (unsigned)(now_seconds / 60);
+
+    if (atomic_exchange(&logged_minutes[flaw], minute) != minute)
+        log_warn(keys->logger, "jwt_refused", "reason=\"%s%s\" hint=\"%s\"", texts[flaw].reason,
+                 flaw == FLAW_AUDIENCE ? audience : "", texts[flaw].hint);
+    return DECREE_INVALID;
+}
+
 static bool jwt_split(struct kv_bytes text, struct jwt_parts *ret_parts)
 {
     const uint8_t *first, *last;
@@ -266,23 +311,6 @@ static bool jwt_claim_number(const json_t *claims, const char *name, uint64_t *r
     return true;
 }
 
-static bool jwt_claims_read(const json_t *object, uint64_t now_seconds, struct jwt_claims *claims)
-{
-    const json_t *name = json_object_get(object, "username");
-    uint64_t begins_seconds = 0;
-
-    claims->name_size = json_string_length(name);
-    if (claims->name_size == 0 || claims->name_size > sizeof(claims->name) ||
-        !jwt_claim_number(object, "revision", &claims->revision) ||
-        !jwt_claim_number(object, "exp", &claims->expires_seconds))
-        return false;
-    if (json_object_get(object, "nbf") != NULL && !jwt_claim_number(object, "nbf", &begins_seconds))
-        return false;
-    memcpy(claims->name, json_string_value(name), claims->name_size);
-    return claims->revision > 0 && begins_seconds <= now_seconds &&
-           now_seconds < claims->expires_seconds;
-}
-
 static bool jwt_audience_is_ours(const struct jwt_keys *keys, const json_t *audience)
 {
     const char *name = json_string_value(audience);
@@ -294,28 +322,40 @@ static bool jwt_audience_is_ours(const struct jwt_keys *keys, const json_t *audi
 }
 
 /* Returns true if the token's audience allows this cluster. The check is needed because an
- * issuer may sign tokens for other services with the same key. A refused client gets only etcd's
- * usual error, so the real cause is logged, at most once a minute. */
-static bool jwt_is_meant_for_us(const struct jwt_keys *keys, const json_t *object,
-                                uint64_t now_seconds)
+ * issuer may sign tokens for other services with the same key. */
+static bool jwt_is_meant_for_us(const struct jwt_keys *keys, const json_t *object)
 {
-    static atomic_uint logged_minute;
     const json_t *audience = json_object_get(object, "aud");
     bool is_ours = audience == NULL || json_is_null(audience) || strcmp(keys->audience, "*") == 0 ||
                    jwt_audience_is_ours(keys, audience);
-    unsigned minute = (unsigned)(now_seconds / 60);
 
     for (size_t i = 0; !is_ours && i < json_array_size(audience); i++)
         is_ours = jwt_audience_is_ours(keys, json_array_get(audience, i));
-    if (!is_ours && atomic_exchange(&logged_minute, minute) != minute)
-        log_warn(keys->logger, "jwt_refused",
-                 "reason=\"the claim aud of a token does not name %s\" "
-                 "hint=\"if the token is meant for this cluster, add aud=NAME to --auth-token\"",
-                 keys->audience[0] != '\0' ? keys->audience : "etcd or decree");
     return is_ours;
 }
 
-/* The signature is checked last, so an expired token costs little. */
+/* Errors: INVALID. An expired token is not logged, because each token ends so. */
+static int jwt_claims_read(const struct jwt_keys *keys, const json_t *object, uint64_t now_seconds,
+                           struct jwt_claims *claims)
+{
+    const json_t *name = json_object_get(object, "username");
+    uint64_t begins_seconds;
+
+    claims->name_size = json_string_length(name);
+    if (claims->name_size == 0 || claims->name_size > sizeof(claims->name))
+        return jwt_refuse(keys, FLAW_USER, now_seconds);
+    if (!jwt_claim_number(object, "revision", &claims->revision) || claims->revision == 0)
+        return jwt_refuse(keys, FLAW_REVISION, now_seconds);
+    if (!jwt_claim_number(object, "exp", &claims->expires_seconds))
+        return jwt_refuse(keys, FLAW_END, now_seconds);
+    if (json_object_get(object, "nbf") != NULL &&
+        (!jwt_claim_number(object, "nbf", &begins_seconds) || begins_seconds > now_seconds))
+        return jwt_refuse(keys, FLAW_BEGIN, now_seconds);
+    memcpy(claims->name, json_string_value(name), claims->name_size);
+    return now_seconds < claims->expires_seconds ? 0 : DECREE_INVALID;
+}
+
+/* The signature is checked late, so an expired token costs little. */
 int jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
                      struct jwt_claims *ret_claims)
 {
@@ -323,23 +363,23 @@ int jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t
     struct jwt_claims claims;
     struct jwt_parts parts;
     json_t *object;
-    bool is_valid;
-    int error;
+    int error = jwt_split(text, &parts) ? jwt_decode_object(parts.claims, &object) : DECREE_INVALID;
 
-    if (!jwt_split(text, &parts))
-        return DECREE_INVALID;
-    error = jwt_check_header(keys, parts.header);
-    if (error == 0)
-        error = jwt_decode_object(parts.claims, &object);
     if (error != 0)
-        return error;
-    is_valid = jwt_claims_read(object, now_seconds, &claims) &&
-               jwt_signature_is_valid(
-                   keys, (struct kv_bytes){text.data, text.size - parts.signature.size - 1},
-                   (struct kv_bytes){signature, jwt_decode(parts.signature, signature)}) &&
-               jwt_is_meant_for_us(keys, object, now_seconds);
+        return error == DECREE_INVALID ? jwt_refuse(keys, FLAW_FORM, now_seconds) : error;
+    error = jwt_check_header(keys, parts.header);
+    if (error == DECREE_INVALID)
+        error = jwt_refuse(keys, FLAW_METHOD, now_seconds);
+    if (error == 0)
+        error = jwt_claims_read(keys, object, now_seconds, &claims);
+    if (error == 0 && !jwt_signature_is_valid(
+                          keys, (struct kv_bytes){text.data, text.size - parts.signature.size - 1},
+                          (struct kv_bytes){signature, jwt_decode(parts.signature, signature)}))
+        error = jwt_refuse(keys, FLAW_SIGNATURE, now_seconds);
+    if (error == 0 && !jwt_is_meant_for_us(keys, object))
+        error = jwt_refuse(keys, FLAW_AUDIENCE, now_seconds);
     json_decref(object);
-    if (is_valid)
+    if (error == 0)
         *ret_claims = claims;
-    return is_valid ? 0 : DECREE_INVALID;
+    return error;
 }
