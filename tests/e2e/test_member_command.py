@@ -226,6 +226,7 @@ def test_a_lost_disk_and_then_a_lost_majority(make_cluster, spawn, tmp_path):
     assert (recovered["name"], recovered["former_members"], recovered["missing"]) == ("n1", ["n3", "n2"], 0)
     read_until(spawn(f"{recovered['start_command']} --listen {n1.endpoint}"), "ready")
     assert decree(f"get city --endpoints {n1.endpoint} --timeout 30s") == "city\nParis\n"
+    assert recovered["revision"] == json.loads(decree(f"get city -w json --endpoints {n1.endpoint}"))["header"]["revision"] > 1
     assert "the voters will be n1,n3,n2" in member(n1, recovered["grow_command"].split("decree member")[1] + " --no-wait")
 
 

@@ -308,6 +308,8 @@ static int run_once(const struct recovery_trial_options *options, struct fs *fs,
     error = sentence_explain(error_text, open_machines(trial));
     if (error == 0)
         error = try_recovery(trial, fs, error_text);
+    if (error == 0 && trial->load_error == 0 && options->ret_revision != NULL)
+        *options->ret_revision = kv_revision(trial->store.backend.stores.kv);
     if (error == 0 && remains != NULL)
         lost_commands_log_rest(&trial->lost, kv_revision(trial->store.backend.stores.kv));
     /* If the checkpoint is damaged, leave the slab files to the recovery, which sets them aside

@@ -23,6 +23,8 @@ struct recovery_trial_options { /* all borrowed */
     /* The server is allowed to drop damaged records of slab files when it starts. */
     bool accepts_damage;
     const struct logger *logger;
+    /* If this is not NULL, it gets the revision of the recovered store, provided that it is known. */
+    int64_t *ret_revision;
 };
 
 /* Tries the recovery, to see whether a server would start afterwards. Two kinds of folder pass

@@ -34,6 +34,7 @@ struct recover {
     bool json;
     bool is_log; /* The folder belongs to `decree log`. */
     bool has_kept_files;
+    int64_t revision; /* of the recovered store; 0 if it is unknown */
     struct folder_layout layout;
     struct host_recovery result;
     const struct roster_contact *self, *former[DECREE_MEMBERS_MAX];
@@ -54,6 +55,8 @@ static const char doc[] =
     "To pick the best survivor, start all that are left, and run `decree status` with their endpoints; it needs no "
     "quorum. Take the one with the highest SLOT, and among equals the last leader. Avoid a member that is "
     "repairing itself. Then stop all of them, and recover only this one.\n\n"
+    "A backup may have more writes than any survivor. If yours reaches a later revision than the survivor's "
+    "REVISION, use `decree snapshot restore` instead.\n\n"
     "A login with a password does need a quorum. While authentication is on, use root's certificate, or read the slot "
     "from etcd_server_proposals_committed_total in each member's /metrics, which needs no login.\n\n"
     "The command also takes the folder of `decree log`, which is \"path\" in its configuration.\n\n"
@@ -186,6 +189,8 @@ static void recover_print_json(const struct recover *recover)
     string_json_print(stdout, recover->start_command);
     printf(",\"grow_command\":");
     string_json_print(stdout, recover->grow_command);
+    if (!recover->is_log && recover->revision != 0)
+        printf(",\"revision\":%" PRId64, recover->revision);
     printf("}\n");
 }
 
@@ -233,6 +238,11 @@ static void recover_print_log_steps(const struct recover *recover)
 static void recover_print_steps(const struct recover *recover)
 {
     printf("\nNext steps:\n");
+    if (!recover->is_log && recover->revision != 0)
+        printf("- The store ends at revision %" PRId64
+               ". If you have a backup with a later revision, it has more\n"
+               "  writes: use `decree snapshot restore` instead of starting this member.\n",
+               recover->revision);
     if (recover->result.before.count != 1) {
         printf("- Stop the former members, and move away their data directories");
         for (uint32_t i = 0; i < recover->former_count; i++)
@@ -269,7 +279,8 @@ static int recover_folder(struct recover *recover, const struct logger *logger, 
     member_memory_prepare_process(&limit);
     error = recovery_trial_run(&(struct recovery_trial_options){.data_dir = layout->home,
                                                                 .memory_limit = &limit,
-                                                                .logger = logger},
+                                                                .logger = logger,
+                                                                .ret_revision = &recover->revision},
                                error_text);
     if (error != 0)
         return error;

@@ -70,7 +70,8 @@ int serve_folder_run(struct serve_settings *settings,
     if (error == 0 && options->settings.force_new_cluster)
         error = recovery_trial_run(
             &(struct recovery_trial_options){options->data_dir, options->fs, &options->memory_limit,
-                                             options->settings.accepts_damage, options->logger},
+                                             options->settings.accepts_damage, options->logger,
+                                             NULL},
             sentence);
     if (error == 0)
         error = run(options, sentence);
