@@ -271,8 +271,11 @@ static void node_describe(void *context, struct backend_status *status)
     if (status->trouble == NULL)
         status->trouble = status->catching_up;
     if (status->leader_id != 0 && host_progress(store->host, host_self(store->host)).is_stalled)
-        status->stall = "commands are not being decided, although a leader is known; check the "
-                        "disks of the members, and the links between them";
+        status->stall =
+            host_comparison(store->host).is_contradicted
+                ? "commands are not being decided, and the states of the members differ; see `decree diagnose`"
+                : "commands are not being decided, although a leader is known; check the "
+                  "disks of the members, and the links between them";
     if (status->trouble == NULL)
         status->trouble = status->stall;
     if (host_latest_status(store->host)->leader == 0)

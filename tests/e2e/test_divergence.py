@@ -113,6 +113,8 @@ def test_without_a_majority_the_cluster_raises_corrupt_and_a_third_member_decide
         one.client.put(b"k", b"v")
     wait_until(lambda: "has another state than n3" in "".join(one.client.status().errors), 60, "the status says why")
     assert metric(one, "decree_disputed") == 1
+    found = subprocess.run([DECREE, "diagnose", "--endpoints", one.endpoint], capture_output=True, text=True, timeout=60)
+    assert "have different states" in found.stdout
     cluster.start(away)
     wait_for_repair(victim)
     wait_for_line(one, " difference_gone ")

@@ -69,7 +69,7 @@ struct auth_task {
          * the login fails with any password. */
         uint64_t since;
         bool is_correct;
-        /* The member has no leader, and checks the login against the users that it knows. */
+        /* The member gets nothing decided, and checks the login against the users that it knows. */
         bool is_alone;
         struct login_print print;
         struct simple_token simple;
@@ -823,7 +823,8 @@ static bool login_is_alone(const struct grpc_call *call)
     if (call_method(call)->login != LOGIN_ALSO_ALONE)
         return call_method(call)->login == LOGIN_WITH_QUORUM && call_meets_last_copy(call);
     backend->ops->status(backend, &status);
-    return status.leader_id == 0 && !rights_barrier_is_rebuilding(backend);
+    return (status.leader_id == 0 || status.stall != NULL) &&
+           !rights_barrier_is_rebuilding(backend);
 }
 
 static int auth_handle(struct grpc_call *call, const struct auth_method *method,

@@ -501,6 +501,23 @@ static void a_member_that_only_its_peers_reach_is_a_warning(void **state)
     judge(3);
     judgement_add_silence(&judgement, 3);
     expect_only("peer_lost", "peer_lost", "n1,n2");
+    begin(3, "");
+    tell_finding(0, "peer_unfit", 2, 1000);
+    judge(3);
+    judgement_add_silence(&judgement, 3);
+    expect_only("peer_unfit", "peer_unfit", "n1");
+}
+
+static void voters_that_differ_leave_no_spare_failure(void **state)
+{
+    (void)state;
+    begin(3, "");
+    tell_finding(0, "states_differ", 2, 9000);
+    tell_finding(1, "undecided", 1, 3000);
+    judge(7);
+    assert_int_equal(judgement.margin.survives, 0);
+    assert_non_null(strstr(judgement.text, "their states differ"));
+    expect_only("states_differ", "states_differ", "n1");
 }
 
 int main(void)
@@ -522,6 +539,7 @@ int main(void)
         cmocka_unit_test(a_member_that_serves_through_others_is_not_cut_off),
         cmocka_unit_test(only_a_lack_of_running_voters_leads_to_a_recovery),
         cmocka_unit_test(a_member_that_only_its_peers_reach_is_a_warning),
+        cmocka_unit_test(voters_that_differ_leave_no_spare_failure),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

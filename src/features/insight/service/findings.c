@@ -103,8 +103,27 @@ void quorum_describe(struct quorum_view quorum, const char *self, char *text, si
                        quorum.running, quorum.voters, spare, spare > 1 ? "s" : "");
 }
 
-static const char *undecided_advice(const struct vitals *vitals)
+/* Returns true if a running voter, which may be this member, is far behind another one. */
+static bool voter_is_far_behind(struct backend *backend)
 {
+    const struct roster *roster = backend->ops->roster(backend);
+    decree_slot least = UINT64_MAX, most = 0;
+
+    for (uint32_t i = 0; roster != NULL && i < roster->count; i++) {
+        decree_slot applied = backend->ops->progress(backend, roster->members[i].id).applied;
+
+        if (!insight_is_counted(backend, &roster->members[i]))
+            continue;
+        least = applied < least ? applied : least;
+        most = applied > most ? applied : most;
+    }
+    return most > least && most - least > BEHIND_SLOTS;
+}
+
+static const char *undecided_advice(struct backend *backend, const struct vitals *vitals)
+{
+    if (!vitals_may_catch_up(vitals) && voter_is_far_behind(backend))
+        return "A voter is far behind. If it does not catch up, look for the cause in the other findings.";
     return vitals_may_catch_up(vitals)
                ? "Its disk was full until just now, so it may still be catching up. Look again in half a minute."
                : "Check the disks of the voters, and the proxies and firewalls between them.";
@@ -132,7 +151,7 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
             &(struct finding){
                 "no_quorum",
                 "Start the missing members, or mend the network. If a majority is lost for "
-                "good, see `decree recover --help`.",
+                "good, compare the survivors with your backup; see `decree recover --help`.",
                 SEVERITY_CRITICAL, backend->member_id, .since_ms = vitals->quorumless_ms},
             "%s", text);
     else if (vitals_election_is_overdue(vitals) && status->catching_up == NULL)
@@ -143,11 +162,11 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
                      "%s knows no leader, although it reaches a quorum.", findings->self.text);
     else if (is_undecided && status->leader_id != 0 && status->catching_up == NULL &&
              !status->is_disk_full && !vitals_disk_was_full(vitals))
-        findings_add(findings,
-                     &(struct finding){"undecided", undecided_advice(vitals), SEVERITY_CRITICAL,
-                                       backend->member_id, .since_ms = undecided_ms},
-                     "Writes through %s are not decided, although it knows a leader.",
-                     findings->self.text);
+        findings_add(
+            findings,
+            &(struct finding){"undecided", undecided_advice(backend, vitals), SEVERITY_CRITICAL,
+                              backend->member_id, .since_ms = undecided_ms},
+            "Writes through %s are not decided, although it knows a leader.", findings->self.text);
     else if (quorum.running < quorum.needed && !findings->insight->has_alarm &&
              !status->is_disk_full && !status->is_disk_low)
         findings_add(findings,
@@ -197,6 +216,22 @@ static void find_in_link(struct findings *findings, const struct peer_vitals *pe
                      findings->self.text, name, shown_time(peer->round_trip_us).text);
 }
 
+static void find_difference(struct findings *findings, uint64_t peer_id, const char *name)
+{
+    uint64_t self_id = findings->insight->services->backend->member_id;
+    uint64_t low = self_id < peer_id ? self_id : peer_id;
+
+    findings_add(
+        findings,
+        &(struct finding){
+            "states_differ",
+            "Start all members. If that does not settle it, stop the wrong one, and run "
+            "`decree member replace` for it. If that keeps timing out, restart the right one.",
+            SEVERITY_CRITICAL, low, .other = self_id ^ peer_id ^ low},
+        "%s and %s have different states, so neither gives a checkpoint to a member that is behind.",
+        findings->self.text, name);
+}
+
 static void find_in_peer(struct findings *findings, const struct roster_member *member,
                          const struct backend_status *status)
 {
@@ -210,6 +245,8 @@ static void find_in_peer(struct findings *findings, const struct roster_member *
     if (peer->id != member->id)
         return;
     find_in_link(findings, peer, member->public_id, name.text);
+    if (progress.differs)
+        find_difference(findings, member->public_id, name.text);
     if (progress.emptied)
         findings_add(findings, &unfit, "%s has lost its data, and must be replaced.", name.text);
     else if (!progress.heard && roster_is_unstarted(member))

@@ -447,6 +447,14 @@ static void judgement_set_margin(struct judgement *judgement, const struct views
         cut |= (voters & BIT(i)) != 0 ? views->missed[i] & voters : 0;
     judgement->margin = margin;
     judgement->stop = margin.works ? "" : views_stop(views, voters, voting);
+    if (margin.survives > 0 && views_with(views, "states_differ", 0) != 0) {
+        judgement->margin.survives = 0;
+        (void)snprintf(
+            judgement->text, sizeof(judgement->text),
+            "%u of %u voters run, but their states differ: one more failure may stop the cluster.",
+            margin_count(voters), quorum->voters);
+        return;
+    }
     judgement_set_assumption(judgement, views, voters);
     if (!margin.works && judgement->stop[0] == '\0')
         judgement_describe_last_leader(judgement, views, voters);
@@ -466,11 +474,12 @@ static void judgement_set_margin(struct judgement *judgement, const struct views
 /* ---- findings ---- */
 
 /* Returns a finding's rank in the list. Slow and failing calls follow from most other troubles, so they come last within
- * their severity. */
+ * their severity. Different states explain other troubles, so they come first. */
 static int finding_rank(const struct judgement_finding *finding)
 {
-    return 2 * judgement_gravity(finding) - (strcmp(finding->kind, "slow_requests") == 0 ||
-                                             strcmp(finding->kind, "calls_fail") == 0);
+    return 2 * judgement_gravity(finding) + (strcmp(finding->kind, "states_differ") == 0) -
+           (strcmp(finding->kind, "slow_requests") == 0 ||
+            strcmp(finding->kind, "calls_fail") == 0);
 }
 
 /* Adds a finding to the list. Findings with the same key are merged into one, with the most severe
@@ -552,6 +561,8 @@ static bool finding_is_overruled(const struct judgement *judgement, const struct
 
     if (strcmp(finding->kind, "no_quorum") == 0)
         return serves;
+    if (strcmp(finding->kind, "undecided") == 0)
+        return judgement->stop[0] == '\0' && views_with(views, "states_differ", 0) != 0;
     if (strcmp(finding->kind, "few_voters") == 0)
         return !serves;
     return (views_lost_in(views, finding) & views->alive) != 0;
@@ -573,7 +584,13 @@ static void judgement_add_reported(struct judgement *judgement, const struct vie
 void judgement_add_silence(struct judgement *judgement, uint64_t member_id)
 {
     uint32_t silent = judgement->alive & ~judgement->answered;
+    char unfit[48];
 
+    /* A member that is behind or under repair answers no login, and its own finding says why. */
+    (void)snprintf(unfit, sizeof(unfit), "peer_unfit-%" PRIx64 "-0", member_id);
+    for (size_t i = 0; i < judgement->count; i++)
+        if (strcmp(judgement->list[i].key, unfit) == 0)
+            return;
     for (uint32_t i = 0; i < MARGIN_MEMBERS_MAX; i++) {
         char *key = judgement->silences[i].key, *text = judgement->silences[i].text;
 
