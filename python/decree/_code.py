@@ -95,11 +95,13 @@ def settings_of(context: decimal.Context) -> tuple[Any, ...]:
 class Survey:
     """Describes a class, and all code and constants that it can reach, as nested lists of plain values."""
 
-    def __init__(self, classes: Iterable[type]) -> None:
+    def __init__(self, classes: Iterable[type], is_portable: bool = True) -> None:
+        self._is_portable = is_portable  # False describes paths and annotations as 0.4.0 does, by the release of Python.
         self._packages = {kind.__module__.partition(".")[0] for kind in classes} - {"decree", *sys.stdlib_module_names}
         self._seen: dict[int, tuple[int, object]] = {}
         self._waiting: collections.deque[Any] = collections.deque()  # functions and classes that are still to be visited
         self._needs_subclasses = False
+        self.defaultdict_users: list[Any] = []  # the functions and classes that name defaultdict
         self.classes: list[type] = []  # the program's own classes that were visited so far
         # The global variables and class attributes that were visited, as pairs of name and value.
         self.named: list[tuple[str, object]] = []
@@ -118,6 +120,8 @@ class Survey:
             while self._waiting:
                 each = self._waiting.popleft()
                 found.append(self._class(each) if isinstance(each, type) else self._function(each))
+                if "defaultdict" in ascii(found[-1]):
+                    self.defaultdict_users.append(each)
                 if self._needs_subclasses and not self._waiting:
                     found.append([self._value(tuple(type.__subclasses__(base)), 0) for base in self.classes])
         return found
@@ -137,7 +141,8 @@ class Survey:
         The functions that Python generates for dataclasses and annotations are left out, because its releases differ in them.
         """
         return (type(value) is FunctionType and self._is_own(value.__globals__.get("__name__"))
-                and not value.__code__.co_qualname.startswith("__create_fn__") and value.__code__.co_name != "__annotate__")
+                and not value.__code__.co_qualname.startswith("__create_fn__")
+                and not (self._is_portable and value.__code__.co_name == "__annotate__"))
 
     def _body(self, function: FunctionType) -> Any:
         code = function.__code__
@@ -207,7 +212,8 @@ class Survey:
         """Returns what pickle would store, or None if it would refuse."""
         try:
             with warnings.catch_warnings(action="ignore"):
-                parts = (None, value.parts) if isinstance(value, pathlib.PurePath) else value.__reduce_ex__(4)
+                is_path = self._is_portable and isinstance(value, pathlib.PurePath)
+                parts = (None, value.parts) if is_path else value.__reduce_ex__(4)
             if not isinstance(parts, str):
                 parts = (*parts[1:3], *(list(items or ()) for items in parts[3:5]))
         except Exception:
@@ -330,11 +336,12 @@ class Program:
     """What the package knows of the program around a replicated class."""
 
     code: str  # the fingerprint of the class
+    earlier_code: str  # the one that release 0.4.0 computes
     context: decimal.Context  # the decimal context in which the methods run
     classes: list[Any]  # all classes that the fingerprint covers, even if the option `types` lacks them
     constants: dict[str, object]  # the program's constants whose class is in the option `types`, by name
     variables: dict[str, Callable[[], object]]
-    names_defaultdict: bool
+    nests_defaultdicts: bool  # True if a call may make a defaultdict that is no attribute of the replicated object
 
     def unsaved(self) -> dict[str, object]:
         """Returns the present values of the class attributes, and of the other variables that the methods can change."""
@@ -343,10 +350,26 @@ class Program:
                 } | {name: read() for name, read in self.variables.items()}
 
 
+def may_nest_defaultdict(user: Any, owners: set[str]) -> bool:
+    """Returns False for a read, and for code of the classes `owners` that only does `self.name = defaultdict(factory)`."""
+    owner, _, name = user.__qualname__.rpartition(".")
+    if isinstance(user, type) or owner not in owners or hasattr(user, "decree_reads"):
+        return not hasattr(user, "decree_reads")
+    words = " ".join(f"={step.argval}" if step.opname == "STORE_ATTR" else step.argval for code in codes_in(user.__code__)
+                     for step in dis.get_instructions(code) if type(step.argval) is str)
+    # A lambda in the body of a class is the default_factory of a field.
+    rest, count = re.subn(r"defaultdict \w+$" if name == "<lambda>" else r"defaultdict \w+ self =", "", words)
+    return count == 0 or "defaultdict" in rest
+
+
 def survey_program(kind: type, value_classes: Iterable[type]) -> Program:
+    def fingerprint(survey: Survey) -> str:
+        return hashlib.blake2b(ascii((survey.run([kind, *listed]), settings_of(context))).encode(), digest_size=8).hexdigest()
+
     listed, context = sorted(value_classes, key=lambda each: each.__name__), decimal.getcontext().copy()
     survey = Survey([kind, *listed])
-    found = survey.run([kind, *listed]), settings_of(context)
+    earlier_code, code = fingerprint(Survey([kind, *listed], is_portable=False)), fingerprint(survey)
+    owners = {base.__qualname__ for base in kind.__mro__ if not any(base in each.__mro__ for each in listed)}
     plain = {each for each in listed if not issubclass(each, enum.Enum) and not is_named_tuple(each)}
-    return Program(hashlib.blake2b(ascii(found).encode(), digest_size=8).hexdigest(), context,
-                   survey.classes, constants_in(survey.named, plain), survey.variables, "defaultdict" in ascii(found))
+    return Program(code, earlier_code, context, survey.classes, constants_in(survey.named, plain), survey.variables,
+                   any(may_nest_defaultdict(each, owners) for each in survey.defaultdict_users))

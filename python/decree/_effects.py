@@ -37,16 +37,16 @@ class Snapshot:
 
     def __init__(self, variables: Callable[[], dict[str, Any]], classes: set[type], limit: int, skipped: Container[int]) -> None:
         self._variables, self._values = variables, variables()
-        self._copies: list[tuple[str, Any, list[Any] | int]] = []
+        self.copies: list[tuple[str, Any, list[Any] | int]] = []
         waiting, seen, kinds = list(self._values.items()), set(), {*classes, *CONTAINERS, *GENERATORS}
         for name, value in waiting:
             if type(value) not in kinds or id(value) in seen or id(value) in skipped:
                 continue
             seen.add(id(value))
             if isinstance(value, CONTAINERS) and len(value) > limit:
-                self._copies.append((name, value, len(value)))
+                self.copies.append((name, value, len(value)))
             elif not has_own_state(value):
-                self._copies.append((name, value, parts := parts_of(value)))
+                self.copies.append((name, value, parts := parts_of(value)))
                 waiting += [(name, part) for part in parts] if len(waiting) < len(self._values) + limit else []
 
     def changed(self, undoes: bool = False) -> list[str]:
@@ -54,7 +54,7 @@ class Snapshot:
         old, new = self._values, self._variables()
         names = [] if is_same(parts_of(old), parts_of(new)) else [
             name for name in old | new if not is_same([old.get(name, self)], [new.get(name, self)])]
-        for name, value, parts in self._copies:
+        for name, value, parts in self.copies:
             if len(value) != parts if isinstance(parts, int) else not is_same(parts, parts_of(value)):
                 names.append(name)
                 if undoes:
@@ -97,15 +97,16 @@ def cached_properties(kind: type) -> set[str]:
 class ReadGuard:
     """Takes back what reads do to a state. It is valid until the next call or load."""
 
-    def __init__(self, target: object, classes: set[type], limit: int, has_defaultdicts: bool) -> None:
+    def __init__(self, target: object, classes: set[type], limit: int, nests_defaultdicts: bool) -> None:
         self._target, self._attributes = target, all_attributes(target)
         saved = attributes_of(target)
         self._saved = (saved if isinstance(saved, dict) else ()) if has_own_state(target) else None
         self._snapshot = Snapshot(self._saved_attributes, classes, limit, [id(target)])
         # A mere lookup adds to a defaultdict, or stores a cached_property. These are found in a state of any size.
         caching = {kind: names for kind in (*classes, type(target)) if (names := cached_properties(kind))}
-        is_needed = has_defaultdicts or classes & caching.keys()
-        values = reachable(target, {*CONTAINERS, *classes}).values() if is_needed else [target]
+        is_needed = nests_defaultdicts or classes & caching.keys()
+        near = [target, *(value for _, value, _ in self._snapshot.copies)]
+        values = reachable(target, {*CONTAINERS, *classes}).values() if is_needed else near
         self._owners = [each for each in values if type(each) is collections.defaultdict or type(each) in caching]
         self._tables = [each if isinstance(each, dict) else vars(each) for each in self._owners]
         self._sizes = list(map(len, self._tables))

@@ -7,6 +7,7 @@ with a new name, so the state is refused unless __setstate__ converts it.
 import dataclasses
 import dis
 import inspect
+from collections.abc import Container
 from typing import Any
 
 from ._errors import Unknown
@@ -46,19 +47,23 @@ class Changes:
     converted: set[str] = dataclasses.field(default_factory=set)  # the classes whose new form earlier code cannot take
     unnamed: list[str] = dataclasses.field(default_factory=list)  # positional classes that were saved without their fields
 
-    def check(self, kind: Any, attributes: dict[str, Any], is_converted: bool = False) -> None:
+    def check(self, kind: Any, attributes: dict[str, Any], converted: Container[str] = ()) -> None:
         saved, present = self.fields.get(kind, ([], []))
-        lost = [f"{kind.__name__}.{name}" for name in saved if name in attributes and name not in present]
+        lost = [f"{kind.__name__}.{name}" for name in saved
+                if name in attributes and name not in present and name not in converted]
         gained = [name for name in present if name not in saved
                   and (hasattr(kind, name) or name in declared_fields(kind) or mentions(kind.__init__, name))]
         is_fixed = kind.__dictoffset__ == 0 or issubclass(kind, tuple)
         self.unused.update(lost)
-        if is_converted or (gained and is_fixed):
+        if gained and is_fixed:
             self.converted.add(kind.__name__)
-        if lost and (gained or is_fixed) and not is_converted:
+        if lost and (gained or is_fixed):
             instead = f", while it has gained {', '.join(gained)}" if gained else ""
             raise Unknown(f"the state has {', '.join(lost)}, which the class has lost{instead}. Keep the old name too, or "
                           f"convert the state in {'a method' if issubclass(kind, tuple) else '__setstate__'}")
+        for field in dataclasses.fields(kind) if gained and dataclasses.is_dataclass(kind) else ():
+            if field.name in gained and field.name not in attributes and field.default is field.default_factory:
+                raise Unknown(f"the state lacks {kind.__name__}.{field.name}. Give that field a default")
 
     def by_name(self, kind: type, values: list[Any]) -> dict[str, Any]:
         """Names the values of a class that is stored by position."""

@@ -10,11 +10,13 @@ is the first that writes both.
 The names of the first attributes are followed by one text for each class, which earlier releases ignore: "class:NAME", or
 "class:" for the object, and then its fields (_fields.py), with spaces between them. Commit 110d6cb7 first writes them.
 """
+import collections
 import enum
 import functools
 import inspect
 import json
 import logging
+import re
 import time
 from collections.abc import Callable
 from typing import Any, TypeVar
@@ -24,7 +26,7 @@ from ._effects import CONTAINERS, VALUES_MAX, ReadGuard, Snapshot, cached_proper
 from ._errors import LockLostError, MisuseError, Rejected, Unknown
 from ._fields import Changes, fields_of, is_positional
 from ._machine import NotSaved
-from ._values import BUILT_IN, Codec, Writer, as_dict, attributes_of, replace_attributes
+from ._values import BUILT_IN, Codec, Writer, all_attributes, as_dict, attributes_of, replace_attributes
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -80,6 +82,11 @@ def methods_of(target: object) -> dict[str, Callable[..., Any]]:
 
 def text_of(data: bytes) -> str:
     return data.decode(errors="surrogatepass")
+
+
+def words_of(state: bytes) -> list[bytes]:
+    """Ignores the order in a state, because __getstate__ may list the items of a set."""
+    return sorted(re.findall(rb'[^\[\],]+', re.sub(rb'"ref",\d+', b"", state)))
 
 
 def has_types(parts: Any, *kinds: type) -> bool:
@@ -215,12 +222,17 @@ class Objects:
         self._fields = {name: fields_of(kind) for name, kind in self._classes.items()}
         self._fields["class:"] += [name for name in self._first_names if name not in self._fields["class:"]]
         self.changes = Changes({})  # what the last load has found
-        self._has_defaultdicts = self._program.names_defaultdict or DEFAULTDICT in self._first
+        self._nests_defaultdicts = self._program.nests_defaultdicts
+        self._count_defaultdicts(self._first)
         self._guard: ReadGuard | None = None
         self._first_values = reachable(target, {*CONTAINERS, *self._listed})
         self._unsaved = self._snapshot()
         self._reported: set[str] = set()
         self._reports_at = 0.0
+
+    def _count_defaultdicts(self, state: bytes) -> None:
+        attributes = {id(each) for each in all_attributes(self.target).values() if type(each) is collections.defaultdict}
+        self._nests_defaultdicts |= state.count(DEFAULTDICT) > len(attributes)
 
     def _report(self, text: str) -> None:
         if time.monotonic() >= self._reports_at:
@@ -285,7 +297,7 @@ class Objects:
         if target != "object":
             return self._outcome(target, name, arguments, keywords)
         self._guard = None
-        self._has_defaultdicts |= DEFAULTDICT in call
+        self._nests_defaultdicts |= DEFAULTDICT in call
         if self._unsaved.changed():
             self._unsaved = self._snapshot()
         result, raised = self._outcome(target, name, arguments, keywords)
@@ -308,14 +320,14 @@ class Objects:
 
     def read(self, name: str, function: Callable[[], Any]) -> Any:
         """Runs code of the program that must leave the state as it is."""
-        self._guard = self._guard or ReadGuard(self.target, self._listed, self.values_max, self._has_defaultdicts)
+        self._guard = self._guard or ReadGuard(self.target, self._listed, self.values_max, self._nests_defaultdicts)
         try:
             return function()
         finally:
             if changed := self._guard.undo():
                 self._guard = None
                 raise MisuseError(f"{name} has changed {type(self.target).__name__}.{changed[0]}, but a read runs at only one "
-                                  "member; make it a method without @decree.reads")
+                                  "member; make it a method without @decree.reads, or leave a cache out in __getstate__")
 
     def query(self, call: bytes) -> Any:
         def run() -> Any:
@@ -342,7 +354,7 @@ class Objects:
             return None
         if head is None:
             self._report("nothing notices if members differ, because a set has objects with equal attributes; use a list")
-        self._has_defaultdicts |= DEFAULTDICT in (head or b"")
+        self._count_defaultdicts(head or b"")
         return head and head + self._tables()
 
     def save(self) -> bytes:
@@ -389,18 +401,28 @@ class Objects:
 
     def load(self, state: bytes) -> None:
         """Replaces the state with a saved one. An attribute that the saving program did not know yet gets its initial value."""
+        self._load(state)
+        changes = self.changes
+        if changes.converted and self.contents() is not None:
+            self._load(converted := self.save())
+            if self.changes.converted and words_of(self.save()) != words_of(converted):
+                raise Unknown(f"{min(self.changes.converted)}.__setstate__ would change the state again at each load. Give a "
+                              "converted attribute a new name, and convert only a state that has the old name")
+        self.changes = changes
+        for name in sorted(changes.unused):
+            self.report_once(f"the saved state has {name}, which this program does not set; check that its value is converted "
+                             "or no longer needed")
+
+    def _load(self, state: bytes) -> None:
         locks, earlier = self._locks, self._locks.holders
         attributes, known, locks.last, locks.holders, self._dicts.tables = self._parse_state(state)
         locks.heard = {name: locks.heard[name] if earlier.get(name) == holder else time.monotonic()
                        for name, holder in locks.holders.items()}
         self._guard, old = None, []
-        self._has_defaultdicts |= DEFAULTDICT in state
         if not hasattr(self.target, "__setstate__"):
             first, old = self.codec.decode(self._first, self.target), attributes_of(self.target)
             attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}
         elif not has_own_state(self.target) and not is_positional(type(self.target)):
             replace_attributes(self.target, as_dict(self.codec.decode(self._first, self.target)))  # as at a start
         self.codec.set_state(self.target, attributes, self.changes, old)
-        for name in sorted(self.changes.unused):
-            self.report_once(f"the saved state has {name}, which this program does not set; check that its value is converted "
-                             "or no longer needed")
+        self._count_defaultdicts(state)

@@ -138,7 +138,7 @@ class Replicated:
         target, codec = Nothing() if target is None else target, Codec(types)
         program = survey_program(type(target), types)
         codec.name_constants(program.constants)
-        program = dataclasses.replace(program, code=code or program.code)
+        program = dataclasses.replace(program, code=code, earlier_code=code) if code else program
         machine = Upgrades(Objects(target, codec, logger, program), program, Witness(options.get("data_dir")), logger)
         options.setdefault("ids_by_name", options.get("hub") is None)
         # With a version of its own, a member checks its replays, but compares with no peer.

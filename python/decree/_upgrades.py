@@ -99,7 +99,7 @@ class Progress:
 
 class Upgrades:
     def __init__(self, objects: Objects, program: Program, witness: Witness, logger: logging.Logger) -> None:
-        self.objects, self.code, self.witness, self._logger = objects, program.code, witness, logger
+        self.objects, self.witness, self._logger = objects, witness, logger
         self._program = program
         self._has_own_context = settings_of(program.context) != settings_of(decimal.Context())
         self.target = self.decree_target = objects.target  # Adapter.claim() reserves this object for one node.
@@ -114,6 +114,12 @@ class Upgrades:
         self.member = 0
         self.on_step: Callable[[], None] = lambda: None
         self._loaded: bytes | None = objects.save()  # the saved state that is known to equal self.objects now, or None
+
+    @property
+    def code(self) -> str:
+        """The fingerprint of this program. One that release 0.4.0 has put in force for it is valid until the next upgrade."""
+        is_earlier = self.progress.code == self._program.earlier_code and self.progress.mode != SHARED
+        return self._program.earlier_code if is_earlier else self._program.code
 
     @property
     def takes_calls(self) -> bool:
@@ -143,10 +149,12 @@ class Upgrades:
         try:
             self._load_image()
         except Exception as error:
-            reason = f"it needs {error.needed}" if isinstance(error, Unknown) and error.needed else error
-            raise VersionError(f"this program cannot load the state, which other code has saved: {reason}. Nothing is lost. "
-                               "Keep the classes and enum members that the state uses, and list them in types, also when "
-                               "you return to an earlier release") from error
+            reason = str(error) if isinstance(error, Unknown) else repr(error)
+            if isinstance(error, Unknown) and error.needed:
+                reason = (f"it needs {error.needed}. Keep the classes and enum members that the state uses, and list them in "
+                          "types, also when you return to an earlier release")
+            raise VersionError(f"this program cannot load the state, which other code has saved: {reason}. "
+                               "Nothing is lost") from error
 
     def state(self) -> bytes:
         if self.lacks_state:
@@ -254,7 +262,7 @@ class Upgrades:
         """
         self.open_image()
         # The earlier code would misread a converted state. So only the step that ends the upgrade, which has no calls, shares it.
-        if calls and self.objects.changes.converted and self.code != self.progress.code:
+        if calls and self.objects.changes.converted and self.progress.code not in (self.code, self._program.earlier_code):
             raise VersionError(f"this one converts the state of {min(self.objects.changes.converted)}. Call a member with the "
                                "earlier code, or upgrade or remove all of those")
         self._loaded = None

@@ -34,7 +34,7 @@ from typing import Any
 
 from . import _exact
 from ._errors import Unknown
-from ._fields import Changes, mentions
+from ._fields import Changes, fields_of, mentions
 
 DEPTH_MAX = 100
 SCALARS = {type(None), bool, int, float, str}
@@ -210,14 +210,32 @@ class Codec:
         elif setter.__module__ == "dataclasses":
             replace_attributes(value, changes.by_name(kind, state) if type(state) is list else state)
         else:
-            saved = dict(state) if type(state) is dict else {}
-            earlier, before = all_attributes(value), self._outline(state, value)
-            setter(state)
-            if type(after := attributes_of(value)) is dict:  # A new attribute from __init__ is no conversion.
-                after = {name: each for name, each in after.items()
-                         if name in saved or each is not earlier.get(name, self) or mentions(setter, name)}
-            is_converted = self._outline(after, value) != before
-            changes.check(kind, saved if is_converted else all_attributes(value), is_converted)
+            self._run_setstate(value, state, changes)
+
+    def _run_setstate(self, value: Any, state: Any, changes: Changes) -> None:
+        """Calls the program's __setstate__, and checks what it has made of the saved attributes."""
+        kind, setter = type(value), value.__setstate__
+        saved = dict(state) if type(state) is dict else {}
+        earlier, before = all_attributes(value), self._outline(state, value)
+        setter(state)
+        if type(after := attributes_of(value)) is dict:  # A new attribute from __init__ is no conversion.
+            after = {name: each for name, each in after.items()
+                     if name in saved or each is not earlier.get(name, self) or mentions(setter, name)}
+        is_converted = self._outline(after, value) != before
+        now = all_attributes(value)
+        for name in saved if is_converted and type(after) is dict else ():
+            is_untouched = now.get(name, self) is earlier.get(name, self) and not mentions(setter, name)
+            if is_untouched and self._outline(after.get(name, self), value) != self._outline(saved[name], value):
+                if name in state and name in fields_of(kind):
+                    raise Unknown(f"{kind.__name__}.__setstate__ does not restore {name}; set it there, or remove it "
+                                  "from the saved dict")
+        changes.check(kind, now, [name for name in now if is_converted and mentions(setter, name)])
+        if is_converted:
+            changes.converted.add(kind.__name__)
+            # An attribute that the class lacks may be a misspelt one, or the old one of a conversion that was left out.
+            present = changes.fields[kind][1] if kind in changes.fields else [*now, *saved]
+            changes.unused.update(f"{kind.__name__}.{name}" for name in (*now, *saved)
+                                  if name not in present and (name in now or not mentions(setter, name)))
 
     def decode(self, data: bytes, *known: object, checks_keys: bool = False, changes: Changes | None = None) -> Any:
         """Returns the value that encode() has written. Raises Unknown, or ValueError for malformed bytes."""

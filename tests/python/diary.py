@@ -4,6 +4,7 @@ import collections
 import datetime
 import json
 import os
+import pathlib
 import sys
 import zoneinfo
 
@@ -17,6 +18,8 @@ VALUES = [NOON, Place(1, 2), collections.defaultdict(int, c=1, b=0, a=2), -float
 
 
 class Diary:
+    HOME: object = pathlib.PurePath("/a/b")  # 0.4.0 describes this line differently under later releases of Python.
+
     def __init__(self):
         self.entries = []
 

@@ -123,6 +123,20 @@ def test_an_unseen_change_rewrites_nothing(tmp_path, monkeypatch, compares):
         assert bank.book() == 192
 
 
+def test_the_fingerprint_of_the_earlier_release_is_no_change(tmp_path, monkeypatch):
+    class Marked(Bank):
+        def __annotate__(self):  # Python 3.14 generates such a function, and release 0.4.0 counts it.
+            return {}
+
+    monkeypatch.setenv("BANK_FEE", "0")
+    program = survey_program(Marked, [])
+    assert program.code != program.earlier_code
+    for code, balance in (program.earlier_code, 100), (None, 200):
+        bank = decree.Replicated(Marked(), data_dir=tmp_path, code=code)
+        assert bank.book() == balance
+        close_unsaved(bank)
+
+
 def test_a_new_attribute_under_the_same_code_contradicts_no_note(tmp_path):
     for bank in Bank(), Bank():
         vars(bank)[f"new{id(bank)}"] = 0

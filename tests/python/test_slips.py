@@ -239,3 +239,85 @@ def test_a_load_through_setstate_keeps_nothing_of_the_replaced_state():
     saved, objects.target.later = objects.save(), 1
     objects.load(saved)
     assert vars(objects.target) == {"cents": 0}
+
+
+class Repeating(Euros):
+    def __setstate__(self, saved):
+        self.euros = 100 * saved["euros"]
+
+
+class Forgetful(Euros):
+    def __init__(self):
+        self.euros = self.count = 0
+
+    def __setstate__(self, saved):
+        self.count = saved.get("count", 0)
+
+
+class Misspelt(Renamed):
+    def __setstate__(self, saved):
+        if "euro" in saved:
+            saved["cents"] = 100 * saved.pop("euro")
+        vars(self).update(saved)
+
+
+@pytest.mark.parametrize("kind, words", [(Repeating, "at each load"), (Forgetful, "does not restore euros"),
+                                         (Misspelt, "Misspelt.euros")])
+def test_a_faulty_conversion_is_refused(kind, words, tmp_path, caplog):
+    with decree.Replicated(Euros(), data_dir=tmp_path) as account:
+        account.book(100)
+    with pytest.raises(decree.VersionError, match=words) as caught:
+        decree.Replicated(kind(), data_dir=tmp_path)
+    assert "enum members" not in str(caught.value)
+    with decree.Replicated(Cents(), data_dir=tmp_path) as account:
+        assert account.book(0) == 100 and "does not set" not in caplog.text
+
+
+def test_a_new_field_needs_a_default(tmp_path):
+    old, new = (dataclasses.make_dataclass("Entry", fields) for fields in (["size"], ["size", "rank"]))
+    with decree.Replicated(Box(), types=[old], data_dir=tmp_path) as box:
+        box.put(old(1))
+    with pytest.raises(decree.VersionError, match="Entry.rank.*default"):
+        decree.Replicated(Box(), types=[new], data_dir=tmp_path, code="new")
+
+
+class Queues:
+    def __init__(self):
+        self.clear()
+
+    def clear(self):
+        self.queues = collections.defaultdict(list)
+
+    def fill(self, value):
+        self.queues.update({number: [value if number == 250 else 0] for number in range(500)})
+
+    @decree.reads
+    def at(self, *keys):
+        return functools.reduce(lambda value, key: value[key], keys, self.queues)
+
+
+class Nesting(Queues):
+    def nest(self):
+        self.fill(collections.defaultdict(int))
+
+
+def test_a_read_does_not_walk_the_values_of_a_defaultdict(monkeypatch):
+    monkeypatch.setattr("decree._effects.reachable", None)
+    with decree.Replicated(Queues()) as member:
+        member.clear()
+        member.fill(0)
+        assert member.at("mail") == [] and len(member.queues) == 500
+
+
+@pytest.mark.parametrize("loads", [False, True])
+@pytest.mark.parametrize("kind, call", [(Nesting, ["nest"]), (Queues, ["fill", collections.defaultdict(int)])])
+def test_a_defaultdict_deep_in_the_state_is_found_before_any_digest(kind, call, loads):
+    def encoded(name, *arguments):
+        return Codec().encode(("object", name, arguments, {}, None))
+
+    objects = Objects(kind(), Codec(), None)
+    objects.apply(encoded(*call))
+    if loads:
+        saved, objects = objects.save(), Objects(Queues(), Codec(), None)
+        objects.load(saved)
+    assert objects.query(encoded("at", 250, 0, "mail")) == 0 and objects.target.queues[250] == [{}]
