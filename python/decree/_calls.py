@@ -93,8 +93,13 @@ class Wire:
         self._outbox: Any = _queue.SimpleQueue()
         end.setblocking(True)
         private_sockets.add(end)
-        start_thread("decree-writer", self._write)
-        start_thread("decree-reader", self._read, on_frame, on_end)
+        try:
+            start_thread("decree-writer", self._write)
+            start_thread("decree-reader", self._read, on_frame, on_end)
+        except RuntimeError:
+            close_private(end)
+            self._outbox.put(None)
+            raise
 
     def send(self, number: int, flag: bool, data: bytes) -> None:
         self._outbox.put(HEAD.pack(number, flag, len(data)) + data)
@@ -187,7 +192,10 @@ class Parent:
                 for _, _, data in message[1]:
                     for descriptor in array.array("i", data):
                         os.set_inheritable(descriptor, False)
-                        self._wires.add(Wire(_socket.socket(fileno=descriptor), self._serve, self._wires.discard))
+                        try:
+                            self._wires.add(Wire(_socket.socket(fileno=descriptor), self._serve, self._wires.discard))
+                        except RuntimeError as error:  # The child connects again for its next call.
+                            self.session.logger.warning("a call of a forked child fails: %s", error)
         close_private(inside)
         for wire in self._wires.copy():
             hang_up(wire.end)
@@ -217,14 +225,14 @@ class Child:
             raise ClosedError(GONE) from None
         finally:
             other.close()
-        self._wire = Wire(own, self._complete, self._lose)
+        self.wire = Wire(own, self._complete, self._lose)
 
     def send(self, is_read: bool, call: bytes, convert: Callable[[bytes], T], waiter: Outcome[T] | Future[T]) -> int:
         number = next(self._numbers)
         self.pending[number] = convert, waiter
-        if not self._wire.is_open and self.pending.pop(number, None) is not None:
+        if not self.wire.is_open and self.pending.pop(number, None) is not None:
             raise ClosedError(GONE)
-        self._wire.send(number, is_read, call)
+        self.wire.send(number, is_read, call)
         return number
 
     def _complete(self, _wire: Wire, number: int, is_error: bool, data: bytes) -> None:
@@ -259,7 +267,7 @@ class Caller:
         if (pid := os.getpid()) == self._parent.session.pid:
             return None
         with self._locks.setdefault(pid, real.allocate_lock()):
-            if pid not in self._children:
+            if pid not in self._children or not self._children[pid].wire.is_open:
                 self._children = {pid: Child(self._parent.door, self.codec)}
             return self._children[pid]
 

@@ -31,6 +31,7 @@ from . import _abi
 from ._callbacks import Callbacks, describe
 from ._errors import ClosedError, EndedError, Error, FullError, LostError, MachineError, MisuseError, TooLargeError
 from ._library import call_explained, error_of, library
+from ._logging import skip_full_streams
 from ._threads import pause, real, start_thread
 from ._waiting import Deadline, Future, Latch, Outcome, check_may_block, check_process
 
@@ -67,6 +68,7 @@ class Session:
     def __init__(self, kind: str, logger: logging.Logger) -> None:
         self.kind = kind
         self.logger = logger
+        skip_full_streams(logger)
         self.pid = os.getpid()
         self.id = 0
         self.handle = ctypes.c_void_p()  # Use handle and node only through call().

@@ -25,6 +25,7 @@
 #include "host.h"
 #include "host_carrier.h"
 #include "logger_stderr.h"
+#include "loop_init.h"
 #include "loop_part.h"
 #include "machine_threads.h"
 #include "machines.h"
@@ -487,7 +488,7 @@ static int choose_disk_machine(struct decree_node *node)
 
 static int init_loop(struct decree_node *node)
 {
-    int error = uv_loop_init(&node->loop);
+    int error = loop_init(&node->loop);
 
     if (error == 0 && (error = uv_async_init(&node->loop, &node->stop, on_stop)) != 0)
         uv_loop_close(&node->loop);

@@ -113,3 +113,22 @@ void command_end_on_signal(void)
     signal(SIGINT, end_with_success);
     signal(SIGTERM, end_with_success);
 }
+
+static void ignore_unless_handled(int number)
+{
+    struct sigaction before;
+
+    if (sigaction(number, NULL, &before) == 0 && before.sa_handler == SIG_DFL)
+        signal(number, SIG_IGN);
+}
+
+void command_ignore_stray_signals(void)
+{
+    static const int numbers[] = {SIGUSR1,   SIGUSR2, SIGPIPE, SIGALRM, SIGXCPU,
+                                  SIGVTALRM, SIGPROF, SIGIO,   SIGPWR};
+
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+        ignore_unless_handled(numbers[i]);
+    for (int number = SIGRTMIN; number <= SIGRTMAX; number++)
+        ignore_unless_handled(number);
+}

@@ -31,4 +31,8 @@ __attribute__((format(printf, 2, 3))) int command_fail(int status, const char *f
  */
 void command_end_on_signal(void);
 
+/* Ignores the signals that would end this process but do not end etcd. Scripts send some of them,
+ * such as SIGUSR1 after the rotation of a log. */
+void command_ignore_stray_signals(void);
+
 #endif

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* main.c -- the decree program: finds the command, and runs it. */
-#include <fcntl.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -17,6 +16,7 @@
 #include "etcdctl_name.h"
 #include "etcdutl.h"
 #include "output_finish.h"
+#include "standard_files.h"
 #include "tls_file.h"
 #include "version.h"
 
@@ -84,16 +84,6 @@ static int run_help(int argc, char **argv)
         return output_finish();
     }
     return command == NULL ? reject_word(word) : command->run(words[2] != NULL ? 3 : 2, words);
-}
-
-/* Opens /dev/null on each of stdin, stdout and stderr that is closed. Otherwise a socket would
- * get that descriptor's number, which libuv rejects. It opens stdin for writing and the others
- * for reading, so that using them still fails as if they were closed. */
-static void fill_standard_descriptors(void)
-{
-    for (int descriptor = STDIN_FILENO; descriptor <= STDERR_FILENO; descriptor++)
-        if (fcntl(descriptor, F_GETFD) < 0)
-            (void)!open("/dev/null", descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY);
 }
 
 /* Makes the process fail if stdout could not be written. This is an atexit() handler, so that it
@@ -193,7 +183,7 @@ static void survive_file_size_limit(void)
 
 int main(int argc, char **argv)
 {
-    fill_standard_descriptors();
+    standard_files_fill();
     take_signals_as_init();
     survive_file_size_limit();
     tls_file_keep_pipes();

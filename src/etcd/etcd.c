@@ -314,6 +314,11 @@ int etcd_serve(struct etcd *etcd, const char *name, const char *urls, size_t url
                                &options->compaction, options->logger);
 }
 
+bool etcd_is_serving(const struct etcd *etcd)
+{
+    return etcd->publisher.is_serving;
+}
+
 struct grpc_server *etcd_calls(struct etcd *etcd)
 {
     return etcd->calls;

@@ -73,6 +73,9 @@ int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options);
  * url_count consecutive strings. It is borrowed, as `name` is. Errors: NOMEM. */
 int etcd_serve(struct etcd *etcd, const char *name, const char *urls, size_t url_count);
 
+/* Returns true once the member has reached a quorum, and caught up with it (publisher.h). */
+bool etcd_is_serving(const struct etcd *etcd);
+
 /* These return parts of the services, which are valid until etcd_free(). The caller may add tasks
  * of its own. */
 struct grpc_server *etcd_calls(struct etcd *etcd);

@@ -17,6 +17,7 @@
 #include "fs_direct.h"
 #include "fs_owner.h"
 #include "os.h"
+#include "standard_files.h"
 
 static int result_of(int outcome)
 {
@@ -40,6 +41,7 @@ static int system_open(struct fs *fs, const char *path, enum fs_open_mode mode, 
         flags |= O_RDWR | O_CREAT | O_TRUNC;
         break;
     }
+    standard_files_fill(); /* the program may have closed one meanwhile */
     do
         file = open(path, flags, 0600);
     while (file < 0 && errno == EINTR);

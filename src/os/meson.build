@@ -4,7 +4,8 @@ os_form = get_option('os')
 if os_form == 'auto'
   os_form = host_machine.system() == 'linux' ? 'linux' : 'posix'
 endif
-os_forms = {'linux': files('os_common.c', 'os_linux.c', 'thread_util.c'), 'posix': files('os_common.c', 'os_posix.c', 'thread_util.c')}
+os_shared = files('os_common.c', 'standard_files.c', 'thread_util.c')
+os_forms = {'linux': os_shared + files('os_linux.c'), 'posix': os_shared + files('os_posix.c')}
 os_lib = static_library('os', os_forms[os_form], dependencies: thread_dep, kwargs: library_rules)
 os_dep = declare_dependency(link_with: os_lib, include_directories: include_directories('.'), dependencies: thread_dep)
 

@@ -411,7 +411,7 @@ int host_store_use_disks(struct host_store *store, struct fs *fs, const char *jo
     int error = disk_watch_init(&store->watch, store->data_dir, journal_dir);
 
     if (error != 0)
-        return sentence_explain(error_text, error);
+        return sentence_fail(error_text, error, HOST_STORE_NO_ROOM);
     if ((store->needed_files = file_watch_new(fs != NULL ? fs : fs_system())) == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
     slab_files_watch(store->files, store->needed_files);

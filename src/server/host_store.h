@@ -13,6 +13,9 @@
 #include "slab_files.h"
 #include "slab_folder.h"
 
+#define HOST_STORE_NO_ROOM \
+    "out of memory, or no thread can start; check the limits of memory and tasks"
+
 #define HOST_STORE_REASON_BYTES 512u
 
 struct host_store {

@@ -9,8 +9,6 @@
 #include <pthread.h>
 #include <sys/resource.h>
 
-#include <uv.h>
-
 #include <decree/error.h>
 
 #include "arithmetic.h"
@@ -20,14 +18,10 @@
 #define MEBIBYTE (UINT64_C(1) << 20)
 #define MESSAGE_BYTES_MIN (2 * MEBIBYTE)
 #define MESSAGE_OVERHEAD_BYTES (MEBIBYTE / 2)
-#define OWN_THREADS 10u
 #define OWN_STACK_BYTES (MEBIBYTE / 2)
-#define POOL_THREADS 4u
-#define POOL_STACK_BYTES (2 * MEBIBYTE)
-/* From libuv 1.45 on, the threads of its pool have stacks of this size, whatever RLIMIT_STACK
- * says. */
-#define POOL_STACK_BYTES_FIXED (8 * MEBIBYTE)
-#define LIBUV_1_45 0x012d00u
+/* libuv gives its threads as much stack as RLIMIT_STACK says. */
+#define LIMIT_STACK_BYTES (2 * MEBIBYTE)
+#define ALL_STACKS_BYTES (13 * MEBIBYTE)
 #define LOW_LIMIT_BYTES (1024 * MEBIBYTE)
 /* A 32-bit process has about 3 GiB of addresses, and the kernel has the rest. */
 #define ADDRESS_BYTES_MAX (SIZE_MAX > UINT32_MAX ? UINT64_MAX : 3072 * MEBIBYTE)
@@ -39,14 +33,6 @@ static bool memory_counts_stacks(const struct memory_limit *limit)
     return limit->data_bytes / 2 < limit->bytes || limit->address_bytes != UINT64_MAX;
 }
 
-static uint64_t memory_of_stacks(const struct memory_limit *limit)
-{
-    if (!memory_counts_stacks(limit))
-        return 0;
-    return OWN_THREADS * OWN_STACK_BYTES +
-           POOL_THREADS * (uv_version() < LIBUV_1_45 ? POOL_STACK_BYTES : POOL_STACK_BYTES_FIXED);
-}
-
 /* Makes the stacks of new threads smaller. By default each reserves 8 MiB, of which it uses a few
  * pages. */
 static void memory_shrink_stacks(void)
@@ -54,8 +40,8 @@ static void memory_shrink_stacks(void)
     pthread_attr_t attributes;
     struct rlimit stack;
 
-    if (getrlimit(RLIMIT_STACK, &stack) == 0 && stack.rlim_cur > POOL_STACK_BYTES) {
-        stack.rlim_cur = POOL_STACK_BYTES;
+    if (getrlimit(RLIMIT_STACK, &stack) == 0 && stack.rlim_cur > LIMIT_STACK_BYTES) {
+        stack.rlim_cur = LIMIT_STACK_BYTES;
         (void)setrlimit(RLIMIT_STACK, &stack);
     }
     if (pthread_attr_init(&attributes) != 0)
@@ -112,7 +98,7 @@ static struct memory_supply memory_supply_of(const struct memory_limit *limit,
     return (struct memory_supply){
         .limit_bytes = limit->bytes,
         .address_bytes = min_u64(limit->address_bytes, ADDRESS_BYTES_MAX),
-        .stack_bytes = memory_of_stacks(limit),
+        .stack_bytes = memory_counts_stacks(limit) ? ALL_STACKS_BYTES : 0,
         .message_bytes = message_bytes > MESSAGE_BYTES_MIN ? message_bytes : MESSAGE_BYTES_MIN};
 }
 

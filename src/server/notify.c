@@ -4,7 +4,10 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdatomic.h>
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -29,6 +32,8 @@ static int find_address(const char *name, struct sockaddr_un *ret_address, sockl
     return 0;
 }
 
+static atomic_bool has_status;
+
 int notify_manager(const char *state)
 {
     const char *name = getenv("NOTIFY_SOCKET");
@@ -39,14 +44,33 @@ int notify_manager(const char *state)
     assert(state[0] != '\0');
     if (name == NULL || name[0] == '\0')
         return 0;
+    if (strstr(state, "STATUS=") != NULL)
+        has_status = true;
     error = find_address(name, &address, &size);
     if (error != 0)
         return error;
     fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return errno;
-    if (sendto(fd, state, strlen(state), MSG_NOSIGNAL, (const struct sockaddr *)&address, size) < 0)
+    if (sendto(fd, state, strlen(state), MSG_NOSIGNAL | MSG_DONTWAIT,
+               (const struct sockaddr *)&address, size) < 0)
         error = errno;
     close(fd);
     return error;
+}
+
+void notify_waiting(const char *status)
+{
+    char state[512];
+
+    (void)snprintf(state, sizeof(state), "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=%.*s",
+                   (int)strcspn(status, "\n"), status);
+    (void)notify_manager(state);
+}
+
+int notify_ready(void)
+{
+    int error = notify_manager("READY=1");
+
+    return error == 0 && has_status ? notify_manager("STATUS=Ready") : error;
 }

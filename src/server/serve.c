@@ -152,6 +152,7 @@ static void after_node_turn(void *context)
     member_notice_auth(member);
     member_give_up_store(member);
     serve_follow_limit(member);
+    serve_tell_ready(member);
 }
 
 static int init_loop(struct member *member, char *error_text)
@@ -340,6 +341,7 @@ static int member_listen(struct member *member, char *error_text)
 
     if (error != 0)
         return error;
+    serve_listen_watch(&member->listen_watches, &member->loop, options);
     serve_client_urls(options, member->ports, urls);
     error = kv_backend_set_client_urls(&member->store.backend, urls);
     return sentence_explain(error_text, error);
@@ -505,8 +507,8 @@ static bool base_is_obsolete(const struct member *member)
 static int member_run(struct member *member, char *error_text)
 {
     int error = open_all(member, error_text);
-    bool has_status = start_report_end(&member->start_report);
 
+    start_report_end(&member->start_report);
     if (error != 0) {
         serve_stop(member);
     } else if (!member->stopping) {
@@ -521,9 +523,6 @@ static int member_run(struct member *member, char *error_text)
         member_notice_auth(member);
         member_log_console(member);
         serve_print_ready(member);
-        serve_notify_manager(member, "READY=1");
-        if (has_status)
-            serve_notify_manager(member, "STATUS=Ready");
     }
     uv_run(&member->loop, UV_RUN_DEFAULT);
     if (error == 0 && member->fate != ENGINE_FATE_NONE && member->fate != ENGINE_FATE_REMOVED)
@@ -573,6 +572,8 @@ static int init_machines(struct member *member, bool restored, char *error_text)
     int error = host_store_init(&member->store, options->data_dir, &member->memory,
                                 HOST_STORE_SERVES);
 
+    if (error == DECREE_NOMEM)
+        return sentence_fail(error_text, error, HOST_STORE_NO_ROOM);
     if (error != 0)
         return sentence_explain(error_text, error);
     error = host_store_use_disks(&member->store, options->fs, options->journal_dir, error_text);
@@ -648,7 +649,6 @@ static int serve_once(struct serve_options *options, struct process_features *fe
     assert(options->cluster_token != NULL);
     if (member == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
-    signal(SIGPIPE, SIG_IGN);
     (void)etcd_front_raise_descriptors();
     member->options = options;
     member->features = features;
@@ -665,7 +665,7 @@ static int serve_once(struct serve_options *options, struct process_features *fe
         options->has_tried_votes = member->store.is_used_up;
         forget_used_password(member, &options->settings);
     } else {
-        (void)start_report_end(&member->start_report);
+        start_report_end(&member->start_report);
         serve_stop(member);
         uv_run(&member->loop, UV_RUN_DEFAULT);
     }

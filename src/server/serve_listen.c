@@ -116,6 +116,18 @@ int serve_listen(struct etcd_front *front, const struct serve_options *options,
                          error_text);
 }
 
+void serve_listen_watch(struct listen_watch **watches, uv_loop_t *loop,
+                        const struct serve_options *options)
+{
+    for (size_t i = 0; i < options->clients.count; i++) {
+        const struct serve_address *address = &options->clients.list[i];
+        char numeric[NUMERIC_BYTES];
+
+        if (!address->is_unix && resolve(numeric, address->host) == 0)
+            listen_watch_add(watches, loop, address->host, numeric, options->logger);
+    }
+}
+
 uint32_t serve_more_peers(const struct serve_options *options,
                           struct peer_address ret_addresses[SERVE_ADDRESSES_MAX])
 {

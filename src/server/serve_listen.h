@@ -5,6 +5,7 @@
 #define DECREE_SERVER_SERVE_LISTEN_H
 
 #include "etcd_front.h"
+#include "listen_watch.h"
 #include "serve_options.h"
 
 #define SERVE_URLS_BYTES (2 * SERVE_ADDRESSES_MAX * (CLUSTER_HOST_BYTES + 20))
@@ -14,6 +15,10 @@
 int serve_listen(struct etcd_front *front, const struct serve_options *options,
                  struct tls_context *tls, uint16_t ret_ports[SERVE_ADDRESSES_MAX],
                  char *error_text);
+
+/* Adds a watch for each name among the addresses for clients. */
+void serve_listen_watch(struct listen_watch **watches, uv_loop_t *loop,
+                        const struct serve_options *options);
 
 /* Converts the further peer addresses in options->more_peers to the form that the host takes, and
  * returns their number. */

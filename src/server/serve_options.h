@@ -90,8 +90,11 @@ struct serve_options { /* borrowed until serve_run() returns */
     /* The flags that a new member needs to match this one. etcd.h describes their format. */
     const char *shared_flags;
     const struct logger *logger;
-    /* Prints the line `ready`. If it is NULL, puts() is used. */
-    void (*print_ready)(const char *text);
+    /* Prints the line `ready`. */
+    void (*print_ready)(void *context, const char *text);
+    void *print_context;
+    /* As in etcd, systemd is told that the member is ready only when it serves with a quorum. */
+    bool is_ready_with_quorum;
 };
 
 #endif

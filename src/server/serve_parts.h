@@ -53,6 +53,9 @@ struct member {
     uint16_t log_port;
     bool stopping, has_signal;
     bool has_seen_auth;
+    bool owes_ready; /* The start is over, but systemd has not been told. */
+    uint64_t report_at_ms;
+    struct listen_watch *listen_watches;
     bool front_is_closing, front_is_closed;
     enum engine_fate fate;
     char fate_text[SENTENCE_BYTES];
@@ -77,9 +80,6 @@ void serve_close_front(struct member *member);
 void serve_on_signal(uv_signal_t *handle, int number);
 void serve_on_fate(void *context, enum engine_fate fate, const char *text);
 
-/* Sends the state to systemd, if systemd has started this process and asked for notifications. */
-void serve_notify_manager(const struct member *member, const char *state);
-
 /* ---- serve_limit.c ---- */
 
 /* Returns how long the member may poll before it sleeps, with the CPUs that it has now. */
@@ -91,6 +91,9 @@ void serve_follow_limit(struct member *member);
 
 /* ---- serve_ready.c ---- */
 
-void serve_print_ready(const struct member *member);
+void serve_print_ready(struct member *member);
+
+/* Tells systemd that the member is ready, or still waits. Call this after each turn. */
+void serve_tell_ready(struct member *member);
 
 #endif

@@ -1,9 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_ready.c -- prints the line "ready name=...", for which scripts wait. */
+/* serve_ready.c -- prints the line "ready name=...", for which scripts wait, and tells systemd. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "notify.h"
 #include "serve_parts.h"
+
+/* A member that waits for a quorum tells systemd so after this time, and then at this interval. */
+#define WAITING_FIRST_MS 3000u
+#define WAITING_AGAIN_MS 20000u
 
 static void member_write_ready(const struct member *member, FILE *line)
 {
@@ -34,7 +41,28 @@ static void member_write_ready(const struct member *member, FILE *line)
     free(path);
 }
 
-void serve_print_ready(const struct member *member)
+void serve_tell_ready(struct member *member)
+{
+    int error;
+
+    if (!member->owes_ready || member->front_is_closing)
+        return;
+    if (member->options->is_ready_with_quorum &&
+        !etcd_is_serving(etcd_front_services(member->front))) {
+        if (uv_now(&member->loop) >= member->report_at_ms) {
+            member->report_at_ms = uv_now(&member->loop) + WAITING_AGAIN_MS;
+            notify_waiting("Waiting for a quorum, and catching up with it");
+        }
+        return;
+    }
+    error = notify_ready();
+    member->owes_ready = error == EAGAIN;
+    if (error != 0 && error != EAGAIN)
+        log_warn(member->options->logger, "manager_not_told", "state=READY=1 reason=\"%s\"",
+                 strerror(error));
+}
+
+void serve_print_ready(struct member *member)
 {
     char *text = NULL;
     size_t size;
@@ -45,10 +73,9 @@ void serve_print_ready(const struct member *member)
         member_write_ready(member, line);
         is_whole = fclose(line) == 0 && text != NULL;
     }
-    if (member->options->print_ready != NULL)
-        member->options->print_ready(is_whole ? text : "ready");
-    else
-        puts(is_whole ? text : "ready");
-    fflush(stdout);
+    member->options->print_ready(member->options->print_context, is_whole ? text : "ready");
     free(text);
+    member->owes_ready = true;
+    member->report_at_ms = uv_now(&member->loop) + WAITING_FIRST_MS;
+    serve_tell_ready(member);
 }

@@ -91,6 +91,7 @@ void serve_stop(struct member *member)
 {
     assert(!member->stopping);
     member->stopping = true;
+    listen_watch_close_all(&member->listen_watches);
     serve_tls_unwatch(&member->tls);
     replica_admitter_close(&member->admitter);
     if (member->failpoint_port != NULL)
@@ -103,7 +104,7 @@ void serve_stop(struct member *member)
         on_front_closed(member);
 }
 
-void serve_notify_manager(const struct member *member, const char *state)
+static void serve_notify_manager(const struct member *member, const char *state)
 {
     int error = notify_manager(state);
 

@@ -10,19 +10,14 @@
 
 #include "notify.h"
 
-/* Each report asks systemd to wait this much longer for the start. */
-#define EXTENSION_USEC 60000000u
-
 /* Sends a report to systemd. A failure is ignored here, and shows in the log when the member
  * reports that it is ready. */
 static void start_report_send(struct start_report *report)
 {
     char state[160];
 
-    (void)snprintf(state, sizeof(state), "EXTEND_TIMEOUT_USEC=%u\nSTATUS=Reading the data%s",
-                   EXTENSION_USEC, report->detail);
-    (void)notify_manager(state);
-    report->has_reported = true;
+    (void)snprintf(state, sizeof(state), "Reading the data%s", report->detail);
+    notify_waiting(state);
 }
 
 static void start_report_run(void *argument)
@@ -62,7 +57,7 @@ void start_report_detail(struct start_report *report, const char *text)
     uv_mutex_unlock(&report->mutex);
 }
 
-bool start_report_end(struct start_report *report)
+void start_report_end(struct start_report *report)
 {
     assert(!report->has_ended);
     uv_mutex_lock(&report->mutex);
@@ -73,5 +68,4 @@ bool start_report_end(struct start_report *report)
         uv_thread_join(&report->thread);
     uv_cond_destroy(&report->ended);
     uv_mutex_destroy(&report->mutex);
-    return report->has_reported;
 }

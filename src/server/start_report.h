@@ -21,7 +21,7 @@ struct start_report {
     uint64_t interval_ns;
     bool has_thread;
     /* The mutex guards these fields. */
-    bool has_ended, has_reported;
+    bool has_ended;
     char detail[80];
 };
 
@@ -32,8 +32,6 @@ void start_report_begin(struct start_report *report, uint32_t interval_ms);
 /* Reports the progress of the start at once. */
 void start_report_detail(struct start_report *report, const char *text);
 
-/* Ends the reports. Returns true if a status text was sent to systemd. The caller should then
- * replace that text. */
-bool start_report_end(struct start_report *report);
+void start_report_end(struct start_report *report);
 
 #endif

@@ -26,3 +26,5 @@ unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'program': '
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': ['threads', 'thorough'], 'program': 'groups_process', 'timeout': 180,
   'names': ['groups_process'],
   'needs': [node_dep, declare_dependency(link_args: '-Wl,--wrap=fdatasync,--wrap=fsync,--wrap=os_write_at,--wrap=os_reserve')]}
+unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'program': 'any_process', 'timeout': 120, 'names': ['any_process'],
+  'needs': [node_dep, declare_dependency(link_args: '-Wl,--wrap=pthread_create,--wrap=uv_thread_create')]}

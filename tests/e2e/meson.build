@@ -18,12 +18,14 @@ file_errors = shared_module('file_errors', 'file_errors.c', dependencies: cc.fin
   c_args: '-U_FORTIFY_SOURCE', gnu_symbol_visibility: 'default', override_options: ['b_sanitize=none', 'b_lto=false'])
 silent_resolver = shared_module('silent_resolver', 'silent_resolver.c', dependencies: cc.find_library('dl', required: false),
   override_options: ['b_sanitize=none', 'b_lto=false'])
+no_threads = shared_module('no_threads', 'no_threads.c', dependencies: cc.find_library('dl', required: false),
+  override_options: ['b_sanitize=none', 'b_lto=false'])
 
 # Each name stands for the file test_NAME.py. `make test` runs these, except for the cases with the mark `thorough`.
 e2e_usual = ['abuse', 'admin_outputs', 'as_etcd', 'auth_commands', 'backup', 'cert', 'command_line', 'compacted', 'etcd_names',
   'etcdctl', 'etcdctl_scripts', 'failing_disk', 'files', 'finding_servers', 'from_etcd', 'full_disk', 'gateway', 'helps', 'http2',
   'insight', 'kill', 'lock', 'log', 'login', 'machines', 'maintenance', 'member_command', 'metrics', 'migrate',
-  'partition', 'pictures', 'readme', 'refusals', 'remedies', 'rights', 'snapshot', 'stop',
+  'partition', 'pictures', 'readme', 'refusals', 'remedies', 'rights', 'snapshot', 'stop', 'surroundings',
   'synod', 'tls', 'to_etcd', 'watch', 'watch_command']
 # These take long or need further packages, and `make test` has another test of the same part.
 e2e_thorough = ['admin_tools', 'auto_join', 'backup_doubts', 'backup_faults',
@@ -40,7 +42,7 @@ e2e_thorough += ['freeing_room', 'unread_lists']
 e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders', 'full_disk', 'machines', 'partition', 'readme',
   'small_disks', 'start_scripts', 'synod_partition', 'users_certificates']
 e2e_sandboxed += ['freeing_room']
-e2e_sandboxed += ['changing_limit']
+e2e_sandboxed += ['changing_limit', 'surroundings']
 e2e_thorough += ['lost_files']
 e2e_sandboxed += ['lost_files']
 # These take longest, so they begin first, in this order.
@@ -61,9 +63,9 @@ foreach name : e2e_usual + e2e_thorough
     test('e2e-' + name + part[0], e2e_python, suite: ['e2e', 'processes'] + part[1],
       timeout: name in ['backup_doubts', 'backup_faults', 'lost_files', 'memory', 'small_disks', 'unread_lists'] ? 900 : 180,
       priority: e2e_priorities.get(name, 0),
-      depends: [decree_exe, decree_archive, decree_shared, failing_disk, silent_resolver, wrong_clock],
+      depends: [decree_exe, decree_archive, decree_shared, failing_disk, no_threads, silent_resolver, wrong_clock],
       env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path(),
-        'WRONG_CLOCK': wrong_clock.full_path()},
+        'WRONG_CLOCK': wrong_clock.full_path(), 'NO_THREADS': no_threads.full_path()},
       args: [name in e2e_sandboxed ? files('sandbox.py') : [], pytest, files('test_' + name + '.py'), part[2]])
   endforeach
 endforeach

@@ -224,6 +224,11 @@ def test_the_data_of_an_etcd_are_not_passed_over(etcd, start, tmp_path):
 
 # ---- as Debian starts it ----
 
+def next_state(manager):
+    """A slow start also sends texts for `systemctl status`."""
+    return next(state for state in iter(lambda: manager.recv(1000), None) if b"STATUS=" not in state)
+
+
 def unit_of_debian():
     variables = {}
     with open(UNIT, encoding="utf-8") as file:
@@ -256,16 +261,16 @@ def test_the_unit_of_debian_starts_decree(etcd, start, state_folder, tmp_path):
     manager.bind(str(tmp_path / "notify"))
     manager.settimeout(TIMEOUT)
     member = start([etcd, *variables["DAEMON_ARGS"].split()], NOTIFY_SOCKET=str(tmp_path / "notify"), **variables)
-    assert manager.recv(100) == b"READY=1"
+    assert next_state(manager) == b"READY=1"
     assert etcdctl("localhost:2379", "put", "city", "Paris") == "OK\n"
     members = etcdctl("127.0.0.1:2379", "member", "list")
     assert f"started, {socket.gethostname()}, http://localhost:2380, http://localhost:2379" in members
     member.terminate()
-    assert manager.recv(100) == b"STOPPING=1"
+    assert next_state(manager) == b"STOPPING=1"
     assert member.wait(TIMEOUT) == 0
     assert (state_folder / "default/member/identity").exists()
     member = start([etcd], NOTIFY_SOCKET=str(tmp_path / "notify"), ETCD_INITIAL_CLUSTER_STATE="existing", **variables)
-    assert manager.recv(100) == b"READY=1"
+    assert next_state(manager) == b"READY=1"
     assert etcdctl("127.0.0.1:2379", "get", "city", "--print-value-only") == "Paris\n"
     manager.close()
 
@@ -275,7 +280,7 @@ def test_a_manager_in_the_abstract_namespace(etcd, start):
     manager.bind("\0decree-test")
     manager.settimeout(TIMEOUT)
     start([etcd], NOTIFY_SOCKET="@decree-test")
-    assert manager.recv(100) == b"READY=1"
+    assert next_state(manager) == b"READY=1"
     manager.close()
 
 

@@ -136,3 +136,50 @@ def test_fork():
             with decree.Log(name="b", cluster="a,b", hub=hub):
                 print(future.result())
     """, **FORKS_WITH_THREADS).split() == ["True"] * 5 + ["7", "1"]
+
+
+@pytest.mark.parametrize("trouble", ["os.closerange(0, 3)", "os.dup2(writer, 2)"])
+def test_a_closed_or_full_standard_error_holds_nothing(trouble):
+    assert run_python(f"""
+        import contextlib, io, logging, os, decree
+        output, copy, (reader, writer) = os.dup(1), io.StringIO(), os.pipe2(os.O_NONBLOCK)
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(writer, bytes(4096))
+        os.set_blocking(writer, True)
+        logging.basicConfig(level=logging.INFO, handlers=[logging.StreamHandler(), logging.StreamHandler(copy)])
+        {trouble}
+        with decree.Replicated() as cluster:
+            decree.Dict(cluster)["a"] = 1
+        assert "stopping" in copy.getvalue()
+        os.read(reader, 1 << 20)
+        decree.Log().close()
+        os.write(output, b"%d" % copy.getvalue().count("log_lines_dropped"))
+    """) == ("1" if "dup2" in trouble else "0")
+
+
+def test_a_lack_of_threads_fails_only_what_needs_one(tmp_path):
+    run_python(f"""
+        import contextlib, itertools, logging, os, threading, warnings, decree
+        warnings.simplefilter("ignore", DeprecationWarning)
+        logging.disable()
+        def start(thread, real=threading.Thread.start):
+            if next(starts) in failing:
+                raise RuntimeError("can't start new thread")
+            real(thread)
+        threading.Thread.start = start
+        for count in range(10):
+            starts, failing = itertools.count(), [count]
+            with contextlib.suppress(RuntimeError):
+                cluster = decree.Replicated(data_dir={str(tmp_path)!r})
+                break
+        starts, failing = itertools.count(), [0, 2]
+        if os.fork() == 0:
+            failing = []
+            for _ in range(3):
+                with contextlib.suppress(decree.LostError, decree.ClosedError):
+                    decree.Dict(cluster)["a"] = 1
+            os._exit(0)
+        os.wait()
+        assert decree.Dict(cluster)["a"] == 1
+    """)

@@ -107,7 +107,7 @@ static void large_bodies_share_one_thread_and_small_ones_need_none(void **state)
     for (unsigned i = 0; i < 8; i++)
         assert_int_equal(post("a", 4097)->place, 0);
     assert_int_equal(post("a", 4096)->place, 1);
-    assert_int_equal(bed.loop.active_reqs.count, 1);
+    assert_int_equal(bed.loop.active_handles, 1); /* each thread has one */
     finish();
 }
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_gateway_large.c -- tests that the gateway's large answers do not occupy all threads of
- * libuv's pool, because large requests need one of those threads too. */
+/* test_gateway_large.c -- tests that the gateway's large answers take only a few threads at a time. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,13 +19,13 @@ static bool resume_without_client(struct http_call *call)
     return false;
 }
 
-static void conversions_wait_outside_the_pool(void **state)
+static void conversions_wait_for_their_turn(void **state)
 {
     static const struct http_carrier carrier = {.resume = resume_without_client};
     struct http_call calls[CALLS];
     struct gateway gateway;
     uv_loop_t loop;
-    unsigned in_pool;
+    unsigned running;
 
     (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
@@ -37,9 +36,9 @@ static void conversions_wait_outside_the_pool(void **state)
                                          &etcdserverpb__range_response__descriptor,
                                          &(struct byte_buffer){0}, (const uint8_t *)"", 0));
     }
-    in_pool = loop.active_reqs.count;
+    running = loop.active_handles; /* each thread has one */
     uv_run(&loop, UV_RUN_DEFAULT);
-    assert_int_equal(in_pool, 2);
+    assert_int_equal(running, 2);
     for (unsigned i = 0; i < CALLS; i++)
         assert_int_equal(calls[i].kept, 0);
     gateway_release(&gateway);
@@ -48,7 +47,7 @@ static void conversions_wait_outside_the_pool(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(conversions_wait_outside_the_pool)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(conversions_wait_for_their_turn)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "notify.h"
 #include "start_report.h"
 
 #define REPORT "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=Reading the data"
@@ -57,7 +58,7 @@ static void any_work_extends_the_timeout_and_a_hang_does_not(void **state)
         for (count = 0; recv(manager, &byte, 1, MSG_DONTWAIT) > 0; count++) {}
     } while (count > 2);
     close(manager);
-    assert_true(start_report_end(&report));
+    start_report_end(&report);
 }
 
 static void a_short_start_reports_only_its_details(void **state)
@@ -67,11 +68,15 @@ static void a_short_start_reports_only_its_details(void **state)
 
     (void)state;
     start_report_begin(&report, 3600000);
-    assert_false(start_report_end(&report));
+    start_report_end(&report);
+    assert_int_equal(recv(manager, &(char){0}, 1, MSG_DONTWAIT), -1);
     start_report_begin(&report, 3600000);
     start_report_detail(&report, "half");
     work_until_report(manager, REPORT ": half");
-    assert_true(start_report_end(&report));
+    start_report_end(&report);
+    assert_int_equal(notify_ready(), 0);
+    work_until_report(manager, "READY=1");
+    work_until_report(manager, "STATUS=Ready");
     close(manager);
 }
 

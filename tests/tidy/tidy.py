@@ -125,6 +125,9 @@ UNPORTABLE = re.compile(
     r"|POLLRDHUP|__(?:linux|APPLE|FreeBSD|GLIBC)__)\b)|\bst_[acm]tim\b")
 
 BANNED = {
+    "uv_queue_work": "side_work_start, because libuv aborts if its pool cannot start",
+    "uv_getaddrinfo": "name_lookup_start",
+    "uv_getnameinfo": "getnameinfo",
     "strcpy": "memcpy with a known size",
     "strcat": "snprintf",
     "strncpy": "memcpy with a known size",

@@ -272,6 +272,7 @@ int folder_salvage(const char *folder, const struct memory_limit *limit, struct 
     int error;
 
     logger_stderr_init(&work.logger, DECREE_LOG_WARN, LOG_FORMAT_TEXT);
+    work.logger.may_wait = true;
     folder_layout_find(&work.layout, folder, NULL, false);
     error = work.layout.second != NULL ? folder_layout_check(&work.layout, sentence)
                                        : folder_remains_read(&work.remains, &work.layout, sentence);

@@ -98,6 +98,7 @@ static void print_end(enum log_format format, const char *command, const char *s
 
     assert(sentence[0] != '\0');
     logger_stderr_init(&plain, DECREE_LOG_ERROR, format);
+    plain.may_wait = true;
     if (format == LOG_FORMAT_TEXT)
         (void)command_fail(EXIT_FAILED, "%s: %s\n", command, sentence);
     else
@@ -126,7 +127,7 @@ static void print_busy_port(const struct serve_settings *settings, const struct 
  * print_end(). */
 static void log_end(const struct log_outputs *outputs, const char *sentence)
 {
-    if (outputs->count > 0)
+    if (outputs->has_others)
         log_error(&outputs->logger, "ended", "reason=\"%.900s\"", sentence);
 }
 
@@ -134,8 +135,8 @@ static void on_sudden_end(void *context, const char *sentence)
 {
     const struct log_outputs *outputs = context;
 
-    print_end(outputs->format, "decree", sentence);
     log_end(outputs, sentence);
+    print_end(outputs->format, "decree", sentence);
 }
 
 /* Returns true if this start founds a new cluster. It returns false with --auto-join, because
@@ -212,8 +213,9 @@ static void correct_remedy(const struct serve_options *options, char *sentence)
 }
 
 static int serve_from_folder(struct serve_settings *settings, const struct serve_flags *flags,
-                             const struct logger *logger, char *sentence)
+                             struct log_outputs *outputs, char *sentence)
 {
+    const struct logger *logger = &outputs->logger;
     struct serve_options *options = &settings->options;
     bool may_wait = options->replicas.count != 0 && settings->layout.kind != LAYOUT_INHERITED;
     char shared_flags[SHARED_FLAGS_BYTES];
@@ -223,8 +225,9 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
         return error;
     if (!setting_has_own(flags, SETTING(cluster)) && options->replicas.count == 0)
         serve_settings_fall_back(settings);
-    if (settings->format == LOG_FORMAT_ETCD)
-        options->print_ready = log_outputs_print_ready;
+    options->print_ready = log_outputs_print_ready;
+    options->print_context = outputs;
+    options->is_ready_with_quorum = flags->as_etcd;
     shared_flags_write(options, flags, shared_flags);
     options->shared_flags = shared_flags;
     log_settings(settings, flags, logger);
@@ -255,7 +258,7 @@ static int serve_logged(struct serve_settings *settings, const struct serve_flag
     sudden_end_redirect(on_sudden_end, &outputs);
     error = settings->options.settings.requests_founding
                 ? replica_request_founding(&settings->options, sentence)
-                : serve_from_folder(settings, flags, &outputs.logger, sentence);
+                : serve_from_folder(settings, flags, &outputs, sentence);
     sudden_end_redirect(NULL, NULL);
     if (error != 0)
         log_end(&outputs, sentence);
@@ -263,6 +266,7 @@ static int serve_logged(struct serve_settings *settings, const struct serve_flag
         etcd_lines_tell_failure(&lines, error, sentence);
     log_outputs_close(&outputs);
     settings->options.logger = NULL;
+    settings->options.print_context = NULL;
     return error;
 }
 
@@ -296,6 +300,7 @@ static int serve_with(const struct serve_flags *flags, const char *command)
     }
     if (error == 0)
         return EXIT_OK;
+    sudden_end_soon(exit_status(error));
     print_end(settings.format, command, sentence);
     if (error == DECREE_IO && strstr(sentence, "cannot listen") != NULL)
         print_busy_port(&settings, flags);
@@ -308,6 +313,7 @@ static int serve(struct serve_flags *flags, const char *command, int argc, char 
 
     signal(SIGHUP, SIG_IGN); /* until the member handles it */
     serve_arguments_parse(flags, command, argc, argv);
+    command_ignore_stray_signals();
     status = serve_with(flags, command);
     serve_flags_release(flags);
     return status;

@@ -4,7 +4,6 @@
 #include "log_outputs.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,17 +12,23 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "arithmetic.h"
 #include "os.h"
+#include "standard_files.h"
 #include "thread_util.h"
 
 #define QUEUE_BYTES ((size_t)256 << 10)
 #define STACK_BYTES ((size_t)256 << 10)
 #define ERROR_WAIT_NS UINT64_C(50000000)
-#define CLOSE_WAIT_NS UINT64_C(1000000000)
+#define IDLE_WAIT_NS UINT64_C(1000000000)
+/* A member that serves waits for standard error at most this long at once, and for this share of
+ * its time. */
+#define STDERR_WAIT_NS UINT64_C(100000000)
+#define STDERR_WAIT_SHARE 50u
 #define JOURNAL_SOCKET "/run/systemd/journal/socket"
 #define FILE_SCHEME "file://"
 
-enum output_kind { OUTPUT_STDOUT = 1, OUTPUT_JOURNAL, OUTPUT_FILE };
+enum output_kind { OUTPUT_STDERR = 1, OUTPUT_STDOUT, OUTPUT_JOURNAL, OUTPUT_FILE };
 
 struct log_output {
     enum output_kind kind;
@@ -38,6 +43,7 @@ struct log_output {
     char *waiting;
     size_t waiting_size;
     uint64_t dropped;
+    uint64_t credit_ns, credited_at_ns; /* the time that lines may still wait for standard error */
     bool is_writing, is_behind, is_closing, has_ended;
     /* Only the output's thread uses the following fields. */
     struct log_file file; /* other kinds of output use only its descriptor and path */
@@ -77,14 +83,10 @@ static int output_put(struct log_output *output, enum decree_log_level level, co
 
 static void output_report_loss(struct log_output *output)
 {
-    char details[128], line[LOG_LINE_BYTES];
+    char line[LOG_LINE_BYTES];
+    size_t size = log_line_of_loss(line, output->format, output->lost);
 
-    (void)snprintf(details, sizeof(details),
-                   "count=%" PRIu64 " reason=\"this place was too slow, or could not be written\"",
-                   output->lost);
-    if (output_put(output, DECREE_LOG_WARN, line,
-                   log_line_format(line, output->format, os_wall_ms(), DECREE_LOG_WARN,
-                                   "log_lines_dropped", details)) == 0)
+    if (output_put(output, DECREE_LOG_WARN, line, size) == 0)
         output->lost = 0;
 }
 
@@ -112,7 +114,7 @@ static void output_write_queue(struct log_output *output, const char *queue, siz
             output_report_loss(output);
         if (error == 0)
             error = output_put(output, (enum decree_log_level)at[0], at + 1, (size_t)(end - at));
-        if (error != 0 && !output->is_failing)
+        if (error != 0 && !output->is_failing && output->kind != OUTPUT_STDERR)
             warn_on_stderr(output->format, output->file.path, strerror(error),
                            "lines are lost until it works again");
         output->is_failing = error != 0;
@@ -165,14 +167,28 @@ static bool output_wait(struct log_output *output, uint64_t until_ns)
     return thread_now_ns() < until_ns && thread_wait(&output->changed, &output->mutex, until_ns);
 }
 
-/* Queues a line. For a line at the level ERROR, it also waits briefly until the line is written,
- * because the process may end right afterwards. It does not wait if the output is already
- * behind. */
-static void output_add(struct log_output *output, enum decree_log_level level, const char *line,
-                       size_t size)
+/* Waits briefly until the queue is written, unless the output is already behind. An error waits
+ * because the process may end right afterwards. On standard error all lines wait, so that a line
+ * is usually there before its effect shows, and before a crash. The caller holds the mutex. */
+static void output_await(struct log_output *output, enum decree_log_level level, bool is_serving)
 {
-    uint64_t until_ns = thread_now_ns() + ERROR_WAIT_NS;
+    uint64_t now_ns = thread_now_ns(), wait_ns = level == DECREE_LOG_ERROR ? ERROR_WAIT_NS : 0;
 
+    output->credit_ns = min_u64(
+        STDERR_WAIT_NS, output->credit_ns + (now_ns - output->credited_at_ns) / STDERR_WAIT_SHARE);
+    output->credited_at_ns = now_ns;
+    if (output->kind == OUTPUT_STDERR)
+        wait_ns = is_serving ? max_u64(wait_ns, output->credit_ns) : IDLE_WAIT_NS;
+    while (wait_ns > 0 && !output->is_behind && (output->waiting_size > 0 || output->is_writing))
+        if (!output_wait(output, now_ns + wait_ns))
+            output->is_behind = output->waiting_size > 0 || output->is_writing;
+    if (is_serving)
+        output->credit_ns -= min_u64(output->credit_ns, thread_now_ns() - now_ns);
+}
+
+static void output_add(struct log_output *output, enum decree_log_level level, const char *line,
+                       size_t size, bool is_serving)
+{
     pthread_mutex_lock(&output->mutex);
     if (1 + size > QUEUE_BYTES - output->waiting_size) {
         output->dropped++;
@@ -182,9 +198,7 @@ static void output_add(struct log_output *output, enum decree_log_level level, c
         output->waiting_size += 1 + size;
         pthread_cond_broadcast(&output->changed);
     }
-    while (level == DECREE_LOG_ERROR && !output->is_behind &&
-           (output->waiting_size > 0 || output->is_writing))
-        output->is_behind = !output_wait(output, until_ns);
+    output_await(output, level, is_serving);
     pthread_mutex_unlock(&output->mutex);
 }
 
@@ -201,21 +215,10 @@ static void outputs_write(void *context, enum decree_log_level level, const char
 
     if (found != NULL)
         memcpy(found, FATAL_LEVEL, sizeof(FATAL_LEVEL) - 1);
-    if (outputs->has_stderr)
-        (void)!write(STDERR_FILENO, line, size);
+    if (outputs->is_direct)
+        (void)standard_files_write(STDERR_FILENO, line, size);
     for (size_t i = 0; i < outputs->count; i++)
-        output_add(outputs->list[i], level, line, size);
-}
-
-void log_outputs_print_ready(const char *text)
-{
-    char details[LOG_LINE_BYTES], line[LOG_LINE_BYTES];
-
-    (void)snprintf(details, sizeof(details), "msg=\"%s\"", text);
-    (void)fwrite(
-        line, 1,
-        log_line_format(line, LOG_FORMAT_ETCD, os_wall_ms(), DECREE_LOG_INFO, "ready", details),
-        stdout);
+        output_add(outputs->list[i], level, line, size, outputs->is_serving);
 }
 
 /* ---- opening and closing ---- */
@@ -227,6 +230,9 @@ static int output_open_place(struct log_output *output)
     int error;
 
     switch (output->kind) {
+    case OUTPUT_STDERR:
+        output->file.descriptor = STDERR_FILENO;
+        return 0;
     case OUTPUT_STDOUT:
         output->file.descriptor = STDOUT_FILENO;
         return 0;
@@ -253,7 +259,7 @@ static int output_start(struct log_output *output)
 
 static void output_free(struct log_output *output)
 {
-    if (output != NULL && output->kind != OUTPUT_STDOUT)
+    if (output != NULL && output->kind != OUTPUT_STDOUT && output->kind != OUTPUT_STDERR)
         log_file_close(&output->file);
     free(output);
 }
@@ -267,7 +273,7 @@ static int outputs_add(struct log_outputs *outputs, const struct log_outputs_opt
     for (size_t i = 0; i < outputs->count; i++)
         if (strcmp(outputs->list[i]->file.path, place) == 0)
             return 0;
-    if (outputs->count == LOG_OUTPUTS_MAX)
+    if (outputs->count == LOG_OUTPUTS_MAX && kind != OUTPUT_STDERR)
         return EMFILE;
     output = calloc(1, sizeof(*output));
     if (output == NULL)
@@ -328,14 +334,16 @@ void log_outputs_open(struct log_outputs *outputs, const struct log_outputs_opti
                            "the log goes to standard error instead");
         outputs->has_stderr = outputs->has_stderr || error != 0;
     }
-    outputs->has_stderr = outputs->has_stderr || outputs->count == 0;
+    outputs->has_others = outputs->count > 0;
+    if (outputs->has_stderr || !outputs->has_others)
+        outputs->is_direct = outputs_add(outputs, options, OUTPUT_STDERR, "stderr") != 0;
 }
 
 /* Ends the output's thread, and frees the output. If the thread hangs, the output is never
  * freed. */
 static void output_close(struct log_output *output)
 {
-    uint64_t until_ns = thread_now_ns() + CLOSE_WAIT_NS;
+    uint64_t until_ns = thread_now_ns() + IDLE_WAIT_NS;
     bool has_ended;
 
     pthread_mutex_lock(&output->mutex);
@@ -358,4 +366,28 @@ void log_outputs_close(struct log_outputs *outputs)
 {
     while (outputs->count > 0)
         output_close(outputs->list[--outputs->count]);
+}
+
+void log_outputs_print_ready(void *context, const char *text)
+{
+    struct log_outputs *outputs = context, once = {.count = 0};
+    const struct log_outputs_options options = {.format = outputs->format};
+    char details[LOG_LINE_BYTES], line[LOG_LINE_BYTES];
+    size_t size = (size_t)snprintf(line, sizeof(line), "%.8000s\n", text);
+
+    (void)snprintf(details, sizeof(details), "msg=\"%s\"", text);
+    if (outputs->format == LOG_FORMAT_ETCD)
+        size = log_line_format(line, LOG_FORMAT_ETCD, os_wall_ms(), DECREE_LOG_INFO, "ready",
+                               details);
+    for (size_t i = 0; i + 1 < size; i++)
+        if (line[i] == '\n')
+            line[i] = '?';
+    if (outputs_add(&once, &options, OUTPUT_STDOUT, "stdout") == 0) {
+        once.list[0]->is_failing = true; /* a closed standard output deserves no warning */
+        output_add(once.list[0], DECREE_LOG_INFO, line, size, false);
+    } else {
+        (void)standard_files_write(STDOUT_FILENO, line, size);
+    }
+    log_outputs_close(&once);
+    outputs->is_serving = true;
 }

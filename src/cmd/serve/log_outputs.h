@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* log_outputs.h -- writes the log of a member to the places that --log-outputs names.
  *
- *     any thread --> stderr: at once
- *                \-> a queue for each other place --> its thread --> stdout, systemd's journal, or a file
+ *     any thread --> a queue for each place --> its thread --> stderr, stdout, systemd's journal, or a file
  *
  * The queues are bounded. If a place is slow or full, its lines are dropped, so it delays neither the member nor the
  * other places. When it works again, it gets a line with the number of dropped lines.
  */
 #ifndef DECREE_CMD_LOG_OUTPUTS_H
 #define DECREE_CMD_LOG_OUTPUTS_H
+
+#include <stdatomic.h>
 
 #include "log_file.h"
 #include "logger_stderr.h"
@@ -31,18 +32,21 @@ struct log_output;
 struct log_outputs {
     struct logger logger; /* The member logs to this. */
     enum log_format format;
-    bool has_stderr;
+    bool has_stderr, has_others;
+    bool
+        is_direct; /* Standard error has got no thread, so it takes only the lines that fit at once. */
+    atomic_bool is_serving; /* The line `ready` was printed. */
     size_t count;
-    struct log_output *list[LOG_OUTPUTS_MAX];
+    struct log_output *list[LOG_OUTPUTS_MAX + 1]; /* one more for standard error */
 };
 
 /* Opens the outputs that options->places lists. One that cannot be used is replaced by standard
  * error, with a warning. */
 void log_outputs_open(struct log_outputs *outputs, const struct log_outputs_options *options);
 
-/* Prints the line `ready` to standard output, in the format of etcd's log. Log collectors read
- * standard output too, and expect that format. */
-void log_outputs_print_ready(const char *text);
+/* Prints the line `ready` to standard output, and waits up to a second for that. `context` is the
+ * struct log_outputs. If the log has etcd's format, so has this line, because collectors read both. */
+void log_outputs_print_ready(void *context, const char *text);
 
 /* Closes the outputs, and waits up to a second for each to write its queue. Nobody may log
  * afterwards. */

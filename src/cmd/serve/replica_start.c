@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "data_folder.h"
+#include "notify.h"
 #include "replica_marks.h"
 #include "replica_wait.h"
 #include "serve.h"
@@ -155,7 +156,8 @@ static int replica_await(const struct serve_options *options, struct replica_rou
                                         .listen_port = given != NULL ? given->port : self->port,
                                         .more_listen = more,
                                         .more_listen_count = serve_more_peers(options, more),
-                                        .logger = options->logger};
+                                        .logger = options->logger,
+                                        .on_pause = notify_waiting};
     struct serve_tls tls;
     int error;
 

@@ -99,6 +99,7 @@ void host_common_close(struct host_common *common, void (*closed)(void *context)
         on_part_closed(common);
         return;
     }
+    listen_watch_close_all(&common->listen_watches);
     if (common->has_waker) {
         loop_part_hold(&common->part);
         waker_close(&common->waker, loop_part_handle_closed);

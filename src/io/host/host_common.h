@@ -17,6 +17,7 @@
 #include "disk_journal.h"
 #include "host_carrier.h"
 #include "journal_thread.h"
+#include "listen_watch.h"
 #include "loop_part.h"
 #include "transport.h"
 #include "waker.h"
@@ -34,6 +35,7 @@ struct host_common {
     struct journal_thread *journal_thread; /* NULL without a data directory */
     struct journal *journal;               /* set by start_journal(), or by the owner */
     struct transport *transport;           /* set by the owner */
+    struct listen_watch *listen_watches;
     void (*free_owner)(void *owner);
     void *owner;
     void (*closed)(void *context);

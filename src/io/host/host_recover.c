@@ -7,6 +7,7 @@
 #include "directory.h"
 #include "fs_trial.h"
 #include "host_inside.h"
+#include "loop_init.h"
 
 #define BASE_NAME "base.snapshot"
 /* The file with a restored cluster's first state shrinks to this size once a checkpoint has
@@ -140,7 +141,7 @@ static int run_survivor(const struct host_options *options, struct host_recovery
 {
     struct host *host;
     uv_loop_t loop;
-    int error = uv_loop_init(&loop);
+    int error = loop_init(&loop);
 
     if (error != 0)
         return sentence_fail(error_text, DECREE_IO, "cannot make a loop: %s", uv_strerror(error));

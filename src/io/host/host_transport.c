@@ -143,11 +143,12 @@ static const struct transport_ops solo_ops = {
 /* ---- opening ---- */
 
 /* Warns if the node listens on loopback although its peers are elsewhere. That happens easily,
- * because Debian resolves a machine's own name to 127.0.1.1. */
-static void check_own_address(const struct host *host, const char *name, const char *address)
+ * because Debian resolves a machine's own name to 127.0.1.1. It also begins to watch the name. */
+static void check_own_address(struct host *host, const char *name, const char *address)
 {
     const struct roster *roster = host_roster(host);
 
+    listen_watch_add(&host->common.listen_watches, host->common.loop, name, address, host->logger);
     if (listen_address_is_loopback(name) || !listen_address_is_loopback(address))
         return;
     for (uint32_t i = 0; i < roster->count; i++) {

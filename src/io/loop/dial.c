@@ -18,6 +18,7 @@
 #include "fork_guard.h"
 #include "name_lookup.h"
 #include "os.h"
+#include "standard_files.h"
 
 struct attempt {
     struct dial *dial;
@@ -116,9 +117,11 @@ static size_t address_size(const struct sockaddr *address)
 static int open_attempt(struct attempt *attempt, const struct sockaddr *address)
 {
     struct dial *dial = attempt->dial;
-    uv_os_sock_t descriptor = os_socket(address->sa_family, SOCK_STREAM, false);
+    uv_os_sock_t descriptor;
     int error = 0;
 
+    standard_files_fill();
+    descriptor = os_socket(address->sa_family, SOCK_STREAM, false);
     if (descriptor < 0)
         return uv_translate_sys_error(errno);
     fork_guard_add(descriptor);

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 # What everything on a libuv loop shares.
 loop_sources = [
-  'address_list.c', 'dial.c', 'fork_guard.c', 'listen_address.c', 'listen_path.c', 'loop_part.c', 'name_lookup.c',
-  'side_work.c', 'socket_progress.c', 'spin_policy.c', 'spinner.c', 'task_loop.c', 'waker.c',
+  'address_list.c', 'dial.c', 'fork_guard.c', 'listen_address.c', 'listen_path.c', 'listen_watch.c', 'loop_part.c',
+  'name_lookup.c', 'side_work.c', 'socket_progress.c', 'spin_policy.c', 'spinner.c', 'task_loop.c', 'waker.c',
 ]
 loop_lib = static_library('loop', run_command(units, ' '.join(loop_sources), check: true).stdout().split('\n'),
   dependencies: [base_dep, os_dep, uv_dep], kwargs: library_rules)

@@ -5,10 +5,13 @@
 #include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "thread_util.h"
+
+#define KNOWN_NAMES_MAX 32u
 
 struct name_lookup {
     uv_async_t ended;
@@ -27,6 +30,57 @@ struct name_lookup {
     char host[];
 };
 
+/* The last answers that threads have got. Nobody waits for the lock, because a forked child may
+ * have inherited it in the locked state. */
+static pthread_mutex_t known_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct known_name {
+    char host[256];
+    uint16_t port;
+    struct address_list found;
+} known_names[KNOWN_NAMES_MAX];
+static unsigned known_count;
+
+static struct known_name *known_find(const struct name_lookup *lookup)
+{
+    for (unsigned i = 0; i < known_count && i < KNOWN_NAMES_MAX; i++)
+        if (known_names[i].port == lookup->port && strcmp(known_names[i].host, lookup->host) == 0)
+            return &known_names[i];
+    return NULL;
+}
+
+static void known_note(const struct name_lookup *lookup)
+{
+    struct known_name *known;
+
+    if (pthread_mutex_trylock(&known_lock) != 0)
+        return;
+    known = known_find(lookup);
+    if (known == NULL) {
+        known = &known_names[known_count++ % KNOWN_NAMES_MAX];
+        *known = (struct known_name){.port = lookup->port};
+        (void)snprintf(known->host, sizeof(known->host), "%.255s", lookup->host);
+    }
+    if (lookup->error == 0)
+        known->found = lookup->found;
+    (void)pthread_mutex_unlock(&known_lock);
+}
+
+/* Answers a lookup that has got no thread. */
+static int name_lookup_make_do(struct name_lookup *lookup)
+{
+    const struct known_name *known;
+
+    if (lookup->port == 0 || pthread_mutex_trylock(&known_lock) != 0)
+        return UV_EAGAIN;
+    known = known_find(lookup);
+    if (known != NULL)
+        lookup->found = known->found;
+    (void)pthread_mutex_unlock(&known_lock);
+    if (known == NULL)
+        return address_list_look_up(&lookup->found, lookup->host, lookup->port);
+    return lookup->found.count > 0 ? 0 : UV_EAGAIN;
+}
+
 static void name_lookup_let_go(struct name_lookup *lookup)
 {
     if (atomic_fetch_sub(&lookup->holders, 1) > 1)
@@ -40,6 +94,7 @@ static void *name_lookup_run(void *argument)
     struct name_lookup *lookup = argument;
 
     lookup->error = address_list_look_up(&lookup->found, lookup->host, lookup->port);
+    known_note(lookup);
     (void)pthread_mutex_lock(&lookup->lock);
     if (!lookup->is_cancelled)
         (void)uv_async_send(&lookup->ended);
@@ -83,8 +138,11 @@ struct name_lookup *name_lookup_start(uv_loop_t *loop, const char *host, uint16_
     lookup->port = port;
     memcpy(lookup->host, host, size);
     lookup->has_thread = thread_start(&lookup->thread, "name_lookup", name_lookup_run, lookup) == 0;
-    if (!lookup->has_thread)
-        (void)name_lookup_run(lookup);
+    if (!lookup->has_thread) {
+        lookup->holders = 1;
+        lookup->error = name_lookup_make_do(lookup);
+        (void)uv_async_send(&lookup->ended);
+    }
     return lookup;
 }
 

@@ -6,6 +6,9 @@
  * So each lookup has a thread and memory of its own. A cancelled lookup is detached from the loop
  * at once, and its thread frees the memory later.
  *
+ * If no thread can start, the last answer for the name is used again. Only a new name is then looked
+ * up on the loop. A lookup with the port 0 fails instead, because no connection depends on it.
+ *
  * All calls and callbacks are on the loop's thread.
  */
 #ifndef DECREE_LOOP_NAME_LOOKUP_H

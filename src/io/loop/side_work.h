@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* side_work.h -- runs a blocking function on its own thread, and reports its end on the loop.
  *
- * The library must not use libuv's pool for this. The pool's threads stay for ever, and libuv joins them when the process
- * exits. So a forked child, which has none of them, would crash at its exit. The number of threads is not limited here;
- * each caller must limit its own.
+ * Nothing may use libuv's pool for this. libuv aborts if it cannot start the pool's threads. It also joins them when the
+ * process exits, so a forked child, which has none of them, would crash at its exit. The number of threads is not limited
+ * here; each caller must limit its own.
  */
 #ifndef DECREE_LOOP_SIDE_WORK_H
 #define DECREE_LOOP_SIDE_WORK_H

@@ -92,6 +92,8 @@ static void waiting_pause(struct waiting *waiting, const char *reason)
         (void)snprintf(waiting->logged, sizeof(waiting->logged), "%s", reason);
         waiting->logged_ms = now_ms;
     }
+    if (waiting->options->on_pause != NULL)
+        waiting->options->on_pause(reason);
     waiting->pause_ms = waiting->round->is_requester
                             ? REQUESTER_PAUSE_MS
                             : min_u64(waiting->pause_ms + PAUSE_STEP_MS, PAUSE_MS_MAX);
@@ -279,7 +281,6 @@ int replica_wait(const struct replica_wait_options *options, enum replica_step *
         error = sentence_explain(error_text, DECREE_NOMEM);
         goto out;
     }
-    signal(SIGPIPE, SIG_IGN);
     waiting->options = options;
     waiting->name = round->is_requester ? "none" : round->replicas->all.members[round->self].name;
     waiting->notice = notice;

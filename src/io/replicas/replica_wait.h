@@ -20,6 +20,7 @@ struct replica_wait_options { /* all borrowed */
     uint32_t more_listen_count;
     struct tls_policy tls; /* The TLS context must have no open connection and no tls_watch. */
     const struct logger *logger;
+    void (*on_pause)(const char *reason); /* is called between two rounds; may be NULL */
 };
 
 /* Runs the replica until it can become a member. This blocks without a timeout, on a loop of its

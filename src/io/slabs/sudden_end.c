@@ -2,13 +2,17 @@
 /* sudden_end.c -- see sudden_end.h. */
 #include "sudden_end.h"
 
+#include <signal.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <unistd.h>
 
 /* The buffer for the text must hold a path and a key. */
 #define TEXT_BYTES 8192u
+#define SOON_SECONDS 5u
 
+static atomic_int end_status;
 static void (*end_tell)(void *context, const char *sentence);
 static void *end_context;
 
@@ -18,11 +22,30 @@ void sudden_end_redirect(void (*tell)(void *context, const char *sentence), void
     end_context = context;
 }
 
+static void end_on_alarm(int number)
+{
+    (void)number;
+    _exit(end_status);
+}
+
+void sudden_end_soon(int status)
+{
+    sigset_t only;
+
+    end_status = status;
+    (void)signal(SIGALRM, end_on_alarm);
+    sigemptyset(&only);
+    sigaddset(&only, SIGALRM);
+    (void)pthread_sigmask(SIG_UNBLOCK, &only, NULL);
+    (void)alarm(SOON_SECONDS);
+}
+
 void sudden_end(int status, const char *format, ...)
 {
     char sentence[TEXT_BYTES];
     va_list arguments;
 
+    sudden_end_soon(status);
     va_start(arguments, format);
     (void)vsnprintf(sentence, sizeof(sentence), format, arguments);
     va_end(arguments);

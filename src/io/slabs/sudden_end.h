@@ -11,6 +11,9 @@
  * goes to standard error again. No other thread may call sudden_end() meanwhile. */
 void sudden_end_redirect(void (*tell)(void *context, const char *sentence), void *context);
 
+/* Ends the process in a few seconds, even if nobody reads its last message. */
+void sudden_end_soon(int status);
+
 __attribute__((format(printf, 2, 3))) _Noreturn void sudden_end(int status, const char *format,
                                                                 ...);
 

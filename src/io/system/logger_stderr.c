@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* logger_stderr.c -- formats each event as one line, and writes it with one write().
+/* logger_stderr.c -- formats each event as one line, and writes it to standard error.
  *
  * In JSON, each key=value of the details becomes a member of the object. A value that has only
  * digits becomes a number, and any other a string. A word without '=' becomes a member that is
@@ -9,6 +9,9 @@
 
 #include <assert.h>
 #include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -17,6 +20,8 @@
 #include "bytes.h"
 #include "log_details.h"
 #include "os.h"
+#include "pipe_signal.h"
+#include "standard_files.h"
 #include "utf8.h"
 
 /* A longer number becomes a string, because not every JSON reader would keep it exactly. */
@@ -170,16 +175,50 @@ size_t log_line_format(char *line, enum log_format format, int64_t unix_ms,
     return log_line_format(line, format, unix_ms, level, event, "");
 }
 
+size_t log_line_of_loss(char *line, enum log_format format, uint64_t count)
+{
+    char details[128];
+
+    (void)snprintf(details, sizeof(details),
+                   "count=%" PRIu64 " reason=\"this place was too slow, or could not be written\"",
+                   count);
+    return log_line_format(line, format, os_wall_ms(), DECREE_LOG_WARN, "log_lines_dropped",
+                           details);
+}
+
+/* Returns true if the whole line was written. */
+static bool stderr_put(const struct logger_stderr *self, const char *line, size_t size)
+{
+    static atomic_bool is_torn;
+    size_t written;
+
+    if (self->may_wait)
+        return write(STDERR_FILENO, line, size) == (ssize_t)size;
+    if (is_torn && standard_files_write(STDERR_FILENO, "\n", 1) == 0)
+        return false;
+    written = standard_files_write(STDERR_FILENO, line, size);
+    is_torn = written > 0 && written < size;
+    return written == size;
+}
+
 static void write_line(void *context, enum decree_log_level level, const char *event,
                        const char *details)
 {
+    static atomic_uint dropped; /* by all loggers, because they share the descriptor */
     const struct logger_stderr *self = context;
+    unsigned earlier = atomic_exchange(&dropped, 0);
+    bool holds_signal = pipe_signal_hold();
+    int saved_errno = errno;
     char line[LOG_LINE_BYTES];
-    size_t size = log_line_format(line, self->format, os_wall_ms(), level, event, details);
 
-    /* An error is ignored, because there is nowhere left to report it. */
-    if (write(STDERR_FILENO, line, size) < 0)
-        return;
+    if (earlier > 0 && !stderr_put(self, line, log_line_of_loss(line, self->format, earlier)))
+        dropped += earlier;
+    if (!stderr_put(self, line,
+                    log_line_format(line, self->format, os_wall_ms(), level, event, details)))
+        dropped++;
+    if (holds_signal)
+        pipe_signal_drop();
+    errno = saved_errno;
 }
 
 void logger_stderr_init(struct logger_stderr *stderr_logger, enum decree_log_level level,
@@ -190,6 +229,7 @@ void logger_stderr_init(struct logger_stderr *stderr_logger, enum decree_log_lev
     stderr_logger->logger = (struct logger){
         .context = stderr_logger, .level = level, .write = write_line};
     stderr_logger->format = format;
+    stderr_logger->may_wait = false;
 }
 
 static const char *const level_names[] = {

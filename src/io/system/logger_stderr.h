@@ -24,9 +24,11 @@ enum log_format {
 struct logger_stderr {
     struct logger logger; /* pass this field to the code that logs */
     enum log_format format;
+    bool may_wait; /* for a command that serves nobody, and must lose no line */
 };
 
-/* Initializes the logger. Any thread may then use it, and each line takes one write(). */
+/* Initializes the logger. Any thread may then use it. It needs no thread and waits for no reader: a
+ * line that finds no room is dropped, and counted before the next one that does. */
 void logger_stderr_init(struct logger_stderr *stderr_logger, enum decree_log_level level,
                         enum log_format format);
 
@@ -40,5 +42,8 @@ enum decree_log_level log_level_find(const char *name);
  * the line does not fit, its details are left out. */
 size_t log_line_format(char *line, enum log_format format, int64_t unix_ms,
                        enum decree_log_level level, const char *event, const char *details);
+
+/* Works like log_line_format(), for the line that counts dropped lines. */
+size_t log_line_of_loss(char *line, enum log_format format, uint64_t count);
 
 #endif

@@ -146,7 +146,7 @@ static void audit_batch_reopen(struct audit_batch *batch, const char *path)
     batch->descriptor = descriptor;
 }
 
-static void audit_batch_write(uv_work_t *work)
+static void audit_batch_write(struct side_work *work)
 {
     struct audit_log *log = work->data;
     struct audit_batch *batch = &log->batch;
@@ -172,12 +172,11 @@ static void audit_batch_write(uv_work_t *work)
 
 static void audit_log_flush(struct audit_log *log);
 
-static void audit_on_batch_written(uv_work_t *work, int status)
+static void audit_on_batch_written(struct side_work *work)
 {
     struct audit_log *log = work->data;
     struct audit_batch *batch = &log->batch;
 
-    assert(status == 0);
     for (size_t i = batch->written; i < batch->lines.size; i++)
         log->dropped += batch->lines.data[i] == '\n';
     if (batch->error != 0 && (!log->is_failing || batch->reopens))
@@ -192,7 +191,6 @@ static void audit_on_batch_written(uv_work_t *work, int status)
 static void audit_log_flush(struct audit_log *log)
 {
     struct audit_batch *batch = &log->batch;
-    int error;
 
     if (log->is_writing || (log->waiting.size == 0 && !log->wants_reopening))
         return;
@@ -204,8 +202,7 @@ static void audit_log_flush(struct audit_log *log)
     log->waiting = (struct byte_buffer){0};
     log->wants_reopening = false;
     log->is_writing = true;
-    error = uv_queue_work(log->loop, &batch->work, audit_batch_write, audit_on_batch_written);
-    assert(error == 0);
+    side_work_start(&batch->work, log->loop, audit_batch_write, audit_on_batch_written);
 }
 
 /* ---- the log ---- */

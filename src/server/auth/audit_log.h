@@ -7,7 +7,7 @@
  * Empty fields are left out. A byte that is not valid UTF-8 is written as the Unicode character with
  * that number. Long fields are cut, and end in "...".
  *
- * Lines wait in a bounded buffer, and libuv's thread pool writes them to the file. Without a file,
+ * Lines wait in a bounded buffer, and another thread writes them to the file. Without a file,
  * they go to the ordinary log, at a limited rate. Once lines have been lost, every later line has
  * the field "dropped", with their number since the start. A part of the buffer or the rate is
  * reserved for changes that were made, so a flood of refusals cannot hide them.
@@ -20,6 +20,7 @@
 #include "byte_buffer.h"
 #include "etcd_ports.h"
 #include "logger.h"
+#include "side_work.h"
 
 struct audit_log {
     uv_loop_t *loop;
@@ -30,10 +31,10 @@ struct audit_log {
     uint64_t dropped;
     uint64_t period_ends_ms; /* the end of the current period of the rate limit */
     uint32_t period_lines;
-    /* The lines that are being written. A thread of libuv's pool owns them while is_writing is
+    /* The lines that are being written. The writing thread owns them while is_writing is
      * set. */
     struct audit_batch {
-        uv_work_t work;
+        struct side_work work;
         struct byte_buffer lines;
         size_t written;
         int descriptor;

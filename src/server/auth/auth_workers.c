@@ -17,6 +17,7 @@
 /* With more jobs than this in the queue, the newest job of a client host runs before its older ones
  * (auth_workers.h). */
 #define LONG_QUEUE_JOBS 32u
+#define AUTH_STACK_BYTES ((size_t)512 << 10)
 
 struct auth_thread {
     pthread_t id;
@@ -80,7 +81,8 @@ static struct auth_thread *auth_thread_new(uv_async_t *finished)
     thread->finished = finished;
     pthread_cond_init(&thread->changed, NULL);
     pthread_mutex_init(&thread->mutex, NULL);
-    if (thread_start(&thread->id, "decree-auth", auth_thread_main, thread) == 0)
+    if (thread_start_with_stack(&thread->id, "decree-auth", AUTH_STACK_BYTES, auth_thread_main,
+                                thread) == 0)
         return thread;
     auth_thread_free(thread);
     return NULL;
@@ -175,12 +177,14 @@ static void auth_workers_feed(struct auth_workers *workers, struct auth_thread *
     while (workers->queued > 0 && (*place == NULL || (*place)->job == NULL)) {
         struct auth_job *job;
 
+        if (*place == NULL)
+            *place = auth_thread_new(&workers->finished);
+        if (*place == NULL && workers->threads[0] != NULL)
+            return; /* the job waits for the first thread */
         if (workers->queued > LONG_QUEUE_JOBS)
             auth_workers_prefer_newest(workers);
         job = auth_workers_take(workers, workers->queue.next);
         workers->round = job->round;
-        if (*place == NULL)
-            *place = auth_thread_new(&workers->finished);
         if (*place == NULL)
             job->done(job, AUTH_JOB_NO_ROOM);
         else if (!job->is_wanted(job))
@@ -242,6 +246,7 @@ void auth_workers_start(struct auth_workers *workers, uv_loop_t *loop, struct lo
     assert(error == 0); /* uv_async_init() needs no new descriptor, so it cannot fail. */
     workers->finished.data = owner;
     loop_part_hold(owner);
+    workers->threads[0] = auth_thread_new(&workers->finished);
 }
 
 void auth_workers_close(struct auth_workers *workers)

@@ -7,8 +7,8 @@
  * queue is long, a host's newest job runs before its older ones. So a client that shares a proxy
  * with the flooding one need not wait for the whole flood.
  *
- * Threads start when they are first needed. All calls and callbacks, except a job's run(), are
- * on the loop's thread.
+ * One thread starts at once, so that logins work at a limit of tasks. The others start when they
+ * are first needed. All calls and callbacks, except a job's run(), are on the loop's thread.
  */
 #ifndef DECREE_SERVER_AUTH_WORKERS_H
 #define DECREE_SERVER_AUTH_WORKERS_H

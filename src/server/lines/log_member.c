@@ -13,15 +13,18 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "log_service.h"
 #include "loop_part.h"
 #include "machines.h"
 #include "repair_limit.h"
+#include "standard_files.h"
 
 /* A stopping member gives open requests this long to end. */
 #define GRACE_MS 2000u
@@ -301,11 +304,13 @@ static void log_member_print_ready(const struct log_member *member)
     const struct log_member_options *options = member->options;
     const struct cluster_member *self = &options->cluster.members[options->self - 1];
     char *path = realpath(options->data_dir, NULL);
+    char line[3 * PATH_MAX];
 
-    printf("ready name=%s clients=%s:%u peers=%s:%u data=%s path=%s\n", self->name,
-           options->listen_host, (unsigned)member->port, self->host, (unsigned)self->port,
-           options->data_dir, path != NULL ? path : options->data_dir);
-    fflush(stdout);
+    (void)snprintf(line, sizeof(line), "ready name=%s clients=%s:%u peers=%s:%u data=%s path=%s\n",
+                   self->name, options->listen_host, (unsigned)member->port, self->host,
+                   (unsigned)self->port, options->data_dir,
+                   path != NULL ? path : options->data_dir);
+    (void)standard_files_write(STDOUT_FILENO, line, strlen(line));
     free(path);
 }
 

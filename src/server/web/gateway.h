@@ -21,6 +21,7 @@
 #include "fair_queue.h"
 #include "grpc_local.h"
 #include "http_call.h"
+#include "side_work.h"
 
 struct gateway {
     uv_loop_t *loop;
@@ -35,7 +36,7 @@ struct gateway {
     struct list_link bodies_waiting;
     size_t unswept_bytes;
     struct list_link body_batch; /* the bodies that `body_work` converts */
-    uv_work_t body_work;
+    struct side_work body_work;
 };
 
 void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *grpc,

@@ -2,7 +2,7 @@
 /* gateway_body.c -- converts the JSON body of a request to a protobuf message. A megabyte takes
  * some tens of milliseconds, so only small bodies are converted on the loop. Others take this path:
  *
- *     a copy of the body --> a fair queue --> a thread of libuv's pool --> the loop: the method
+ *     a copy of the body --> a fair queue --> a thread --> the loop: the method
  *
  * The thread converts one body at a time. The tree that the JSON library jansson builds is much
  * larger than the text, and the client port's memory budget counts only the text.
@@ -171,8 +171,8 @@ static void body_on_gone(struct http_call *call, void *context)
 
 static void bodies_convert_next(struct gateway *gateway);
 
-/* Converts the batch, on a thread of the pool. */
-static void bodies_convert(uv_work_t *work)
+/* Converts the batch, on another thread. */
+static void bodies_convert(struct side_work *work)
 {
     struct list_link *batch = work->data;
     struct arena arena;
@@ -183,12 +183,11 @@ static void bodies_convert(uv_work_t *work)
     arena_release(&arena);
 }
 
-static void bodies_converted(uv_work_t *work, int status)
+static void bodies_converted(struct side_work *work)
 {
     struct gateway *gateway = list_owner(work, struct gateway, body_work);
     struct list_link *batch = &gateway->body_batch, *next;
 
-    assert(status == 0); /* Nothing cancels the work. */
     for (struct list_link *link = batch->next; link != batch; link = next) {
         struct gateway_body *body = list_owner(link, struct gateway_body, link);
 
@@ -223,16 +222,13 @@ static void bodies_fill_batch(struct gateway *gateway)
 
 static void bodies_convert_next(struct gateway *gateway)
 {
-    int error;
-
     if (!list_alone(&gateway->body_batch))
         return;
     bodies_fill_batch(gateway);
     if (list_alone(&gateway->body_batch))
         return;
     gateway->body_work.data = &gateway->body_batch;
-    error = uv_queue_work(gateway->loop, &gateway->body_work, bodies_convert, bodies_converted);
-    assert(error == 0); /* libuv refuses only work without a function. */
+    side_work_start(&gateway->body_work, gateway->loop, bodies_convert, bodies_converted);
 }
 
 /* Returns the share of the fair queue that a body is charged to, or NULL when out of memory. The

@@ -2,7 +2,7 @@
 /* gateway_large.c -- converts large answers to JSON on other threads. For a million keys, the JSON has
  * a hundred megabytes, and making it takes a second.
  *
- *     message --> a thread of libuv's pool: message to JSON --> the loop: chunks as the client reads
+ *     message --> a thread: message to JSON --> the loop: chunks as the client reads
  *             --> a thread: frees the JSON
  *
  * The threads share no data with the loop while they work, so they need no lock. Each turn of the
@@ -17,12 +17,11 @@
 
 #define CHUNK_BYTES ((size_t)64 * 1024)
 #define CHUNKS_PER_TURN 16u
-/* At most this many answers are converted at a time. With the thread for requests, that leaves a
- * thread of libuv's pool free for other work. */
+/* At most this many answers are converted at a time. */
 #define CONVERSIONS_MAX 2u
 
 struct gateway_large {
-    uv_work_t work;
+    struct side_work work;
     /* This loop part is open while chunks are sent, and keeps the loop awake while the client
      * accepts more. */
     struct loop_part part;
@@ -39,8 +38,8 @@ struct gateway_large {
 
 /* ---- the end ---- */
 
-/* Frees the large buffers, on a thread of the pool. */
-static void large_release(uv_work_t *work)
+/* Frees the large buffers, on another thread. */
+static void large_release(struct side_work *work)
 {
     struct gateway_large *large = work->data;
 
@@ -48,20 +47,16 @@ static void large_release(uv_work_t *work)
     byte_buffer_release(&large->json);
 }
 
-static void large_released(uv_work_t *work, int status)
+static void large_released(struct side_work *work)
 {
-    if (status != 0) /* the work was cancelled */
-        large_release(work);
     free(work->data);
 }
 
 static void large_free(void *context)
 {
     struct gateway_large *large = context;
-    int error = uv_queue_work(large->gateway->loop, &large->work, large_release, large_released);
 
-    assert(error == 0); /* libuv refuses only work without a function */
-    (void)error;
+    side_work_start(&large->work, large->gateway->loop, large_release, large_released);
 }
 
 /* ---- chunks ---- */
@@ -125,8 +120,8 @@ static void large_begin(struct gateway_large *large)
 
 static void large_convert_next(struct gateway *gateway);
 
-/* Converts the message to JSON, on a thread of the pool. */
-static void large_convert(uv_work_t *work)
+/* Converts the message to JSON, on another thread. */
+static void large_convert(struct side_work *work)
 {
     struct gateway_large *large = work->data;
     const ProtobufCMessage *message;
@@ -143,7 +138,7 @@ static void large_convert(uv_work_t *work)
     byte_buffer_release(&large->answer);
 }
 
-static void large_converted(uv_work_t *work, int status)
+static void large_converted(struct side_work *work)
 {
     struct gateway_large *large = work->data;
 
@@ -151,7 +146,7 @@ static void large_converted(uv_work_t *work, int status)
     large_convert_next(large->gateway);
     if (!http_call_resume(large->call)) {
         large_free(large);
-    } else if (status != 0 || large->json.failed) {
+    } else if (large->json.failed) {
         gateway_fail(large->call, GRPC_RESOURCE_EXHAUSTED,
                      "decree: no memory for an answer of this size");
         large_free(large);
@@ -163,16 +158,13 @@ static void large_converted(uv_work_t *work, int status)
 static void large_convert_next(struct gateway *gateway)
 {
     struct gateway_large *large;
-    int error;
 
     if (gateway->large_converting == CONVERSIONS_MAX || list_alone(&gateway->large_waiting))
         return;
     large = list_owner(gateway->large_waiting.next, struct gateway_large, link);
     list_remove(&large->link);
     gateway->large_converting++;
-    error = uv_queue_work(gateway->loop, &large->work, large_convert, large_converted);
-    assert(error == 0); /* libuv refuses only work without a function */
-    (void)error;
+    side_work_start(&large->work, gateway->loop, large_convert, large_converted);
 }
 
 bool gateway_answer_large(struct gateway *gateway, struct http_call *call,

@@ -86,6 +86,14 @@ static void crew_call_helper(struct crew *crew)
         pthread_cond_signal(&crew->for_helpers);
     else if (crew->helping < HELPERS_MAX)
         crew_add_turner(crew);
+    /* If no helper exists and none can start, the lead thread runs the slow turns too. */
+    while (crew->idle == 0 && crew->helping == 0 && !list_alone(&crew->slow)) {
+        struct list_link *link = crew->slow.next;
+
+        list_remove(link);
+        list_append(&crew->turns.ready, link);
+        crew_wake_centre(crew);
+    }
 }
 
 void crew_wake(struct crew *crew, struct crew_task *task)
@@ -95,8 +103,7 @@ void crew_wake(struct crew *crew, struct crew_task *task)
     } else if (task->queue == &crew->disks) {
         list_append(&crew->disks.ready, &task->link);
         pthread_cond_signal(&crew->for_writers);
-    } else if (task->slowness >= SLOW_POINTS &&
-               (crew->idle > 0 || crew->helping > 0 || crew->turner_count < CREW_TURNERS_MAX)) {
+    } else if (task->slowness >= SLOW_POINTS) {
         list_append(&crew->slow, &task->link);
         crew_call_helper(crew);
     } else {

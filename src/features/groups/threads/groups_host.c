@@ -11,6 +11,7 @@
 #include "group.h"
 #include "group_clerk.h"
 #include "group_journal.h"
+#include "loop_init.h"
 #include "memory_hub.h"
 #include "os.h"
 #include "random_seed.h"
@@ -615,7 +616,7 @@ static int host_init(struct groups_host *host, char *sentence)
         executor_lock,       executor_unlock,    executor_now_ns,     executor_wake_centre,
         executor_wake_group, executor_wake_disk, executor_wake_clerk, executor_on_trouble};
     struct crew_centre centre = {host, centre_flush, centre_poll, centre_interrupt, centre_close};
-    int error = uv_loop_init(&host->loop);
+    int error = loop_init(&host->loop);
 
     if (error == 0 && (error = waker_init(&host->waker, &host->loop)) != 0)
         (void)uv_loop_close(&host->loop);

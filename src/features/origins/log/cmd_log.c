@@ -179,6 +179,7 @@ int cmd_log(int argc, char **argv)
     member.keep_items = arguments.keep_items;
     member.keep_bytes = arguments.keep_bytes;
     member.logger = &logger.logger;
+    command_ignore_stray_signals();
     error = log_member_run(&member, sentence);
     if (error == 0)
         return EXIT_OK;

@@ -59,7 +59,7 @@ static int fetch_base(struct takeover *takeover)
         error = base_file_write(takeover->fetched, sum);
     if (error != DECREE_LOST)
         end_fetch(takeover);
-    (void)start_report_end(&report);
+    start_report_end(&report);
     if (error == DECREE_CORRUPT)
         return sentence_fail(
             takeover->sentence, DECREE_CORRUPT,
@@ -449,7 +449,7 @@ static int read_folder(struct takeover *takeover)
     error = etcd_folder_open(&takeover->folder);
     if (error == 0)
         error = etcd_view_read(&takeover->folder, &takeover->members);
-    (void)start_report_end(&report);
+    start_report_end(&report);
     return error;
 }
 

@@ -199,7 +199,7 @@ static int convert(struct takeover *takeover)
     if (error == 0)
         error = write_own_base(takeover, file, kv, &snapshot);
     base_file_close(file);
-    (void)start_report_end(&report);
+    start_report_end(&report);
     return error;
 }
 
