@@ -94,6 +94,12 @@ const struct channel_peer *grpc_call_peer(const struct grpc_call *call)
     return call->wire->peer(call);
 }
 
+void grpc_name_user(const struct grpc_call *call, const void *name, size_t size)
+{
+    if (call->server->budget != NULL)
+        client_budget_name_user(call->server->budget, grpc_call_peer(call), name, size);
+}
+
 const ProtobufCServiceDescriptor *const *grpc_services(const struct grpc_call *call)
 {
     return call->server->options.services;
@@ -192,14 +198,23 @@ static bool grpc_queue_moves(const struct grpc_server *server, uint64_t moved_ms
            tasks_now_ms(server->tasks) - moved_ms < server->options.request_timeout_ms;
 }
 
-static bool grpc_waits_in_moving_queue(const struct grpc_call *call)
+/* Returns when the queue in which the call waits has last moved, or 0 if it waits in none. */
+static uint64_t grpc_queue_moved_ms(const struct grpc_call *call)
 {
     const struct fair_queue *queue = call->turn.ticket.waits_in;
 
     if (queue != NULL)
-        return grpc_queue_moves(call->server, max_u64(queue->moved_ms, call->server->moved_ms));
-    return !call->is_taken && call->method->stream == NULL && grpc_may_answer(call) &&
-           grpc_queue_moves(call->server, call->server->moved_ms);
+        return max_u64(queue->moved_ms, call->server->moved_ms);
+    if (call->method->stream != NULL)
+        return 0;
+    if (call->is_taken && !call->has_proposed && !grpc_may_answer(call))
+        return tasks_now_ms(call->server->tasks); /* The call waits for its client. */
+    return call->is_taken ? 0 : call->server->moved_ms;
+}
+
+static bool grpc_waits_in_moving_queue(const struct grpc_call *call)
+{
+    return grpc_queue_moves(call->server, grpc_queue_moved_ms(call));
 }
 
 static void grpc_deadline_expired(void *context, struct deadline *deadline)
@@ -213,7 +228,8 @@ static void grpc_deadline_expired(void *context, struct deadline *deadline)
     } else if (call->is_once_only) {
         grpc_fail_unknown(call, "the request timed out");
     } else if (grpc_waits_in_moving_queue(call)) {
-        grpc_deadline_arm_own(call);
+        grpc_deadline_arm(
+            call, grpc_queue_moved_ms(call) + call->server->options.request_timeout_ms, true);
         if (call->has_timeout && call->ends_ms < call->deadline.at_ms)
             grpc_lift_own_deadline(call);
     } else {
@@ -390,16 +406,15 @@ bool grpc_may_answer(const struct grpc_call *call)
     return call->wire->may_answer(call);
 }
 
-void grpc_answer_in_turn(struct grpc_call *call, void (*answer)(struct grpc_call *call))
+bool grpc_waits_for_reader(struct grpc_call *call, void (*again)(struct grpc_call *call))
 {
-    assert(call->answer == NULL);
-    assert(!call->is_over);
-    if (grpc_may_answer(call)) {
-        answer(call);
-        return;
-    }
-    call->answer = answer;
-    call->wire->offer(call);
+    assert(call->answer == NULL && !call->is_over);
+    if (grpc_may_answer(call))
+        return false;
+    grpc_lift_own_deadline(call);
+    call->answer = again;
+    call->wire->await_reader(call);
+    return true;
 }
 
 /* ---- pieces: on the wire they make a message like any other ---- */
@@ -411,7 +426,7 @@ bool grpc_takes_pieces(const struct grpc_call *call)
 
 size_t grpc_unsent_bytes(const struct grpc_call *call)
 {
-    return call->server->port != NULL ? call->server->unsent_bytes(call->server->port) : 0;
+    return call->server->budget != NULL ? client_budget_unsent(call->server->budget) : 0;
 }
 
 int grpc_send_piece(struct grpc_call *call, const struct grpc_piece *piece)

@@ -33,6 +33,7 @@
 #define GRPC_STATE_BYTES 160u     /* Each call has this much room for the state of its service. */
 #define GRPC_ADMISSION_BYTES 304u /* Each call has this much room for the state of admit(). */
 #define GRPC_TOKEN_BYTES_MAX 4096u
+#define GRPC_SMALL_ANSWER_BYTES 2048u /* Such an answer never waits until others are read. */
 #define GRPC_PATH_BYTES_MAX 127u
 #define GRPC_ROOM_BYTES 5u /* gRPC puts a prefix of this size before each message. */
 
@@ -108,6 +109,7 @@ struct grpc_call {
      * raises that counter after a read of damaged data, for example. So if it has risen, this
      * call's answer may be invalid. */
     uint64_t spoils;
+    uint64_t client_key; /* of a local call, whose peer lacks the name in the certificate */
     uint64_t timeout_ms;
     uint64_t started_ms;
     /* If has_timeout is set, the call ends at this time, which is not before the client's own timer
@@ -171,6 +173,8 @@ struct grpc_options {
      * complete, and a stream when it opens. It returns false if it has answered the call itself,
      * or keeps it until grpc_offer_again(). It may get the same call more than once. */
     bool (*admit)(struct grpc_call *call);
+    /* Returns true if a call need not stay behind a write that waits for room. May be NULL. */
+    bool (*only_reads)(const struct grpc_call *call);
     /* Releases what admit() has set up. It is called once for each call with has_admission, when
      * the call is answered or its client has gone. */
     void (*dismiss)(struct grpc_call *call);
@@ -216,6 +220,9 @@ size_t grpc_call_token(const struct grpc_call *call, const uint8_t **ret_token);
 /* Returns the call's client, never NULL. Its fields are empty if the client has gone. A local call
  * has no common name. */
 const struct channel_peer *grpc_call_peer(const struct grpc_call *call);
+
+/* Charges the memory of the call's connection to this user, unless it has a user already. */
+void grpc_name_user(const struct grpc_call *call, const void *name, size_t size);
 
 /* Queues a call to pass admit() and reach its handler again, in a later turn. Call it after
  * grpc_resume() has returned true, and not for an open stream. */
@@ -317,7 +324,7 @@ void grpc_lift_own_deadline(struct grpc_call *call);
 /* Starts the server's own deadline again, after grpc_lift_own_deadline(). */
 void grpc_restore_own_deadline(struct grpc_call *call);
 
-/* Returns true if the client has read enough of the earlier answers for this one to be sent. */
+/* Returns true if the client has read enough of the earlier answers for a large one to be made. */
 bool grpc_may_answer(const struct grpc_call *call);
 
 /* Replies with the caller's buffer, and takes it over. Like the buffer of grpc_reply_begin(), it
@@ -328,10 +335,10 @@ void grpc_reply_whole(struct grpc_call *call, struct byte_buffer *reply);
  * false, the caller must forget the call. */
 bool grpc_resume(struct grpc_call *call);
 
-/* Calls answer() now, or as soon as the client has read enough of the earlier answers. Use this
- * for a large answer that can just as well be built later, so that it takes no memory while it
- * waits. answer() is not called if the client goes away first, or if the deadline passes. */
-void grpc_answer_in_turn(struct grpc_call *call, void (*answer)(struct grpc_call *call));
+/* Call this before building an answer above GRPC_SMALL_ANSWER_BYTES. It returns true if the client
+ * must read earlier answers first. again() is then called later, unless the client goes away or its
+ * deadline passes. The server's own deadline is lifted. */
+bool grpc_waits_for_reader(struct grpc_call *call, void (*again)(struct grpc_call *call));
 
 /* ---- messages in pieces, for streams and for kept calls ---- */
 

@@ -19,6 +19,7 @@
 
 #include <decree/error.h>
 
+#include "client_key.h"
 #include "grpc_wire.h"
 
 #define PIECE_BYTES_PER_TURN ((size_t)512 << 10)
@@ -245,6 +246,7 @@ static struct grpc_local *local_new(struct grpc_server *server,
         grpc_token_set(call, (const uint8_t *)request->token, strlen(request->token));
     if (request->peer != NULL)
         local->peer = *request->peer;
+    call->client_key = client_key_of_peer(&local->peer);
     local->peer.common_name[0] = '\0';
     local->refs = 1;
     local->done = request->done;

@@ -5,6 +5,7 @@
 #define DECREE_CALLS_GRPC_WIRE_H
 
 #include "arena.h"
+#include "client_budget.h"
 #include "grpc.h"
 #include "grpc_counters.h"
 #include "grpc_meter.h"
@@ -24,6 +25,8 @@ struct grpc_wire {
     const struct channel_peer *(*peer)(const struct grpc_call *call);
     void (*keep)(struct grpc_call *call);
     bool (*may_answer)(const struct grpc_call *call);
+    /* Calls call->answer() when may_answer() is true again. It is NULL if that is always true. */
+    void (*await_reader)(struct grpc_call *call);
     /* Sends call->out, which has one message with its prefix, and the status OK. */
     void (*reply)(struct grpc_call *call);
     /* Sends the status, after the messages of a stream. */
@@ -72,7 +75,7 @@ struct grpc_server {
     uint32_t spare_token_count;
     /* The network port that serves this server sets these fields. They are NULL without a port. */
     void *port;
-    size_t (*unsent_bytes)(void *port);
+    struct client_budget *budget;
     void (*log_refused)(void *port, const struct channel_peer *peer, const char *reason);
 };
 

@@ -5,8 +5,8 @@ if not with_calls
   subdir_done()
 endif
 calls_sources = [
-  'arena.c', 'fair_queue.c', 'grpc.c', 'grpc_counters.c', 'grpc_local.c', 'grpc_methods.c', 'grpc_parse.c', 'grpc_status.c',
-  'grpc_token.c',
+  'arena.c', 'client_budget.c', 'fair_queue.c', 'grpc.c', 'grpc_counters.c', 'grpc_local.c', 'grpc_methods.c', 'grpc_parse.c',
+  'grpc_status.c', 'grpc_token.c',
 ]
 calls_lib = static_library('calls', run_command(units, ' '.join(calls_sources), check: true).stdout().split('\n'),
   dependencies: [base_dep, protobuf_c_dep], kwargs: library_rules)

@@ -168,6 +168,11 @@ static bool admit(struct grpc_call *call)
     return call_identify(call) && rights_admit(call);
 }
 
+static bool only_reads(const struct grpc_call *call)
+{
+    return call_method(call)->is_probe || call_method(call)->metric == METHOD_READS;
+}
+
 /* ---- opening ---- */
 
 static void fill_services(struct etcd *etcd)
@@ -246,6 +251,7 @@ static int make_calls(struct etcd *etcd)
         .services = method_services,
         .routes = method_routes,
         .admit = admit,
+        .only_reads = only_reads,
         .spoils = etcd->options.backend->spoiled_reads,
         .spoil = spoil,
         .dismiss = call_dismiss,

@@ -441,7 +441,7 @@ static void choose_operator(struct sim_options *options)
     options->outage = prng_below(&prng, 4) == 0;
     options->recover = prng_below(&prng, 6) == 0;
     options->auto_join = prng_below(&prng, options->recover != 0 ? 2 : 8) == 0;
-    options->drill = random_between(&prng, 1, SIM_DRILLS);
+    options->drill = random_between(&prng, 1, SIM_DRILLS - 1); /* The last uses no cluster. */
 }
 
 /* Each seed stresses leases, watches, or both. A lease's TTL is in whole seconds, so some faults
@@ -528,7 +528,7 @@ static const char *check_store_and_operator(const struct sim_options *options)
     if (options->hasty_records > RANDOM_MILLION)
         return "hasty-records must be at most 1000000";
     if (options->drill > (options->etcd ? SIM_DRILLS : 0))
-        return "drill needs --etcd, and must be at most 10";
+        return "drill needs --etcd, and must be at most 11";
     return NULL;
 }
 

@@ -15,7 +15,7 @@
 
 #define SIM_CLIENTS_MAX 16u
 #define SIM_KNOBS_MAX 112u
-#define SIM_DRILLS 10u
+#define SIM_DRILLS 11u
 
 /*
  * Each row is X(name, unit, text). Chances are kept per million, durations in nanoseconds, and
@@ -128,7 +128,7 @@
     X(outage, COUNT, "1: at the end, an outage is diagnosed; with --etcd")                        \
     X(auto_join, COUNT, "1: at the end, nodes lose their volumes and join again; with --etcd")    \
     X(recover, COUNT, "1: at the end, one member recovers the cluster; with --etcd")              \
-    X(drill, COUNT, "1 to 10: the operator's drill that ends the run; with --etcd")
+    X(drill, COUNT, "1 to 11: the operator's drill that ends the run; with --etcd")
 
 enum sim_unit { SIM_UNIT_COUNT = 1, SIM_UNIT_CHANCE, SIM_UNIT_DURATION, SIM_UNIT_BYTES };
 

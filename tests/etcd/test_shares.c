@@ -256,7 +256,7 @@ static void a_call_outlasts_the_timeout_only_while_its_queue_moves(void **state)
     assert_in_range(greedy.longest_ms, 9000, 11000);
     assert_int_equal(greedy.failures, 0);
     log->is_stalled = true;
-    (void)modelled_log_run(15000);
+    (void)modelled_log_run(7500);
     assert_true(greedy.failures >= greedy.calls);
     modelled_log_close();
 }

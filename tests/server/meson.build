@@ -19,7 +19,7 @@ memory_server = executable('memory_server', 'memory_server.c', 'memory_backend.c
 
 # Each name stands for the file test_NAME.py. A start of pytest with gRPC costs as much as a small file, so files share one.
 server_groups = {
-  'kv': ['calls', 'compression', 'leaderless', 'like_etcd', 'range_stream', 'slices', 'turns'],
+  'kv': ['calls', 'compression', 'leaderless', 'like_etcd', 'neighbours', 'range_stream', 'slices', 'turns'],
   'watch': ['watch', 'watch_large', 'cluster', 'maintenance', 'metrics', 'reflection'],
   'lease': ['lease', 'election', 'lock_like_etcd'],
   'rights': ['rights', 'auth', 'jwt'],

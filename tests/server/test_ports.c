@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "address_list.h"
+#include "client_key.h"
 #include "http_port.h"
 #include "line_inside.h"
 
@@ -177,9 +178,32 @@ static void both_wildcards_work_without_ipv6(void **state)
     lacks_ipv6 = false;
 }
 
+static void unix_sockets_are_connections_of_one_host(void **state)
+{
+    struct channel channels[2];
+    struct channel_peer peers[2];
+    int descriptors[2];
+    uv_loop_t own_loop;
+
+    (void)state;
+    assert_int_equal(uv_loop_init(&own_loop), 0);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, descriptors), 0);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(channel_init(&channels[i], &own_loop), 0);
+        assert_int_equal(uv_tcp_open(&channels[i].tcp, descriptors[i]), 0);
+        channel_peer(&channels[i], &peers[i]);
+        uv_close((uv_handle_t *)&channels[i].tcp, NULL);
+    }
+    uv_run(&own_loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&own_loop), 0);
+    assert_true(client_key_of_peer(&peers[0]) == client_key_of_peer(&peers[1]));
+    assert_true(client_key_of_connection(&peers[0]) != client_key_of_connection(&peers[1]));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(unix_sockets_are_connections_of_one_host),
         cmocka_unit_test(a_crowd_is_accepted_in_slices),
         cmocka_unit_test(clients_keep_their_address_and_outlive_minutes_of_silence),
         cmocka_unit_test(both_wildcards_work_without_ipv6),

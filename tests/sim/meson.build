@@ -95,6 +95,7 @@ endforeach
 # Options beyond those that seeds draw: a sync takes twenty heartbeats, and the times of all leases exceed the size of a command.
 test('sim-etcd-slow-disks', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--calm', '--drill', '0', '--sync-time', '400ms',
   '--heartbeat', '20ms', '--election', '3s', '--seconds', '20s', '--lease-time', '8s', '--clients', '1', '--watchers', '0', '--seeds', '1..3'])
+test('sim-etcd-loads', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--calm', '--drill', '11', '--operations', '10', '--seeds', '1..5'])
 test('sim-etcd-many-leases', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--calm', '--drill', '0', '--sessions', '16',
   '--value-bytes', '1k', '--seconds', '60s', '--lease-time', '60s', '--think', '1ms', '--operations', '20000', '--clients', '1', '--watchers', '0',
   '--seed', '2'])

@@ -168,6 +168,21 @@ static bool write_short_range(struct range_reader *reader, bool is_deleted, stru
     return true;
 }
 
+/* Returns true if a read will have to wait until its client has read earlier answers. The range is
+ * only measured, so that its values are not copied in vain. */
+static bool range_must_wait(const struct answer *answer, struct range_reader *reader)
+{
+    size_t size = answer->out->size;
+    struct output output = {.keys_only = reader->request->keys_only, .counted = &size};
+
+    if (answer->call->has_proposed || grpc_may_answer(answer->call))
+        return false;
+    if (range_reader_step(reader, write_pair, &output) || size > GRPC_SMALL_ANSWER_BYTES)
+        return true;
+    range_reader_rewind(reader);
+    return false;
+}
+
 /* Appends a range. A short range is written to answer->out at once. A larger one becomes a part,
  * and all its pairs are written later, so that answer->out stays small. */
 static enum kv_error add_range(struct answer *answer, const struct range_request *request,
@@ -184,7 +199,7 @@ static enum kv_error add_range(struct answer *answer, const struct range_request
     if (moment == 0)
         range_reader_count_in(&reader, &call_services(answer->call)->large_answers->page_counts,
                               call_backend(answer->call)->store_changes);
-    if ((before >= FRAME_BYTES && moment != 0) ||
+    if ((before >= FRAME_BYTES && moment != 0) || range_must_wait(answer, &reader) ||
         !write_short_range(&reader, is_deleted, answer->out)) {
         answer->out->size = before;
         range_reader_rewind(&reader);
@@ -699,7 +714,8 @@ static void serve_late_answer(struct task *task)
     fair_queue_charge(&answers->late, call->turn.ticket.share, 1);
     fair_ticket_close(&call->turn.ticket, &answers->late, tasks_now_ms(tasks));
     answers->is_serving = true;
-    grpc_answer_in_turn(call, (void (*)(struct grpc_call *))call->turn.then);
+    if (!grpc_waits_for_reader(call, (void (*)(struct grpc_call *))call->turn.then))
+        ((void (*)(struct grpc_call *))call->turn.then)(call);
     answers->is_serving = false;
     tasks_add(tasks, task);
 }
@@ -707,8 +723,11 @@ static void serve_late_answer(struct task *task)
 static void wait_for_room(struct grpc_call *call, void (*again)(struct grpc_call *call))
 {
     struct large_answers *answers = call_services(call)->large_answers;
-    struct fair_share *share = call_share(call, &answers->late);
+    struct fair_share *share;
 
+    if (grpc_waits_for_reader(call, again))
+        return;
+    share = call_share(call, &answers->late);
     if (share == NULL) {
         etcd_fail(call, ETCD_NO_MEMORY);
         return;
@@ -753,8 +772,11 @@ void large_answers_release(struct large_answers *answers)
 
 void answer_end(struct answer *answer, void (*again)(struct grpc_call *call))
 {
+    bool is_early = again != NULL && answer->out->size > GRPC_SMALL_ANSWER_BYTES &&
+                    !grpc_may_answer(answer->call);
+
     if (answer->out->failed ||
-        (answer->part_count == 0 && !needs_spool(answer->call, answer->out->size))) {
+        (answer->part_count == 0 && !is_early && !needs_spool(answer->call, answer->out->size))) {
         release(answer, call_kv(answer->call));
         grpc_reply_end(answer->call);
     } else if (again != NULL && !has_room(answer->call, answer->part_count > 0)) {

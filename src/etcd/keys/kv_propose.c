@@ -133,7 +133,7 @@ static void kv_on_asked(void *argument, int error, decree_slot slot, void *resul
 {
     struct grpc_call *call = argument;
 
-    write_shares_done(call);
+    write_shares_done(call, error == 0);
     ((decree_done *)call->turn.then)(call, error, slot, result);
 }
 

@@ -169,7 +169,7 @@ int kv_range_call(struct grpc_call *call, const uint8_t *message, size_t size)
 
 static void reply_range_stream(struct grpc_call *call)
 {
-    if (range_is_permitted(call))
+    if (!grpc_waits_for_reader(call, reply_range_stream) && range_is_permitted(call))
         range_stream_begin(call, range_of(call), reply_range_stream);
 }
 

@@ -187,7 +187,8 @@ static void listing_begin(struct grpc_call *call)
 
     kv_stats(call_kv(call), &stats);
     count = (size_t)stats.leases;
-    if (!rights_remain(call) || (is_long(count) && !large_answers_enter(call, listing_begin)))
+    if (!rights_remain(call) || grpc_waits_for_reader(call, listing_begin) ||
+        (is_long(count) && !large_answers_enter(call, listing_begin)))
         return;
     *listing = (struct listing){
         .deferred = {.call = call, .step = listing_step, .is_bulk = is_long(count)},

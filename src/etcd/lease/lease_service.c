@@ -117,7 +117,8 @@ static void reply_time_to_live(struct grpc_call *call)
     struct kv_lease lease;
     bool found = question->seconds >= 0 && kv_lease(kv, question->id, &lease);
 
-    if (!question_is_permitted(call))
+    if (!question_is_permitted(call) ||
+        (question->with_keys && grpc_waits_for_reader(call, reply_time_to_live)))
         return;
     out = kv_reply_begin(call, kv_revision(kv));
     number_write(out, 2, (uint64_t)question->id);

@@ -152,6 +152,7 @@ static void ask_again(struct grpc_call *call)
 {
     const struct read_call *read_call = read_call_of(call);
 
+    grpc_restore_own_deadline(call);
     if (read_call->handle(call, read_call->message, read_call->size) == DECREE_FULL)
         register_fail(call, DECREE_FULL, false);
 }
@@ -166,12 +167,7 @@ static bool resume_read(struct grpc_call *call, int error)
             grpc_offer_again(call);
         return false;
     }
-    if (!register_resume(call, error, false))
-        return false;
-    if (grpc_may_answer(call))
-        return true;
-    grpc_answer_in_turn(call, ask_again);
-    return false;
+    return register_resume(call, error, false) && !grpc_waits_for_reader(call, ask_again);
 }
 
 static Decree__V1__RegisterVersion version_message(const struct decree_register_version *version)

@@ -252,8 +252,10 @@ bool call_identify(struct grpc_call *call)
         return true;
     admission = call_admission(call);
     admission->proof_error = call_prove(call, &admission->caller);
-    if (admission->caller.kind == CALLER_USER)
+    if (admission->caller.kind == CALLER_USER) {
+        grpc_name_user(call, admission->caller.name, admission->caller.name_size);
         return admission->account != NULL || call_count(call, admission);
+    }
     if (admission->has_waited)
         call_log_future_token(auth, call_token(call));
     if (admission->has_waited || call_method(call)->is_probe || call_method(call)->reads_first ||

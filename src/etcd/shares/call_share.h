@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* call_share.h -- finds the share of a fair queue to which a call belongs.
- *
- * A call's client is its user. Without a user, it is the name in the certificate, or else the host.
- */
+/* call_share.h -- finds the share of a fair queue to which a call belongs; see client_key.h. */
 #ifndef DECREE_ETCD_CALL_SHARE_H
 #define DECREE_ETCD_CALL_SHARE_H
 

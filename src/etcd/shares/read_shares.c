@@ -23,7 +23,7 @@ static uint64_t answer_read(struct read_shares *shares, struct grpc_call *call)
     const struct tasks *tasks = shares->services->tasks;
     uint64_t began_ns = tasks_now_ns(tasks), cost_ns;
 
-    grpc_answer_in_turn(call, (void (*)(struct grpc_call *))call->turn.then);
+    ((void (*)(struct grpc_call *))call->turn.then)(call);
     cost_ns = tasks_now_ns(tasks) - began_ns + CALL_NS + call->out->size;
     shares->left_ns -= min_u64(shares->left_ns, cost_ns);
     return cost_ns;

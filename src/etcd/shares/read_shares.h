@@ -27,7 +27,7 @@ void read_shares_release(struct read_shares *shares);
 /* Resets the time that reads may take. Call it in each turn of the loop, before the tasks run. */
 void read_shares_turn(struct read_shares *shares);
 
-/* Passes a read to grpc_answer_in_turn(). That happens at once if no other read waits and this turn
+/* Calls answer() for a read. That happens at once if no other read waits and this turn
  * of the loop has time left. Otherwise the call first waits in the fair queue. */
 void read_shares_answer(struct grpc_call *call, void (*answer)(struct grpc_call *call));
 

@@ -119,11 +119,10 @@ static void serve_writes(struct task *task)
             tasks_poll(shares->services->tasks, task);
             return;
         }
-        shares->queue.moved_ms = shares_now_ms(shares);
         /* A call that is still queued here waits for something else, such as a check of its
          * rights. */
         if (ticket->waits_in != NULL)
-            fair_ticket_close(ticket, &shares->queue, shares->queue.moved_ms);
+            fair_ticket_close(ticket, &shares->queue, now_ms);
         if (!tasks_spend(shares->services->tasks))
             break;
     }
@@ -160,12 +159,21 @@ static bool judge_heavy(const struct write_shares *shares, struct fair_share *sh
     return now_ms < share->heavy_until_ms || !list_alone(&share->waiting);
 }
 
-/* Returns true for the commands with which a client can flood the log. All other commands skip the
- * queue, because they include probes and the commands that stop a flood. */
-static bool takes_turns(enum command_op op)
+/* Returns the share in which a command takes its turn, or NULL if it skips the queue. Revocations
+ * and compactions cannot flood the log, so they wait only for earlier writes of their connection.
+ * Probes, which revoke the lease 0, and alarms never wait. */
+static struct fair_share *share_of_write(struct write_shares *shares, const struct grpc_call *call,
+                                         const struct command *command)
 {
-    return op == COMMAND_PUT || op == COMMAND_TXN || op == COMMAND_DELETE_RANGE ||
-           op == COMMAND_LEASE_GRANT;
+    enum command_op op = command->op;
+    struct fair_share *share = NULL;
+
+    if (op == COMMAND_PUT || op == COMMAND_TXN || op == COMMAND_DELETE_RANGE ||
+        op == COMMAND_LEASE_GRANT)
+        return call_share(call, &shares->queue);
+    if (op == COMMAND_COMPACT || (op == COMMAND_LEASE_REVOKE && command->u.lease_revoke != 0))
+        share = fair_queue_is_empty(&shares->queue) ? NULL : call_share(call, &shares->queue);
+    return share != NULL && !list_alone(&share->waiting) ? share : NULL;
 }
 
 /* Returns true if memory or storage is too full for any write that adds data. Such a write must be
@@ -187,7 +195,7 @@ bool write_shares_admit(struct grpc_call *call, const struct command *command, b
 
     if (turn->ticket.waits_in != NULL) /* serve_writes() has chosen this call */
         return true;
-    share = takes_turns(command->op) ? call_share(call, &shares->queue) : NULL;
+    share = share_of_write(shares, call, command);
     if (share == NULL)
         return true;
     fair_ticket_open(&turn->ticket, share,
@@ -270,7 +278,7 @@ static void plead(struct write_shares *shares, uint64_t now_ms)
 
 /* A light write causes a plea only when it completes. When it begins, it cannot be told from the
  * first write of a greedy client. */
-void write_shares_done(struct grpc_call *call)
+void write_shares_done(struct grpc_call *call, bool is_applied)
 {
     struct write_shares *shares = call_services(call)->write_shares;
     struct grpc_turn *turn = &call->turn;
@@ -284,6 +292,8 @@ void write_shares_done(struct grpc_call *call)
     fair_ticket_close(&turn->ticket, &shares->queue, now_ms);
     if (!turn->is_heavy)
         return;
+    if (is_applied)
+        shares->queue.moved_ms = now_ms;
     now_ns = shares_now_ns(shares);
     write_window_end(&shares->window, turn->ticket.cost, turn->began_ns, now_ns);
     plan_rest(shares, turn, now_ns);

@@ -74,8 +74,9 @@ bool write_shares_hold(struct grpc_call *call);
 /* Reports whether the backend has taken the command of an admitted call. */
 void write_shares_offered(struct grpc_call *call, bool is_taken);
 
-/* Reports that the backend has completed the command, even if the client has gone. */
-void write_shares_done(struct grpc_call *call);
+/* Reports that the backend has completed the command, even if the client has gone. Only an
+ * applied command shows that the queue moves, so waiting calls time out without a quorum. */
+void write_shares_done(struct grpc_call *call, bool is_applied);
 
 /* Reports a call that suffers when the log is slow, such as a read. If the log is busy and the
  * call's connection is not heavy itself, the member proposes a plea, which asks all members to slow

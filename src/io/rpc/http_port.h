@@ -20,12 +20,12 @@
 #include <uv.h>
 
 #include "channel.h"
+#include "client_budget.h"
 #include "linked_list.h"
 #include "listen_path.h"
 #include "logger.h"
 #include "loop_part.h"
 #include "refusal_log.h"
-#include "request_budget.h"
 
 /* A new connection's first read is small, because no memory budget counts its bytes yet. */
 #define HTTP_PORT_READ_BYTES BUDGET_SMALL_BYTES

@@ -7,7 +7,7 @@ rpc_parsers = {'llhttp': 'http1/http1_parser_llhttp.c', 'http-parser': 'http1/ht
   'none': 'http1/http1_parser_roster.c'}
 rpc_sources = ['client_socket.c', 'endpoints.c', 'http1/http1_call.c', 'http1/http1_client.c', 'http1/http1_reader.c', rpc_parsers[http_parser]]
 rpc_call_sources = [
-  'http_port.c', 'request_budget.c',
+  'http_port.c',
   'grpc/grpc_client.c', 'grpc/grpc_port.c', 'grpc/reply.c',
   'http/http_call.c',
   'http1/http1_answer.c', 'http1/http1_connection.c', 'http1/http1_parse.c',

@@ -28,9 +28,14 @@ void channel_address(const struct channel *channel, char ret_address[static CHAN
         struct sockaddr_in6 v6;
     } address;
     char host[INET6_ADDRSTRLEN];
+    int error = address_get_peer(&channel->tcp, &address.storage);
+    uv_os_fd_t descriptor;
 
-    if (address_get_peer(&channel->tcp, &address.storage) != 0 ||
-        uv_ip_name(&address.any, host, sizeof(host)) != 0)
+    /* The clients of a unix socket have no address, so the descriptor stands in for a port. */
+    if (error == 0 && address.any.sa_family == AF_UNIX &&
+        uv_fileno((const uv_handle_t *)&channel->tcp, &descriptor) == 0)
+        (void)snprintf(ret_address, CHANNEL_ADDRESS_BYTES, "unix:%d", descriptor);
+    else if (error != 0 || uv_ip_name(&address.any, host, sizeof(host)) != 0)
         (void)snprintf(ret_address, CHANNEL_ADDRESS_BYTES, "unknown");
     else if (address.any.sa_family == AF_INET)
         (void)snprintf(ret_address, CHANNEL_ADDRESS_BYTES, "%s:%u", host,

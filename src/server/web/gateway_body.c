@@ -16,10 +16,10 @@
 
 #include <decree/error.h>
 
+#include "client_key.h"
 #include "command.h"
 #include "gateway_inside.h"
 #include "protobuf_json.h"
-#include "quick_checksum.h"
 
 /* The limit for the nesting of a JSON request. Each txn within a txn takes three levels: the list,
  * the operation and the txn. */
@@ -234,12 +234,10 @@ static void bodies_convert_next(struct gateway *gateway)
 /* Returns the share of the fair queue that a body is charged to, or NULL when out of memory. The
  * user is not known yet, so each host counts as one client. Many programs may share a host or a
  * proxy, so bodies of very different sizes get separate shares. */
-static struct fair_share *body_share(struct gateway *gateway, const char *address, size_t size)
+static struct fair_share *body_share(struct gateway *gateway, const struct channel_peer *peer,
+                                     size_t size)
 {
-    const char *port = strrchr(address, ':');
-    size_t host_size = port != NULL ? (size_t)(port - address) : strlen(address);
-    uint64_t key = quick_checksum((const uint8_t *)address, strlen(address));
-    uint64_t host_key = quick_checksum((const uint8_t *)address, host_size);
+    uint64_t key = client_key_of_connection(peer), host_key = client_key_of_peer(peer);
     uint64_t magnitude = 0;
     struct fair_share *share;
 
@@ -258,7 +256,7 @@ static int bodies_add(struct gateway *gateway, struct http_call *call,
 {
     static const struct http_stream_events events = {.gone = body_on_gone};
     size_t size = conversion->json_size;
-    struct fair_share *share = body_share(gateway, http_call_peer(call)->address, size);
+    struct fair_share *share = body_share(gateway, http_call_peer(call), size);
     struct gateway_body *body = share != NULL ? malloc(sizeof(*body) + size) : NULL;
 
     if (body == NULL)

@@ -19,7 +19,8 @@ static const struct {
               {"members", drill_members, true},    {"txns", drill_lists, true},
               {"locks", drill_elections, true},    {"requests", drill_requests, true},
               {"restores", drill_snapshots, true}, {"salvage", drill_salvage, false},
-              {"journals", drill_journals, false}, {"tails", drill_tails, false}};
+              {"journals", drill_journals, false}, {"tails", drill_tails, false},
+              {"loads", drill_loads, false}};
 
 _Static_assert(sizeof(drills) / sizeof(drills[0]) == SIM_DRILLS, "each drill has a number");
 

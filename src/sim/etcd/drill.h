@@ -148,6 +148,7 @@ struct kv_bytes drill_spoil(struct drill *drill, struct kv_bytes bytes);
 void drill_disks(struct drill *drill);
 void drill_quotas(struct drill *drill);
 void drill_members(struct drill *drill);
+void drill_loads(struct drill *drill);
 void drill_lists(struct drill *drill);
 void drill_elections(struct drill *drill);
 void drill_requests(struct drill *drill);

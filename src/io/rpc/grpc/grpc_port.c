@@ -232,6 +232,11 @@ static bool wire_may_answer(const struct grpc_call *call)
     return http2_may_answer(stream_of(call));
 }
 
+static void wire_await_reader(struct grpc_call *call)
+{
+    http2_await_reader(stream_of(call));
+}
+
 static void wire_offer(struct grpc_call *call)
 {
     stream_of(call)->paused = false;
@@ -242,6 +247,7 @@ static const struct grpc_wire WIRE = {.keep = wire_keep,
                                       .let_go = wire_let_go,
                                       .peer = wire_peer,
                                       .may_answer = wire_may_answer,
+                                      .await_reader = wire_await_reader,
                                       .reply = wire_reply,
                                       .end = wire_end,
                                       .offer = wire_offer,
@@ -650,6 +656,15 @@ static int grpc_on_request(struct http2_stream *stream)
                                stream->in.size - GRPC_PREFIX_BYTES);
 }
 
+static bool grpc_may_pass(struct http2_stream *stream)
+{
+    const struct grpc_call *call = call_of(stream);
+    const struct grpc_options *options = &call->server->options;
+
+    return stream->in_parts || call->answer != NULL ||
+           (options->only_reads != NULL && options->only_reads(call));
+}
+
 static void grpc_on_refused(struct http2_stream *stream)
 {
     if (!call_of(stream)->is_over)
@@ -678,18 +693,11 @@ static const struct http2_handler HANDLER = {
     .whole = grpc_on_whole,
     .late = grpc_on_late,
     .request = grpc_on_request,
+    .may_pass = grpc_may_pass,
     .refused = grpc_on_refused,
     .abandoned = grpc_on_refused,
     .closed = grpc_on_stream_closed,
 };
-
-static size_t port_unsent_bytes(void *port)
-{
-    struct http2_counters counters;
-
-    grpc_counters(port, &counters);
-    return counters.answer_bytes;
-}
 
 static void port_log_refused(void *port, const struct channel_peer *peer, const char *reason)
 {
@@ -708,7 +716,7 @@ static int port_open(struct grpc_port *port, uv_loop_t *loop,
     if (error != 0)
         return error;
     port->server->port = port;
-    port->server->unsent_bytes = port_unsent_bytes;
+    port->server->budget = http2_budget(port->http2);
     port->server->log_refused = port_log_refused;
     return 0;
 }
@@ -803,6 +811,7 @@ void grpc_free(struct grpc_port *port)
 {
     http2_free(port->http2);
     port->server->port = NULL;
+    port->server->budget = NULL;
     if (port_owns_server(port))
         grpc_server_free(port->server);
     free(port);

@@ -33,7 +33,7 @@
 
 struct http1_server;
 struct http_site;
-struct request_budget;
+struct client_budget;
 
 /* Fields that are 0 take their defaults. */
 struct http1_limits {
@@ -95,7 +95,7 @@ void http1_adopt(struct http1_server *server, struct channel *channel, const uin
 
 /* Makes the server use the budget of a shared port. Call it before the first connection. `budget`
  * is borrowed until the server is closed. */
-void http1_share_budget(struct http1_server *server, struct request_budget *budget);
+void http1_share_budget(struct http1_server *server, struct client_budget *budget);
 
 /* Returns the routes and limits, so that HTTP/2 can serve them on a shared port. They are borrowed
  * until http1_free(). */

@@ -48,7 +48,7 @@ bool http1_connection_keep_body(struct http1_connection *connection, const void 
 
     if (!budget_claim_append(claim, &connection->body, bytes, size, expected))
         return false;
-    if (!budget_claim_waits(claim) && budget_account_is_over(&connection->account))
+    if (claim->bytes > 0 && !budget_claim_waits(claim) && !budget_claim_admit(claim, expected))
         budget_claim_await_grant(claim, expected > 0 ? expected : bytes_max, on_granted);
     return true;
 }
@@ -121,7 +121,7 @@ static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
 {
     const struct http1_connection *connection = connection_of(handle);
     struct http1_server *server = connection->server;
-    bool is_careful = request_budget_is_tight(server->budget) &&
+    bool is_careful = client_budget_is_tight(server->budget) &&
                       budget_claim_granted(&connection->claim) == 0;
 
     (void)suggested;
@@ -314,6 +314,7 @@ static void on_closed(uv_handle_t *handle)
     connection->channel = NULL;
     list_remove(&connection->link);
     http1_connection_forget_body(connection);
+    budget_account_release(&connection->account);
     http_call_report_gone(&connection->call);
     if (connection->call.kept == 0)
         http1_connection_free(connection);
@@ -357,7 +358,7 @@ void http1_adopt(struct http1_server *server, struct channel *channel, const uin
     connection->phase = HTTP1_READING;
     connection->since_ms = uv_now(server->loop);
     connection->progress_ms = connection->since_ms;
-    budget_account_init(&connection->account, server->budget);
+    budget_account_init(&connection->account, server->budget, &connection->peer);
     budget_claim_init(&connection->claim, &connection->account);
     list_init(&connection->link);
     list_init(&connection->waiting_link);

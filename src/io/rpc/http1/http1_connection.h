@@ -45,7 +45,7 @@ struct http1_server {
     uint64_t spent_ns;        /* the time that the handlers have taken in this turn */
     /* Counts the connections that were closed because of a faulty request. */
     uint64_t broken_count;
-    struct request_budget own_budget, *budget;
+    struct client_budget own_budget, *budget;
     bool closing;
     struct http_grace grace;
     void (*closed)(void *context);

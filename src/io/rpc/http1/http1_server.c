@@ -100,7 +100,7 @@ static void http1_server_on_turn(void *context)
     struct http1_server *server = context;
 
     http1_turn(server);
-    request_budget_turn(server->budget);
+    client_budget_turn(server->budget);
 }
 
 static void http1_server_on_timer(void *context)
@@ -157,7 +157,8 @@ int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
                                       .body_bytes_max = server->limits.body_bytes_max,
                                       .unsent_bytes_max = server->limits.unsent_bytes_max,
                                       .unread_ms = server->limits.unread_ms};
-    request_budget_init(&server->own_budget, server->limits.request_bytes_max);
+    client_budget_init(&server->own_budget,
+                       (struct budget_limits){.request_bytes = server->limits.request_bytes_max});
     server->budget = &server->own_budget;
     list_init(&server->connections);
     list_init(&server->waiting);
@@ -174,7 +175,7 @@ int http1_listen(struct http1_server *server, const char *host, uint16_t port,
     return http_port_listen(&server->port, host, port, tls, ret_port);
 }
 
-void http1_share_budget(struct http1_server *server, struct request_budget *budget)
+void http1_share_budget(struct http1_server *server, struct client_budget *budget)
 {
     assert(server->connection_count == 0);
     server->budget = budget;
@@ -250,6 +251,6 @@ void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(
 void http1_free(struct http1_server *server)
 {
     assert(server->part.holds == 0);
-    assert(request_budget_used(&server->own_budget) == 0);
+    assert(client_budget_used(&server->own_budget) == 0);
     free(server);
 }

@@ -5,10 +5,9 @@
  *     socket <- frames <- stream.out <- http2_answer()
  *
  * The server knows connections, streams and limits, and leaves the meaning of requests to the handler. A complete
- * request waits in its connection's ready list. It goes to the handler after the read from the socket, but only if
- * the client is reading its earlier answers. So a client that asks much and reads little only delays itself.
+ * request waits in its connection's ready list. It goes to the handler after the read from the socket.
  *
- * Bodies stay within the port's budget (request_budget.h). Flow control holds back a client that is too fast.
+ * Bodies and answers stay within the port's budget (client_budget.h). Flow control holds back a client that is too fast.
  *
  * A port may be shared with an HTTP/1.1 server. The handler then claims its own requests by their headers, and all
  * others go to the HTTP/1.1 server's routes (http2_web.h). For those, the handler gets closed() in place of head().
@@ -25,10 +24,10 @@
 
 #include "byte_buffer.h"
 #include "channel.h"
+#include "client_budget.h"
 #include "http2_writer.h"
 #include "linked_list.h"
 #include "logger.h"
-#include "request_budget.h"
 
 struct http1_server;
 struct http2_server;
@@ -41,7 +40,7 @@ struct http2_stream {
     const struct http2_handler *handler;
     struct http2_connection *connection; /* NULL once the stream is closed */
     struct list_link link; /* in the connection's list of streams, or the server's free list */
-    struct list_link ready_link; /* in the connection's list of ready requests */
+    struct list_link ready_link; /* in the connection's list ready, held or large */
     struct list_link send_link;  /* in one of the connection's lists of streams with output */
     struct http2_stream *next_in_bucket;
     struct byte_buffer in, out; /* the request's body; the answer's body */
@@ -55,6 +54,7 @@ struct http2_stream {
     size_t header_bytes;
     uint32_t header_count;
     struct budget_claim claim;   /* accounts for the memory of `in` */
+    struct budget_claim unsent;  /* accounts for the unsent bytes of `out` */
     struct list_link spent_link; /* in the server's list of streams whose `in` is to be freed */
     /* The handler sets the next two fields when it knows them; they are 0 at first. They determine
      * how much room the stream requests from the port's memory budget. */
@@ -82,6 +82,7 @@ struct http2_stream {
     /* The handler waits for room for its answer. handler.request() is called again when at least
      * half of the bytes in `out` have been sent. */
     bool wants_room;
+    bool awaits_reader; /* see http2_await_reader() */
 };
 
 struct http2_handler {
@@ -104,6 +105,8 @@ struct http2_handler {
     void (*late)(struct http2_stream *stream, uint32_t limit_ms);
     /* Serves a request. Returns 0, or FULL to have it offered again after a turn of the loop. */
     int (*request)(struct http2_stream *stream);
+    /* Returns true if a request may pass earlier ones that got FULL. Needed only if request() returns that. */
+    bool (*may_pass)(struct http2_stream *stream);
     /* Is called when the server has refused the stream on its own. The handler must not answer
      * it. May be NULL. */
     void (*refused)(struct http2_stream *stream);
@@ -181,6 +184,7 @@ void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(
  * dropped. */
 void http2_free(struct http2_server *server);
 
+struct client_budget *http2_budget(struct http2_server *server);
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters);
 
 /* Logs that a request is refused for lack of room, or because of a limit. The rate of these lines
@@ -203,9 +207,10 @@ void http2_answer(struct http2_stream *stream, const struct http2_field *headers
  * may be given now. */
 bool http2_may_answer(const struct http2_stream *stream);
 
-/* Queues the stream for another call of handler.request(), which comes as soon as the client has
- * read enough of the connection's answers. */
+/* These queue the stream for another call of handler.request(). After the second, that call comes
+ * only when http2_may_answer() is true. */
 void http2_offer(struct http2_stream *stream);
+void http2_await_reader(struct http2_stream *stream);
 
 /* Drops the request's body. Call this when the handler no longer needs the body. */
 void http2_forget_request(struct http2_stream *stream);

@@ -81,14 +81,11 @@ static void drop_sent(struct http2_stream *stream)
 int http2_answer_room(struct http2_stream *stream, size_t size, size_t unsent_bytes_max,
                       uint8_t **ret_room)
 {
-    const struct http2_connection *connection = stream->connection;
-    const struct http2_limits *limits = &connection->server->limits;
     size_t unsent = stream->out.size - stream->out_sent;
 
-    if (unsent > 0 &&
-        (unsent + size > unsent_bytes_max ||
-         connection->answer_bytes + size > limits->connection_answer_bytes_max ||
-         connection->server->counters.answer_bytes + size > limits->answer_bytes_max)) {
+    if (unsent > 0 && (unsent + size > unsent_bytes_max ||
+                       !budget_claim_may_add(&stream->unsent, size, http2_send_window(stream),
+                                             http2_is_lasting(stream)))) {
         stream->wants_room = true;
         return DECREE_FULL;
     }

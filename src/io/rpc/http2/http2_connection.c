@@ -44,24 +44,60 @@ bool http2_turn_is_spent(const struct http2_stream *stream)
     return stream->connection->charged_bytes >= HTTP2_CHARGED_BYTES_PER_TURN;
 }
 
-/* Passes the ready requests to the handler. Returns false if the handler has no room for the next
- * request. */
+/* Returns the first stream of a list, or NULL if the connection may serve none in this turn. */
+static struct http2_stream *next_to_serve(const struct list_link *list)
+{
+    struct http2_stream *stream;
+
+    if (list_alone(list))
+        return NULL;
+    stream = list_owner(list->next, struct http2_stream, ready_link);
+    return stream->connection->failed || http2_turn_is_spent(stream) ? NULL : stream;
+}
+
+/* Returns false if the handler has no room. */
+static bool hand_on_one(struct http2_stream *stream)
+{
+    list_remove(&stream->ready_link);
+    stream->awaits_reader = false;
+    return stream->is_reset || stream->handler->request(stream) != DECREE_FULL;
+}
+
+/* Passes requests to the handler, and returns false if it has no room for one. Later requests stay
+ * behind that one, unless their order does not matter. */
 static bool hand_on(struct http2_connection *connection)
 {
-    while (!list_alone(&connection->ready) && http2_connection_may_answer(connection) &&
-           !connection->failed) {
-        struct http2_stream *stream = list_owner(connection->ready.next, struct http2_stream,
-                                                 ready_link);
+    struct http2_stream *stream;
+    bool has_room = true;
 
-        if (http2_turn_is_spent(stream))
-            break;
-        list_remove(&stream->ready_link);
-        if (!stream->is_reset && stream->handler->request(stream) == DECREE_FULL) {
-            list_append(connection->ready.next, &stream->ready_link);
-            return false;
-        }
+    while (has_room && (stream = next_to_serve(&connection->held)) != NULL) {
+        has_room = hand_on_one(stream);
+        if (!has_room)
+            list_append(connection->held.next, &stream->ready_link);
     }
-    return true;
+    while ((stream = next_to_serve(&connection->ready)) != NULL) {
+        if ((has_room || stream->web_call != NULL || stream->handler->may_pass(stream)) &&
+            hand_on_one(stream))
+            continue;
+        has_room = false;
+        list_remove(&stream->ready_link);
+        list_append(&connection->held, &stream->ready_link);
+    }
+    return has_room;
+}
+
+/* Makes the large answers for which sending has made room, before later calls can take it. */
+static void hand_on_large(struct http2_connection *connection)
+{
+    size_t charged_bytes = connection->charged_bytes;
+    struct http2_stream *stream;
+
+    connection->charged_bytes = 0;
+    while ((stream = next_to_serve(&connection->large)) != NULL && http2_may_answer(stream)) {
+        (void)hand_on_one(stream);
+        http2_server_note_dirty(connection->server, connection);
+    }
+    connection->charged_bytes = charged_bytes;
 }
 
 /* ---- writing ---- */
@@ -249,11 +285,10 @@ void http2_connection_flush(struct http2_connection *connection)
     }
     if (connection->web_client != NULL)
         http2_web_client_wake(connection->web_client);
-    if (list_alone(&connection->ready))
-        return;
-    if (room && http2_connection_may_answer(connection))
+    hand_on_large(connection);
+    if (!list_alone(&connection->ready) || (room && !list_alone(&connection->held)))
         http2_server_note_dirty(connection->server, connection);
-    else if (list_alone(&connection->turn_link))
+    else if (!room && list_alone(&connection->turn_link))
         http2_server_note_stalled(connection->server, connection);
 }
 
@@ -300,6 +335,7 @@ static void http2_connection_on_closed(uv_handle_t *handle)
         nghttp2_hd_inflate_del(connection->inflater);
     byte_buffer_release(&connection->writer.bytes);
     http2_stream_table_release(connection);
+    budget_account_release(&connection->account);
     list_remove(&connection->link);
     free(connection->channel);
     free(connection);
@@ -357,17 +393,19 @@ static struct http2_connection *new_connection(struct http2_server *server, stru
     list_init(&connection->turn_link);
     list_init(&connection->streams);
     list_init(&connection->ready);
+    list_init(&connection->held);
+    list_init(&connection->large);
     for (unsigned list = 0; list < HTTP2_SEND_LISTS; list++)
         list_init(&connection->sending[list]);
     connection->buckets = connection->first_buckets;
     connection->bucket_count = HTTP2_FIRST_BUCKETS;
     connection->send_window = NGHTTP2_INITIAL_CONNECTION_WINDOW_SIZE;
     connection->first_send_window = connection->announced_window = NGHTTP2_INITIAL_WINDOW_SIZE;
-    budget_account_init(&connection->account, &server->budget);
+    channel_peer(channel, &connection->peer);
+    budget_account_init(&connection->account, &server->budget, &connection->peer);
     budget_claim_init(&connection->burst, &connection->account);
     connection->settings_unacked = 1;
     channel->tcp.data = connection;
-    channel_peer(channel, &connection->peer);
     list_append(&server->newcomers, &connection->link);
     server->counters.connections++;
     return connection;

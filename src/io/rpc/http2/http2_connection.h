@@ -80,10 +80,10 @@ struct http2_server {
     uint64_t releases;
     /* The value that `releases` had when the stalled requests were last offered to the handler. */
     uint64_t releases_then;
-    uint64_t asked_ms;            /* when the stalled requests were last offered */
-    struct list_link arriving;    /* streams whose requests are not whole yet, oldest first */
-    struct list_link spent;       /* streams whose large request bodies are waiting to be freed */
-    struct request_budget budget; /* shared with http1 */
+    uint64_t asked_ms;           /* when the stalled requests were last offered */
+    struct list_link arriving;   /* streams whose requests are not whole yet, oldest first */
+    struct list_link spent;      /* streams whose large request bodies are waiting to be freed */
+    struct client_budget budget; /* shared with http1 */
     struct list_link free_streams;
     uint32_t free_stream_count;
     struct http2_web web;
@@ -130,6 +130,8 @@ struct http2_connection {
     struct list_link turn_link; /* in the server's list dirty, stalled or gone */
     struct list_link streams;
     struct list_link ready;      /* complete requests that wait for the handler, oldest first */
+    struct list_link held;       /* requests from the first for which the handler had no room */
+    struct list_link large;      /* calls whose large answers wait until earlier ones are read */
     struct http2_stream *latest; /* the stream of the last frame */
     uint8_t *writing;            /* bytes that the socket has not taken yet, or NULL */
     struct budget_account account;
@@ -168,16 +170,17 @@ struct http2_connection {
     struct http2_web_client *web_client; /* NULL until the first request for a route */
 };
 
-/* Returns true if the connection may serve another request. It may not while the client, or all
- * clients together, have left too many bytes of answers unread. A connection without an unread
- * answer may always serve one. */
-static inline bool http2_connection_may_answer(const struct http2_connection *connection)
+static inline int64_t http2_send_window(const struct http2_stream *stream)
 {
-    const struct http2_server *server = connection->server;
+    return stream->connection->first_send_window + stream->send_credit;
+}
 
-    return connection->answer_bytes == 0 ||
-           (connection->answer_bytes < server->limits.connection_answer_bytes_max &&
-            server->counters.answer_bytes < server->limits.answer_bytes_max);
+/* Returns true if the answer may go on for ever, as that of a watch does. */
+static inline bool http2_is_lasting(const struct http2_stream *stream)
+{
+    const struct http2_web_call *call = stream->web_call;
+
+    return stream->in_parts || (call != NULL && (call->is_lasting || call->shared.events != NULL));
 }
 
 /* These functions are in http2_turn.c. */
@@ -197,8 +200,8 @@ void http2_server_close_without_connections(struct http2_server *server);
 /* These functions are in http2_flow.c. */
 /* Returns the size of the flow-control window for a whole connection. */
 size_t http2_flow_window_bytes(const struct http2_server *server);
-bool http2_flow_keep(struct http2_stream *stream, const uint8_t *data,
-                     size_t size); /* false if out of memory */
+/* Narrows the windows of the connection if the budget does not admit a body that has grown. */
+void http2_flow_admit(struct http2_stream *stream);
 /* Sends a WINDOW_UPDATE for the stream if one is due, or makes the stream wait for room in the
  * port's memory budget. */
 void http2_flow_pace(struct http2_stream *stream);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* http2_flow.c -- flow control: sets the windows so that the bodies of requests stay within the
- * port's memory budget (request_budget.h). A connection goes through these states:
+ * port's memory budget (client_budget.h). A connection goes through these states:
  *
  *     WIDE --it uses too much memory--> NARROWING --the client's ACK--> NARROW --a calm second--> WIDE
  *
@@ -35,7 +35,7 @@ static bool flow_is_narrowing(const struct http2_connection *connection)
 
 size_t http2_flow_window_bytes(const struct http2_server *server)
 {
-    size_t bytes = request_budget_burst_bytes(&server->budget);
+    size_t bytes = client_budget_burst_bytes(&server->budget);
 
     if (bytes < CONNECTION_WINDOW_BYTES_MIN)
         return CONNECTION_WINDOW_BYTES_MIN;
@@ -172,38 +172,27 @@ static void flow_on_burst(struct budget_claim *claim)
 
 bool http2_flow_may_read(struct http2_connection *connection)
 {
-    struct budget_claim *burst = &connection->burst;
-
-    if (!flow_is_narrowing(connection))
-        return true;
-    if (connection->account.bytes[BUDGET_LOOSE] <= BUDGET_SMALL_BYTES)
-        budget_claim_release(burst);
-    else if (burst->bytes == 0 && !budget_claim_waits(burst))
-        budget_claim_await_burst(burst, http2_flow_window_bytes(connection->server), flow_on_burst);
-    return !budget_claim_waits(burst);
+    return !flow_is_narrowing(connection) ||
+           budget_claim_cover_window(&connection->burst,
+                                     http2_flow_window_bytes(connection->server), flow_on_burst);
 }
 
 size_t http2_flow_read_bytes(const struct http2_connection *connection)
 {
     bool is_covered = flow_is_narrow(connection) || connection->burst.bytes > 0;
     bool is_careful = connection->is_narrowed ||
-                      request_budget_is_tight(&connection->server->budget);
+                      client_budget_is_tight(&connection->server->budget);
 
     return is_careful && !is_covered ? BUDGET_SMALL_BYTES : HTTP2_READ_BYTES;
 }
 
 /* ---- bodies ---- */
 
-bool http2_flow_keep(struct http2_stream *stream, const uint8_t *data, size_t size)
+void http2_flow_admit(struct http2_stream *stream)
 {
-    struct http2_connection *connection = stream->connection;
-
-    if (!budget_claim_append(&stream->claim, &stream->in, data, size, stream->expected_bytes))
-        return false;
-    if (stream->claim.bytes > 0 && !connection->is_narrowed &&
-        budget_account_is_over(&connection->account))
-        flow_set_narrowed(connection, true);
-    return true;
+    if (!budget_claim_admit(&stream->claim, stream->expected_bytes) &&
+        !stream->connection->is_narrowed)
+        flow_set_narrowed(stream->connection, true);
 }
 
 static void flow_on_room_to_inflate(struct budget_claim *claim)
@@ -249,8 +238,8 @@ static bool flow_awaits_client(const struct http2_stream *stream)
 {
     if (stream->claim.bytes == 0 || budget_claim_waits(&stream->claim))
         return false;
-    if (!list_alone(&stream->ready_link) && http2_may_answer(stream))
-        return false; /* The stream waits for the handler, not for the client. */
+    if (!list_alone(&stream->ready_link))
+        return stream->awaits_reader;
     if (stream->in_parts && stream->paused)
         return stream->wants_room;
     return !stream->complete || stream->in_parts;
@@ -288,7 +277,7 @@ void http2_flow_check(struct http2_connection *connection)
     if (flow_is_stalled(connection)) {
         flow_refuse_stalled(connection);
     } else if (flow_is_narrow(connection) && budget_account_is_idle(&connection->account) &&
-               !request_budget_is_tight(&connection->server->budget)) {
+               !client_budget_is_tight(&connection->server->budget)) {
         flow_set_narrowed(connection, false);
         flow_pace_all(connection);
     }

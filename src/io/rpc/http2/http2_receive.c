@@ -178,10 +178,13 @@ static void on_body(struct http2_connection *connection, const struct http2_even
     if (stream == NULL || stream->answered)
         return;
     stream->unconsumed += (int64_t)event->size;
-    if (http2_flow_keep(stream, event->data, event->size))
+    if (budget_claim_append(&stream->claim, &stream->in, event->data, event->size,
+                            stream->expected_bytes))
         stream->handler->body(stream);
     else
         http2_stream_refuse(stream, "out of memory");
+    if (stream->claim.bytes > 0)
+        http2_flow_admit(stream);
 }
 
 static void on_body_end(struct http2_connection *connection)
@@ -244,7 +247,7 @@ static void on_settings_end(struct http2_connection *connection)
 
 static bool has_too_large_window(const struct http2_stream *stream)
 {
-    return stream->connection->first_send_window + stream->send_credit > HTTP2_NUMBER_MAX;
+    return http2_send_window(stream) > HTTP2_NUMBER_MAX;
 }
 
 static void on_window_update(struct http2_connection *connection, uint32_t bytes)

@@ -22,11 +22,6 @@ static size_t unsent_bytes(const struct http2_stream *stream)
     return stream->out.size - stream->out_sent;
 }
 
-static int64_t send_window(const struct http2_stream *stream)
-{
-    return stream->connection->first_send_window + stream->send_credit;
-}
-
 void http2_send_note(struct http2_stream *stream)
 {
     enum http2_send_list list;
@@ -34,12 +29,15 @@ void http2_send_note(struct http2_stream *stream)
     list_remove(&stream->send_link);
     if (!stream->answered && !stream->begun && !stream->is_reset)
         return;
+    if (unsent_bytes(stream) > BUDGET_FREE_BYTES || stream->unsent.bytes > 0)
+        budget_claim_set_unsent(&stream->unsent, unsent_bytes(stream), http2_send_window(stream),
+                                http2_is_lasting(stream));
     stream->is_bulk |= unsent_bytes(stream) >= BULK_ANSWER_BYTES;
     if (stream->is_reset || (stream->answered && unsent_bytes(stream) == 0))
         list = HTTP2_SEND_ENDING;
     else if (unsent_bytes(stream) == 0)
         return;
-    else if (send_window(stream) <= 0)
+    else if (http2_send_window(stream) <= 0)
         list = HTTP2_SEND_BLOCKED;
     else
         list = stream->is_bulk ? HTTP2_SEND_BULK : HTTP2_SEND_SMALL;
@@ -103,6 +101,8 @@ static void end_stream(struct http2_stream *stream)
     }
     if (stream->is_reset || stream->complete)
         http2_stream_detach(stream);
+    else
+        budget_claim_release(&stream->unsent);
 }
 
 /* Tells a waiting handler that its answer has room again, once at least half of the buffer has been
@@ -128,7 +128,7 @@ static void count_sent(struct http2_stream *stream, size_t size)
 
     http2_limit_earn_frames(connection, size);
     connection->pings.has_sent_answer = true;
-    if (stream->claim.bytes > 0)
+    if (stream->claim.bytes > 0 || !list_alone(&connection->large))
         connection->account.moved_bytes += size;
     stream->out_sent += size;
     stream->send_credit -= (int64_t)size;
@@ -141,8 +141,8 @@ static void count_sent(struct http2_stream *stream, size_t size)
  * none now. */
 static size_t send_stream(struct http2_stream *stream, uint8_t *frame)
 {
-    int64_t window = send_window(stream) < stream->connection->send_window
-                         ? send_window(stream)
+    int64_t window = http2_send_window(stream) < stream->connection->send_window
+                         ? http2_send_window(stream)
                          : stream->connection->send_window;
     size_t size = unsent_bytes(stream);
     bool is_last;

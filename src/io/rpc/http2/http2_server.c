@@ -95,7 +95,7 @@ void http2_flush(struct http2_server *server)
         http2_connection_flush(list_owner(turn.next, struct http2_connection, turn_link));
     close_gone(server);
     http2_stream_free_spent(server);
-    request_budget_turn(&server->budget);
+    client_budget_turn(&server->budget);
 }
 
 /* Starts the plain HTTP requests that are ready, and then flushes. If a handler has run, the
@@ -231,7 +231,10 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
     list_init(&server->gone);
     list_init(&server->arriving);
     list_init(&server->spent);
-    request_budget_init(&server->budget, server->limits.request_bytes_max);
+    client_budget_init(&server->budget,
+                       (struct budget_limits){server->limits.request_bytes_max,
+                                              server->limits.answer_bytes_max,
+                                              server->limits.connection_answer_bytes_max});
     list_init(&server->web.calls);
     list_init(&server->web.ready);
     list_init(&server->free_streams);
@@ -267,10 +270,15 @@ void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(
     http2_server_close_without_connections(server);
 }
 
+struct client_budget *http2_budget(struct http2_server *server)
+{
+    return &server->budget;
+}
+
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters)
 {
     *ret_counters = server->counters;
-    ret_counters->request_bytes = request_budget_used(&server->budget);
+    ret_counters->request_bytes = client_budget_used(&server->budget);
     ret_counters->accepted = server->port.accepted;
     ret_counters->refused = server->port.refused;
     ret_counters->broken += server->port.broken;

@@ -5,16 +5,20 @@
 
 /* The pool keeps at most this many unused streams for reuse. */
 #define FREE_STREAMS_MAX 16384u
+/* When others have taken all streams, an eighth more is left for connections with fewer than this. */
+#define FEW_STREAMS 16u
 
 /* ---- the pool of streams ---- */
 
 /* Takes a stream from the pool, or allocates one. Returns NULL if there is no room for another
  * stream. */
-static struct http2_stream *pool_take(struct http2_server *server)
+static struct http2_stream *pool_take(const struct http2_connection *connection)
 {
+    struct http2_server *server = connection->server;
+    uint32_t spare = connection->stream_count < FEW_STREAMS ? server->limits.streams_max / 8 : 0;
     struct http2_stream *stream = NULL;
 
-    if (server->counters.streams >= server->limits.streams_max)
+    if (server->counters.streams >= server->limits.streams_max + spare)
         return NULL;
     if (!list_alone(&server->free_streams)) {
         stream = list_owner(server->free_streams.previous, struct http2_stream, link);
@@ -29,6 +33,7 @@ static struct http2_stream *pool_take(struct http2_server *server)
         list_init(&stream->ready_link);
         list_init(&stream->spent_link);
         list_init(&stream->send_link);
+        budget_claim_init(&stream->unsent, NULL);
     }
     server->counters.streams++;
     stream->handler = server->handler;
@@ -44,7 +49,7 @@ static struct http2_stream *pool_take(struct http2_server *server)
     stream->has_no_body = false;
     stream->is_sent = false;
     stream->is_reset = false;
-    stream->wants_room = false;
+    stream->wants_room = stream->awaits_reader = false;
     stream->header_bytes = 0;
     stream->header_count = 0;
     stream->unconsumed = 0;
@@ -158,7 +163,7 @@ bool http2_stream_open(struct http2_connection *connection, int32_t id)
     struct http2_server *server = connection->server;
     struct http2_stream *stream;
 
-    if (server->closing || (stream = pool_take(server)) == NULL)
+    if (server->closing || (stream = pool_take(connection)) == NULL)
         return false;
     if (connection->stream_count >= connection->bucket_count / 2)
         table_grow(connection);
@@ -166,6 +171,7 @@ bool http2_stream_open(struct http2_connection *connection, int32_t id)
     stream->id = connection->last_taken_id = id;
     table_add(connection, stream);
     budget_claim_init(&stream->claim, &connection->account);
+    stream->unsent.account = &connection->account;
     http2_limit_earn_frames(connection, 0);
     list_append(&connection->streams, &stream->link);
     stream->began_ms = uv_now(server->loop);
@@ -232,6 +238,7 @@ void http2_take_parts(struct http2_stream *stream)
 {
     assert(!stream->in_parts);
     stream->in_parts = true;
+    stream->connection->account.has_streams = true;
     http2_offer(stream);
 }
 
@@ -247,6 +254,8 @@ void http2_stream_detach(struct http2_stream *stream)
     if (!stream->answered && stream->handler->abandoned != NULL)
         stream->handler->abandoned(stream);
     http2_forget_request(stream);
+    if (stream->unsent.bytes > 0)
+        budget_claim_release(&stream->unsent);
     if (stream->answered || stream->begun) {
         connection->answer_bytes -= unsent;
         server->counters.answer_bytes -= unsent;

@@ -47,7 +47,15 @@ void http2_offer(struct http2_stream *stream)
     http2_server_note_dirty(stream->connection->server, stream->connection);
 }
 
+void http2_await_reader(struct http2_stream *stream)
+{
+    stream->awaits_reader = true;
+    list_remove(&stream->ready_link);
+    list_append(&stream->connection->large, &stream->ready_link);
+    http2_server_note_dirty(stream->connection->server, stream->connection);
+}
+
 bool http2_may_answer(const struct http2_stream *stream)
 {
-    return http2_connection_may_answer(stream->connection);
+    return budget_account_may_send(&stream->connection->account, BUDGET_ANSWERS, 0);
 }

@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+#include "arithmetic.h"
+
 /* If a request is refused while the client is still sending it, the stream is reset only after
  * this time. Some clients drop an answer that comes together with a reset. */
 #define LINGER_MS 1000u
@@ -137,6 +139,8 @@ static void web_on_closed(struct http2_stream *stream)
     if (call == NULL)
         return;
     connection = call->client->connection;
+    if (call->is_working)
+        call->client->moved_ms = uv_now(connection->server->loop);
     budget_claim_release(&call->head_claim);
     connection->server->web.open_count -= call->is_working || call->is_lasting;
     list_remove(&call->link);
@@ -181,6 +185,8 @@ static void web_call_check_answer(struct http2_web_call *call, uint64_t now_ms)
     uint64_t sent = call->written_bytes - unsent;
     bool is_drained = unsent == 0 && !call->is_reset;
 
+    if (sent != call->sent_bytes && call->is_working)
+        call->client->moved_ms = now_ms;
     if (sent != call->sent_bytes || (is_drained && !stream->answered)) {
         call->sent_bytes = sent;
         call->since_ms = now_ms;
@@ -199,7 +205,8 @@ void http2_web_limit_time(struct http2_server *server, uint64_t now_ms)
 
         if (list_alone(&call->queue_link)) {
             web_call_check_answer(call, now_ms);
-        } else if (now_ms - call->since_ms >= server->limits.request_ms) {
+        } else if (now_ms - max_u64(call->since_ms, call->client->moved_ms) >=
+                   server->limits.request_ms) {
             list_remove(&call->queue_link);
             http2_log_refused(server, &call->client->peer,
                               "earlier requests of this connection took too long");
