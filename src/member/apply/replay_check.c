@@ -178,7 +178,9 @@ bool replay_check_append(struct replay_check *check, struct decree_paxos *paxos)
     struct decree_value *value;
     struct writer writer;
 
-    if (check->digested != check->changed || !replay_check_owes_note(check))
+    /* A peer's state gets no note until the log has its slot, which a recovery could still reuse. */
+    if (check->digested != check->changed || check->changed > check->view->applied ||
+        !replay_check_owes_note(check))
         return false;
     writer_init(&writer, bytes, sizeof(bytes));
     write_varint(&writer, MEMO_DIGEST);
