@@ -20,6 +20,7 @@
 #include <uv.h>
 
 #include <decree/groups.h>
+#include <decree/machine.h>
 #include <decree/member.h>
 
 #include "ledger.h"
@@ -39,8 +40,9 @@ static struct place {
     struct decree_node *node;
     pthread_mutex_t gate; /* a test locks it to block apply */
     pthread_t thread;     /* the thread that has last called apply */
-    atomic_uint applied, loads, waiting;
+    atomic_uint applied, loads, waiting, syncs, failing_sync;
     atomic_bool fails, errs;
+    decree_digest *digest;
 } places[PLACES];
 
 static char directory[32], *why;
@@ -71,6 +73,14 @@ static int load_end(void *context, const struct decree_position *position)
     return ledger_machine.load_end(context, position);
 }
 
+static int sync_files(void *context)
+{
+    struct place *place = context;
+    int error = ledger_machine.sync(context);
+
+    return ++place->syncs == place->failing_sync ? DECREE_IO : error;
+}
+
 static const char *explain(void *context)
 {
     (void)context;
@@ -96,7 +106,9 @@ static int open_with(int at, bool has_loop_thread)
     machine.context = place;
     machine.apply = apply;
     machine.load_end = load_end;
+    machine.sync = sync_files;
     machine.explain = explain;
+    extras.digest = place->digest;
     place->applied = 0;
     free(why);
     why = NULL;
@@ -493,6 +505,61 @@ static void lost_and_wrong_states_are_replaced(void **state)
     assert_int_equal(propose(2, 1), right.count + 1);
 }
 
+/* Ends n3 between the load of a peer's state and its checkpoint, and closes all. Returns that state. */
+static struct ledger leave_files_ahead_of_log(void)
+{
+    struct ledger right;
+
+    open_three();
+    assert_int_equal(propose(2, 1), 1);
+    close_node(2);
+    cut_journal(0);
+    cut_journal(0);
+    assert_int_equal(decree_node_save_wait(places[0].node, TIMEOUT_MS, NULL), 0);
+    close_node(0); /* which forgets the slots that it has in memory */
+    open_node(0);
+    right = read_ledger(0);
+    close_node(1);
+    places[2].failing_sync = places[2].syncs + 2; /* the first is a part of the load */
+    open_node(2);
+    (void)await_fate(2, DECREE_FATE_FAILED);
+    close_node(2);
+    close_node(0);
+    assert_int_equal(places[2].loads, 1);
+    return right;
+}
+
+/* Only n3 has the state, and only n1 has the log. */
+static void files_ahead_of_their_log_replace_lost_ones(void **state)
+{
+    struct ledger right = leave_files_ahead_of_log();
+
+    (void)state;
+    assert_int_equal(unlink(places[0].file), 0);
+    open_node(0);
+    open_node(2);
+    assert_int_equal(read_ledger(0).sum, right.sum);
+    close_node(2);
+    open_node(2);
+    assert_int_equal(propose(2, 1), right.count + 1);
+    assert_int_equal(places[2].loads, 1);
+}
+
+/* A recovered cluster decides other commands in the slots that the log has lacked. */
+static void files_ahead_of_their_log_leave_no_note(void **state)
+{
+    struct ledger lost;
+
+    (void)state;
+    places[2].digest = ledger_digest;
+    lost = leave_files_ahead_of_log();
+    assert_int_equal(unlink(places[2].file), 0);
+    assert_int_equal(decree_node_recover(places[2].data_dir, NULL, NULL), 0);
+    open_node(2);
+    while (propose(2, 1) < lost.count + 3)
+        continue;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -508,6 +575,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_stuck_machine_holds_up_only_its_own_requests, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(lost_and_wrong_states_are_replaced, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(files_ahead_of_their_log_leave_no_note, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(files_ahead_of_their_log_replace_lost_ones, set_up,
+                                        tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -128,6 +128,7 @@ struct applier {
     /* When the queued syncs are done, the machine's durable state is at this position or a later
      * one. */
     struct decree_position synced;
+    decree_slot synced_for_peer; /* the same, for applier_prepare_checkpoint() */
     struct engine_checks checks;
     uint64_t digest, digest_version; /* `digest` is for the state after digest_slot. */
     decree_slot digest_slot, digest_asked;
@@ -168,7 +169,7 @@ void applier_on_read(struct applier *applier, uint64_t name);
  * able to run that version. view->version still has the earlier one. */
 void applier_on_switch(struct applier *applier, decree_slot slot, uint32_t version);
 
-/* Sets the log's position to that of the checkpoint which the node has loaded at its start. */
+/* Sets the log's position to that of the checkpoint which the node has loaded. */
 void applier_on_checkpoint(struct applier *applier, struct decree_position position);
 
 /* Returns false if the member must take no further command. is_own means that the command comes

@@ -85,7 +85,7 @@ static int local_load_next(void *context, void *load, const uint8_t *data, size_
     struct applier *applier = context;
 
     (void)load;
-    if (applier->view->is_started || size > APPLIER_HEAD_BYTES - applier->head_at)
+    if (size > APPLIER_HEAD_BYTES - applier->head_at)
         return DECREE_VERSION;
     applier->head_at += copy_some(applier->head + applier->head_at, size, data, size);
     return 0;
@@ -98,9 +98,28 @@ static int local_load_end(void *context, void *load, bool accept)
     int error = accept ? head_read(applier->head, applier->head_at, &position) : 0;
 
     (void)load;
-    if (accept && error == 0)
-        applier_on_checkpoint(applier, position);
-    return error;
+    if (!accept || error != 0)
+        return error;
+    if (applier->view->is_started &&
+        (position.slot < applier->last.slot || position.slot > applier->synced_for_peer))
+        return DECREE_CORRUPT;
+    applier_on_checkpoint(applier, position);
+    return applier->view->is_started && applier->has_failed ? DECREE_CLOSED : 0;
+}
+
+bool applier_prepare_checkpoint(struct applier *applier, const uint8_t *data, size_t size)
+{
+    struct decree_position position;
+
+    if (size < APPLIER_HEAD_BYTES ||
+        head_read(data + size - APPLIER_HEAD_BYTES, APPLIER_HEAD_BYTES, &position) != 0 ||
+        !applier_is_whole(applier) || applier->machine_slot < position.slot)
+        return false;
+    if (applier->synced_for_peer >= position.slot)
+        return applier->syncs == 0;
+    applier->syncs += applier_push(applier, (struct apply_item){.kind = JOB_SYNC});
+    applier->synced_for_peer = applier->machine_slot;
+    return false;
 }
 
 /* ---- streams ---- */
@@ -248,6 +267,7 @@ static int take_switch(void *context, void *take, decree_slot slot)
     applier->last = position;
     applier->found = (struct decree_position){.slot = 0};
     applier->lacks_state = false;
+    applier->synced_for_peer = 0;
     return EXCHANGE_DONE;
 }
 
@@ -289,5 +309,6 @@ struct machine_exchange applier_exchange(struct applier *applier)
                                      .take_finish = take_finish,
                                      .take_switch = take_switch,
                                      .take_end = take_end,
+                                     .is_damaged = lacks_state,
                                      .lacks_state = lacks_state};
 }

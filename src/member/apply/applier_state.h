@@ -11,6 +11,10 @@
  *
  * The switch to a peer's state is only queued, so it never blocks the loop. Later commands, reads, and the sync of the
  * next checkpoint wait behind it.
+ *
+ * A crash can leave a member's files ahead of its log. It can give no state until its log has caught up, and the only peer
+ * with a later log may have lost its files. So a member that lacks its state offers its checkpoint. A peer takes that if its
+ * own files have reached the position, then gets the later slots, and then gives its state. Release 0.4.0 ignores the offer.
  */
 #ifndef DECREE_MEMBER_APPLIER_STATE_H
 #define DECREE_MEMBER_APPLIER_STATE_H
@@ -22,5 +26,9 @@
  * disk. In the struct decree_machine, apply and save_begin are NULL. */
 struct decree_machine applier_machine(struct applier *applier);
 struct machine_exchange applier_exchange(struct applier *applier);
+
+/* Returns true if the machine's files durably have the position with which a peer's checkpoint ends.
+ * If only a sync is missing, this queues it, so that the peer's next offer can be taken. */
+bool applier_prepare_checkpoint(struct applier *applier, const uint8_t *data, size_t size);
 
 #endif

@@ -94,6 +94,10 @@ decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, s
         data += LOADER_SUM_BYTES;
         size -= LOADER_SUM_BYTES;
     }
+    if (size >= MARK_BYTES && memcmp(data, MARK_MAGIC, 4) == 0) {
+        data += MARK_BYTES;
+        size -= MARK_BYTES;
+    }
     if (size >= VERSION_BYTES && memcmp(data, VERSION_MAGIC, 4) == 0) {
         data += VERSION_BYTES;
         size -= VERSION_BYTES;

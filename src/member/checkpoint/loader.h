@@ -16,7 +16,7 @@
  *                 8  8  base
  *                16  8  sum; see engine_compare.h
  *
- *     the mark    0  4  "DLOC"; no peer can load such a checkpoint (machine_exchange.h)
+ *     the mark    0  4  "DLOC"; the state is in the machine's own files (machine_exchange.h)
  *                 4  4  bytes in all: 16
  *                 8  8  the slot of the machine's state, which is not below that of the core's part
  *
@@ -74,12 +74,10 @@ size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, u
 int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, const uint8_t *data,
                     size_t size);
 
-/* Returns the slot of a checkpoint, given its first bytes. Returns 0 if they are damaged, or if the
- * checkpoint is local, which no peer can load. */
+/* Returns the slot of a checkpoint, given its first bytes. Returns 0 if they are damaged. */
 decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
-/* Given the first bytes of a checkpoint, returns true if it is marked as local, so that no peer can
- * load it. */
+/* Given the first bytes of a checkpoint, returns true if it is marked as local. */
 bool loader_peek_mark(const uint8_t *data, size_t size);
 
 /* Loads the next bytes of a checkpoint. Errors: CORRUPT, VERSION (the machine cannot load, or lacks

@@ -3,6 +3,8 @@
  * whole checkpoint (transfer.h) or as a stream (taker.h). */
 #include "engine_inside.h"
 
+#include "applier_state.h"
+#include "engine_machine.h"
 #include "engine_room.h"
 #include "numbers.h"
 #include "register_members.h"
@@ -15,7 +17,7 @@ uint64_t engine_registers_kept_bytes(const struct engine *engine)
 }
 
 /* Returns true if the next checkpoint may be a local one, which relies on the machine's own
- * files. No peer can load such a checkpoint. So it is allowed only if all peers can receive the
+ * files. A peer gets no state from it. So it is allowed only if all peers can receive the
  * state as a stream instead. For a peer that is down, its last greeting counts. */
 static bool engine_saves_locally(struct engine *engine)
 {
@@ -144,7 +146,9 @@ void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
         abstention_on_lack(&engine->abstention, to);
     if (!abilities_may_offer(&engine->abilities, to) || !engine_may_give_checkpoint(engine, to))
         return;
-    if (peer != NULL && peer->greeting.can_exchange && engine_saves_locally(engine)) {
+    if (engine_lacks_state(engine) && engine->view.standing.diverged == 0) {
+        engine->journal->ops->read_checkpoint(engine->journal, to, 0, 0); /* see applier_state.h */
+    } else if (peer != NULL && peer->greeting.can_exchange && engine_saves_locally(engine)) {
         effects_send_stream(&engine->out, to, &offer);
         engine_carry_out(engine);
     } else if (!engine->saver.may_be_local) {
@@ -182,13 +186,21 @@ void engine_on_checkpoint_read(void *context, decree_node_id to, const struct jo
 
 /* ---- checkpoints of peers ---- */
 
+/* A peer's local checkpoint has no state, so only a machine on disk that has the state can use it. */
+static bool engine_prepare_transfer(struct engine *engine, const struct decree_value *first)
+{
+    return !loader_peek_mark(first->data, first->size) ||
+           (engine->applier != NULL &&
+            applier_prepare_checkpoint(engine->applier, first->data, first->size));
+}
+
 static void engine_on_piece(struct engine *engine, decree_node_id from,
                             const struct journal_piece *piece)
 {
     if (engine->taker.taking.state != TAKER_NONE && !taker_yields(&engine->taker, from))
         return;
     engine_carry_out(engine);
-    if (transfer_wants(&engine->transfer, piece)) {
+    if (transfer_wants(&engine->transfer, piece) && engine_prepare_transfer(engine, piece->value)) {
         if (!engine->view.can_load) {
             engine_warn(engine, ENGINE_NEEDS_LOAD, from);
             return;
@@ -250,8 +262,8 @@ void engine_turn_transfer(struct engine *engine)
         paxos_look_for_twin(engine->log.paxos, engine->loader.saved, engine->loader.saved_size);
         members_check_twin(engine);
         if (transfer_accept(&engine->transfer)) {
-            if (engine->view.machine_slot < engine->loader.slot)
-                engine->view.machine_slot = engine->loader.slot;
+            if (engine->view.machine_slot < engine->loader.machine_slot)
+                engine->view.machine_slot = engine->loader.machine_slot;
             engine_on_loaded_version(engine);
             engine->saver.saved_bytes = 0;
             if (engine_check_replay(engine))

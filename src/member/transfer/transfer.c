@@ -148,7 +148,7 @@ static void transfer_write(struct transfer *transfer)
 
 bool transfer_accept(struct transfer *transfer)
 {
-    int error = transfer->loader->slot <= transfer->view->machine_slot
+    int error = transfer->loader->machine_slot <= transfer->view->machine_slot
                     ? 0
                     : loader_accept(transfer->loader, transfer->machine);
 

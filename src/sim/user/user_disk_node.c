@@ -451,9 +451,8 @@ static void guest_configure(void *context, struct sim_node *node, struct engine_
     if (prng_below(&sim->prng, 4) != 0)
         config->disk.runner = (struct machine_runner){guest, runner_start, runner_is_done,
                                                       runner_wait};
-    *checks = (struct engine_checks){.context = guest, .digest = guest_digest};
-    if (sim->result->seed % 4 == 2) /* In these runs the nodes also check their replays. */
-        checks->clock_ns = guest_clock_ns;
+    *checks = (struct engine_checks){
+        .context = guest, .digest = guest_digest, .clock_ns = guest_clock_ns};
 }
 
 static void guest_start(void *context, struct sim_node *node)
