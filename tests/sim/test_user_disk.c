@@ -12,7 +12,7 @@
 
 #include <decree/sim.h>
 
-#include "applier.h"
+#include "applier_state.h"
 #include "ledger.h"
 
 /* This also serves test_user_versions.c, which is in the same program. */
@@ -142,6 +142,37 @@ static void a_sound_applier_waits_for_durable_votes(void **state)
     assert_int_equal(first_batch(40), 40);
 }
 
+static int open_at_slot_5(void *context, struct decree_position *ret_position)
+{
+    (void)context;
+    *ret_position = (struct decree_position){.slot = 5};
+    return 0;
+}
+
+static void a_sound_applier_knows_which_checkpoints_its_files_have(void **state)
+{
+    static const uint8_t at_5[APPLIER_HEAD_BYTES] = "DPOS\5", at_6[APPLIER_HEAD_BYTES] = "DPOS\6";
+    struct decree_disk_machine machine = {.open = open_at_slot_5};
+    struct view view = {.versions = {1, 1}, .version = 1};
+    struct replay_check replay = {.view = &view};
+    struct versions versions = {.view = &view};
+    struct applier applier = {.view = &view, .replay = &replay, .versions = &versions};
+    struct machine_exchange exchange = applier_exchange(&applier);
+
+    (void)state;
+    applier_open(&applier, &(struct engine_disk){.machine = &machine},
+                 &(struct decree_machine_versions){.enter = NULL});
+    for (int i = 0; i < 2; i++) /* the files are not synced yet */
+        assert_false(applier_prepare_checkpoint(&applier, at_5, sizeof(at_5)));
+    applier_drain(&applier);
+    assert_true(applier_prepare_checkpoint(&applier, at_5, sizeof(at_5)));
+    assert_false(applier_prepare_checkpoint(&applier, at_6, sizeof(at_6)));
+    assert_false(exchange.is_damaged(&applier));
+    applier_on_checkpoint(&applier, (struct decree_position){.slot = 6});
+    assert_true(exchange.is_damaged(&applier)); /* so the member may abstain */
+    applier_close(&applier);
+}
+
 static void each_mistake_is_named(void **state)
 {
     static const struct {
@@ -218,6 +249,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_sound_applier_waits_for_durable_votes),
+        cmocka_unit_test(a_sound_applier_knows_which_checkpoints_its_files_have),
         cmocka_unit_test(a_sound_machine_passes),
         cmocka_unit_test(each_mistake_is_named),
         cmocka_unit_test(a_subfolder_is_named_and_deleted),
