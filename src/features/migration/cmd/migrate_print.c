@@ -213,6 +213,9 @@ void migrate_print_status(const Decree__V1__MigrationReport *report, bool names_
     if (migrate_etcd_is_away(report))
         printf(
             "Start or mend etcd. If it is lost for good, run `decree migrate --without etcd`.\n");
+    else if (names_next_step && strcmp(report->phase, "passing") == 0 && report->failure[0] != '\0')
+        printf("Mend that failure, and begin again with `decree migrate --from`. To give the move "
+               "up,\npoint all clients at etcd, and stop decree.\n");
     else if (names_next_step && at < sizeof(PHASES) / sizeof(PHASES[0]) &&
              PHASES[at].next != NULL && !report->wants_cut_over)
         printf("%s\n", PHASES[at].next);
