@@ -8,8 +8,15 @@
 #include <string.h>
 
 #include "checksum.h"
+#include "fs_direct.h"
 #include "fs_util.h"
 #include "journal.h"
+
+/* The latest sample, and the latest one in an earlier block. A direct write repeats the file's last
+ * block, and so may put the first of them back into an old copy. */
+struct file_end {
+    struct file_sample last, earlier;
+};
 
 struct watched_file {
     struct hash_entry entry; /* must be first */
@@ -18,8 +25,11 @@ struct watched_file {
     uint64_t
         last_check; /* If not 0, the file has failed a check, and is lost if it fails this one. */
     struct fs_stamp stamp;
+    struct file_sample head;
+    /* The owner goes on appending to an old copy, so only the end at the last check may be gone. */
+    struct file_end end, checked_end;
     unsigned flags;
-    bool has_stamp, is_missing;
+    bool has_stamp, is_missing, is_overwritten, is_unread;
     char path[];
 };
 
@@ -46,7 +56,7 @@ static struct watched_file *watch_lock_path(struct file_watch *watch, const char
 
 void file_watch_init(struct file_watch *watch, struct fs *fs)
 {
-    *watch = (struct file_watch){.fs = fs};
+    *watch = (struct file_watch){.fs = fs, .sample_fs = fs};
     list_init(&watch->files);
 }
 
@@ -59,15 +69,73 @@ void file_watch_release(struct file_watch *watch)
 
 /* ---- checks ---- */
 
-static int watch_stamp(const struct file_watch *watch, const char *path, struct fs_stamp *stamp)
+/* Describes the file, and writes the path at which it really is into whole[FS_PATH_MAX]. */
+static int watch_stamp(const struct file_watch *watch, const char *path, struct fs_stamp *stamp,
+                       char *whole)
 {
-    char whole[FS_PATH_MAX];
     int result = watch->fs->ops->stamp(watch->fs, path, stamp);
 
+    if (result == 0 && stamp->directory != NULL)
+        fs_path(whole, stamp->directory, strrchr(path, '/') + 1);
+    else
+        (void)snprintf(whole, FS_PATH_MAX, "%s", path);
     if (result == 0 || path[0] == '/' || watch->origin == NULL ||
-        snprintf(whole, sizeof(whole), "%s/%s", watch->origin, path) >= (int)sizeof(whole))
+        snprintf(whole, FS_PATH_MAX, "%s/%s", watch->origin, path) >= (int)FS_PATH_MAX)
         return result;
     return watch->fs->ops->stamp(watch->fs, whole, stamp) == 0 ? 0 : result;
+}
+
+/* Sets the sample's sum from the file. Bytes after its end count as zeros. Returns false after an
+ * error, which proves nothing, because the process may only lack descriptors. */
+static bool watch_read(const struct file_watch *watch, const char *path, struct file_sample *sample)
+{
+    _Alignas(FS_BLOCK_BYTES) uint8_t data[2 * FS_BLOCK_BYTES] = {0};
+    size_t before = (size_t)(sample->offset % FS_BLOCK_BYTES);
+    size_t size = before + sample->bytes > FS_BLOCK_BYTES ? sizeof(data) : FS_BLOCK_BYTES;
+    struct fs *fs = watch->sample_fs;
+    ssize_t got = -1;
+    int file;
+
+    if (fs->ops->open(fs, path, FS_OPEN_READ, &file) != 0)
+        return false;
+    if (!sample->is_direct || watch->set_direct == NULL || watch->set_direct(file, true) == 0)
+        got = fs_read_all(fs, file, data, size, sample->offset - before);
+    fs->ops->close(fs, file);
+    sample->sum = checksum(data + before, sample->bytes, 0);
+    return got >= 0;
+}
+
+static struct file_sample watch_read_head(const struct file_watch *watch, const char *path,
+                                          unsigned flags)
+{
+    struct file_sample head = {.bytes = ((flags & FILE_SEALED) != 0 ? 2 : 1) * FS_BLOCK_BYTES};
+
+    if ((flags & (FILE_OPEN | FILE_CHANGING)) != 0 || !watch_read(watch, path, &head))
+        head.bytes = 0;
+    return head;
+}
+
+/* Compares the samples if the file may have changed. `copy` is a private copy of its entry. */
+static void watch_compare(const struct file_watch *watch, const char *path,
+                          const struct fs_stamp *now, struct watched_file *copy)
+{
+    const struct file_sample samples[] = {copy->head, copy->checked_end.earlier,
+                                          copy->checked_end.last, copy->end.last};
+
+    if (!copy->is_unread && now->modified_ns == copy->stamp.modified_ns &&
+        copy->end.last.offset == copy->checked_end.last.offset)
+        return;
+    copy->is_unread = false;
+    for (size_t i = 0; i < sizeof(samples) / sizeof(samples[0]); i++) {
+        struct file_sample found = samples[i];
+
+        if (found.bytes != 0 && !watch_read(watch, path, &found))
+            copy->is_unread = true;
+        else if (found.sum != samples[i].sum)
+            copy->is_overwritten = true;
+    }
+    if (!copy->is_unread)
+        copy->checked_end = copy->end;
 }
 
 /* Returns what has happened to the file, or NULL. FUSE and overlayfs may give a closed file another
@@ -79,8 +147,10 @@ static const char *watched_file_harm(const struct watched_file *file, int result
         return "was deleted, moved, or hidden by a mount";
     if (result != 0 || !file->has_stamp)
         return NULL;
+    if (now->id == file->stamp.id && now->bytes < file->stamp.bytes)
+        return "was truncated";
     if (now->id == file->stamp.id)
-        return now->bytes < file->stamp.bytes ? "was truncated" : NULL;
+        return file->is_overwritten ? "was overwritten" : NULL;
     return (file->flags & FILE_OPEN) != 0 || now->bytes != file->stamp.bytes ||
                    now->modified_ns != file->stamp.modified_ns
                ? "was replaced by another file"
@@ -125,18 +195,25 @@ static void watch_judge(struct file_watch *watch, struct watched_file *file, int
 static void watch_check_file(struct file_watch *watch, struct watched_file *file)
 {
     uint64_t look = file->look = ++watch->looks;
+    struct watched_file copy = *file;
     struct fs_stamp stamp = {.id = 0};
-    char path[FS_PATH_MAX];
+    char path[FS_PATH_MAX], whole[FS_PATH_MAX];
     int result;
 
     (void)snprintf(path, sizeof(path), "%s", file->path);
     list_remove(&file->link);
     list_append(&watch->files, &file->link);
     watch_set_lock(watch, false);
-    result = watch_stamp(watch, path, &stamp);
+    if ((result = watch_stamp(watch, path, &stamp, whole)) == 0)
+        watch_compare(watch, whole, &stamp, &copy);
     file = watch_lock_path(watch, path);
-    if (file != NULL && file->look == look)
-        watch_judge(watch, file, result, &stamp);
+    if (file == NULL || file->look != look)
+        return;
+    if (copy.checked_end.last.bytes != 0)
+        file->checked_end = copy.checked_end;
+    file->is_unread = copy.is_unread;
+    file->is_overwritten = copy.is_overwritten;
+    watch_judge(watch, file, result, &stamp);
 }
 
 int file_watch_check(struct file_watch *watch, size_t count_max, struct store_error *ret_error)
@@ -212,17 +289,60 @@ void file_watch_add(struct file_watch *watch, const char *directory, const char 
 {
     struct fs_stamp stamp = {.id = 0};
     struct watched_file *file;
-    char path[FS_PATH_MAX];
+    struct file_sample head = {.bytes = 0};
+    char path[FS_PATH_MAX], whole[FS_PATH_MAX];
     int result;
 
     if (watch == NULL)
         return;
     fs_path(path, directory, name);
-    result = watch_stamp(watch, path, &stamp);
-    if (result != 0 && (flags & FILE_OPTIONAL) != 0)
+    if ((result = watch_stamp(watch, path, &stamp, whole)) == 0)
+        head = watch_read_head(watch, whole, flags);
+    else if ((flags & FILE_OPTIONAL) != 0)
         return;
-    if (watch_lock_path(watch, path) == NULL && (file = watch_insert(watch, path, flags)) != NULL)
+    if (watch_lock_path(watch, path) == NULL && (file = watch_insert(watch, path, flags)) != NULL) {
+        file->head = head;
         watch_judge(watch, file, result, &stamp);
+    }
+    watch_set_lock(watch, false);
+}
+
+void file_watch_expect(struct file_watch *watch, const char *directory, const char *name,
+                       struct file_sample sample)
+{
+    struct watched_file *file;
+    char path[FS_PATH_MAX];
+
+    if (watch == NULL)
+        return;
+    fs_path(path, directory, name);
+    if ((file = watch_lock_path(watch, path)) != NULL) {
+        if (sample.offset / FS_BLOCK_BYTES != file->end.last.offset / FS_BLOCK_BYTES)
+            file->end.earlier = file->end.last;
+        file->end.last = sample;
+        if (file->checked_end.last.bytes == 0)
+            file->checked_end = file->end;
+    }
+    watch_set_lock(watch, false);
+}
+
+void file_watch_note_close(struct file_watch *watch, const char *directory, const char *name)
+{
+    char path[FS_PATH_MAX], whole[FS_PATH_MAX];
+    struct fs_stamp stamp = {.id = 0};
+    struct watched_file *file;
+    int result;
+
+    if (watch == NULL)
+        return;
+    fs_path(path, directory, name);
+    result = watch_stamp(watch, path, &stamp, whole);
+    if ((file = watch_lock_path(watch, path)) != NULL) {
+        file->look = ++watch->looks;
+        watch_judge(watch, file, result, &stamp);
+        file->flags &= ~(unsigned)FILE_OPEN;
+        file->is_unread = true;
+    }
     watch_set_lock(watch, false);
 }
 

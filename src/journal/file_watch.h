@@ -6,7 +6,11 @@
  * it. The journal calls file_watch_check() once a second (rule 9 in journal_schedule.h).
  *
  * A file is missing if its path leads nowhere, to another file, or to a shorter one. It is then lost, unless its
- * owner writes it again. A loss is final. Contents are not read, because checksums cover them.
+ * owner writes it again. A loss is final.
+ *
+ * A file is also missing if it was overwritten in place, as cp does. Its time cannot show that, because touch and
+ * the owner change it too. So a check compares samples of a file whose time has changed: its beginning, and bytes
+ * that the owner has appended lately, which an older copy lacks. All other bytes are left to their checksums.
  *
  * Any thread may call these functions, and no disk is used under the lock. A watch may be NULL, and then does nothing.
  */
@@ -27,13 +31,24 @@ enum file_watch_flag {
     FILE_OPTIONAL = 1, /* The file is not added if it does not exist. */
     /* The owner keeps the file open, so even an exact copy cannot take its place. */
     FILE_OPEN = 2,
-    FILE_RENEWABLE =
-        4 /* The owner can write the contents to a new file, and then drops this one. */
+    /* The owner can write the contents to a new file, and then drops this one. */
+    FILE_RENEWABLE = 4,
+    /* The first block may change, so it is no sample. FILE_OPEN implies this. */
+    FILE_CHANGING = 8,
+    FILE_SEALED = 16 /* The second block, which has the seal of a segment, is a sample too. */
+};
+
+struct file_sample {
+    uint64_t offset, sum; /* The sum is checksum() with seed 0. */
+    uint32_t bytes;       /* 0: no sample. It lies within two blocks. */
+    bool is_direct;       /* The owner bypasses the page cache, so a reader must do so too. */
 };
 
 struct file_watch {
     struct fs *fs;
     void (*set_lock)(struct file_watch *watch, bool is_locked); /* NULL with a single thread */
+    struct fs *sample_fs;                                       /* reads the samples */
+    int (*set_direct)(int file, bool is_direct); /* for files of sample_fs; may be NULL */
     /* The working directory at the start, or NULL. A program may leave it later. */
     char *origin;
     atomic_uint alarms; /* grows whenever a check misses a renewable file */
@@ -60,6 +75,13 @@ void file_watch_drop(struct file_watch *watch, const char *directory, const char
 
 /* Checks a file and drops it. Use this if the name will be added again, which would hide a loss. */
 void file_watch_suspend(struct file_watch *watch, const char *directory, const char *name);
+
+/* Notes bytes that were just appended to a file. This does not use the disk. */
+void file_watch_expect(struct file_watch *watch, const char *directory, const char *name,
+                       struct file_sample sample);
+
+/* Checks the path of a file, and takes its flag FILE_OPEN away. Its samples stay. */
+void file_watch_note_close(struct file_watch *watch, const char *directory, const char *name);
 
 /* Checks the next files, at most count_max. Returns 0 or a fatal error: NOMEM if a file could not
  * be added, or IO with JOURNAL_FILE_LOST (journal.h). */

@@ -6,6 +6,7 @@
 
 #include "file_watch.h"
 #include "fs_util.h"
+#include "os.h"
 
 struct locked_watch {
     struct file_watch watch; /* must be first */
@@ -30,6 +31,8 @@ struct file_watch *file_watch_new(struct fs *fs)
     file_watch_init(&locked->watch, fs);
     pthread_mutex_init(&locked->mutex, NULL);
     locked->watch.set_lock = locked_watch_set;
+    locked->watch.sample_fs = fs_system();
+    locked->watch.set_direct = os_direct_set;
     locked->watch.origin = getcwd(locked->origin, sizeof(locked->origin));
     return &locked->watch;
 }

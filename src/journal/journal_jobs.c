@@ -7,7 +7,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "checksum.h"
 #include "directory.h"
+#include "disk_journal_inside.h"
 #include "file_watch.h"
 #include "fs_util.h"
 #include "member_event.h"
@@ -72,12 +74,31 @@ static void jobs_watch_segments(struct journal_jobs *jobs, decree_lsn needed_lsn
 
         segment_name(name, number);
         if (changes_role && number == old.current)
-            jobs_suspend(jobs, name);
-        else if (changes_role || number < now.first)
+            file_watch_note_close(jobs->options.watch, jobs->place.directory, name);
+        if (number < now.first || (changes_role && number == now.current))
             jobs_unwatch(jobs, name);
-        if (number >= now.first && (changes_role || number > old.last))
-            jobs_watch(jobs, name, number == now.current ? FILE_OPEN : 0);
+        if (changes_role && number == now.current)
+            jobs_watch(jobs, name, FILE_OPEN);
+        else if (number >= now.first && number > old.last)
+            jobs_watch(jobs, name, number < now.current ? FILE_SEALED : 0);
     }
+}
+
+/* Gives the watch the header of the frame that was just written, which no older copy has. */
+static void jobs_watch_frame(const struct journal_jobs *jobs)
+{
+    const struct disk_journal *disk = jobs->disk;
+    char name[FS_NAME_MAX];
+
+    if (jobs->options.watch == NULL)
+        return;
+    segment_name(name, disk->segment);
+    file_watch_expect(
+        jobs->options.watch, jobs->place.directory, name,
+        (struct file_sample){.offset = disk->offset - frame_align(disk->frame.bytes),
+                             .sum = checksum(disk->frame.buffer, DISK_FRAME_HEADER_BYTES, 0),
+                             .bytes = DISK_FRAME_HEADER_BYTES,
+                             .is_direct = disk_journal_is_direct(disk)});
 }
 
 /* Writes the name of the latest checkpoint. Returns false if there is none. */
@@ -200,6 +221,8 @@ static int run_write(struct journal_jobs *jobs, struct job *job)
     result = disk_journal_write(jobs->disk, records, job->u.write.count, &outcome->count,
                                 &job->error);
     jobs_watch_segments(jobs, 0);
+    if (result == 0)
+        jobs_watch_frame(jobs);
     outcome->bytes = disk_journal_frame_bytes(jobs->disk);
     outcome->wants_segment = disk_journal_wants_segment(jobs->disk);
     outcome->is_direct = disk_journal_is_direct(jobs->disk);
@@ -230,6 +253,7 @@ bool jobs_end_direct(struct journal_jobs *jobs, struct job *job, bool wait)
     outcome->result = disk_journal_end(jobs->disk, job->u.write.records, wait, &outcome->count);
     if (outcome->count == 0)
         return outcome->result != 0;
+    jobs_watch_frame(jobs);
     outcome->bytes = disk_journal_frame_bytes(jobs->disk);
     outcome->wants_segment = disk_journal_wants_segment(jobs->disk);
     disk_journal_measure(jobs->disk, &outcome->sizes);

@@ -368,7 +368,7 @@ static void test_an_unreadable_group_does_not_count_as_removed(void **state)
     open_alone_and_close();
     ops.list = fail_to_list;
     assert_int_equal(
-        group_folder_remove(&(struct group_folders){&fs, path_of(".."), NULL}, "a", &error),
+        group_folder_remove(&(struct group_folders){&fs, path_of(".."), NULL, NULL}, "a", &error),
         DECREE_IO);
     expect_names(0, "a ");
 }
@@ -714,6 +714,19 @@ static void test_only_an_open_group_needs_its_folder(void **state)
     assert_non_null(strstr(text, "/a.group"));
 }
 
+static void test_a_process_needs_its_notes(void **state)
+{
+    const char *text = "";
+
+    (void)state;
+    assert_int_equal(try_open(0, &as[0], "a", "n1", false), 0);
+    propose(&as[0]);
+    /* The process may be writing a new file just now, so each one is deleted. */
+    WAIT_UNTIL(unlink(path_of("process")) != 0 &&
+               decree_node_fate(as[0].node, NULL, &text) == DECREE_FATE_FAILED);
+    assert_non_null(strstr(text, "/process"));
+}
+
 /* Makes group "a" fail through a failed sync, and waits until its thread has finished that turn.
  * To wait, it asks for the metrics, which the thread collects only in a later turn. */
 static void fail_group_a(void)
@@ -807,6 +820,7 @@ int main(void)
         TEST(test_a_group_has_its_own_members),
         TEST(test_a_failed_sync_ends_all_groups),
         TEST(test_only_an_open_group_needs_its_folder),
+        TEST(test_a_process_needs_its_notes),
         TEST(test_an_order_that_meets_a_failed_sync_is_answered),
     };
 

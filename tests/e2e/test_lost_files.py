@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """test_lost_files.py -- files and folders that lose their names while their member runs."""
+import concurrent.futures
 import os
 import pathlib
 import shutil
@@ -14,7 +15,7 @@ from client_commands import Commands
 from etcd_members import Member
 from nodes import DECREE
 from registers import Registers
-from test_checkpoint import values, write
+from test_checkpoint import away_while_others_write, has_caught_up, last_values, values, write
 from test_from_etcd import run
 from test_full_disk import diagnosis
 from test_slab_files import ALL, KEYS, SMALL_JOURNAL, has_list
@@ -24,7 +25,7 @@ pytestmark = pytest.mark.usefixtures("sandbox")
 
 
 def copy_of(path):
-    subprocess.run(["cp", "-r", path, f"{path}~"], check=True)
+    subprocess.run(["cp", "-r", "--sparse=always", path, f"{path}~"], check=True)
     return f"{path}~"
 
 
@@ -81,55 +82,118 @@ def restored(member, snapshot):
     return member
 
 
-@pytest.mark.parametrize("harm", [delete, rename, replace, mount_over, truncate])
-def test_a_member_stops_voting_or_a_restart_finds_its_writes(new_member, tmp_path, harm):
-    """Tries each file of a restored member with a separate journal, and both folders."""
+def overwrite(path):
+    """Keeps the file's number and size."""
+    with open(path, "r+b") as file:
+        file.write(b"?" * path.stat().st_size)
+
+
+def start(member, *more):
+    return member.as_decree("--wal-dir", member.data.parent / "wal", *more).serves()
+
+
+def check_harm(member, harm, path):
+    # No start needs these. If that is wrong, the restart below fails.
+    is_unneeded = path.name in ("events", "spare") or (path.name == "lock" and (harm is truncate or "wal" in path.parts)) or (
+        harm is overwrite and path.name in ("lock", "synced"))
+    # A truncated slab file cannot be written again, and takes half a minute to count as lost.
+    is_renewed = path.suffix == ".checkpoint" or (path.suffix == ".slabs" and harm is not truncate)
+    start(member)
+    harm(path)
+    if is_renewed:
+        event = "slab_file_flawed" if path.suffix == ".slabs" else "checkpoint_missing"
+        wait_until(lambda: "info checkpoint " in member.text().partition(event)[2], 60, f"{path} is written again")
+    if is_renewed or is_unneeded:
+        member.client.put(b"after", b"1", timeout=60)
+        member.kill()
+        assert start(member).client.delete(b"after", timeout=60).deleted == 1 and values(member) == ALL
+    else:
+        wait_until(lambda: member.process.poll() is not None or "file_lost" in member.text(), 120, f"the member misses {path}")
+        try:
+            assert f'reason="{path}' in member.text()
+            assert_stopped(member)
+        except (AssertionError, OSError):  # A store ends if it cannot read its keys, also after it has logged a loss.
+            if harm is not truncate or member.process.wait(60) != 74:
+                raise
+    member.kill()
+    if harm is mount_over:
+        subprocess.run(["umount", path], check=True)
+
+
+def test_a_member_stops_voting_or_a_restart_finds_its_writes(new_member, tmp_path):
+    """Tries each harm on each file of a restored member with a separate journal, and on both folders. The cases mostly
+    wait for a check, so several run at once, each on its own copy."""
     source = new_member().as_decree().serves()
     Registers(source).set(b"color", b"red")
     Commands("--endpoints", source.endpoint)("snapshot", "save", tmp_path / "base")
     source.kill()
-
-    def start(member, *more):
-        return member.as_decree("--wal-dir", member.data.parent / "wal", *more).serves()
-
-    def filled():
-        member = start(restored(new_member(), tmp_path / "base"), *SMALL_JOURNAL)
-        write(member, range(KEYS), KEYS)
-        wait_until(lambda: has_list(member.data), 60, "the values are in a slab file")
-        assert member.stop() == 0
-        return member
-
-    member = filled()
-    root = member.data.parent
-    original = copy_of(root)
-    files = [path for folder in ("one", "wal") for path in sorted((root / folder).rglob("*")) if path.is_file()]
+    original = start(restored(new_member(), tmp_path / "base"), *SMALL_JOURNAL)
+    write(original, range(KEYS), KEYS)
+    wait_until(lambda: has_list(original.data), 60, "the values are in a slab file")
+    assert original.stop() == 0
+    folders = [original.data, original.data.parent / "wal"]
+    files = [path for folder in folders for path in sorted(folder.rglob("*")) if path.is_file()]
     assert {"identity", "members", "base.snapshot", "base.registers"} <= {path.name for path in files}
-    # No start needs these. If that is wrong, the restart below fails.
-    unneeded = [path for path in files if path.name in ("events", "spare") or
-                (path.name == "lock" and (harm is truncate or "wal" in path.parts))]
-    for path in [root / "one", root / "wal", *files]:
-        print(path)
-        # A truncated slab file cannot be written again, and takes half a minute to count as lost.
-        is_renewed = path.suffix == ".checkpoint" or (path.suffix == ".slabs" and harm is not truncate)
-        start(member)
-        harm(path)
-        if is_renewed:
-            event = "slab_file_flawed" if path.suffix == ".slabs" else "checkpoint_missing"
-            wait_until(lambda: "info checkpoint " in member.text().partition(event)[2], 60, "the file is written again")
-        if is_renewed or path in unneeded:
-            member.client.put(b"after", b"1")
-            member.kill()
-            assert start(member).client.delete(b"after").deleted == 1 and values(member) == ALL
-        else:
-            wait_until(lambda: member.process.poll() is not None or "file_lost" in member.text(), 120, "the member notices")
-            if harm is not truncate or member.process.poll() != 74:  # A store ends if it cannot read its keys.
-                assert f'reason="{path}' in member.text()
-                assert_stopped(member)
-        member.kill()
-        if harm is mount_over:
-            subprocess.run(["umount", path], check=True)
+    cases = [(harm, path) for harm in (truncate, delete, rename, replace, mount_over) for path in files + folders]
+    cases += [(overwrite, path) for path in files if path.suffix != ".slabs"]
+
+    def on_a_copy(member, harm, path):
+        root = member.data.parent
+        subprocess.run(["cp", "-r", "--sparse=always", *folders, root], check=True)
+        member.flags = [*original.flags, "--initial-advertise-peer-urls", original.url]
+        check_harm(member, harm, root / path.relative_to(original.data.parent))
         shutil.rmtree(root)
-        subprocess.run(["cp", "-r", original, root], check=True)
+
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        for case in [pool.submit(on_a_copy, new_member(), *case) for case in cases]:
+            case.result()
+
+
+@pytest.mark.parametrize("later_writes", [0, 3])
+def test_an_old_copy_is_written_over_the_journal(new_member, later_writes):
+    member = new_member().as_decree().serves()
+    write(member, [0])
+    segment = min(member.data.rglob("*.journal"))
+    old = segment.read_bytes()
+    write(member, [1, 2])
+    assert member.stop() == 0
+    write(member.as_decree().serves(), [3])
+    with open(segment, "r+b") as file:  # cp would also truncate the file, which a check may see
+        file.write(old)
+    for _ in range(later_writes):
+        subprocess.run([DECREE, "put", "late", "x" * 5000, "--timeout=300ms", "--endpoints", member.endpoint],
+                       capture_output=True)
+    assert_stopped(member.says("file_lost").says(f"{segment}, which a restart needs, was overwritten"))
+
+
+def test_new_times_modes_and_links_are_no_loss(new_member, tmp_path):
+    member = new_member().as_decree(*SMALL_JOURNAL).serves()
+    write(member, range(KEYS), KEYS)
+    member.says("info checkpoint ")
+    for number, path in enumerate(member.data.rglob("*")):
+        if path.is_file() and path.suffix != ".new":
+            os.utime(path, (1, 1))
+            path.chmod(0o640)
+            os.link(path, tmp_path / f"link{number}")
+    max(member.data.rglob("*.checkpoint")).unlink()  # Its event shows that a check has ended.
+    write(member.says("checkpoint_missing"), [0])
+    assert "file_lost" not in member.text()
+
+
+def test_a_lagging_member_catches_up_after_the_checkpoints_were_deleted(make_cluster):
+    cluster, others, away, _ = away_while_others_write(make_cluster)
+
+    def loses_checkpoint(node):
+        """Deletes them until the node misses one, because it may be writing the next."""
+        if "checkpoint_missing" in node.text_of_log():
+            return True
+        for path in pathlib.Path(node.data).glob("*.checkpoint"):
+            path.unlink(missing_ok=True)
+        return False
+    wait_until(lambda: all([loses_checkpoint(node) for node in others]), 60, "the leader and its peer miss their checkpoints")
+    cluster.start(away)
+    wait_until(lambda: has_caught_up(away, others[0]), 60, "the member has caught up")
+    assert "checkpoint_received" in away.text_of_log() and values(away, serializable=True) == last_values(700)
 
 
 def test_the_last_member_gives_a_snapshot(new_member, tmp_path):

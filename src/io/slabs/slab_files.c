@@ -128,7 +128,8 @@ static int open_numbered(const struct slab_files *files, uint64_t number, int fl
         return -errno;
     if ((flags & O_CREAT) != 0)
         fs_owner_inherit(path);
-    file_watch_add(files->watch, files->options.directory, name_in(path), FILE_RENEWABLE);
+    file_watch_add(files->watch, files->options.directory, name_in(path),
+                   FILE_RENEWABLE | FILE_CHANGING);
     return file;
 }
 

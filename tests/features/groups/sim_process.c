@@ -353,7 +353,7 @@ void process_init(struct sim_process *process, unsigned index)
 
     EXPECT(disk_new(&process->disk, prng_next(&world.prng)) == 0);
     (void)snprintf(process->name, sizeof(process->name), "n%u", index % PROCESSES + 1);
-    process->folders = (struct group_folders){disk_fs(process->disk), "/data", NULL};
+    process->folders = (struct group_folders){disk_fs(process->disk), "/data", NULL, NULL};
     process->transport.ops = &ops;
     for (unsigned i = 0; i < GROUPS; i++) {
         struct sim_group *member = &process->groups[i];

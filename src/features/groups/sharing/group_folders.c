@@ -13,6 +13,7 @@
 #include "checksum.h"
 #include "cluster_spec.h"
 #include "directory.h"
+#include "file_watch.h"
 #include "members_file.h"
 
 #define GROUPS_NAME "groups"
@@ -537,6 +538,7 @@ int group_folders_read_notes(const struct group_folders *folders, size_t bytes_m
     char path[FS_PATH_MAX];
 
     folders_path(folders, NULL, "", path);
+    file_watch_add(folders->watch, path, NOTES_NAME, FILE_OPTIONAL);
     return directory_read(&(struct directory){folders->fs, path, ret_error}, NOTES_NAME, bytes_max,
                           ret_data, ret_size);
 }
@@ -545,8 +547,12 @@ int group_folders_write_notes(const struct group_folders *folders, const uint8_t
                               struct store_error *ret_error)
 {
     char path[FS_PATH_MAX];
+    int result;
 
     folders_path(folders, NULL, "", path);
-    return directory_replace(&(struct directory){folders->fs, path, ret_error}, NOTES_NAME, data,
-                             size);
+    file_watch_suspend(folders->watch, path, NOTES_NAME);
+    result = directory_replace(&(struct directory){folders->fs, path, ret_error}, NOTES_NAME, data,
+                               size);
+    file_watch_add(folders->watch, path, NOTES_NAME, result == 0 ? 0 : FILE_OPTIONAL);
+    return result;
 }

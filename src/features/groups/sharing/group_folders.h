@@ -42,6 +42,7 @@ struct group_folders {
     const char *data_dir;
     /* This removes an empty directory. It may be NULL. */
     int (*remove_directory)(const char *path);
+    struct file_watch *watch; /* gets the file "process"; may be NULL */
 };
 
 struct group_names { /* The caller frees the array `names`. */

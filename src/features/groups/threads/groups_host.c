@@ -552,6 +552,7 @@ static int host_open_files(struct groups_host *host, char *sentence)
 
     if ((host->watch = file_watch_new(host->folders.fs)) == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
+    host->folders.watch = host->watch;
     error = host_open_journal(host, sentence);
     if (error == DECREE_FULL)
         log_warn(host->options.logger, "groups_wait_for_room", "reason=\"%s\"", sentence);
@@ -624,7 +625,7 @@ static int host_init(struct groups_host *host, char *sentence)
         return sentence_fail(sentence, DECREE_IO, "cannot make the event loop: %s",
                              uv_strerror(error));
     (void)uv_timer_init(&host->loop, &host->timer);
-    host->folders = (struct group_folders){host->options.fs, host->options.data_dir, rmdir};
+    host->folders = (struct group_folders){host->options.fs, host->options.data_dir, rmdir, NULL};
     host->sharing.executor = &executor;
     host->sharing.limits = host_limits(&host->options);
     host->sharing.logger = host->options.logger;
