@@ -63,6 +63,8 @@ struct backend {
      * NULL. */
     void (*on_side_command)(void *context, const struct command *command);
     void *side_context;
+    /* When a lasting stream of such changes was last up to date, by the clock of the tasks; 0: never. */
+    uint64_t followed_ms;
     /* Counts how often the store was replaced by one with a later revision. Services that keep
      * revisions or leases between turns check this number for a change. */
     uint64_t store_changes;

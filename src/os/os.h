@@ -153,6 +153,10 @@ ssize_t os_receive_now(int socket, void *bytes, size_t size);
 /* Returns the bytes that the other machine has acknowledged, or 0 if that is unknown. */
 uint64_t os_tcp_acked(int socket);
 
+/* Counts the packets with data that a connection has sent, and those that it had to send again.
+ * Both are 0 if they are unknown. */
+void os_tcp_packets(int socket, uint32_t *ret_sent, uint32_t *ret_lost);
+
 /* Returns how many bytes were written to the socket but are not yet acknowledged by the other
  * machine, or 0 if that is unknown. */
 uint64_t os_tcp_waiting(int socket);

@@ -292,9 +292,25 @@ int os_socket(int family, int type, bool blocks)
 /* The beginning of the kernel's struct tcp_info. It is declared here because glibc's struct ends
  * before bytes_acked, and the kernel's header conflicts with glibc's. */
 struct told {
-    uint8_t others[120];
+    uint8_t before_retrans[100];
+    uint32_t total_retrans;
+    uint8_t before_acked[16];
     uint64_t bytes_acked;
+    uint8_t before_segs[28];
+    uint32_t data_segs_out;
+    uint8_t before_dups[56];
+    uint32_t dsack_dups; /* packets that arrived twice, so they were only late */
 };
+
+void os_tcp_packets(int socket, uint32_t *ret_sent, uint32_t *ret_lost)
+{
+    struct told told = {0};
+    socklen_t size = sizeof(told);
+
+    (void)getsockopt(socket, IPPROTO_TCP, TCP_INFO, &told, &size);
+    *ret_sent = told.data_segs_out;
+    *ret_lost = told.total_retrans > told.dsack_dups ? told.total_retrans - told.dsack_dups : 0;
+}
 
 uint64_t os_tcp_acked(int socket)
 {

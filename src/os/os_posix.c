@@ -239,6 +239,12 @@ int os_socket(int family, int type, bool blocks)
     return -1;
 }
 
+void os_tcp_packets(int socket, uint32_t *ret_sent, uint32_t *ret_lost)
+{
+    (void)socket;
+    *ret_sent = *ret_lost = 0;
+}
+
 uint64_t os_tcp_acked(int socket)
 {
     (void)socket;

@@ -28,7 +28,7 @@ e2e_usual = ['abuse', 'admin_outputs', 'as_etcd', 'auth_commands', 'backup', 'ce
   'partition', 'pictures', 'readme', 'refusals', 'remedies', 'rights', 'snapshot', 'stop', 'surroundings',
   'synod', 'tls', 'to_etcd', 'watch', 'watch_command']
 # These take long or need further packages, and `make test` has another test of the same part.
-e2e_thorough = ['admin_tools', 'auto_join', 'backup_doubts', 'backup_faults',
+e2e_thorough = ['admin_tools', 'alerts', 'hidden_troubles', 'auto_join', 'backup_doubts', 'backup_faults',
   'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',
   'migrate_fence', 'parted_etcd',
   'etcd_members', 'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'members', 'memory', 'peer_tls', 'register',
@@ -45,6 +45,7 @@ e2e_sandboxed += ['freeing_room']
 e2e_sandboxed += ['changing_limit', 'surroundings']
 e2e_thorough += ['lost_files']
 e2e_sandboxed += ['lost_files']
+e2e_sandboxed += ['alerts']
 # These take longest, so they begin first, in this order.
 e2e_first = ['remedies', 'readme', 'backup', 'migrate', 'insight', 'full_disk', 'synod', 'partition', 'snapshot', 'lock', 'kill',
   'backup_doubts', 'backup_faults', 'checkpoint', 'lease', 'memory', 'register', 'takeover']

@@ -28,7 +28,7 @@ class Line:
         self.piece_bytes_max = PIECE_BYTES  # a larger piece is lost, and so is the rest of its connection
 
     async def open(self):
-        listener = socket.socket()
+        self.listener = listener = socket.socket()
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 * PIECE_BYTES)
         listener.bind(("127.0.0.1", self.port))

@@ -8,6 +8,7 @@ import os
 import re
 import signal
 import subprocess
+import time
 import types
 import urllib.request
 
@@ -38,14 +39,20 @@ def post(caller, path, **body):
     return answer.status, json.load(answer)
 
 
+def findings(node, *options):
+    done = subprocess.run([DECREE, "diagnose", "--json", "--endpoints", node.endpoint, *options], capture_output=True,
+                          env=environment({}), timeout=SECONDS)
+    found = json.loads(done.stdout)["findings"]
+    assert done.returncode == any(each["severity"] != "notice" for each in found)
+    return found
+
+
 def warnings(node, *options):
     """Returns the texts of diagnose's warnings by kind. It leaves out stalls and missing answers, which a busy machine
     causes. Such a machine may also add a slow disk or a broken link."""
-    done = subprocess.run([DECREE, "diagnose", "--json", "--endpoints", node.endpoint, *options], capture_output=True,
-                          env=environment({}), timeout=SECONDS)
-    found = [each for each in json.loads(done.stdout)["findings"] if each["severity"] != "notice"]
+    found = [each for each in findings(node, *options) if each["severity"] != "notice"]
     grave = {kind: " ".join(each["text"] for each in found if each["kind"] == kind) for kind in {each["kind"] for each in found}}
-    assert done.returncode == (1 if grave else 0)
+    grave.pop("paused", None)
     grave.pop("stalled", None)
     grave.pop("no_answer", None)
     print(grave)
@@ -413,7 +420,7 @@ class FixedMember(grpc.GenericRpcHandler):
     """A fake member. It notes each call, and lacks the methods for which it has no answer."""
 
     def __init__(self):
-        self.answers, self.calls = {}, []
+        self.answers, self.calls, self.clock_error_ms = {}, [], 0
         self.server = grpc.server(concurrent.futures.ThreadPoolExecutor(1), [self], options=[("grpc.so_reuseport", 0)])
         self.endpoint = "127.0.0.1:%d" % self.server.add_insecure_port("127.0.0.1:0")
         self.server.start()
@@ -425,6 +432,9 @@ class FixedMember(grpc.GenericRpcHandler):
             self.calls.append((name, request))
             if name not in self.answers:
                 context.abort(grpc.StatusCode.UNIMPLEMENTED, "unknown method")
+            if name == "Diagnose":  # Its clock runs, but its time since the start stays.
+                self.answers[name].now_at_ms = int(time.time() * 1000) + self.clock_error_ms
+                self.answers[name].started_at_ms = self.answers[name].now_at_ms - 30000
             return self.answers[name].SerializeToString()
         return grpc.unary_unary_rpc_method_handler(answer)
 
@@ -437,7 +447,7 @@ def fixed():
              for i, member in enumerate(members, 1)] + [dict(id=3, name="n3", is_voter=True)]
     for i, member in enumerate(members, 1):
         member.answers["Diagnose"] = insights.Diagnosis(
-            member_id=i, leader_id=1, audience="root", version="0.3.0", started_at_ms=1000, now_at_ms=31000, members=views,
+            member_id=i, leader_id=1, audience="root", version="0.3.0", members=views,
             quorum=dict(voters=3, running=2, needed=2), syncs=i - 1, sync_us=20000, store_bytes=2048)
     yield members
     for member in members:
@@ -460,7 +470,7 @@ def test_fixed_members_of_0_3_0_are_probed_by_revoking_no_lease(fixed):
 
 
 def test_events_blames_no_follower_for_the_clock_of_a_fixed_leader(fixed):
-    fixed[0].answers["Diagnose"].now_at_ms += 3_600_000
+    fixed[0].clock_error_ms = 3_620_000
     for member in fixed:
         member.answers["Events"] = insights.EventsReport()
     assert "The clocks of n2 and n1 differ by about 60 min" in Commands("--endpoints", fixed[0].endpoint)("events")

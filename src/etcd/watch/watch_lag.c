@@ -2,6 +2,9 @@
 /* watch_lag.c -- finds the watchers that lag most; see watch_lag.h. */
 #include "watch_lag.h"
 
+#include <string.h>
+
+#include "grpc.h"
 #include "watch_hub_inside.h"
 
 /* The search looks only at the first watchers of each list. SEEN_OF_STREAM_MAX is the limit for
@@ -58,4 +61,36 @@ size_t watch_hub_lags(const struct watch_hub *hub, struct watch_lag ret_lags[WAT
     lag_search_in(&search, &hub->waiting, 1, SEEN_OF_PLACE_MAX);
     lag_search_in(&search, &hub->large.watchers, 1, SEEN_OF_PLACE_MAX);
     return search.count;
+}
+
+static const char *stream_client(struct watch_stream *stream)
+{
+    return stream->sink->call != NULL ? grpc_call_peer(stream->sink->call(stream))->address : "";
+}
+
+/* This is Boyer and Moore's majority vote, which needs no table of the connections. */
+const char *watch_hub_main_client(const struct watch_hub *hub, uint64_t *ret_count)
+{
+    const char *client = "";
+    uint64_t lead = 0;
+
+    for (struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next) {
+        struct watch_stream *stream = list_owner(at, struct watch_stream, hub_link);
+
+        if (strcmp(stream_client(stream), client) == 0) {
+            lead += stream->ids.count;
+        } else if (lead >= stream->ids.count) {
+            lead -= stream->ids.count;
+        } else {
+            lead = stream->ids.count - lead;
+            client = stream_client(stream);
+        }
+    }
+    *ret_count = 0;
+    for (struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next) {
+        struct watch_stream *stream = list_owner(at, struct watch_stream, hub_link);
+
+        *ret_count += strcmp(stream_client(stream), client) == 0 ? stream->ids.count : 0;
+    }
+    return client;
 }

@@ -8,7 +8,7 @@ features_services += [
   'insight/service/findings.c', 'insight/service/findings_list.c', 'insight/service/findings_load.c',
   'insight/service/findings_upkeep.c', 'insight/service/growth.c', 'insight/service/hitters.c', 'insight/service/insight.c',
   'insight/service/insight_service.c', 'insight/service/judgement.c', 'insight/service/load_meter.c',
-  'insight/service/findings_log.c', 'insight/service/recent_warnings.c',
+  'insight/service/contrasts.c', 'insight/service/findings_log.c', 'insight/service/recent_warnings.c',
   'insight/service/margin.c', 'insight/service/request_keys.c', 'insight/service/usage_scan.c', 'insight/service/vitals.c',
 ]
 features_server_rooms += include_directories('threads')

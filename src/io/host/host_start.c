@@ -79,19 +79,47 @@ static void on_peer_refusal(void *context, decree_node_id peer, const uint8_t *t
     start_hear_refusal(&start->run.facts.peers, peer, text, size);
 }
 
+static int call_peers(struct host_start *start, const char *path, uint32_t timeout_ms)
+{
+    const struct host_options *options = &start->options;
+    struct peer_address addresses[DECREE_MEMBERS_MAX];
+    const struct roster_fetch_options fetch = {
+        timeout_ms,      options->tls, on_peer_answer, on_peer_tls_failure, start,
+        on_peer_refusal, path};
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < options->cluster.count; i++) {
+        const struct cluster_member *entry = &options->cluster.members[i];
+
+        if (i + 1 != options->self)
+            addresses[count++] = (struct peer_address){i + 1, entry->host, entry->port,
+                                                       entry->is_https, entry->more_urls};
+    }
+    return count == 0 ? 0 : roster_fetch(addresses, count, &fetch);
+}
+
+/* Refuses a start before the member's port is open. If its data are gone, it tells its peers, which
+ * would otherwise only see that it is down. */
+static int refuse_early(struct host_start *start, char *error_text)
+{
+    const struct start_plan *plan = &start->run.plan;
+    int error = start_refusal_write(&plan->refusal, start->host->members.wording, error_text);
+    char path[48];
+
+    if (plan->refusal.kind == REFUSAL_EMPTIED && start->run.settings.can_ask) {
+        (void)snprintf(path, sizeof(path), "/roster?" ROSTER_EMPTIED_QUERY,
+                       plan->refusal.numbers[0]);
+        (void)call_peers(start, path, FOUNDER_TLS_TIMEOUT_MS);
+    }
+    return error;
+}
+
 static bool host_ask(void *context, struct start_peers *peers, unsigned attempt)
 {
     struct host_start *start = context;
     const struct host_options *options = &start->options;
-    struct peer_address addresses[DECREE_MEMBERS_MAX];
-    struct roster_fetch_options fetch = {options->tls.context == NULL ? FOUNDER_TIMEOUT_MS
-                                                                      : FOUNDER_TLS_TIMEOUT_MS,
-                                         options->tls,
-                                         on_peer_answer,
-                                         on_peer_tls_failure,
-                                         start,
-                                         on_peer_refusal};
-    uint32_t count = 0;
+    uint32_t timeout_ms = options->tls.context == NULL ? FOUNDER_TIMEOUT_MS
+                                                       : FOUNDER_TLS_TIMEOUT_MS;
 
     if (options->members.admission != NULL) {
         roster_copy(&peers->latest, options->members.admission);
@@ -104,17 +132,10 @@ static bool host_ask(void *context, struct start_peers *peers, unsigned attempt)
     else
         return false;
     if (options->members.join)
-        fetch.timeout_ms = attempt == 0 ? JOIN_TIMEOUT_MS : 3 * JOIN_TIMEOUT_MS;
-    for (uint32_t i = 0; i < options->cluster.count; i++) {
-        const struct cluster_member *entry = &options->cluster.members[i];
-
-        if (i + 1 != options->self)
-            addresses[count++] = (struct peer_address){i + 1, entry->host, entry->port,
-                                                       entry->is_https, entry->more_urls};
-    }
+        timeout_ms = attempt == 0 ? JOIN_TIMEOUT_MS : 3 * JOIN_TIMEOUT_MS;
     peers->tls_peer = peers->etcd_peer = peers->takeover_peer = 0;
     peers->tls_reason = options->tls.context != NULL ? start->tls_reason : NULL;
-    peers->error = count == 0 ? 0 : roster_fetch(addresses, count, &fetch);
+    peers->error = call_peers(start, NULL, timeout_ms);
     follow_other_order(start, peers);
     return true;
 }
@@ -405,7 +426,6 @@ static int refuse_folder(const struct host *host, struct host_start *start, char
 
 int host_start_parts(struct host *host, struct host_start *start, char *error_text)
 {
-    const struct start_refusal *refusal = &start->run.plan.refusal;
     int error = host_choose_order(host, &start->options);
 
     if (error != 0)
@@ -414,7 +434,7 @@ int host_start_parts(struct host *host, struct host_start *start, char *error_te
     error = start_find(&start->run);
     host->erases_folder = start->run.facts.is_made;
     if (error != 0)
-        return start_refusal_write(refusal, host->members.wording, error_text);
+        return refuse_early(start, error_text);
     if (start->run.facts.peers.etcd_peer != 0)
         log_warn(
             host->logger, "peer_is_etcd",

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* host_transport.c -- opens the transport of a host, and keeps its links in step with the engine's peers. */
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "address_list.h"
@@ -10,6 +11,7 @@
 #include "late_network.h"
 #include "listen_address.h"
 #include "memory_hub.h"
+#include "roster_fetch.h"
 #include "user_transport.h"
 
 /* ---- links ---- */
@@ -111,11 +113,30 @@ static struct decree_value *on_roster_request(void *context)
     return host->roster_bytes;
 }
 
+static void hear_of_emptied(struct host *host, const char *query, size_t size)
+{
+    const struct roster *roster = host_roster(host);
+    char text[32];
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *member = &roster->members[i];
+
+        (void)snprintf(text, sizeof(text), ROSTER_EMPTIED_QUERY, member->public_id);
+        if (size == strlen(text) && memcmp(query, text, size) == 0 &&
+            engine_note_emptied(host->engine, member->id))
+            host_on_event(host, &(struct engine_event){.type = ENGINE_EVENT_PEER_EMPTIED,
+                                                       .peer = member->id});
+    }
+}
+
 static void on_roster_query(void *context, const char *query, size_t size)
 {
     struct host *host = context;
 
-    if (host->common.is_running && !host->has_ended && host->members.on_query != NULL)
+    if (!host->common.is_running || host->has_ended)
+        return;
+    hear_of_emptied(host, query, size);
+    if (host->members.on_query != NULL)
         host->members.on_query(host->members.context, query, size);
 }
 

@@ -11,6 +11,11 @@ static int socket_of(const uv_tcp_t *socket)
     return uv_fileno((const uv_handle_t *)socket, &fd) == 0 ? fd : -1;
 }
 
+void socket_packets(const uv_tcp_t *socket, uint32_t *ret_sent, uint32_t *ret_lost)
+{
+    os_tcp_packets(socket_of(socket), ret_sent, ret_lost);
+}
+
 uint64_t socket_acked(const uv_tcp_t *socket)
 {
     return os_tcp_acked(socket_of(socket));

@@ -17,6 +17,9 @@
  * system does not report them. */
 uint64_t socket_acked(const uv_tcp_t *socket);
 
+/* See os_tcp_packets(). */
+void socket_packets(const uv_tcp_t *socket, uint32_t *ret_sent, uint32_t *ret_lost);
+
 /* Returns the bytes that the kernel has taken and the other machine has not acknowledged. */
 uint64_t socket_waiting(const uv_tcp_t *socket);
 

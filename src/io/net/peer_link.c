@@ -32,6 +32,12 @@
 /* Over http and grpc, TCP acknowledgements count as progress only while at least this many bytes
  * wait in the socket. See has_answers in struct peer_wire. */
 #define BACKLOG_BYTES 4096u
+/* Lost packets are counted over at least this time and this many packets. They are logged if they
+ * reach both the number and the share below. */
+#define LOSS_SAMPLE_MS 4000u
+#define LOSS_SAMPLE_PACKETS 60u
+#define LOSS_PACKETS_MIN 3u
+#define LOSS_PERCENT_MIN 3u
 
 static void on_link_timer(uv_timer_t *timer);
 
@@ -171,6 +177,7 @@ static void connect_link(struct peer_link *link)
     link->has_receipts = false;
     link->quiet = (struct link_silence){0};
     link->acked_bytes = 0;
+    link->packets_sent = link->packets_lost = 0;
     link->progress_ms = uv_now(links->loop);
     link->has_connection = peer_link_choose_tls(link) && links->wire->connect(link);
     if (link->has_connection)
@@ -417,12 +424,37 @@ static void log_replacement(struct peer_link *link)
              link->peer, link->links->wire->name, suppressed);
 }
 
+/* Logs that the network loses packets, which TCP turns into delays without an error. Only the
+ * urgent link is measured, because a large transfer loses packets on any network that it fills. */
+static void log_losses(struct peer_link *link)
+{
+    uint64_t now_ms = uv_now(link->links->loop), sent, lost;
+    uint32_t all_sent, all_lost;
+
+    if (!link->is_urgent || now_ms < link->packets_due_ms)
+        return;
+    socket_packets(link->links->wire->socket(link), &all_sent, &all_lost);
+    sent = all_sent - link->packets_sent;
+    lost = all_lost > link->packets_lost ? all_lost - link->packets_lost : 0;
+    if (sent < LOSS_SAMPLE_PACKETS)
+        return;
+    link->packets_sent = all_sent;
+    link->packets_lost = all_lost;
+    link->packets_due_ms = now_ms + LOSS_SAMPLE_MS;
+    if (lost >= LOSS_PACKETS_MIN && lost * 100 >= sent * LOSS_PERCENT_MIN)
+        log_warn(link->links->config.logger, "packets_lost",
+                 "peer=%u address=%s reason=\"about %u %% of the packets to this peer are lost\" "
+                 "hint=\"check the network between the two with `ping` and `ip -s link`\"",
+                 link->peer, link->endpoint.name, (unsigned)(lost * 100 / sent));
+}
+
 static void check_connection(struct peer_link *link)
 {
     const struct peer_links *links = link->links;
 
     switch (judge_connection(link)) {
     case LINK_STAYS:
+        log_losses(link);
         set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
         links->wire->probe(link);
         break;

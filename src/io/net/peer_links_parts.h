@@ -139,6 +139,9 @@ struct peer_link {
     uint64_t up_since_ms;
     /* The bytes that the other side had acknowledged at the last check. */
     uint64_t acked_bytes;
+    /* The packets that the connection had sent and lost when they were last counted. */
+    uint32_t packets_sent, packets_lost;
+    uint64_t packets_due_ms;
     uint64_t progress_ms; /* when the link last made progress; the timeout counts from here */
     struct send_queue queue;
     struct peer_traffic traffic;

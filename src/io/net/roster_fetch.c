@@ -61,11 +61,12 @@ static void fetch_on_done(void *context, const struct http1_outcome *outcome)
 static void fetch_begin_call(struct fetch_call *call, struct tls_context *tls)
 {
     struct fetch *fetch = call->fetch;
-    const struct http1_call_options options = {.path = "/roster",
-                                               .timeout_ms = fetch->until_ms - uv_now(&fetch->loop),
-                                               .answer_bytes_max = DECREE_NOTES_MAX,
-                                               .done = fetch_on_done,
-                                               .context = call};
+    const struct http1_call_options options = {
+        .path = fetch->options.path != NULL ? fetch->options.path : "/roster",
+        .timeout_ms = fetch->until_ms - uv_now(&fetch->loop),
+        .answer_bytes_max = DECREE_NOTES_MAX,
+        .done = fetch_on_done,
+        .context = call};
     struct endpoint endpoint;
 
     assert(tls != NULL || !call->peer.is_https);

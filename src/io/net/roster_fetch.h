@@ -3,7 +3,13 @@
 #ifndef DECREE_NET_ROSTER_FETCH_H
 #define DECREE_NET_ROSTER_FETCH_H
 
+#include <inttypes.h>
+
 #include "peer_links.h"
+
+/* A member that cannot start because its data are gone tells its peers with this query, which has
+ * its public id. Releases up to 0.4.0 ignore it. */
+#define ROSTER_EMPTIED_QUERY "emptied=%" PRIx64
 
 /* The arguments of the callbacks are borrowed for the call. */
 struct roster_fetch_options {
@@ -17,6 +23,7 @@ struct roster_fetch_options {
     void *context;
     /* Is called for each answer with another status. May be NULL. */
     void (*refused)(void *context, decree_node_id peer, const uint8_t *text, size_t size);
+    const char *path; /* "/roster" with a query, or NULL for none */
 };
 
 /* Asks the peers, at most DECREE_MEMBERS_MAX, and blocks until each has answered or failed, or

@@ -240,6 +240,11 @@ static void members_send_lists(struct engine *engine, struct decree_registers *c
     }
 }
 
+bool engine_note_emptied(struct engine *engine, decree_node_id member)
+{
+    return peers_on_emptied(&engine->peers, member);
+}
+
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member)
 {
     struct engine_progress progress = peers_progress(&engine->peers, member);
@@ -249,6 +254,8 @@ struct engine_progress engine_progress(const struct engine *engine, decree_node_
     progress.is_stalled = is_self && stall_is_on(&engine->stall);
     progress.emptied |= is_self && engine->has_lost_file;
     progress.differs = compare_has_objection(&engine->compare, member);
+    progress.cannot_vote = !is_self && progress.heard &&
+                           (engine->not_voting & roster_seat_bit(member)) != 0;
     progress.rank = preference_rank_of(&engine->preference, member);
     if (is_self ? core != NULL : members_list_for(engine, peers_find(&engine->peers, member))) {
         struct catch_up_progress lists = catch_up_progress(core, member);

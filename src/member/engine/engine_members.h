@@ -87,6 +87,10 @@ enum engine_fate engine_fate(const struct engine *engine);
 decree_node_id engine_peer(const struct engine *engine, uint32_t index,
                            const struct roster_contact **ret_contact);
 
+/* Notes that a process has failed to start as this member, because it has no data. That only sets
+ * engine_progress.emptied until the member is heard again. Returns true if this is news. */
+bool engine_note_emptied(struct engine *engine, decree_node_id member);
+
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member);
 
 struct engine_witness { /* the latest point in a member's journal that this node has seen */

@@ -153,6 +153,7 @@ bool peers_on_heartbeat(struct peers *peers, const struct decree_message *heartb
         return false;
     peer->heard_ns = peers->view->now_ns;
     peer->applied = heartbeat->decided;
+    peer->says_emptied = false;
     if (heartbeat_extra_unpack(heartbeat).greets || peer->state == PEER_OLD_RELEASE)
         return false;
     peer->state = PEER_OLD_RELEASE;
@@ -176,6 +177,16 @@ void peers_on_unreachable(struct peers *peers, decree_node_id id)
         peers->all[index].heard_ns = 0;
 }
 
+bool peers_on_emptied(struct peers *peers, decree_node_id id)
+{
+    uint32_t index = peers_index(peers, id);
+
+    if (index == peers->count || peers->all[index].says_emptied)
+        return false;
+    peers->all[index].says_emptied = true;
+    return peers_progress(peers, id).emptied;
+}
+
 /* A member counts as caught up if it has applied all slots that any running member had applied a
  * short while ago, at most an election timeout. */
 struct engine_progress peers_progress(const struct peers *peers, decree_node_id member)
@@ -191,11 +202,13 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
                                         .applied = peers->view->applied};
     if (peer == NULL)
         return progress;
-    progress.emptied = peer->state == PEER_EMPTIED;
+    progress.emptied = peer->state == PEER_EMPTIED || peer->says_emptied;
     if (!peers_is_partner(peers, peer))
         return progress;
     progress.heard = peer->heard_ns != 0 &&
                      peers->view->now_ns - peer->heard_ns < peers->view->election_ns;
+    progress.emptied = progress.emptied && !progress.heard;
+    progress.run = peer->greeting.mark.run;
     progress.in_doubt = peer->greeting.doubt != 0;
     progress.declines_lead = progress.heard && peer->declines_lead;
     progress.applied = peer->applied;

@@ -37,6 +37,7 @@ struct peer {
     bool needs_answer;
     /* The peer's last answer to a heartbeat said that it would not take the lead now. */
     bool declines_lead;
+    bool says_emptied; /* see engine_note_emptied() */
     /* The latest roster lists the peer as a founder that has never started. */
     bool is_unstarted_founder;
     uint64_t heard_ns; /* when it was last heard; 0 if its port has refused a connection since */
@@ -127,6 +128,9 @@ void peers_hear(struct peers *peers);
 bool peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat);
 void peers_on_ack(struct peers *peers, decree_node_id id, bool declines_lead);
 void peers_on_unreachable(struct peers *peers, decree_node_id id);
+
+/* See engine_note_emptied(). */
+bool peers_on_emptied(struct peers *peers, decree_node_id id);
 
 /* Returns the progress of a peer or of this node, without the fields about registers. */
 struct engine_progress peers_progress(const struct peers *peers, decree_node_id member);

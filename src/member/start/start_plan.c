@@ -358,6 +358,7 @@ static int check_vacancy(const struct start_settings *settings, const struct ros
         return 0;
     /* The refusal's advice must use the name by which the cluster knows the member. */
     refusal->name = member->contact.name;
+    refusal->numbers[0] = member->public_id;
     return start_refuse(refusal, kind);
 }
 

@@ -455,7 +455,8 @@ static void pass(unsigned ticks, bool link_works, uint64_t sync_ms)
 static void an_ended_connection_is_a_break_but_a_pause_is_not(void **state)
 {
     (void)state;
-    vitals.on_change = on_change;
+    memset(changes, 0, sizeof(changes));
+    vitals = (struct vitals){.on_change = on_change};
     vitals_init(&vitals, 100, 1000);
     reading = (struct vitals_reading){
         .peers[1] = 1, .heard = 2, .has_leader = true, .has_quorum = true};
@@ -797,9 +798,70 @@ static void the_search_for_a_key_ends_after_four_levels_of_txns(void **state)
     }
 }
 
+static void begin_healthy(void)
+{
+    vitals = (struct vitals){.on_change = on_change};
+    vitals_init(&vitals, 100, 1000);
+    reading = (struct vitals_reading){
+        .peers[1] = 1, .runs[1] = 1, .heard = 2, .has_leader = true, .has_quorum = true};
+    pass(50, true, 1);
+}
+
+static void a_busy_machine_is_neither_paused_nor_a_slow_disk(void **state)
+{
+    (void)state;
+    begin_healthy();
+    for (unsigned i = 1; i <= 100; i++) {
+        reading.now_ms += i % 10 == 0 ? 200 : 20;
+        reading.node.quick_syncs += i % 6 != 0;
+        pass(1, true, i % 6 == 0 ? 200 : 1);
+        assert_int_equal(vitals_paused_percent(&vitals), 0);
+    }
+    assert_int_equal(vitals.disk_slow_ms, 0);
+    for (unsigned i = 0; i < 30; i++) {
+        reading.now_ms += 400;
+        pass(1, true, 400);
+    }
+    assert_in_range(vitals_paused_percent(&vitals), 60, 72);
+    assert_int_equal(vitals.disk_slow_ms, 0);
+    pass(75, true, 1);
+    assert_int_equal(vitals_paused_percent(&vitals), 0);
+}
+
+static void a_restart_explains_its_break_and_its_election(void **state)
+{
+    (void)state;
+    begin_healthy();
+    for (unsigned i = 0; i < 4; i++) {
+        reading.node.leader_changes++;
+        reading.link_breaks[1]++;
+        pass(10, false, 1);
+        reading.runs[1] += i > 0;
+        pass(60, true, 1);
+        assert_int_equal(occasions_recent(&vitals.peers[1].breaks, reading.now_ms), 1);
+        assert_int_equal(occasions_recent(&vitals.leaders, reading.now_ms), 1);
+    }
+}
+
+static void a_peer_is_stuck_if_it_lacks_slots_and_applies_none(void **state)
+{
+    (void)state;
+    begin_healthy();
+    assert_false(vitals_peer_is_stuck(&vitals, &vitals.peers[1]));
+    reading.node.decided = 5;
+    pass(20, true, 1);
+    assert_true(vitals_peer_is_stuck(&vitals, &vitals.peers[1]));
+    reading.applied[1]++;
+    pass(5, true, 1);
+    assert_false(vitals_peer_is_stuck(&vitals, &vitals.peers[1]));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_busy_machine_is_neither_paused_nor_a_slow_disk),
+        cmocka_unit_test(a_restart_explains_its_break_and_its_election),
+        cmocka_unit_test(a_peer_is_stuck_if_it_lacks_slots_and_applies_none),
         cmocka_unit_test(a_heavy_label_keeps_its_row_among_any_number_of_others),
         cmocka_unit_test(a_request_gives_its_key_and_never_its_value),
         cmocka_unit_test(the_keys_of_any_bytes_lie_within_them),

@@ -491,20 +491,20 @@ static void a_member_that_only_its_peers_reach_is_a_warning(void **state)
     (void)state;
     begin(3, "");
     judge(3);
-    judgement_add_silence(&judgement, 2); /* it has answered at another address */
+    judgement_add_silence(&judgement, 2, false); /* it has answered at another address */
     assert_false(judgement_is_grave(&judgement));
-    judgement_add_silence(&judgement, 3);
+    judgement_add_silence(&judgement, 3, false);
     expect_only("no_answer",
                 "n3 gives no answer at its address for clients, although its peers hear it.", "");
     assert_true(judgement_is_grave(&judgement));
     begin(3, "31 32");
     judge(3);
-    judgement_add_silence(&judgement, 3);
+    judgement_add_silence(&judgement, 3, false);
     expect_only("peer_lost", "peer_lost", "n1,n2");
     begin(3, "");
     tell_finding(0, "peer_unfit", 2, 1000);
     judge(3);
-    judgement_add_silence(&judgement, 3);
+    judgement_add_silence(&judgement, 3, false);
     expect_only("peer_unfit", "peer_unfit", "n1");
 }
 
@@ -520,9 +520,81 @@ static void voters_that_differ_leave_no_spare_failure(void **state)
     expect_only("states_differ", "states_differ", "n1");
 }
 
+static void no_spare_failure_depends_on_an_unfit_voter(void **state)
+{
+    (void)state;
+    begin(5, "");
+    for (uint32_t i = 0; i < 5; i++) {
+        world.told[0].views[i].is_unfit = true;
+        judge(1);
+        assert_int_equal(judgement.margin.survives, i == 0);
+        assert_true(judgement.margin.works);
+    }
+    begin(3, "");
+    tell_finding(1, "trouble", 1, 0);
+    judge(7);
+    assert_string_equal(
+        judgement.text,
+        "3 of 3 voters run, but n2 may be unable to vote or to apply writes: one more failure may stop the cluster.");
+}
+
+static void a_symptom_has_no_cause_until_a_member_finds_one(void **state)
+{
+    (void)state;
+    begin(3, "31");
+    judge(7);
+    assert_non_null(strstr(judgement.list[0].advice, "not known"));
+    tell_finding(0, "logged", 0, 0);
+    judge(7);
+    assert_non_null(strstr(judgement.list[0].advice, "another finding"));
+    begin(3, "31");
+    tell_finding(1, "link_slow", 2, 0);
+    tell_finding(2, "paused", 2, 0);
+    judge(7);
+    expect_only("paused", "paused", "n3");
+}
+
+static void a_slow_answer_is_no_wrong_clock(void **state)
+{
+    (void)state;
+    begin(2, ""); /* Their times differ by 100 s. */
+    world.told[0].diagnosis.answered_ms = 1;
+    world.told[1].diagnosis.answered_ms = 100000;
+    judge(3);
+    assert_int_equal(judgement.count, 0);
+    world.told[1].diagnosis.answered_ms = 80000;
+    judge(3);
+    expect_only("clocks_differ", "The clocks of n2 and n1 differ by about 20 s.", "");
+}
+
+static void a_backup_has_stopped_only_if_it_can_follow_no_other_member(void **state)
+{
+    static Decree__V1__MemberSetting setting = DECREE__V1__MEMBER_SETTING__INIT, *list = &setting;
+
+    (void)state;
+    begin(3, "");
+    world.told[0].diagnosis.backup_at_ms = 1;
+    for (uint32_t i = 0; i < 3;
+         i++) { /* Members of release 0.4.0 tell neither settings nor backups. */
+        world.told[i].diagnosis.n_settings = 1;
+        world.told[i].diagnosis.settings = &list;
+        judge(7);
+        assert_int_equal(count_findings("backup_stopped"), i == 2);
+    }
+    judge(3);
+    assert_int_equal(judgement.count, 0);
+    world.told[2].diagnosis.backup_at_ms = world.told[2].diagnosis.now_at_ms - 1000;
+    judge(7);
+    assert_int_equal(judgement.count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_spare_failure_depends_on_an_unfit_voter),
+        cmocka_unit_test(a_symptom_has_no_cause_until_a_member_finds_one),
+        cmocka_unit_test(a_slow_answer_is_no_wrong_clock),
+        cmocka_unit_test(a_backup_has_stopped_only_if_it_can_follow_no_other_member),
         cmocka_unit_test(the_margin_of_three_is_true_for_all_cuts),
         cmocka_unit_test(the_margin_of_four_and_five_is_true_for_random_cuts),
         cmocka_unit_test(a_large_cluster_is_never_promised_too_much),

@@ -261,6 +261,11 @@ static void one_slow_client_leaves_room_for_others_in_the_log(void **state)
     calls(ANN, "KV/Put", 1, 0, SLOW_MS);
     expect_words(world.last_line, "suppressed=0");
     expect_only(SEVERITY_NOTICE, "12 slow requests within a minute. The slowest, KV/Put of " BOB);
+    calls(ANN, "KV/Put", 200, 0, 0); /* Among many quick calls, a few slow ones are no finding. */
+    assert_int_equal(judge(), 0);
+    forget();
+    calls(ANN, "KV/Put", 2, 0, SLOW_MS);
+    assert_int_equal(judge(), 0);
     forget();
     assert_int_equal(judge(), 0);
 }

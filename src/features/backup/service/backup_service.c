@@ -55,7 +55,7 @@ struct backup_stream {
     Decree__V1__BackupRequest request;
     Decree__V1__BackupChanges message;
     struct byte_buffer entries;
-    bool is_spare, is_unsent, is_reading, has_read;
+    bool is_spare, is_unsent, is_reading, has_read, was_reached;
     uint64_t read_ms, confirmed_ms, unpinned_ms, store_changes;
     int64_t read_revision;
 };
@@ -175,6 +175,10 @@ static enum feed_result backup_make_message(struct backup_stream *stream)
     is_reached = stream->has_read && at->is_whole && !at->is_late &&
                  at->revision >= stream->read_revision;
     stream->has_read = stream->has_read && !is_reached;
+    /* A client that only has a digest checked leaves before the second time. */
+    if (is_reached && stream->was_reached)
+        stream->services->backend->followed_ms = now_ms;
+    stream->was_reached = stream->was_reached || is_reached;
     message->is_checked = is_reached && now_ms - stream->read_ms <= CHECK_AGE_MS_MAX;
     stream->is_unsent = stream->entries.size > 0 || message->is_checked ||
                         message->compacted != at->compacted || message->digest != at->digest;

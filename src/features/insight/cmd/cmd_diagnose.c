@@ -26,7 +26,8 @@ struct diagnose_arguments {
 static const char diagnose_doc[] =
     "Asks all members what is wrong, and prints that in sentences: how many more failures the cluster survives, "
     "members that are down, links that are cut or flap, slow or full disks, certificates that end, calls that fail, greedy "
-    "clients, keys that grow, forgotten leases, watchers that lag, and alarms. It needs no quorum.\v"
+    "clients, keys that grow, forgotten leases, watchers that lag, alarms, clocks and settings that differ, and each warning "
+    "that a member keeps logging. It needs no quorum.\v"
     "Examples:\n"
     "  decree diagnose\n"
     "  decree diagnose --endpoints 10.0.0.1:2379,10.0.0.2:2379 --user root\n"

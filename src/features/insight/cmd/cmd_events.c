@@ -15,8 +15,6 @@
 #define LIMIT_DEFAULT 50u
 /* Equal events of two members within this time are shown as one. */
 #define SAME_EVENT_MS 2000u
-/* The command warns of members' clocks that differ by more than this. */
-#define SKEW_MS 10000u
 #define MINUTE_MS 60000u
 
 enum { KEY_SINCE = 0x100, KEY_EVENT_LIMIT };
@@ -301,24 +299,6 @@ static int figures_print(const struct survey_member *member)
 
 /* ---- the command ---- */
 
-static void warn_of_clocks(const struct survey *survey, const Decree__V1__Diagnosis *best)
-{
-    const char *best_name = "";
-
-    for (size_t i = 0; i < survey->count; i++)
-        if (survey->members[i].diagnosis == best)
-            best_name = survey->members[i].name.text;
-    for (size_t i = 0; i < survey->count; i++) {
-        const Decree__V1__Diagnosis *diagnosis = survey->members[i].diagnosis;
-        uint64_t now_ms = diagnosis != NULL ? diagnosis->now_at_ms : best->now_at_ms;
-        uint64_t skew_ms = 2 * larger(now_ms, best->now_at_ms) - now_ms - best->now_at_ms;
-
-        if (skew_ms > SKEW_MS + 2 * survey->settings.client.timeout_ms)
-            printf("The clocks of %s and %s differ by about %s, so events are out of order.\n",
-                   survey->members[i].name.text, best_name, shown_time(skew_ms * 1000).text);
-    }
-}
-
 static int events_print(const struct survey *survey, const struct timeline *timeline,
                         const struct judgement *judgement)
 {
@@ -331,7 +311,6 @@ static int events_print(const struct survey *survey, const struct timeline *time
     judgement_print_findings(judgement, stdout,
                              (struct findings_style){screen_size().columns, .has_notices = true});
     survey_print_errors(survey, stdout, screen_size().columns);
-    warn_of_clocks(survey, judgement->best);
     return status;
 }
 

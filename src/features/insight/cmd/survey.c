@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include <uv.h>
+
 #include "command_line.h"
 #include "exit_status.h"
 #include "insight_calls.h"
@@ -67,12 +69,17 @@ static void *member_ask(void *argument)
 {
     struct survey_member *member = argument;
     Decree__V1__DiagnoseRequest request = DECREE__V1__DIAGNOSE_REQUEST__INIT;
+    uint64_t asked_ms = uv_hrtime() / 1000000;
 
     member->code = insight_ask(member->client, &request.base,
                                (ProtobufCMessage **)&member->diagnosis);
     if (member->code == GRPC_OK && member->diagnosis->quorum == NULL) {
         member_forget_answers(member);
         member->code = GRPC_UNIMPLEMENTED;
+    }
+    if (member->code == GRPC_OK) {
+        member->diagnosis->asked_ms = asked_ms;
+        member->diagnosis->answered_ms = uv_hrtime() / 1000000 + 1;
     }
     if (member->code == GRPC_OK && member->request != NULL)
         member->code = insight_ask(member->client, member->request, &member->answer);
@@ -84,6 +91,15 @@ const char *survey_error(const struct survey_member *member)
     if (member->code == GRPC_UNIMPLEMENTED)
         return "it runs etcd, or a release of decree before 0.3.0";
     return member->code != GRPC_OK ? client_error_text(member->client) : NULL;
+}
+
+/* Returns true if the member has accepted the connection, and closed it without an answer. */
+static bool member_hangs_up(const struct survey_member *member)
+{
+    const char *error = member->code == GRPC_UNAVAILABLE ? client_error_text(member->client) : "";
+
+    return strstr(error, "server has closed the connection") != NULL ||
+           strstr(error, "connection reset") != NULL || strstr(error, "broken pipe") != NULL;
 }
 
 /* ---- all members ---- */
@@ -210,6 +226,7 @@ int survey_ask(struct survey *survey, const ProtobufCMessage *request)
 int survey_check(const struct survey *survey)
 {
     const struct survey_member *failed = &survey->members[0];
+    int status;
 
     for (size_t i = 0; i < survey->count; i++) {
         if (survey->members[i].code == GRPC_OK)
@@ -225,7 +242,10 @@ int survey_check(const struct survey *survey)
     if (failed->code == GRPC_UNIMPLEMENTED)
         return command_fail(EXIT_FAILED, "decree: %s cannot answer: %s\n", failed->url,
                             survey_error(failed));
-    return client_failure(failed->client, failed->code);
+    status = client_failure(failed->client, failed->code);
+    if (member_hangs_up(failed))
+        fputs(HANG_UP_ADVICE "\n", stderr);
+    return status;
 }
 
 void survey_judge(const struct survey *survey, struct judgement *ret_judgement)
@@ -238,7 +258,8 @@ void survey_judge(const struct survey *survey, struct judgement *ret_judgement)
     for (size_t i = 0; i < survey->count; i++)
         if (survey->members[i].code == GRPC_UNAVAILABLE ||
             survey->members[i].code == GRPC_DEADLINE_EXCEEDED)
-            judgement_add_silence(ret_judgement, survey->members[i].id);
+            judgement_add_silence(ret_judgement, survey->members[i].id,
+                                  member_hangs_up(&survey->members[i]));
 }
 
 void survey_print_json_open(const struct survey_member *member)

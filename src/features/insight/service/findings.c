@@ -15,9 +15,13 @@
 #define REPLACEMENTS_MANY 2u
 #define LEADERS_MANY 3u
 #define STARTS_MANY 3u
+/* Starts after clean stops give only a note, and only if there are this many. */
+#define CLEAN_STARTS_MANY 8u
 /* A disk is reported as slow only if its syncs take at least this long on average. A lower mean
  * would be printed as "10 ms", which is a healthy figure and would confuse the reader. */
 #define DISK_NOTABLE_US 10500u
+/* Below the limit for a warning, a disk gets a note from this mean on. A busy machine stays below. */
+#define DISK_NOTE_US 18000u
 /* A disk counts as stuck when a write has waited this long. */
 #define DISK_STUCK_MS 500u
 /* Commands that wait this long without any decision give a finding. */
@@ -31,6 +35,10 @@
 
 #define FREE_SPACE \
     "Free space on that disk or enlarge it, but delete nothing in the data folder. The member then continues by itself. "
+
+#define SEE_EVENTS CAUSE_UNKNOWN "`decree events` shows what came before."
+
+#define CHECK_HOST "Its host may swap, lack CPU time, or pause the process."
 
 #define CHECK_DISK \
     "Look for other writers on that disk with `iostat -x 1`, or give the member a faster one."
@@ -60,15 +68,31 @@ bool insight_is_counted(struct backend *backend, const struct roster_member *mem
            !progress.emptied;
 }
 
-struct quorum_view insight_quorum(struct backend *backend, const struct backend_status *status)
+bool insight_is_unfit(const struct insight *insight, const struct roster_member *member,
+                      const struct backend_status *status)
 {
+    struct backend *backend = insight->services->backend;
+
+    if (member->public_id == backend->member_id)
+        return status->trouble != NULL && status->trouble != status->stall;
+    return backend->ops->progress(backend, member->id).cannot_vote ||
+           vitals_peer_is_stuck(&insight->vitals, &insight->vitals.peers[roster_seat(member->id)]);
+}
+
+struct quorum_view insight_quorum(const struct insight *insight,
+                                  const struct backend_status *status)
+{
+    struct backend *backend = insight->services->backend;
     const struct roster *roster = backend->ops->roster(backend);
     struct quorum_view quorum = {.needed = 1, .needed_by_leader = 1};
     bool hears_peer = false;
+    uint32_t fit = 0;
 
     for (uint32_t i = 0; roster != NULL && i < roster->count; i++) {
         quorum.voters += (roster->members[i].flags & ROSTER_VOTER) != 0;
         quorum.running += insight_is_counted(backend, &roster->members[i]);
+        fit += insight_is_counted(backend, &roster->members[i]) &&
+               !insight_is_unfit(insight, &roster->members[i], status);
         hears_peer = hears_peer || (roster->members[i].public_id != backend->member_id &&
                                     insight_is_counted(backend, &roster->members[i]));
     }
@@ -76,6 +100,7 @@ struct quorum_view insight_quorum(struct backend *backend, const struct backend_
         quorum.needed = roster_quorums_need(roster->quorums, quorum.voters);
         quorum.needed_by_leader = roster_quorum_sizes(roster->quorums, quorum.voters).vote;
     }
+    quorum.survives = fit > quorum.needed ? fit - quorum.needed : 0;
     quorum.can_serve = quorum.running >= quorum.needed ||
                        (status->leader_id == backend->member_id
                             ? quorum.running >= quorum.needed_by_leader
@@ -85,7 +110,7 @@ struct quorum_view insight_quorum(struct backend *backend, const struct backend_
 
 void quorum_describe(struct quorum_view quorum, const char *self, char *text, size_t size)
 {
-    uint32_t spare = quorum.running - quorum.needed;
+    uint32_t spare = quorum.survives;
 
     if (!quorum.can_serve)
         (void)snprintf(text, size, "%s has no quorum: it reaches %u of %u voters, and needs %u.",
@@ -96,8 +121,9 @@ void quorum_describe(struct quorum_view quorum, const char *self, char *text, si
     else if (quorum.voters == 1)
         (void)snprintf(text, size, "The cluster has one voter, so it survives no failure.");
     else if (spare == 0)
-        (void)snprintf(text, size, "%u of %u voters run: one more failure stops the cluster.",
-                       quorum.running, quorum.voters);
+        (void)snprintf(text, size, "%u of %u voters run: one more failure %s the cluster.",
+                       quorum.running, quorum.voters,
+                       quorum.running > quorum.needed ? "may stop" : "stops");
     else
         (void)snprintf(text, size, "%u of %u voters run: the cluster survives %u more failure%s.",
                        quorum.running, quorum.voters, spare, spare > 1 ? "s" : "");
@@ -126,7 +152,7 @@ static const char *undecided_advice(struct backend *backend, const struct vitals
         return "A voter is far behind. If it does not catch up, look for the cause in the other findings.";
     return vitals_may_catch_up(vitals)
                ? "Its disk was full until just now, so it may still be catching up. Look again in half a minute."
-               : "Check the disks of the voters, and the proxies and firewalls between them.";
+               : SEE_EVENTS;
 }
 
 /* Adds a finding if the cluster has no quorum or no leader, or decides nothing. A new member
@@ -136,7 +162,7 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
                            const struct backend_status *status)
 {
     const struct vitals *vitals = &findings->insight->vitals;
-    struct quorum_view quorum = insight_quorum(backend, status);
+    struct quorum_view quorum = insight_quorum(findings->insight, status);
     uint64_t undecided_ms = vitals_undecided_ms(vitals);
     /* The cluster decides nothing if the node reports a stall, or if a command or probe has waited
      * too long. The wait shows the trouble sooner than status->stall does. */
@@ -156,9 +182,8 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
             "%s", text);
     else if (vitals_election_is_overdue(vitals) && status->catching_up == NULL)
         findings_add(findings,
-                     &(struct finding){"no_leader", "`decree events` shows what came before.",
-                                       SEVERITY_CRITICAL, backend->member_id,
-                                       .since_ms = vitals->leaderless_ms},
+                     &(struct finding){"no_leader", SEE_EVENTS, SEVERITY_CRITICAL,
+                                       backend->member_id, .since_ms = vitals->leaderless_ms},
                      "%s knows no leader, although it reaches a quorum.", findings->self.text);
     else if (is_undecided && status->leader_id != 0 && status->catching_up == NULL &&
              !status->is_disk_full && !vitals_disk_was_full(vitals))
@@ -190,8 +215,7 @@ static void find_in_link(struct findings *findings, const struct peer_vitals *pe
     if (breaks >= BREAKS_MANY)
         findings_add(findings,
                      &(struct finding){"link_flaps",
-                                       "Check the network between the two, and whether one of them "
-                                       "restarts or stalls; `decree events` shows that.",
+                                       CAUSE_UNKNOWN "Look at the network between the two.",
                                        SEVERITY_WARNING, low, high, peer->breaks.series_ms, ""},
                      "The link between %s and %s flaps: it broke %s%u times within three minutes.",
                      findings->self.text, name, breaks == OCCASIONS_MAX ? "at least " : "", breaks);
@@ -258,15 +282,18 @@ static void find_in_peer(struct findings *findings, const struct roster_member *
     else if (!progress.heard)
         findings_add(
             findings,
-            &(struct finding){"peer_lost",
-                              "Start it, or mend the network. Stop no other member "
-                              "meanwhile, unless the cluster survives that.",
-                              SEVERITY_WARNING, member->public_id,
-                              .since_ms = peer->is_heard ? peer->received_ms : peer->since_ms},
+            &(struct finding){
+                "peer_lost",
+                "If it has ended, its last line says why; if it runs, look at the network. Stop no other member meanwhile, unless the cluster survives that.",
+                SEVERITY_WARNING, member->public_id,
+                .since_ms = peer->is_heard ? peer->received_ms : peer->since_ms},
             "%s is down or cut off: %s does not hear it.", name.text, findings->self.text);
     else if (progress.in_doubt)
         findings_add(findings, &unfit, "%s repairs its data, and does not vote meanwhile.",
                      name.text);
+    else if (vitals_peer_is_stuck(&findings->insight->vitals, peer))
+        findings_add(findings, &unfit, "%s is behind: it has applied nothing for %s.", name.text,
+                     shown_time((findings->insight->vitals.now_ms - peer->applied_ms) * 1000).text);
     else if (!progress.caught_up && status->decided > progress.applied + BEHIND_SLOTS)
         findings_add(findings, &unfit, "%s is %" PRIu64 " slots of the log behind.", name.text,
                      status->decided - progress.applied);
@@ -328,7 +355,9 @@ static void find_in_disk(struct findings *findings, uint64_t self_id)
                      "The disk of %s is slow or stuck: a write has waited for %s.",
                      findings->self.text,
                      shown_time((vitals->now_ms - vitals->disk_waits_ms) * 1000).text);
-    if (disk.mean_us >= DISK_NOTABLE_US && (vitals->disk_slow_ms != 0 || disk.syncs > 2))
+    if (disk.mean_us >= DISK_NOTABLE_US &&
+        (vitals->disk_slow_ms != 0 ||
+         (disk.mean_us >= DISK_NOTE_US && disk.syncs > 2 && !disk.is_mostly_quick)))
         findings_add(findings, &slow,
                      "The disk of %s is slow: a sync takes %s, and should take 10 ms at most.",
                      findings->self.text, shown_time(disk.mean_us).text);
@@ -345,24 +374,32 @@ static void find_in_process(struct findings *findings, uint64_t self_id)
     const struct vitals *vitals = &insight->vitals;
     uint32_t stalls = occasions_recent(&vitals->stalls, vitals->now_ms);
     char times[24] = "once";
+    bool crashes = insight->recent_starts >= insight->recent_stops + STARTS_MANY;
 
-    if (insight->recent_starts >= STARTS_MANY &&
+    if ((crashes || insight->recent_starts >= CLEAN_STARTS_MANY) &&
         vitals->now_ms - insight->started_ms < VITALS_RECENT_MS)
         findings_add(findings,
                      &(struct finding){"restarts", "`decree events` shows how each run ended.",
-                                       SEVERITY_WARNING, .subject = self_id},
+                                       crashes ? SEVERITY_WARNING : SEVERITY_NOTICE,
+                                       .subject = self_id},
                      "%s has started %u times within ten minutes.", findings->self.text,
                      insight->recent_starts);
     if (stalls > 1)
         (void)snprintf(times, sizeof(times), "%u times", stalls);
-    if (stalls > 0)
-        findings_add(
-            findings,
-            &(struct finding){"stalled", "Its host may swap, lack CPU time, or pause the process.",
-                              stalls > 1 ? SEVERITY_WARNING : SEVERITY_NOTICE, self_id,
-                              .since_ms = vitals->stalls.series_ms},
-            "%s has stalled %s within three minutes, %sfor %s.", findings->self.text, times,
-            stalls > 1 ? "last " : "", shown_time(vitals->stall_length_ms * 1000).text);
+    if (vitals_paused_percent(vitals) > 0)
+        findings_add(findings,
+                     &(struct finding){"paused", CHECK_HOST, SEVERITY_WARNING, .subject = self_id},
+                     "%s stalls again and again: its process is held up for at least %" PRIu64
+                     " %% of the time.",
+                     findings->self.text, vitals_paused_percent(vitals));
+    else if (stalls > 0)
+        findings_add(findings,
+                     &(struct finding){"stalled", CHECK_HOST,
+                                       stalls > 1 ? SEVERITY_WARNING : SEVERITY_NOTICE, self_id,
+                                       .since_ms = vitals->stalls.series_ms},
+                     "%s has stalled %s within three minutes, %sfor %s.", findings->self.text,
+                     times, stalls > 1 ? "last " : "",
+                     shown_time(vitals->stall_length_ms * 1000).text);
 }
 
 static void find_trouble(struct findings *findings, struct backend *backend,
@@ -472,8 +509,7 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
         find_in_peer(findings, &roster->members[i], &status);
     if (leaders >= LEADERS_MANY)
         findings_add(findings,
-                     &(struct finding){"leader_changes", "`decree events` shows what came before.",
-                                       SEVERITY_WARNING,
+                     &(struct finding){"leader_changes", SEE_EVENTS, SEVERITY_WARNING,
                                        .since_ms = insight->vitals.leaders.series_ms},
                      "The leader has changed %u times within three minutes.", leaders);
     findings_of_upkeep(findings, &status);

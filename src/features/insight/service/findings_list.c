@@ -12,7 +12,7 @@ bool findings_are_logged(const char *kind)
     static const char *const KINDS[] = {"heavy_client", "key_grows",   "prefix_grows", "quota_near",
                                         "disk_slow",    "disk_stuck",  "link_flaps",   "no_leader",
                                         "alarm",        "disk_near",   "leases",       "calls_fail",
-                                        "undecided",    "link_stalls", "disk_full"};
+                                        "undecided",    "link_stalls", "disk_full",    "paused"};
 
     for (size_t i = 0; i < sizeof(KINDS) / sizeof(KINDS[0]); i++)
         if (strcmp(kind, KINDS[i]) == 0)

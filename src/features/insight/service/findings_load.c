@@ -39,7 +39,8 @@
 #define CALLS_PER_SECOND_HIGH 1000u
 /* A client's reads count as slow if they take at least this long on average. */
 #define SLOW_READ_MS 10u
-/* This many refusals within a minute are worth a finding. */
+/* This many failures, or refusals, within a minute are worth a finding. */
+#define FAILURES_NOTABLE 3u
 #define REFUSALS_NOTABLE 10u
 
 #define KEY_WRITES_MIN 5u
@@ -50,6 +51,14 @@
 #define KEY_BYTES 1000000u
 #define PREFIX_BYTES 2000000u
 #define WATCHER_REVISIONS 100u
+/* Watches give a warning if there are this many, and their number has risen in this many periods in
+ * a row. Without a rise, they give a note if one connection has WATCHES_NOTABLE, or all ten times that. */
+#define WATCHES_MIN 500u
+#define WATCH_RISES_MIN 4u
+#define WATCHES_NOTABLE 1000u
+/* Each busy machine has some slow requests. A note needs this many in a minute, and this share. */
+#define SLOW_REQUESTS_MIN 10u
+#define SLOW_REQUESTS_PERCENT 20u
 
 /* ---- clients ---- */
 
@@ -152,10 +161,11 @@ static bool has_grave_client(const struct findings *findings)
 }
 
 /* Returns true if one of the findings could explain slow calls. Those about certificates, free
- * space, leases and failed calls cannot. */
+ * space, leases, failed calls and the log cannot. */
 static bool has_slowing_finding(const struct findings *findings)
 {
-    static const char *const HARMLESS[] = {"certificate", "disk_near", "leases", "calls_fail"};
+    static const char *const HARMLESS[] = {"certificate", "disk_near", "leases", "calls_fail",
+                                           "logged"};
     size_t harmless = 0;
 
     for (size_t i = 0; i < findings->count; i++)
@@ -199,15 +209,16 @@ static void find_slow_requests(struct findings *findings)
         for (size_t i = 0; i < SLOWEST_PER_PERIOD; i++)
             if (load_meter_slowest(meter, age)[i].ms > worst->ms)
                 worst = &load_meter_slowest(meter, age)[i];
-    if (count == 0 || worst->ms == 0)
+    if (count < SLOW_REQUESTS_MIN || worst->ms == 0 ||
+        count * 100 < SLOW_REQUESTS_PERCENT * load_meter_total(meter, MINUTE).of[LOAD_CALLS])
         return;
     findings_add(findings,
-                 &(struct finding){"slow_requests", "`decree top --window 1m` lists the slowest.",
-                                   SEVERITY_NOTICE,
-                                   .subject = findings->insight->services->backend->member_id},
+                 &(struct finding){
+                     "slow_requests", CAUSE_UNKNOWN "`decree top --window 1m` lists the slowest.",
+                     SEVERITY_NOTICE, .subject = findings->insight->services->backend->member_id},
                  "%s had %" PRIu64
-                 " slow request%s within a minute. The slowest, %s of %s, took %s.",
-                 findings->self.text, count, count > 1 ? "s" : "", worst->method, worst->client,
+                 " slow requests within a minute. The slowest, %s of %s, took %s.",
+                 findings->self.text, count, worst->method, worst->client,
                  shown_time(worst->ms * 1000).text);
 }
 
@@ -231,6 +242,30 @@ static void find_lagging_watchers(struct findings *findings)
                  shown_bytes(lags[at].key.data, lags[at].key.size).text, lags[at].revisions);
 }
 
+static void find_many_watches(struct findings *findings)
+{
+    const struct insight *insight = findings->insight;
+    bool rises = insight->watch_rises >= WATCH_RISES_MIN;
+    uint64_t held;
+    const char *client = watch_hub_main_client(insight->services->watch_hub, &held);
+    char share[2 * SHOWN_BYTES] = "";
+    struct watch_stats stats;
+
+    watch_hub_stats(insight->services->watch_hub, &stats);
+    if (stats.watchers < (rises ? WATCHES_MIN : 10 * WATCHES_NOTABLE) && held < WATCHES_NOTABLE)
+        return;
+    if (client[0] != '\0' && held > stats.watchers / 2)
+        (void)snprintf(share, sizeof(share), " The client %s has %" PRIu64 " of them.", client,
+                       held);
+    findings_add(findings,
+                 &(struct finding){"watches",
+                                   "A client may leak watches. `decree top` shows who calls Watch.",
+                                   rises ? SEVERITY_WARNING : SEVERITY_NOTICE,
+                                   .subject = insight->services->backend->member_id},
+                 "%s has %" PRIu64 " watches%s.%s", findings->self.text, stats.watchers,
+                 rises ? ", and their number keeps rising" : "", share);
+}
+
 /* Adds a finding if many calls of the method fail or are refused. The finding is shown to any
  * caller. It reveals nothing secret, because /metrics has the same counts. */
 static void find_failing_calls(struct findings *findings, size_t method, enum call_end end)
@@ -241,13 +276,14 @@ static void find_failing_calls(struct findings *findings, size_t method, enum ca
     bool has_failed = end == CALL_FAILED;
     struct finding head = {
         "calls_fail",
-        has_failed ? "`decree events` shows what came before, and `decree top` who calls."
-                   : "Check the client's requests and rights. `decree top` shows who calls.",
+        has_failed ? CAUSE_UNKNOWN
+            "`decree events` shows what came before, and `decree top` who calls."
+                   : CAUSE_UNKNOWN "`decree top` shows who calls, and that client gets the reason.",
         call_failures_are_grave(failures, end, insight->meter.now_ms) ? SEVERITY_WARNING
                                                                       : SEVERITY_NOTICE,
         insight->services->backend->member_id, .other = method << 4 | end};
 
-    if (count < (has_failed ? 1 : REFUSALS_NOTABLE))
+    if (count < (has_failed ? FAILURES_NOTABLE : REFUSALS_NOTABLE))
         return;
     for (enum call_end each = CALL_SERVED; each <= CALL_REFUSED; each++)
         all += call_failures_count(failures, each);
@@ -270,8 +306,10 @@ void findings_of_calls(struct findings *findings)
 void findings_of_clients(struct findings *findings, bool with_watchers)
 {
     find_heavy_clients(findings);
-    if (with_watchers)
+    if (with_watchers) {
         find_lagging_watchers(findings);
+        find_many_watches(findings);
+    }
     find_slow_requests(findings);
 }
 

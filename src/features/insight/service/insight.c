@@ -14,9 +14,8 @@
 #include "insight_inside.h"
 #include "request_keys.h"
 #include "rights.h"
+#include "watch_hub.h"
 
-/* This is the interval at which the member's links, disk and leader are measured. */
-#define TICK_MS 200u
 /* Findings are computed at this interval, or at each tick during an alarm. */
 #define JUDGE_MS 1000u
 /* A finding that disappears and returns within this time does not count as new. */
@@ -132,7 +131,7 @@ static void read_vitals(struct insight *insight, const struct backend_status *st
     const struct chronicle *chronicle;
     struct vitals_reading reading = {.now_ms = tasks_now_ms(insight->services->tasks),
                                      .has_leader = status->leader_id != 0,
-                                     .has_quorum = insight_quorum(backend, status).can_serve,
+                                     .has_quorum = insight_quorum(insight, status).can_serve,
                                      .is_disk_low = status->is_disk_low,
                                      .is_disk_full = status->is_disk_full};
 
@@ -140,12 +139,15 @@ static void read_vitals(struct insight *insight, const struct backend_status *st
         return;
     for (uint32_t i = 0; i < roster->count; i++) {
         const struct roster_member *member = &roster->members[i];
+        struct engine_progress progress = backend->ops->progress(backend, member->id);
 
         if (member->public_id == backend->member_id ||
             (member->flags & (ROSTER_REMOVED | ROSTER_REPLACED)) != 0)
             continue;
         reading.peers[roster_seat(member->id)] = member->id;
-        if (backend->ops->progress(backend, member->id).heard)
+        reading.runs[roster_seat(member->id)] = progress.run;
+        reading.applied[roster_seat(member->id)] = progress.applied;
+        if (progress.heard)
             reading.heard |= roster_seat_bit(member->id);
     }
     chronicle = insight_lock(insight);
@@ -349,7 +351,23 @@ static bool follow_alarms(struct insight *insight)
 
 /* ---- ticks ---- */
 
-static uint32_t count_recent_starts(const struct insight *insight)
+static void follow_watches(struct insight *insight, uint64_t now_ms)
+{
+    struct watch_stats stats;
+
+    if (now_ms - insight->watches_ms < PERIOD_MS)
+        return;
+    watch_hub_stats(insight->services->watch_hub, &stats);
+    /* A rise must exceed 1 %, which the coming and going of clients rarely does for long. */
+    insight->watch_rises = stats.watchers > insight->watches + insight->watches / 100
+                               ? insight->watch_rises + 1
+                               : 0;
+    insight->watches = stats.watchers;
+    insight->watches_ms = now_ms;
+}
+
+/* Counts the recent starts or stops. A stop after a failure has a subject, and is left out. */
+static uint32_t count_recent(const struct insight *insight, const char *kind)
 {
     const struct chronicle *chronicle = insight_lock(insight);
     uint64_t now_ms = etcd_wall_ms(insight->services->ports);
@@ -358,7 +376,7 @@ static uint32_t count_recent_starts(const struct insight *insight)
     for (size_t i = 0; i < CHRONICLE_PLACES; i++) {
         const struct chronicle_event *event = &chronicle->events[i];
 
-        if (event->number != 0 && strcmp(event->kind, "started") == 0 &&
+        if (event->number != 0 && strcmp(event->kind, kind) == 0 && event->subject[0] == '\0' &&
             now_ms - event->last_at_ms <
                 STARTS_MS) /* Merged starts are at most five minutes apart. */
             count += now_ms - event->first_at_ms < STARTS_MS || event->count < 3 ? event->count : 3;
@@ -376,7 +394,8 @@ void insight_take_reading(struct insight *insight)
 
     if (insight->first_reading_ms == 0) {
         insight->first_reading_ms = now_ms;
-        insight->recent_starts = count_recent_starts(insight);
+        insight->recent_starts = count_recent(insight, "started");
+        insight->recent_stops = count_recent(insight, "stopped");
     }
     recent_warnings_tick(&insight_lock(insight)->warnings, now_ms);
     insight_unlock(insight);
@@ -385,9 +404,10 @@ void insight_take_reading(struct insight *insight)
     growth_tick(&insight->growth, kv_has_alarm(backend->ops->kv(backend), ALARM_NOSPACE));
     read_vitals(insight, &status);
     follow_calls(insight, now_ms);
+    follow_watches(insight, now_ms);
     gather_figures(insight, &status, passed_ms);
     if (follow_alarms(insight) || now_ms - insight->judged_ms >= JUDGE_MS ||
-        (insight->has_alarm && now_ms - insight->judged_ms >= TICK_MS)) {
+        (insight->has_alarm && now_ms - insight->judged_ms >= VITALS_TICK_MS)) {
         insight->judged_ms = now_ms;
         follow_findings(insight, now_ms);
     }
@@ -397,7 +417,7 @@ static void insight_on_tick(struct task *task)
 {
     struct insight *insight = list_owner(task, struct insight, tick);
 
-    tasks_add_in(insight->services->tasks, task, TICK_MS);
+    tasks_add_in(insight->services->tasks, task, VITALS_TICK_MS);
     insight_take_reading(insight);
 }
 

@@ -19,6 +19,7 @@
 #include "chronicle.h"
 #include "growth.h"
 #include "insight_port.h"
+#include "judgement.h"
 #include "load_meter.h"
 #include "logger.h"
 #include "services.h"
@@ -62,6 +63,7 @@ struct known_finding {
 
 struct quorum_view {
     uint32_t voters, running, needed, needed_by_leader;
+    uint32_t survives; /* the further failures that the fit voters make up for */
     /* The member reaches enough voters for an election, or has a leader that it can still use. */
     bool can_serve;
 };
@@ -76,8 +78,10 @@ struct insight {
     const struct logger *logger;
     struct task tick;
     uint64_t started_ms, first_reading_ms, judged_ms;
-    /* This counts the member's starts within ten minutes, including the present one. */
-    uint32_t recent_starts;
+    /* These count the member's starts within ten minutes, including the present one, and its clean stops. */
+    uint32_t recent_starts, recent_stops;
+    /* The watches are counted once in a period. Their number has risen this often in a row. */
+    uint64_t watches, watches_ms, watch_rises;
     /* the number of calls of the method Usage that are scanning the store now */
     uint32_t scans;
     bool has_alarm;
@@ -129,7 +133,12 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
 /* Returns true if the member counts toward a quorum: it is a voter, it is heard, and it is not
  * known or suspected to have lost data. */
 bool insight_is_counted(struct backend *backend, const struct roster_member *member);
-struct quorum_view insight_quorum(struct backend *backend, const struct backend_status *status);
+
+/* Returns true if a member that runs may be unable to vote or to apply. */
+bool insight_is_unfit(const struct insight *insight, const struct roster_member *member,
+                      const struct backend_status *status);
+struct quorum_view insight_quorum(const struct insight *insight,
+                                  const struct backend_status *status);
 void quorum_describe(struct quorum_view quorum, const char *self, char *text, size_t size);
 struct shown insight_member_name(struct backend *backend, uint64_t member_id,
                                  enum audience audience);

@@ -10,13 +10,15 @@
 
 /* A sync of the journal counts as long if it takes more than this time. */
 #define NODE_LONG_SYNC_MS 256u
+/* It counts as quick if it takes at most this time. */
+#define NODE_QUICK_SYNC_MS 8u
 
 struct backend;
 struct chronicle;
 
 /* The node's metrics. The counters are sums since its start. */
 struct node_figures {
-    uint64_t syncs, sync_ns, long_syncs;
+    uint64_t syncs, sync_ns, long_syncs, quick_syncs;
     uint64_t durable;    /* the number of the journal's last durable record */
     bool waits_for_disk; /* A vote or a promise waits for the disk. */
     uint64_t decided;    /* the last slot that is decided */

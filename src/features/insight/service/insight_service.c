@@ -101,7 +101,7 @@ static void quorum_write(struct byte_buffer *out, const struct insight *insight,
     number_write(out, 1, quorum.voters);
     number_write(out, 2, quorum.running);
     number_write(out, 3, quorum.needed);
-    number_write(out, 4, quorum.running > quorum.needed ? quorum.running - quorum.needed : 0);
+    number_write(out, 4, quorum.survives);
     text_write(out, 5, text);
     number_write(out, 6, quorum.needed_by_leader);
     number_write(out, 7, insight_wall_ms(insight, insight->vitals.decided_ms));
@@ -109,7 +109,8 @@ static void quorum_write(struct byte_buffer *out, const struct insight *insight,
 }
 
 static void member_view_write(struct byte_buffer *out, const struct insight *insight,
-                              const struct roster_member *member, enum audience audience)
+                              const struct roster_member *member,
+                              const struct backend_status *status, enum audience audience)
 {
     struct backend *backend = insight->services->backend;
     const struct kv_member *published = publisher_find(backend->ops->kv(backend),
@@ -129,6 +130,7 @@ static void member_view_write(struct byte_buffer *out, const struct insight *ins
                  insight_wall_ms(insight, peer->id != 0 ? peer->since_ms : insight->started_ms));
     number_write(out, 7, is_heard && !peer->is_broken ? peer->round_trip_us : 0);
     number_write(out, 8, insight_is_counted(backend, member));
+    number_write(out, 9, insight_is_unfit(insight, member, status));
     message_end(out, begun);
 }
 
@@ -152,6 +154,57 @@ static void finding_write(struct byte_buffer *out, const struct insight *insight
     message_end(out, begun);
 }
 
+/* Writes what contrasts.h compares: the time of the backup, and the settings that should be equal at
+ * all members. A text counts up to its first comma, because paths of this machine may follow.
+ * number_write() has no fields above 15, so protobuf-c writes these. */
+static void compared_fields_write(struct byte_buffer *out, const struct insight *insight)
+{
+    const struct settings *settings = insight->services->settings;
+    const struct {
+        const char *flag, *text;
+        int64_t number;
+    } rows[] = {
+        {"transport", .text = settings->transport},
+        {"heartbeat-ms", .number = settings->heartbeat_ms},
+        {"election-ms", .number = settings->election_ms},
+        {"quota-backend-bytes", .number = settings->quota_bytes},
+        {"max-request-bytes", .number = settings->request_bytes_max},
+        {"max-txn-ops", .number = settings->txn_ops_max},
+        {"max-concurrent-streams", .number = settings->connection_streams_max},
+        {"max-user-requests", .number = settings->user_requests_max},
+        {"max-learners", .number = settings->learners_max},
+        {"register-versions", .number = settings->register_versions},
+        {"auto-compaction-mode", .text = settings->compaction_mode},
+        {"auto-compaction-retention", .text = settings->retention},
+        {"strict-reconfig-check", .text = settings->strict_changes ? "true" : "false"},
+        {"auth-token", .text = settings->auth_token},
+        {"auth-token-ttl", .number = settings->token_seconds},
+        {"bcrypt-cost", .number = settings->bcrypt_cost},
+    };
+    enum { COUNT = sizeof(rows) / sizeof(rows[0]) };
+    Decree__V1__Diagnosis part = DECREE__V1__DIAGNOSIS__INIT;
+    Decree__V1__MemberSetting told[COUNT], *list[COUNT];
+    struct shown values[COUNT];
+    uint8_t *room;
+
+    for (size_t i = 0; i < COUNT; i++) {
+        if (rows[i].text != NULL)
+            values[i] = shown_bytes(rows[i].text, strcspn(rows[i].text, ","));
+        else
+            (void)snprintf(values[i].text, SHOWN_BYTES, "%" PRId64, rows[i].number);
+        told[i] = (Decree__V1__MemberSetting)DECREE__V1__MEMBER_SETTING__INIT;
+        told[i].flag = (char *)(uintptr_t)rows[i].flag;
+        told[i].value = values[i].text;
+        list[i] = &told[i];
+    }
+    part.n_settings = COUNT;
+    part.settings = list;
+    part.backup_at_ms = insight_wall_ms(insight, insight->services->backend->followed_ms);
+    room = byte_buffer_reserve(out, protobuf_c_message_get_packed_size(&part.base));
+    if (room != NULL)
+        byte_buffer_grew(out, protobuf_c_message_pack(&part.base, room));
+}
+
 static void diagnosis_reply(struct grpc_call *call)
 {
     static const char *const AUDIENCES[] = {
@@ -173,10 +226,10 @@ static void diagnosis_reply(struct grpc_call *call)
     text_write(out, 5, DECREE_VERSION_STRING);
     number_write(out, 6, etcd_wall_ms(insight->services->ports));
     number_write(out, 7, insight_wall_ms(insight, insight->started_ms));
-    quorum_write(out, insight, insight_quorum(backend, &status));
+    quorum_write(out, insight, insight_quorum(insight, &status));
     for (uint32_t i = 0; roster != NULL && i < roster->count; i++)
         if ((roster->members[i].flags & (ROSTER_REMOVED | ROSTER_REPLACED)) == 0)
-            member_view_write(out, insight, &roster->members[i], audience);
+            member_view_write(out, insight, &roster->members[i], &status, audience);
     for (size_t i = 0; i < insight->findings.count; i++)
         finding_write(out, insight, &insight->findings.list[i]);
     number_write(out, 11, vitals_disk(&insight->vitals).mean_us);
@@ -184,6 +237,8 @@ static void diagnosis_reply(struct grpc_call *call)
     number_write(out, 13, status.storage_in_use_bytes);
     number_write(out, 14, quota_of(&status));
     number_write(out, 15, (uint64_t)kv_revision(call_kv(call)));
+    if (audience != AUDIENCE_STRANGER)
+        compared_fields_write(out, insight);
     grpc_reply_end(call);
 }
 

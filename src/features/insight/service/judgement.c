@@ -31,6 +31,8 @@ struct views {
     uint32_t count;
     const Decree__V1__Diagnosis *own[MARGIN_MEMBERS_MAX]; /* NULL: that member has not answered */
     uint32_t answered, alive, voters;
+    uint32_t unfit;  /* the members that may be unable to vote or to apply, by any report */
+    uint32_t paused; /* the members whose processes are held up again and again */
     /* for each member, the set of the voters that it hears and that can vote */
     uint32_t counted[MARGIN_MEMBERS_MAX];
     /* for each member, the set of the members that it reports as lost */
@@ -121,6 +123,8 @@ static void views_add(struct views *views, const Decree__V1__Diagnosis *diagnosi
             views->alive |= BIT(place);
         if (place < views->count && diagnosis->members[i]->is_counted)
             views->counted[self] |= BIT(place) & views->voters;
+        if (place < views->count && diagnosis->members[i]->is_unfit)
+            views->unfit |= BIT(place);
     }
     for (size_t i = 0; i < diagnosis->n_findings; i++)
         views->missed[self] |= views_lost_in(views, diagnosis->findings[i]) & ~BIT(self);
@@ -429,6 +433,24 @@ static void judgement_describe_last_leader(struct judgement *judgement, const st
             name, quorum->needed, quorum->voters, name);
 }
 
+/* Lowers the margin to what the fit voters give. The others may well work, so they never count
+ * toward the verdict that the cluster has stopped. */
+static void judgement_doubt_margin(struct judgement *judgement, const struct views *views,
+                                   uint32_t voters)
+{
+    struct margin sure = views_margin(views, voters & ~views->unfit, true);
+
+    if (sure.survives >= judgement->margin.survives)
+        return;
+    judgement->margin.survives = sure.survives;
+    (void)snprintf(judgement->text, sizeof(judgement->text),
+                   "%u of %u voters run, but %s may be unable to vote or to apply writes: %s.",
+                   margin_count(views_voting(views)), views->best->quorum->voters,
+                   views_names(views, voters & views->unfit, " and ").text,
+                   sure.survives > 0 ? margin_outlook(views, sure, voters).text
+                                     : "one more failure may stop the cluster");
+}
+
 static void judgement_set_margin(struct judgement *judgement, const struct views *views)
 {
     const Decree__V1__Quorum *quorum = views->best->quorum;
@@ -469,6 +491,7 @@ static void judgement_set_margin(struct judgement *judgement, const struct views
                                               : "work",
                        cut != 0 ? ", but not all reach each other" : "",
                        margin_outlook(views, margin, voters).text);
+    judgement_doubt_margin(judgement, views, voters);
 }
 
 /* ---- findings ---- */
@@ -524,14 +547,6 @@ static struct judgement_finding finding_as_reported(const Decree__V1__Diagnosis 
                                       .age_ms = age_ms};
 }
 
-static const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis)
-{
-    for (size_t i = 0; i < diagnosis->n_members; i++)
-        if (diagnosis->members[i]->id == diagnosis->member_id)
-            return diagnosis->members[i]->name;
-    return "";
-}
-
 /* Chooses the advice for a member that reports no quorum. That member's own advice suggests
  * `decree recover`, which may lose writes. So it is kept only if the cluster really has too few
  * running voters. */
@@ -545,6 +560,21 @@ static const char *advice_without_quorum(const struct judgement *judgement,
     if (margin_count(views_voting(views)) >= views->best->quorum->needed)
         return "Enough voters run, so mend the links between them.";
     return own_advice;
+}
+
+/* Returns true if a finding is about a link of a paused member, whose pauses look like faults of
+ * its links. The key of such a finding has the ids of both ends. */
+static bool finding_is_of_pause(const struct views *views, const Decree__V1__Finding *finding)
+{
+    char key[64], id[24];
+
+    (void)snprintf(key, sizeof(key), "%.60s-", finding->key);
+    for (uint32_t i = 0; i < views->count && strncmp(key, "link_", strlen("link_")) == 0; i++) {
+        (void)snprintf(id, sizeof(id), "-%" PRIx64 "-", views->best->members[i]->id);
+        if ((views->paused & BIT(i)) != 0 && strstr(key, id) != NULL)
+            return true;
+    }
+    return false;
 }
 
 /* Returns true if a member's finding should be dropped, because the other members' reports
@@ -565,7 +595,8 @@ static bool finding_is_overruled(const struct judgement *judgement, const struct
         return judgement->stop[0] == '\0' && views_with(views, "states_differ", 0) != 0;
     if (strcmp(finding->kind, "few_voters") == 0)
         return !serves;
-    return (views_lost_in(views, finding) & views->alive) != 0;
+    return (views_lost_in(views, finding) & views->alive) != 0 ||
+           finding_is_of_pause(views, finding);
 }
 
 static void judgement_add_reported(struct judgement *judgement, const struct views *views,
@@ -581,7 +612,7 @@ static void judgement_add_reported(struct judgement *judgement, const struct vie
     }
 }
 
-void judgement_add_silence(struct judgement *judgement, uint64_t member_id)
+void judgement_add_silence(struct judgement *judgement, uint64_t member_id, bool hangs_up)
 {
     uint32_t silent = judgement->alive & ~judgement->answered;
     char unfit[48];
@@ -601,12 +632,15 @@ void judgement_add_silence(struct judgement *judgement, uint64_t member_id)
             text, sizeof(judgement->silences[i].text),
             "%.120s gives no answer at its address for clients, although its peers hear it.",
             judgement->best->members[i]->name);
-        judgement_add(judgement,
-                      (struct judgement_finding){
-                          "no_answer", key, "warning", text,
-                          .advice = "Check that address, and the firewalls before it. If it is not "
-                                    "meant for this host, add --only-endpoints."},
-                      "");
+        judgement_add(
+            judgement,
+            (struct judgement_finding){
+                "no_answer", key, "warning", text,
+                .advice =
+                    hangs_up ? HANG_UP_ADVICE
+                             : CAUSE_UNKNOWN
+                        "Read the error of the call, and the member's log. If that address is not meant for this host, add --only-endpoints."},
+            "");
     }
 }
 
@@ -678,9 +712,7 @@ static void judgement_add_cut(struct judgement *judgement, const struct views *v
         .key = judgement->cuts[judgement->cut_count].key,
         .severity = "warning",
         .text = judgement->cuts[judgement->cut_count].text,
-        .advice =
-            "Check the routes, firewalls and proxies between these members; a loss of packets "
-            "in one direction is enough. Look for refused certificates in their logs too."};
+        .advice = CAUSE_UNKNOWN "Try the peer address of each member from the other's machine."};
 
     for (size_t i = 0; i < own->n_findings; i++) {
         struct judgement_finding lost = finding_as_reported(own, own->findings[i]);
@@ -698,7 +730,8 @@ static void judgement_add_cuts(struct judgement *judgement, const struct views *
     uint32_t deaf[MARGIN_MEMBERS_MAX] = {0};
 
     for (uint32_t i = 0; i < views->count; i++)
-        deaf[i] = views->missed[i] & views->alive;
+        deaf[i] = (views->paused & BIT(i)) == 0 ? views->missed[i] & views->alive & ~views->paused
+                                                : 0;
     for (; judgement->cut_count < MARGIN_MEMBERS_MAX; judgement->cut_count++) {
         struct cut cut = largest_cut(deaf, views->count);
 
@@ -720,6 +753,46 @@ static void judgement_add_cuts(struct judgement *judgement, const struct views *
 }
 
 /* ---- all together ---- */
+
+static void judgement_add_contrasts(struct judgement *judgement, const struct views *views)
+{
+    const Decree__V1__Diagnosis *all[MARGIN_MEMBERS_MAX] = {NULL};
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < views->count; i++)
+        if (views->own[i] != NULL)
+            all[count++] = views->own[i];
+    contrasts_of(all, count, views->alive == views->answered && judgement->margin.works,
+                 &judgement->contrasts);
+    for (size_t i = 0; i < judgement->contrasts.count; i++) {
+        const struct contrast *found = &judgement->contrasts.list[i];
+
+        judgement_add(judgement,
+                      (struct judgement_finding){found->kind, found->key, found->severity,
+                                                 found->text, .advice = found->advice},
+                      "");
+    }
+}
+
+static bool finding_is_symptom(const struct judgement_finding *finding)
+{
+    return strncmp(finding->advice, CAUSE_UNKNOWN, strlen(CAUSE_UNKNOWN)) == 0;
+}
+
+/* Lets the symptoms point to the other warnings, if there are any. */
+static void judgement_refer_symptoms(struct judgement *judgement)
+{
+    bool has_cause = false;
+
+    for (size_t i = 0; i < judgement->count; i++)
+        has_cause = has_cause || (judgement_gravity(&judgement->list[i]) > 0 &&
+                                  !finding_is_symptom(&judgement->list[i]) &&
+                                  strcmp(judgement->list[i].kind, "no_quorum") != 0);
+    for (size_t i = 0; has_cause && i < judgement->count; i++)
+        if (finding_is_symptom(&judgement->list[i]))
+            judgement->list[i].advice =
+                "This may follow from another finding, so begin with the others.";
+}
 
 static bool diagnosis_is_usable(const Decree__V1__Diagnosis *diagnosis)
 {
@@ -754,6 +827,8 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
     /* A member that has lost a file is silent on purpose, so its links are not to blame. */
     for (uint32_t i = 0; i < views.count; i++)
         views.missed[i] &= ~views_with(&views, "file_lost", 0);
+    views.paused = views_with(&views, "paused", 0);
+    views.unfit |= views_with(&views, "trouble", 0); /* Releases up to 0.4.0 lack is_unfit. */
     ret_judgement->best = views.best;
     judgement_set_states(ret_judgement, &views);
     ret_judgement->failed_disks = views_failed_disks(&views);
@@ -762,4 +837,6 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
     for (size_t i = 0; i < count; i++)
         if (diagnosis_is_usable(diagnoses[i]))
             judgement_add_reported(ret_judgement, &views, diagnoses[i]);
+    judgement_add_contrasts(ret_judgement, &views);
+    judgement_refer_symptoms(ret_judgement);
 }

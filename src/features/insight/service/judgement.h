@@ -11,12 +11,21 @@
 #ifndef DECREE_ETCD_JUDGEMENT_H
 #define DECREE_ETCD_JUDGEMENT_H
 
+#include "contrasts.h"
 #include "insight.pb-c.h"
 #include "margin.h"
 #include "shown.h"
 
 #define JUDGEMENT_FINDINGS_MAX 128u
 #define JUDGEMENT_TEXT_BYTES 768u
+
+/* The advice for a mere symptom begins with this. The judgement replaces such an advice if any member
+ * has found a possible cause. */
+#define CAUSE_UNKNOWN "The cause is not known. "
+
+/* A member that has no room for a connection cannot say so to its client. */
+#define HANG_UP_ADVICE \
+    "A member closes new connections at once when it has too many, or no descriptors left. Its log then has client_refused or accept_failed."
 
 struct judgement_finding {
     const char *kind, *key, *severity, *text, *advice;
@@ -54,6 +63,7 @@ struct judgement {
     char assumption[2 * SHOWN_BYTES];
     size_t count;
     struct judgement_finding list[JUDGEMENT_FINDINGS_MAX]; /* the gravest first */
+    struct contrasts contrasts;
     size_t cut_count;
     struct {
         char key[48], text[JUDGEMENT_TEXT_BYTES];
@@ -69,8 +79,8 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
                   size_t count);
 
 /* Reports that a member has given no answer at its address for clients. This adds a finding if
- * the member's peers still hear it. */
-void judgement_add_silence(struct judgement *judgement, uint64_t member_id);
+ * the member's peers still hear it. hangs_up says that a connection was accepted, and then closed. */
+void judgement_add_silence(struct judgement *judgement, uint64_t member_id, bool hangs_up);
 
 /* Returns the state of the member best->members[place], as a value of MemberVerdict.state in
  * insight.proto. */

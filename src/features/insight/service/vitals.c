@@ -2,6 +2,8 @@
 /* vitals.c -- see vitals.h. */
 #include "vitals.h"
 
+#include <string.h>
+
 /* A gap of this length between two measurements counts as a stall of the member. */
 #define STALL_MS 1500u
 /* A gap of this length between two measurements means that this member itself was held up. The
@@ -18,8 +20,12 @@
 #define SYNCS_ENOUGH 5u
 /* This many long syncs within a minute make a disk count as slow. */
 #define LONG_SYNCS_MANY 3u
+/* A reading is delayed if it comes this much too late. */
+#define DELAY_MS 40u
+/* A leader that stops hands over the lead at most this long before its links end. */
+#define HAND_OVER_MS 10000u
 
-enum { SYNC_COUNT = 0, SYNC_NS, SYNC_LONG };
+enum { SYNC_COUNT = 0, SYNC_NS, SYNC_LONG, SYNC_QUICK };
 
 static uint64_t occasions_last(const struct occasions *occasions)
 {
@@ -38,11 +44,37 @@ uint32_t occasions_recent(const struct occasions *occasions, uint64_t now_ms)
     uint32_t count = 0;
 
     for (size_t i = 0; i < OCCASIONS_MAX && i < occasions->count; i++)
-        count += now_ms - occasions->times_ms[i] <= VITALS_RECENT_MS;
+        count += occasions->times_ms[i] != 0 && now_ms - occasions->times_ms[i] <= VITALS_RECENT_MS;
     return count;
 }
 
+static void occasions_forget(struct occasions *occasions, uint64_t near_ms)
+{
+    for (size_t i = 0; i < OCCASIONS_MAX; i++)
+        if (occasions->times_ms[i] + HAND_OVER_MS >= near_ms &&
+            occasions->times_ms[i] <= near_ms + HAND_OVER_MS)
+            occasions->times_ms[i] = 0;
+}
+
 /* ---- peers ---- */
+
+/* A restart of a peer explains its last break, and the elections around it. If the peer has
+ * crashed, it reports that itself. */
+static void follow_run(struct vitals *vitals, struct peer_vitals *peer, uint64_t run)
+{
+    if (run == 0 || run == peer->run)
+        return;
+    if (peer->run != 0 && peer->breaks.count > 0) {
+        occasions_forget(&vitals->leaders, occasions_last(&peer->breaks));
+        occasions_forget(&peer->breaks, occasions_last(&peer->breaks));
+    }
+    peer->run = run;
+}
+
+bool vitals_peer_is_stuck(const struct vitals *vitals, const struct peer_vitals *peer)
+{
+    return peer->is_heard && vitals->now_ms - peer->applied_ms >= vitals->grace_ms;
+}
 
 /* Counts the breaks of the link to a peer. One outage can show twice: first the peer falls
  * silent, and the old connection ends only when the peer is back. Such an outage counts as one
@@ -100,6 +132,10 @@ static void follow_peer(struct vitals *vitals, const struct vitals_reading *read
     peer->link_replacements = reading->link_replacements[seat];
     if (has_received)
         peer->received_ms = vitals->now_ms;
+    if (reading->applied[seat] != peer->applied || peer->applied >= reading->node.decided ||
+        !peer->is_heard || !reading->has_leader || vitals->now_ms < vitals->blind_until_ms)
+        peer->applied_ms = vitals->now_ms;
+    peer->applied = reading->applied[seat];
     if (vitals->now_ms < vitals->blind_until_ms)
         return;
     follow_hearing(vitals, seat, (reading->heard >> seat & 1) != 0);
@@ -110,12 +146,14 @@ static void follow_peer(struct vitals *vitals, const struct vitals_reading *read
         vitals->on_change(vitals->context, VITALS_LINK_REPLACED, seat, 0);
     }
     follow_link(vitals, peer, has_ended, has_received);
+    follow_run(vitals, peer, reading->runs[seat]);
 }
 
 static void end_period(struct vitals *vitals)
 {
     vitals->period = (vitals->period + 1) % PERIODS;
     vitals->syncs[vitals->period] = (struct amounts){{0}};
+    vitals->delays[vitals->period] = (struct delays){0, 0};
     for (size_t i = 0; i < ROSTER_SEATS; i++) {
         struct peer_vitals *peer = &vitals->peers[i];
         uint64_t count = peer->last.round_trips - peer->period_start.round_trips;
@@ -126,12 +164,28 @@ static void end_period(struct vitals *vitals)
     }
 }
 
+/* ---- the process ---- */
+
+uint64_t vitals_paused_percent(const struct vitals *vitals)
+{
+    uint64_t count = 0, ms = 0, percent;
+
+    for (uint32_t age = 0; age <= 2; age++) {
+        count += vitals->delays[(vitals->period + PERIODS - age) % PERIODS].count;
+        ms += vitals->delays[(vitals->period + PERIODS - age) % PERIODS].ms;
+    }
+    percent = ms * 100 / (UINT64_C(2) * PERIOD_MS + vitals->now_ms - vitals->period_ms);
+    if (count < 2 || percent < (count < 5 ? 40 : 20))
+        return 0;
+    return percent < 99 ? percent : 99;
+}
+
 /* ---- the disk ---- */
 
 struct disk_verdict vitals_disk(const struct vitals *vitals)
 {
     struct disk_verdict verdict = {0};
-    uint64_t ns = 0;
+    uint64_t ns = 0, quick_percents = 0;
 
     for (uint32_t age = 0; age < PERIODS; age++) {
         const struct amounts *period = &vitals->syncs[(vitals->period + PERIODS - age) % PERIODS];
@@ -144,9 +198,11 @@ struct disk_verdict vitals_disk(const struct vitals *vitals)
             count = SYNCS_ENOUGH -
                     verdict.syncs; /* Many old syncs must not outweigh the recent ones. */
         verdict.syncs += count;
+        quick_percents += period->of[SYNC_QUICK] * 100 / period->of[SYNC_COUNT] * count;
         ns += period->of[SYNC_NS] / period->of[SYNC_COUNT] * count;
     }
     verdict.mean_us = verdict.syncs > 0 ? ns / verdict.syncs / 1000 : 0;
+    verdict.is_mostly_quick = quick_percents > 60 * verdict.syncs;
     return verdict;
 }
 
@@ -160,7 +216,7 @@ static void judge_disk(struct vitals *vitals)
                         : vitals->disk_slow_ms != 0 ? DISK_SLOW_US / 2
                                                     : DISK_SLOW_US;
 
-    if (disk.mean_us >= limit_us || disk.long_syncs >= LONG_SYNCS_MANY) {
+    if ((disk.mean_us >= limit_us && !disk.is_mostly_quick) || disk.long_syncs >= LONG_SYNCS_MANY) {
         vitals->disk_slow_ms = vitals->disk_slow_ms != 0 ? vitals->disk_slow_ms : vitals->now_ms;
         return;
     }
@@ -172,12 +228,14 @@ static void judge_disk(struct vitals *vitals)
 
 static void follow_disk(struct vitals *vitals, const struct node_figures *node, bool has_stalled)
 {
-    const struct amounts more = {{node->syncs - vitals->last.syncs,
-                                  node->sync_ns - vitals->last.sync_ns,
-                                  node->long_syncs - vitals->last.long_syncs}};
+    const struct amounts more = {
+        {node->syncs - vitals->last.syncs, node->sync_ns - vitals->last.sync_ns,
+         node->long_syncs - vitals->last.long_syncs, node->quick_syncs - vitals->last.quick_syncs}};
 
-    /* Ignore a single sync during a stall, because a pause of the process looks like a long sync. */
-    if (!has_stalled || more.of[SYNC_COUNT] > 1)
+    /* A pause of the process looks like a long sync. So a single sync during a stall is ignored, and all are while pauses repeat. */
+    if (vitals_paused_percent(vitals) > 0)
+        memset(vitals->syncs, 0, sizeof(vitals->syncs));
+    else if (!has_stalled || more.of[SYNC_COUNT] > 1)
         amounts_add(&vitals->syncs[vitals->period], &more);
     if (!node->waits_for_disk)
         vitals->disk_waits_ms = 0;
@@ -300,6 +358,10 @@ void vitals_take(struct vitals *vitals, const struct vitals_reading *reading)
     vitals->period_ms += periods * PERIOD_MS;
     for (uint64_t i = 0; i < periods && i < PERIODS; i++)
         end_period(vitals);
+    if (gap_ms >= VITALS_TICK_MS + DELAY_MS) {
+        vitals->delays[vitals->period].count++;
+        vitals->delays[vitals->period].ms += gap_ms - VITALS_TICK_MS;
+    }
     if (gap_ms >= LATE_MS)
         vitals->blind_until_ms = vitals->now_ms + vitals->silence_ms;
     if (gap_ms >= STALL_MS) {

@@ -6,7 +6,7 @@
  *
  * A link has a "break" when its connection ends, or when its peer has been silent for long
  * enough to count as lost. A shorter silence is no break, because a busy peer causes such
- * silences too.
+ * silences too. When a peer turns out to have restarted, that break is forgotten.
  */
 #ifndef DECREE_ETCD_VITALS_H
 #define DECREE_ETCD_VITALS_H
@@ -14,6 +14,8 @@
 #include "hitters.h"
 #include "insight_port.h"
 
+/* A reading is due at this interval. */
+#define VITALS_TICK_MS 200u
 /* Breaks, stalls and changes of leader count as recent for this long. */
 #define VITALS_RECENT_MS 180000u
 #define OCCASIONS_MAX 32u
@@ -38,6 +40,8 @@ struct peer_vitals {
     uint64_t mended_ms;   /* when the link last came back after a break */
     uint32_t link_breaks, link_replacements;
     struct occasions breaks, replacements;
+    uint64_t run, applied;
+    uint64_t applied_ms;    /* when the peer last applied a slot, or had none to apply */
     uint64_t round_trip_us; /* the mean round trip in the last period */
     struct link_figures last, period_start;
 };
@@ -45,6 +49,7 @@ struct peer_vitals {
 struct disk_verdict {
     uint64_t syncs, mean_us; /* These describe the latest syncs, which are at most a minute old. */
     uint64_t long_syncs;     /* the number of long syncs within a minute */
+    bool is_mostly_quick;    /* A high mean comes from a few syncs, as on any busy machine. */
 };
 
 struct vitals_reading {
@@ -54,6 +59,7 @@ struct vitals_reading {
     decree_node_id peers[ROSTER_SEATS];
     uint32_t heard; /* has a bit for the seat of each peer that is heard */
     uint32_t link_breaks[ROSTER_SEATS], link_replacements[ROSTER_SEATS];
+    uint64_t runs[ROSTER_SEATS], applied[ROSTER_SEATS]; /* as in struct engine_progress */
     bool has_leader, has_quorum;
     bool is_disk_low, is_disk_full;
     struct node_figures node;
@@ -101,6 +107,9 @@ struct vitals {
     struct node_figures last;
     uint32_t period;
     struct amounts syncs[PERIODS];
+    struct delays {
+        uint64_t count, ms;
+    } delays[PERIODS]; /* the readings that came late */
     struct peer_vitals peers[ROSTER_SEATS];
 };
 
@@ -127,6 +136,13 @@ bool vitals_may_catch_up(const struct vitals *vitals);
 /* Returns true if the disk is low on space or full, or was so a moment ago. In the latter case,
  * the last measurement of free space may still show the shortage. */
 bool vitals_disk_lacked_room(const struct vitals *vitals);
+
+/* If the process is held up again and again, this returns for how many percent of the last seconds
+ * at least. Otherwise it returns 0. */
+uint64_t vitals_paused_percent(const struct vitals *vitals);
+
+/* Returns true if a peer is heard, but has applied none of the slots that it lacks for seconds. */
+bool vitals_peer_is_stuck(const struct vitals *vitals, const struct peer_vitals *peer);
 
 struct disk_verdict vitals_disk(const struct vitals *vitals);
 

@@ -19,6 +19,9 @@ static bool read_node(struct backend *backend, struct node_figures *ret_figures)
         .syncs = histogram_count(&node.journal.sync_ns),
         .sync_ns = node.journal.sync_ns.sum,
         .long_syncs = histogram_above(&node.journal.sync_ns, NODE_LONG_SYNC_MS * UINT64_C(1000000)),
+        .quick_syncs = histogram_count(&node.journal.sync_ns) -
+                       histogram_above(&node.journal.sync_ns,
+                                       NODE_QUICK_SYNC_MS * UINT64_C(1000000)),
         .durable = node.status.persisted,
         .waits_for_disk = node.status.held > 0,
         .decided = node.status.decided,

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: MIT */
+/* contrasts.c -- see contrasts.h. */
+#include "contrasts.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "arithmetic.h"
+#include "shown.h"
+
+#define CLOCKS_APART_MS 1000u
+#define SETTINGS_COMPARED_MAX 32u
+/* A backup may need this long to move to another member. */
+#define BACKUP_MOVES_MS 15000u
+/* After this time, the backup was probably ended on purpose. */
+#define BACKUP_MISSED_MS 86400000u
+
+const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis)
+{
+    for (size_t i = 0; i < diagnosis->n_members; i++)
+        if (diagnosis->members[i]->id == diagnosis->member_id)
+            return diagnosis->members[i]->name;
+    return "";
+}
+
+static struct contrast *contrast_begin(struct contrasts *contrasts, const char *kind,
+                                       const char *advice)
+{
+    struct contrast *contrast = &contrasts->list[contrasts->count++];
+
+    *contrast = (struct contrast){kind, "warning", .advice = advice};
+    (void)snprintf(contrast->key, sizeof(contrast->key), "%s-%zu", kind, contrasts->count);
+    return contrast;
+}
+
+__attribute__((format(printf, 2, 3))) static void contrast_say(struct contrast *contrast,
+                                                               const char *format, ...)
+{
+    size_t used = strlen(contrast->text);
+    char text[2 * sizeof(contrast->text)];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    shown_copy(contrast->text + used, sizeof(contrast->text) - used, text);
+}
+
+/* ---- clocks ---- */
+
+/* Returns how far one clock is ahead of the other at least. A member has read its clock between the
+ * tool's question and the answer, so a slow answer never looks like a wrong clock. */
+static uint64_t clock_lead_ms(const Decree__V1__Diagnosis *one, const Decree__V1__Diagnosis *other)
+{
+    uint64_t own = one->now_at_ms + other->asked_ms, others = other->now_at_ms + one->answered_ms;
+
+    return one->answered_ms != 0 && other->answered_ms != 0 && own > others ? own - others : 0;
+}
+
+static uint64_t clocks_apart_ms(const Decree__V1__Diagnosis *a, const Decree__V1__Diagnosis *b)
+{
+    return max_u64(clock_lead_ms(a, b), clock_lead_ms(b, a));
+}
+
+/* Names the clock that differs from the most others. Of two clocks, either may be the wrong one. */
+static void contrast_clocks(struct contrasts *contrasts, const Decree__V1__Diagnosis *const *all,
+                            size_t count)
+{
+    size_t odd = 0, most = 0, said = 0;
+    struct contrast *contrast;
+
+    for (size_t i = 0; i < count; i++) {
+        size_t differing = 0;
+
+        for (size_t j = 0; j < count; j++)
+            differing += clocks_apart_ms(all[i], all[j]) >= CLOCKS_APART_MS;
+        if (differing >= most) {
+            most = differing;
+            odd = i;
+        }
+    }
+    if (most == 0)
+        return;
+    contrast = contrast_begin(
+        contrasts, "clocks_differ",
+        "Synchronize the clocks, for example with NTP. Tokens, certificates and "
+        "the times of events depend on them, but writes do not.");
+    for (size_t i = 0; i < count; i++)
+        if (clocks_apart_ms(all[odd], all[i]) >= CLOCKS_APART_MS)
+            contrast_say(contrast,
+                         said++ == 0 ? "The clocks of %s and %s differ by about %s"
+                                     : ", and those of %s and %s by %s",
+                         diagnosis_own_name(all[odd]), diagnosis_own_name(all[i]),
+                         shown_time(clocks_apart_ms(all[odd], all[i]) * 1000).text);
+    contrast_say(contrast, ".");
+}
+
+/* ---- settings ---- */
+
+/* Returns the member's value of a flag, or NULL if it has not told one. */
+static const char *told_value(const Decree__V1__Diagnosis *diagnosis, const char *flag)
+{
+    for (size_t i = 0; i < diagnosis->n_settings && i < SETTINGS_COMPARED_MAX; i++)
+        if (strcmp(diagnosis->settings[i]->flag, flag) == 0)
+            return diagnosis->settings[i]->value;
+    return NULL;
+}
+
+static void contrast_setting(struct contrasts *contrasts, const Decree__V1__Diagnosis *const *all,
+                             size_t count, const Decree__V1__MemberSetting *setting)
+{
+    struct contrast *contrast;
+    bool differs = false;
+
+    for (size_t i = 0; i < count && !differs; i++) {
+        const char *value = told_value(all[i], setting->flag);
+
+        differs = value != NULL && strcmp(value, setting->value) != 0;
+    }
+    if (!differs || contrasts->count == CONTRASTS_MAX)
+        return;
+    contrast = contrast_begin(contrasts, "settings_differ",
+                              "Give all members the same value, and restart them one by one.");
+    contrast_say(contrast, "The setting --%s differs between the members", setting->flag);
+    for (size_t i = 0, said = 0; i < count; i++) {
+        const char *value = told_value(all[i], setting->flag);
+
+        if (value != NULL)
+            contrast_say(contrast, "%s %s has %s", said++ == 0 ? ":" : ",",
+                         diagnosis_own_name(all[i]), value);
+    }
+    contrast_say(contrast, ".");
+}
+
+/* ---- the backup ---- */
+
+static void contrast_backups(struct contrasts *contrasts, const Decree__V1__Diagnosis *const *all,
+                             size_t count)
+{
+    uint64_t age_ms = UINT64_MAX;
+    struct contrast *contrast;
+
+    for (size_t i = 0; i < count; i++) {
+        /* The backup may follow a member that does not tell, or was at one that has just restarted. */
+        if (all[i]->n_settings == 0 || all[i]->now_at_ms - all[i]->started_at_ms < BACKUP_MOVES_MS)
+            return;
+        if (all[i]->backup_at_ms != 0)
+            age_ms = min_u64(age_ms,
+                             all[i]->now_at_ms - min_u64(all[i]->backup_at_ms, all[i]->now_at_ms));
+    }
+    if (age_ms == UINT64_MAX || age_ms < BACKUP_MOVES_MS)
+        return;
+    contrast = contrast_begin(contrasts, "backup_stopped",
+                              "Check that `decree backup --follow` runs, and read its output.");
+    if (age_ms > BACKUP_MISSED_MS)
+        contrast->severity = "notice";
+    contrast_say(
+        contrast,
+        "The backup has stopped or is behind: no running member has seen it up to date for %s.",
+        shown_time(age_ms * 1000).text);
+}
+
+void contrasts_of(const Decree__V1__Diagnosis *const *all, size_t count, bool is_complete,
+                  struct contrasts *ret_contrasts)
+{
+    size_t first = 0;
+
+    ret_contrasts->count = 0;
+    contrast_clocks(ret_contrasts, all, count);
+    if (is_complete)
+        contrast_backups(ret_contrasts, all, count);
+    while (first < count && all[first]->n_settings == 0)
+        first++;
+    for (size_t i = 0; first < count && i < all[first]->n_settings && i < SETTINGS_COMPARED_MAX;
+         i++)
+        contrast_setting(ret_contrasts, all, count, all[first]->settings[i]);
+}
