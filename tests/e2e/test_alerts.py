@@ -18,6 +18,7 @@ import test_full_disk
 from certificates import Authority
 from client_commands import Commands
 from nodes import STEADY
+from test_insight import findings
 from test_memory import put_small_keys
 from wait import wait_until
 
@@ -67,7 +68,7 @@ def disk_lost(make_cluster, _):
     shutil.rmtree(victim.data)
     cluster.start(victim)
     assert victim.wait() == test_damage.EX_CONFIG
-    assert "n3 has lost its data" in Commands("--endpoints", witness.endpoint)("diagnose", expect=1)
+    assert "n3 has lost its data" in str(findings(witness))
 
 
 def store_grows(make_cluster, _):

@@ -445,6 +445,7 @@ static void pass(unsigned ticks, bool link_works, uint64_t sync_ms)
 {
     while (ticks-- > 0) {
         reading.now_ms += 200;
+        reading.due_ms = vitals.now_ms + 200;
         reading.node.links[1].received_bytes += link_works;
         reading.node.syncs++;
         reading.node.sync_ns += sync_ms * 1000000;
@@ -812,7 +813,7 @@ static void a_busy_machine_is_neither_paused_nor_a_slow_disk(void **state)
     (void)state;
     begin_healthy();
     for (unsigned i = 1; i <= 100; i++) {
-        reading.now_ms += i % 10 == 0 ? 200 : 20;
+        reading.now_ms += i % 10 == 0 ? 200 : 10;
         reading.node.quick_syncs += i % 6 != 0;
         pass(1, true, i % 6 == 0 ? 200 : 1);
         assert_int_equal(vitals_paused_percent(&vitals), 0);
@@ -824,6 +825,11 @@ static void a_busy_machine_is_neither_paused_nor_a_slow_disk(void **state)
     }
     assert_in_range(vitals_paused_percent(&vitals), 60, 72);
     assert_int_equal(vitals.disk_slow_ms, 0);
+    for (unsigned i = 0; i < 100; i++) { /* short pauses */
+        reading.now_ms += i % 2 == 0 ? 30 : 0;
+        pass(1, true, 1);
+        assert_int_not_equal(vitals_paused_percent(&vitals), 0);
+    }
     pass(75, true, 1);
     assert_int_equal(vitals_paused_percent(&vitals), 0);
 }

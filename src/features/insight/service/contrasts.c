@@ -24,13 +24,13 @@ const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis)
     return "";
 }
 
-static struct contrast *contrast_begin(struct contrasts *contrasts, const char *kind,
-                                       const char *advice)
+static struct contrast *contrast_begin(struct contrasts *contrasts, const struct contrast *head)
 {
     struct contrast *contrast = &contrasts->list[contrasts->count++];
 
-    *contrast = (struct contrast){kind, "warning", .advice = advice};
-    (void)snprintf(contrast->key, sizeof(contrast->key), "%s-%zu", kind, contrasts->count);
+    *contrast = *head;
+    contrast->severity = "warning";
+    (void)snprintf(contrast->key, sizeof(contrast->key), "%s-%zu", head->kind, contrasts->count);
     return contrast;
 }
 
@@ -83,9 +83,11 @@ static void contrast_clocks(struct contrasts *contrasts, const Decree__V1__Diagn
     if (most == 0)
         return;
     contrast = contrast_begin(
-        contrasts, "clocks_differ",
-        "Synchronize the clocks, for example with NTP. Tokens, certificates and "
-        "the times of events depend on them, but writes do not.");
+        contrasts,
+        &(struct contrast){
+            .kind = "clocks_differ",
+            .advice = "Synchronize the clocks, for example with NTP. Tokens, certificates and "
+                      "the times of events depend on them, but writes do not."});
     for (size_t i = 0; i < count; i++)
         if (clocks_apart_ms(all[odd], all[i]) >= CLOCKS_APART_MS)
             contrast_say(contrast,
@@ -120,8 +122,10 @@ static void contrast_setting(struct contrasts *contrasts, const Decree__V1__Diag
     }
     if (!differs || contrasts->count == CONTRASTS_MAX)
         return;
-    contrast = contrast_begin(contrasts, "settings_differ",
-                              "Give all members the same value, and restart them one by one.");
+    contrast = contrast_begin(
+        contrasts, &(struct contrast){
+                       .kind = "settings_differ",
+                       .advice = "Give all members the same value, and restart them one by one."});
     contrast_say(contrast, "The setting --%s differs between the members", setting->flag);
     for (size_t i = 0, said = 0; i < count; i++) {
         const char *value = told_value(all[i], setting->flag);
@@ -151,8 +155,10 @@ static void contrast_backups(struct contrasts *contrasts, const Decree__V1__Diag
     }
     if (age_ms == UINT64_MAX || age_ms < BACKUP_MOVES_MS)
         return;
-    contrast = contrast_begin(contrasts, "backup_stopped",
-                              "Check that `decree backup --follow` runs, and read its output.");
+    contrast = contrast_begin(
+        contrasts, &(struct contrast){
+                       .kind = "backup_stopped",
+                       .advice = "Check that `decree backup --follow` runs, and read its output."});
     if (age_ms > BACKUP_MISSED_MS)
         contrast->severity = "notice";
     contrast_say(

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "checksum.h"
 #include "grpc_counters.h"
 #include "grpc_meter.h"
 #include "insight_inside.h"
@@ -130,6 +131,7 @@ static void read_vitals(struct insight *insight, const struct backend_status *st
     const struct roster *roster = backend->ops->roster(backend);
     const struct chronicle *chronicle;
     struct vitals_reading reading = {.now_ms = tasks_now_ms(insight->services->tasks),
+                                     .due_ms = insight->tick_due_ms,
                                      .has_leader = status->leader_id != 0,
                                      .has_quorum = insight_quorum(insight, status).can_serve,
                                      .is_disk_low = status->is_disk_low,
@@ -416,9 +418,13 @@ void insight_take_reading(struct insight *insight)
 static void insight_on_tick(struct task *task)
 {
     struct insight *insight = list_owner(task, struct insight, tick);
+    uint64_t now_ms = tasks_now_ms(insight->services->tasks), wait_ms = VITALS_TICK_MS;
 
-    tasks_add_in(insight->services->tasks, task, VITALS_TICK_MS);
+    if (insight->port.varies_ticks)
+        wait_ms = VITALS_TICK_MS / 2 + checksum(&now_ms, sizeof(now_ms), 0) % VITALS_TICK_MS;
+    tasks_add_in(insight->services->tasks, task, wait_ms);
     insight_take_reading(insight);
+    insight->tick_due_ms = task->latest_ms;
 }
 
 /* ---- opening ---- */

@@ -77,6 +77,7 @@ struct insight {
     struct chronicle *own_chronicle;
     const struct logger *logger;
     struct task tick;
+    uint64_t tick_due_ms;
     uint64_t started_ms, first_reading_ms, judged_ms;
     /* These count the member's starts within ten minutes, including the present one, and its clean stops. */
     uint32_t recent_starts, recent_stops;

@@ -69,6 +69,9 @@ struct insight_port {
      * for a disk. May be NULL. */
     void (*read_machine)(void *machine, struct machine_figures *figures);
     void *machine;
+    /* The times between readings vary. Even ones would fall into step with regular pauses of a real
+     * process, such as those of a CPU quota, and then never come late. */
+    bool varies_ticks;
     /* lock() returns the member's history of events (chronicle.h). The service may use it until
      * unlock(). The lock is needed because other threads add events too. Neither function waits
      * for a disk. If they are NULL, the service keeps its own history in memory. */

@@ -443,6 +443,8 @@ static void judgement_doubt_margin(struct judgement *judgement, const struct vie
     if (sure.survives >= judgement->margin.survives)
         return;
     judgement->margin.survives = sure.survives;
+    if (sure.survives == 0)
+        judgement->assumption[0] = '\0';
     (void)snprintf(judgement->text, sizeof(judgement->text),
                    "%u of %u voters run, but %s may be unable to vote or to apply writes: %s.",
                    margin_count(views_voting(views)), views->best->quorum->voters,

@@ -21,7 +21,7 @@
 /* This many long syncs within a minute make a disk count as slow. */
 #define LONG_SYNCS_MANY 3u
 /* A reading is delayed if it comes this much too late. */
-#define DELAY_MS 40u
+#define DELAY_MS 15u
 /* A leader that stops hands over the lead at most this long before its links end. */
 #define HAND_OVER_MS 10000u
 
@@ -166,16 +166,20 @@ static void end_period(struct vitals *vitals)
 
 /* ---- the process ---- */
 
+/* Long pauses show in the sum of the delays, and short ones in the share of the delayed readings. */
 uint64_t vitals_paused_percent(const struct vitals *vitals)
 {
+    uint64_t covered_ms = UINT64_C(2) * PERIOD_MS + vitals->now_ms - vitals->period_ms;
     uint64_t count = 0, ms = 0, percent;
 
     for (uint32_t age = 0; age <= 2; age++) {
         count += vitals->delays[(vitals->period + PERIODS - age) % PERIODS].count;
         ms += vitals->delays[(vitals->period + PERIODS - age) % PERIODS].ms;
     }
-    percent = ms * 100 / (UINT64_C(2) * PERIOD_MS + vitals->now_ms - vitals->period_ms);
-    if (count < 2 || percent < (count < 5 ? 40 : 20))
+    percent = ms * 100 / covered_ms;
+    if (percent < 25 && 3 * count * VITALS_TICK_MS >= covered_ms - ms)
+        return 25;
+    if (count < 2 || percent < (count < 5 ? 40 : 25))
         return 0;
     return percent < 99 ? percent : 99;
 }
@@ -358,9 +362,10 @@ void vitals_take(struct vitals *vitals, const struct vitals_reading *reading)
     vitals->period_ms += periods * PERIOD_MS;
     for (uint64_t i = 0; i < periods && i < PERIODS; i++)
         end_period(vitals);
-    if (gap_ms >= VITALS_TICK_MS + DELAY_MS) {
+    if (reading->due_ms >= vitals->now_ms - gap_ms &&
+        vitals->now_ms >= reading->due_ms + DELAY_MS) {
         vitals->delays[vitals->period].count++;
-        vitals->delays[vitals->period].ms += gap_ms - VITALS_TICK_MS;
+        vitals->delays[vitals->period].ms += vitals->now_ms - reading->due_ms;
     }
     if (gap_ms >= LATE_MS)
         vitals->blind_until_ms = vitals->now_ms + vitals->silence_ms;

@@ -14,7 +14,7 @@
 #include "hitters.h"
 #include "insight_port.h"
 
-/* A reading is due at this interval. */
+/* A reading is due at this interval, on average. */
 #define VITALS_TICK_MS 200u
 /* Breaks, stalls and changes of leader count as recent for this long. */
 #define VITALS_RECENT_MS 180000u
@@ -54,6 +54,7 @@ struct disk_verdict {
 
 struct vitals_reading {
     uint64_t now_ms;
+    uint64_t due_ms; /* when a reading was due at the latest; 0: unknown */
     /* These are the peers' ids, indexed by seat. A free seat has 0, and so has this member's
      * own. */
     decree_node_id peers[ROSTER_SEATS];

@@ -90,8 +90,10 @@ static void fill_port(void *front, void *file, const struct front_parts *parts,
 {
     struct insight_port *port = front;
 
-    *port = (struct insight_port){
-        .read_node = read_node, .read_machine = read_machine, .machine = parts->web};
+    *port = (struct insight_port){.read_node = read_node,
+                                  .read_machine = read_machine,
+                                  .machine = parts->web,
+                                  .varies_ticks = true};
     if (file != NULL)
         chronicle_file_fill_port(file, port);
     etcd->feature_ports[service_feature_place(&insight_services)] = port;
