@@ -84,6 +84,6 @@ def metric_tables(sources: str) -> str:
 
 
 def finding_kinds(source: str) -> set[str]:
-    """Returns the kinds of findings in the sources. The kind is the first field of struct finding and struct
+    """Returns the kinds of findings in the sources. The kind is the first field of struct finding, struct contrast and struct
     judgement_finding."""
-    return set(re.findall(r'struct (?:judgement_)?finding(?:\)| \w+ = )\{\s*(?:\.kind = )?"(\w+)"', source))
+    return set(re.findall(r'struct (?:finding|judgement_finding|contrast)(?:\)| \w+ = )\{\s*(?:\.kind = )?"(\w+)"', source))
