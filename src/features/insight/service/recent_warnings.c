@@ -25,7 +25,7 @@ static bool warning_is_left_out(const char *event)
         "journal_unstuck", "difference_gone",
         /* These have a finding that ends as soon as the trouble does. */
         "no_leader", "disk_low", "disk_too_small", "journal_stuck", "memory_full", "members_differ",
-        "peer_emptied", "tls_expired", "tls_expires_soon", "migration_fence_broken"};
+        "peer_emptied", "tls_expired", "tls_expires_soon", "migration_fence_broken", "file_lost"};
 
     for (size_t i = 0; i < sizeof(EVENTS) / sizeof(EVENTS[0]); i++)
         if (strcmp(event, EVENTS[i]) == 0)
