@@ -29,10 +29,11 @@
 #define BULK_OPEN_MAX 12u
 
 static const char USAGE[] =
-    "usage: kube_load [-t] [-r] [-s SERVERS] [-w WATCHERS] -k KIND... HOST:PORT,... [STEP...]\n"
+    "usage: kube_load [-t] [-r] [-s SERVERS] [-w WATCHERS] [-u N] -k KIND... HOST:PORT,... [STEP...]\n"
     "  -k NAME:KEYS:BYTES[-BYTES]:RATE  a kind of objects, and its writes a second\n"
     "  -s  API servers, each with one connection to the endpoints in turn (default 5)\n"
     "  -w  so many of them watch each kind, with prev_kv (default all)\n"
+    "  -u  the first server also has so many watches of all keys that it never reads\n"
     "  -t  TLS\n"
     "  -r  writes are due at random times, not at each millisecond\n"
     "Each step prints the figures since the step before. Without steps they are\n"
@@ -415,7 +416,7 @@ static bool parse_options(int argc, char **argv)
 
     traffic.server_count = 5;
     traffic.watcher_count = KUBE_SERVERS_MAX;
-    for (int option; (option = getopt(argc, argv, "trs:w:k:")) != -1;) {
+    for (int option; (option = getopt(argc, argv, "trs:w:u:k:")) != -1;) {
         if (option == 't')
             has_tls = true;
         else if (option == 'r')
@@ -424,6 +425,8 @@ static bool parse_options(int argc, char **argv)
             traffic.server_count = (uint32_t)strtoul(optarg, NULL, 10);
         else if (option == 'w')
             traffic.watcher_count = (uint32_t)strtoul(optarg, NULL, 10);
+        else if (option == 'u')
+            traffic.unread_count = (uint32_t)strtoul(optarg, NULL, 10);
         else if (option != 'k' || traffic.kind_count == KUBE_KINDS_MAX ||
                  !kube_kind_init(&traffic.kinds[traffic.kind_count++], optarg))
             raw_die(USAGE);

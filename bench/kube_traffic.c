@@ -386,6 +386,8 @@ static void on_message(struct raw_stream *stream, const uint8_t *message, size_t
     struct raw_field answer = {.bytes = message, .value = size};
     uint64_t revision = raw_find_field(raw_find_field(answer, 1), 3).value;
 
+    if (call == NULL)
+        return;
     traffic.heard_ns = raw_now_ns();
     traffic.revision = revision > traffic.revision ? revision : traffic.revision;
     traffic.figures.read_bytes += size;
@@ -455,6 +457,8 @@ static void on_ended(struct raw_stream *stream)
 {
     struct kube_call *call = stream->owner;
 
+    if (call == NULL)
+        raw_die("an unread watch has ended");
     if (call->purpose == KUBE_COMPACT) {
         traffic.is_compacting = false;
     } else if (call->purpose == KUBE_BACKUP) {
@@ -501,9 +505,12 @@ static void on_lost(struct raw_connection *connection)
 
 void kube_connect(bool has_tls)
 {
+    static const uint8_t WATCH_ALL[] = {0x0a, 6, 0x0a, 1, 0, 0x12, 1, 0};
+
     prng_init(&prng, raw_now_ns());
     raw_client_init(&traffic.client);
     traffic.client.has_tls = has_tls;
+    traffic.client.has_unread_streams = traffic.unread_count > 0;
     traffic.client.message = on_message;
     traffic.client.ended = on_ended;
     traffic.client.lost = on_lost;
@@ -511,6 +518,9 @@ void kube_connect(bool has_tls)
         servers[i].endpoint = i % traffic.endpoint_count;
         connect_server(&servers[i]);
     }
+    for (uint32_t i = 0; i < traffic.unread_count; i++)
+        raw_stream_send(raw_stream_open(servers[0].connection, WATCH, NULL), WATCH_ALL,
+                        sizeof(WATCH_ALL), false);
 }
 
 static bool is_watched(const struct kube_call *watch)

@@ -48,6 +48,7 @@ struct kube_traffic {
     struct kube_kind kinds[KUBE_KINDS_MAX];
     uint32_t endpoint_count, kind_count, server_count;
     uint32_t watcher_count; /* this many of the servers watch */
+    uint32_t unread_count;  /* the watches of the first server that are never read */
     struct kube_figures figures;
     uint32_t open;   /* the gets and writes that are under way */
     uint32_t chores; /* lists and backups that are under way */

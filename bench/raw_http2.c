@@ -256,6 +256,9 @@ struct raw_stream *raw_stream_open(struct raw_connection *connection, const char
     memcpy(
         put_frame(connection, FRAME_HEADERS, FLAG_END_HEADERS, stream->id, (size_t)(end - block)),
         block, (size_t)(end - block));
+    if (connection->client->has_unread_streams && owner != NULL)
+        put_u32(put_frame(connection, FRAME_WINDOW_UPDATE, 0, stream->id, 4),
+                WINDOW_MAX - WINDOW_FIRST);
     return stream;
 }
 
@@ -532,7 +535,7 @@ static void greet(struct raw_connection *connection)
     at = put_frame(connection, FRAME_SETTINGS, 0, 0, 6);
     at[0] = 0;
     at[1] = SETTING_FIRST_WINDOW;
-    put_u32(at + 2, WINDOW_MAX);
+    put_u32(at + 2, connection->client->has_unread_streams ? WINDOW_FIRST : WINDOW_MAX);
     put_u32(put_frame(connection, FRAME_WINDOW_UPDATE, 0, 0, 4), WINDOW_MAX - WINDOW_FIRST);
 }
 

@@ -38,6 +38,9 @@ struct raw_stream {
 struct raw_client {
     int epoll;
     bool has_tls; /* for the connections that are made from then on */
+    /* A stream without an owner keeps its first window, as if the program did not read it. Set this
+     * before connecting. */
+    bool has_unread_streams;
     /* A whole message of the server's; borrowed. */
     void (*message)(struct raw_stream *stream, const uint8_t *message, size_t size);
     /* The server has said all. The stream is gone with the return. */

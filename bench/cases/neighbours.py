@@ -2,7 +2,8 @@
 """The latency of a modest client beside a greedy one, and what the greedy one gets with and without that neighbour.
 
 The modest client makes 200 guarded puts of 1 KB a second at the leader, at random times, and watches them. The greedy client is
-another process, which keeps a fixed number of calls open.
+another process, which keeps a fixed number of calls open. In the last row, the neighbours are watches on the modest client's own
+connection, as behind a proxy. Nobody reads them, so they stall while the keys are created.
 """
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -15,6 +16,7 @@ from harness.workspace import Failure
 
 MODEST = Kind("modest", 10000, 1000, 1000, 200)
 LARGE, SMALL = Kind("large", 200, 256 << 10, 256 << 10), Kind("small", 10000, 256, 256)
+UNREAD_WATCHES = 64
 TURN_TIMES = 5  # A turn lasts so many times --seconds, so that ten writes lie above its p99.
 
 
@@ -33,8 +35,8 @@ GREEDS = (Greed("16 open lists of 10 MB", Kind("listed", 1000, 10000, 10000), "l
           Greed("100 open puts of 256 KiB at another member", LARGE, "puts", 100, is_elsewhere=True))
 
 
-def filled(cluster: Cluster, kind: Kind, member: int, connections: int) -> Generator:
-    generator = Generator(cluster, [kind], [member], connections, flags=["-r"])
+def filled(cluster: Cluster, kind: Kind, member: int, connections: int, unread_watches: int = 0) -> Generator:
+    generator = Generator(cluster, [kind], [member], connections, flags=["-r", f"-u{unread_watches}"])
     generator.step("fill")
     cluster.settle()
     return generator
@@ -76,3 +78,7 @@ def neighbours(bench: Bench) -> None:
                           rounds=1)
             bench.compare(f"200 writes/s beside {greed.title}",
                           {name: partial(greedy_turn, greedy[name], greed, modest[name]) for name in greedy})
+    with running(bench) as clusters:
+        bench.compare(f"200 writes/s beside {UNREAD_WATCHES} unread watches on the same connection",
+                      {each.name: partial(modest_figures, filled(each, MODEST, each.leader(), 1, UNREAD_WATCHES))
+                       for each in clusters})
