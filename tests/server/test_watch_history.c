@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "grpc.h"
 #include "kv_build.h"
 #include "kv_help.h"
 #include "memory_backend.h"
@@ -19,7 +20,7 @@ static uv_loop_t loop;
 static struct memory_backend backend;
 static struct tasks tasks;
 static struct watch_hub *hub;
-static uint64_t now_ns;
+static uint64_t now_ns, responses;
 
 static uint64_t read_ms(void *context)
 {
@@ -37,6 +38,7 @@ static uint64_t read_ns(void *context)
 static int take_response(struct watch_stream *stream, const uint8_t *response, size_t size)
 {
     (void)stream, (void)response, (void)size;
+    responses++;
     return 0;
 }
 
@@ -74,6 +76,53 @@ static void test_a_watch_of_recent_changes_does_not_wait_for_old_ones(void **sta
         assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
     assert_int_equal(turns_to_catch_up(REVISIONS - 10, 11), 1);
     assert_true(turns_to_catch_up(2, REVISIONS - 1) > 1);
+}
+
+static void test_a_new_watch_passes_a_replay(void **state)
+{
+    struct watch_stream replay, recent;
+    struct watch_stats stats;
+
+    (void)state;
+    while (kv_revision(backend.kv) < 2 * (int64_t)REVISIONS)
+        assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
+    open_watch(&replay, "other", 2);
+    open_watch(&recent, "k", kv_revision(backend.kv));
+    do {
+        tasks_turn(&tasks);
+        watch_hub_stats(hub, &stats);
+    } while (stats.events == 0);
+    watch_stream_close(&replay);
+    watch_stream_close(&recent);
+    assert_int_equal(stats.behind, 1);
+}
+
+static struct grpc_call *call_of(struct watch_stream *stream)
+{
+    static struct grpc_call call;
+
+    (void)stream;
+    return &call;
+}
+
+static void test_no_event_is_made_for_a_full_stream(void **state)
+{
+    static const struct watch_sink sink = {.send = take_response, .call = call_of};
+    struct watch_stream stream;
+
+    (void)state;
+    open_watch(&stream, "k", 0);
+    stream.sink = &sink;
+    call_of(&stream)->wants_writable = true;
+    responses = 0;
+    assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
+    watch_hub_turn(hub);
+    assert_int_equal(responses, 0);
+    call_of(&stream)->wants_writable = false;
+    watch_stream_writable(&stream);
+    tasks_turn(&tasks);
+    watch_stream_close(&stream);
+    assert_int_equal(responses, 1);
 }
 
 static void import(struct kv_bytes key, int64_t revision, int64_t sub, bool deleted)
@@ -156,6 +205,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_watch_of_recent_changes_does_not_wait_for_old_ones),
+        TEST(test_a_new_watch_passes_a_replay),
+        TEST(test_no_event_is_made_for_a_full_stream),
         TEST(test_an_imported_revision_may_change_a_key_after_its_deletion),
         TEST(test_an_event_behind_a_large_revision_comes_once),
     };

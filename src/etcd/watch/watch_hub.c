@@ -269,14 +269,16 @@ static int send_watcher_events(struct watch_hub *hub, struct watcher *watcher)
     while (hit != 0) {
         struct spool spool = {0};
         uint32_t first = hit;
-        int error;
+        int error = DECREE_FULL;
 
-        byte_buffer_reset(&hub->out, KEPT_BYTES);
-        watch_events_begin(&hub->out, &hub->head, watcher->by_id.id);
-        hit = append_events(hub, watcher, hit, &spool);
-        if (hit != 0)
-            watch_response_fragment(&hub->out);
-        error = send_written(hub, stream, &spool);
+        if (!hub_stream_is_full(stream)) {
+            byte_buffer_reset(&hub->out, KEPT_BYTES);
+            watch_events_begin(&hub->out, &hub->head, watcher->by_id.id);
+            hit = append_events(hub, watcher, hit, &spool);
+            if (hit != 0)
+                watch_response_fragment(&hub->out);
+            error = send_written(hub, stream, &spool);
+        }
         if (error != 0) {
             continue_at(watcher, &batch->events[batch->hits[first].event].change);
             return error;
@@ -433,9 +435,8 @@ static void cancel_compacted(struct watcher *watcher, int64_t compacted)
 
 /* Cancels the watchers whose next revision was compacted, and moves the group past the compacted
  * revisions. */
-static void skip_compacted(struct watch_hub *hub)
+static void skip_compacted(struct watch_hub *hub, struct watch_group *group)
 {
-    struct watch_group *group = &hub->behind;
     int64_t compacted = kv_compacted(hub_kv(hub));
     struct list_link *next;
 
@@ -453,33 +454,49 @@ static void skip_compacted(struct watch_hub *hub)
     group->next = compacted;
 }
 
-/* Sends a batch of history to the group `behind`. That group never overtakes the group `synced`,
+/* Sends a batch of history to a group that is behind. That group never overtakes the group `synced`,
  * which may be waiting at a revision with very many changes. Once both have the same next
- * revision, the watchers of `behind` join `synced`. That can also happen without a batch, after
+ * revision, its watchers join `synced`. That can also happen without a batch, after
  * the search through a large revision. */
-static void read_history(struct watch_hub *hub)
+static void read_history(struct watch_hub *hub, struct watch_group *group)
 {
-    if (hub->large.group == &hub->behind)
+    if (hub->large.group == group)
         return;
-    if (list_alone(&hub->behind.members) && !list_alone(&hub->waiting))
-        hub_begin_sweep(hub);
-    if (!list_alone(&hub->behind.members))
-        skip_compacted(hub);
-    if (!list_alone(&hub->behind.members) && hub->behind.next < hub->synced.next &&
-        !hub_meets_large(hub, &hub->behind))
-        serve_batch(hub, &hub->behind, hub_revision(hub));
-    if (hub->behind.next == hub->synced.next)
-        hub_promote(hub, &hub->behind);
+    if (list_alone(&group->members))
+        hub_begin_sweep(hub, group);
+    if (!list_alone(&group->members))
+        skip_compacted(hub, group);
+    if (!list_alone(&group->members) && group->next < hub->synced.next &&
+        !hub_meets_large(hub, group))
+        serve_batch(hub, group, hub_revision(hub));
+    if (group->next == hub->synced.next)
+        hub_promote(hub, group);
+}
+
+/* Returns a group that has history to read, or NULL. The choice is random, because in a fixed order
+ * one group could always take the room of a stream that has watchers in two. */
+static struct watch_group *any_group_behind(struct watch_hub *hub)
+{
+    struct watch_group *busy[HUB_BEHIND_GROUPS];
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < HUB_BEHIND_GROUPS; i++)
+        if (!list_alone(&hub->behind[i].members) || !list_alone(&hub->behind[i].waiting))
+            busy[count++] = &hub->behind[i];
+    return count > 0 ? busy[prng_below(&hub->prng, count)] : NULL;
 }
 
 static void continue_history(struct task *task)
 {
     struct watch_hub *hub = list_owner(task, struct watch_hub, history);
+    struct watch_group *group;
 
     watch_hub_turn(hub);
     hub_large_turn(hub);
-    read_history(hub);
-    if (!list_alone(&hub->behind.members) || !list_alone(&hub->waiting) || hub_has_large(hub) ||
+    group = any_group_behind(hub);
+    if (group != NULL)
+        read_history(hub, group);
+    if (any_group_behind(hub) != NULL || hub_has_large(hub) ||
         hub->synced.next <= kv_settled(hub_kv(hub)))
         tasks_add(hub->tasks, task);
 }
@@ -571,7 +588,7 @@ void watch_hub_free(struct watch_hub *hub)
     assert(list_alone(&hub->streams));
     assert(!task_is_queued(&hub->history) && !task_is_queued(&hub->progress));
     assert(hub->synced.set.watch_count == 0);
-    assert(hub->behind.set.watch_count == 0);
+    assert(any_group_behind(hub) == NULL);
     watch_batch_release(&hub->batch);
     byte_buffer_release(&hub->out);
     byte_buffer_release(&hub->head);
@@ -593,8 +610,10 @@ static uint64_t count_links(const struct list_link *list)
 void watch_hub_stats(const struct watch_hub *hub, struct watch_stats *ret_stats)
 {
     *ret_stats = (struct watch_stats){.events = hub->events};
-    ret_stats->behind = count_links(&hub->waiting) + count_links(&hub->behind.members) +
-                        count_links(&hub->large.watchers);
+    ret_stats->behind = count_links(&hub->large.watchers);
+    for (unsigned i = 0; i < HUB_BEHIND_GROUPS; i++)
+        ret_stats->behind += count_links(&hub->behind[i].waiting) +
+                             count_links(&hub->behind[i].members);
     for (const struct list_link *link = hub->streams.next; link != &hub->streams;
          link = link->next) {
         const struct watch_stream *stream = list_owner(link, struct watch_stream, hub_link);

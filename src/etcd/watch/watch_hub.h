@@ -4,7 +4,7 @@
  *
  *     synced    has all changes; gets new ones after the turn in which they were made
  *     behind    began in the past, or fell back; reads history, a slice in each round of tasks
- *     waiting   needs older history than the watches that are behind; waits until those have caught up
+ *     waiting   needs older history than its group is reading; waits until the group has caught up
  *     blocked   its client does not read; the hub keeps only the next revision that it gets
  *     large     gets a revision with very many changes, which takes many turns
  *
@@ -12,8 +12,9 @@
  *
  * The hub queues no events, so slow clients cost no memory and do not delay writers. A watch whose
  * client does not read gets its events later, from history. If that history was compacted meanwhile,
- * the watch is cancelled with the revision of the compaction. All watches that are behind share one
- * pass through the history, however many they are.
+ * the watch is cancelled with the revision of the compaction. Watches that are about equally far behind
+ * form a group, which shares one pass through the history. The groups advance side by side, so a watch
+ * never waits for one that is much further behind.
  *
  * The revision in a response's header is the last one that the hub has examined for that watch, and
  * never a later one.

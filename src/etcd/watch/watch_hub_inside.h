@@ -10,15 +10,22 @@
 #ifndef DECREE_ETCD_WATCH_HUB_INSIDE_H
 #define DECREE_ETCD_WATCH_HUB_INSIDE_H
 
+#include "prng.h"
 #include "spool.h"
 #include "watch_batch.h"
 #include "watch_hub.h"
+
+/* The first group of watchers that are behind takes those that lag by less than HUB_FIRST_LAG
+ * revisions. Each further group takes four times the lag, and the last one takes any. */
+#define HUB_BEHIND_GROUPS 10u
+#define HUB_FIRST_LAG 64
 
 /* Watchers that get the same revisions at the same time. */
 struct watch_group {
     struct watch_set set;
     struct list_link members; /* the watchers, linked by place_link */
     int64_t next;             /* the next revision that they get */
+    struct list_link waiting; /* watchers that need earlier revisions, linked by place_link */
 };
 
 /* The state of sending a revision with very many changes, which takes several turns; see
@@ -57,9 +64,8 @@ struct watch_hub {
     /* This block is allocated before a set may need it, because adding to a set must not fail. */
     void *spare;
     size_t spare_size;
-    struct watch_group synced, behind;
-    /* Watchers that are further back than the group `behind`, linked by place_link. */
-    struct list_link waiting;
+    struct watch_group synced, behind[HUB_BEHIND_GROUPS];
+    struct prng prng;
     struct watch_large large;
     struct list_link streams; /* all streams, linked by hub_link */
     /* The last seen value of backend.store_changes. A difference means that the store was
@@ -77,6 +83,12 @@ struct watch_hub {
 static inline int64_t hub_revision(const struct watch_hub *hub)
 {
     return hub->synced.next - 1;
+}
+
+/* Returns true if the stream waits for its client to read. No event is made for it meanwhile. */
+static inline bool hub_stream_is_full(struct watch_stream *stream)
+{
+    return stream->sink->call != NULL && stream->sink->call(stream)->wants_writable;
 }
 
 /* ---- watch_places.c ---- */
@@ -98,8 +110,8 @@ void hub_enter_large(struct watch_hub *hub, struct watcher *watcher);
 /* Moves all watchers of the group to hub->synced, the group that is up to date. */
 void hub_promote(struct watch_hub *hub, struct watch_group *group);
 
-/* Moves all waiting watchers to the group `behind`, which must be empty. */
-void hub_begin_sweep(struct watch_hub *hub);
+/* Moves the watchers that wait for an empty group into it. */
+void hub_begin_sweep(struct watch_hub *hub, struct watch_group *group);
 
 /* Ends the stream after send() has returned an error other than FULL. */
 void hub_fail_stream(struct watch_stream *stream, int error);

@@ -57,8 +57,10 @@ size_t watch_hub_lags(const struct watch_hub *hub, struct watch_lag ret_lags[WAT
     for (const struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next)
         lag_search_in(&search, &list_owner(at, struct watch_stream, hub_link)->blocked, 1,
                       SEEN_OF_STREAM_MAX);
-    lag_search_in(&search, &hub->behind.members, hub->behind.next, SEEN_OF_PLACE_MAX);
-    lag_search_in(&search, &hub->waiting, 1, SEEN_OF_PLACE_MAX);
+    for (unsigned i = 0; i < HUB_BEHIND_GROUPS; i++) {
+        lag_search_in(&search, &hub->behind[i].members, hub->behind[i].next, SEEN_OF_PLACE_MAX);
+        lag_search_in(&search, &hub->behind[i].waiting, 1, SEEN_OF_PLACE_MAX);
+    }
     lag_search_in(&search, &hub->large.watchers, 1, SEEN_OF_PLACE_MAX);
     return search.count;
 }

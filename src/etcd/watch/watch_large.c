@@ -201,6 +201,10 @@ static void serve_some(struct watch_hub *hub)
 
     if (watcher == NULL) {
         watcher = large->served = list_owner(large->watchers.next, struct watcher, place_link);
+        if (hub_stream_is_full(watcher->stream)) {
+            hub_block(watcher);
+            return;
+        }
         large->served_place = watcher->large_place;
         large->served_all = false;
         begin_response(hub, watcher);

@@ -32,23 +32,29 @@ static void group_init(struct watch_hub *hub, struct watch_group *group, uint64_
     watch_set_init(&group->set, &hub->allocator);
     group->set.seed = seed;
     list_init(&group->members);
+    list_init(&group->waiting);
 }
 
 void hub_places_init(struct watch_hub *hub, uint64_t seed)
 {
     hub->allocator = (struct allocator){.context = hub, .resize = resize_of_sets};
     group_init(hub, &hub->synced, seed);
-    group_init(hub, &hub->behind, seed);
-    list_init(&hub->waiting);
+    for (unsigned i = 0; i < HUB_BEHIND_GROUPS; i++)
+        group_init(hub, &hub->behind[i], seed);
+    prng_init(&hub->prng, seed);
     list_init(&hub->large.watchers);
     hub->synced.next = kv_settled(hub->backend->ops->kv(hub->backend)) + 1;
     hub->store_changes = hub->backend->store_changes;
 }
 
-static struct watch_group *group_of(struct watch_hub *hub, enum watcher_place place)
+static struct watch_group *group_for_lag(struct watch_hub *hub, const struct watcher *watcher)
 {
-    assert(place == WATCHER_SYNCED || place == WATCHER_BEHIND);
-    return place == WATCHER_SYNCED ? &hub->synced : &hub->behind;
+    unsigned i = 0;
+
+    for (int64_t lag = hub->synced.next - watcher->next;
+         lag >= HUB_FIRST_LAG && i + 1 < HUB_BEHIND_GROUPS; lag /= 4)
+        i++;
+    return &hub->behind[i];
 }
 
 void hub_leave(struct watcher *watcher)
@@ -58,7 +64,7 @@ void hub_leave(struct watcher *watcher)
     if (hub->large.served == watcher)
         hub->large.served = NULL;
     if (watcher->watch.range != NULL)
-        watch_remove(&group_of(hub, watcher->place)->set, &watcher->watch);
+        watch_remove(&watcher->group->set, &watcher->watch);
     list_remove(&watcher->place_link);
 }
 
@@ -94,10 +100,8 @@ static bool take_spare(struct watch_hub *hub, const struct watcher *watcher)
     return hub->spare != NULL;
 }
 
-static void enter_group(struct watch_hub *hub, struct watcher *watcher, enum watcher_place place)
+static void enter_group(struct watch_hub *hub, struct watcher *watcher, struct watch_group *group)
 {
-    struct watch_group *group = group_of(hub, place);
-
     assert(watcher->watch.range == NULL);
     if (group == hub->large.group && watcher->next <= hub->large.revision) {
         /* The search through a large revision is under way, and has already passed some changes. */
@@ -109,28 +113,30 @@ static void enter_group(struct watch_hub *hub, struct watcher *watcher, enum wat
         hub_fail_stream(watcher->stream, DECREE_NOMEM);
         return;
     }
-    watcher->place = place;
+    watcher->group = group;
+    watcher->place = group == &hub->synced ? WATCHER_SYNCED : WATCHER_BEHIND;
     list_append(&group->members, &watcher->place_link);
     watch_add(&group->set, &watcher->watch, watcher_key(watcher), watcher_range_end(watcher));
 }
 
 void hub_place(struct watch_hub *hub, struct watcher *watcher)
 {
+    struct watch_group *group = group_for_lag(hub, watcher);
     int64_t next = watcher->next;
 
     hub_leave(watcher);
     if (next == 0 || next > hub_revision(hub)) {
-        enter_group(hub, watcher, WATCHER_SYNCED);
+        enter_group(hub, watcher, &hub->synced);
         return;
     }
-    if (hub->large.group == &hub->behind) {
+    if (hub->large.group == group) {
         hub_wait(hub, watcher);
         return;
     }
-    if (list_alone(&hub->behind.members))
-        hub->behind.next = next;
-    if (next >= hub->behind.next) {
-        enter_group(hub, watcher, WATCHER_BEHIND);
+    if (list_alone(&group->members))
+        group->next = next;
+    if (next >= group->next) {
+        enter_group(hub, watcher, group);
         tasks_add(hub->tasks, &hub->history);
     } else {
         hub_wait(hub, watcher);
@@ -153,7 +159,7 @@ void hub_wait(struct watch_hub *hub, struct watcher *watcher)
 {
     hub_leave(watcher);
     watcher->place = WATCHER_WAITING;
-    list_append(&hub->waiting, &watcher->place_link);
+    list_append(&group_for_lag(hub, watcher)->waiting, &watcher->place_link);
     tasks_add(hub->tasks, &hub->history);
 }
 
@@ -164,28 +170,24 @@ void hub_promote(struct watch_hub *hub, struct watch_group *group)
         struct watcher *watcher = first_of(&group->members);
 
         hub_leave(watcher);
-        enter_group(hub, watcher, WATCHER_SYNCED);
+        enter_group(hub, watcher, &hub->synced);
     }
 }
 
-void hub_begin_sweep(struct watch_hub *hub)
+void hub_begin_sweep(struct watch_hub *hub, struct watch_group *group)
 {
-    struct list_link waiting;
-
-    assert(list_alone(&hub->behind.members));
-    hub->behind.next = INT64_MAX;
-    for (struct list_link *at = hub->waiting.next; at != &hub->waiting; at = at->next) {
+    assert(list_alone(&group->members));
+    group->next = INT64_MAX;
+    for (struct list_link *at = group->waiting.next; at != &group->waiting; at = at->next) {
         const struct watcher *watcher = list_owner(at, struct watcher, place_link);
 
-        if (watcher->next < hub->behind.next)
-            hub->behind.next = watcher->next;
+        if (watcher->next < group->next)
+            group->next = watcher->next;
     }
-    list_init(&waiting);
-    list_move_all(&waiting, &hub->waiting);
-    while (!list_alone(&waiting)) {
-        struct watcher *watcher = first_of(&waiting);
+    while (!list_alone(&group->waiting)) {
+        struct watcher *watcher = first_of(&group->waiting);
 
         hub_leave(watcher);
-        enter_group(hub, watcher, WATCHER_BEHIND);
+        enter_group(hub, watcher, group);
     }
 }

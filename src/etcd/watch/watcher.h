@@ -8,6 +8,7 @@
 #include "watch.h"
 #include "watch_messages.h"
 
+struct watch_group;
 struct watch_stream;
 
 enum watcher_place { /* the states of a watcher, which the head of watch_hub.h explains */
@@ -23,6 +24,7 @@ struct watcher {
     /* This is in the watch_set of the watcher's group while the state is WATCHER_SYNCED or
      * WATCHER_BEHIND. */
     struct watch watch;
+    struct watch_group *group;
     struct watch_stream *stream;
     struct list_link stream_link; /* all watchers of the stream */
     /* Links the watchers that are in the same state. A blocked watcher is in the list
