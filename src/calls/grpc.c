@@ -13,6 +13,7 @@
 #define REQUEST_TIMEOUT_MS 7000u
 #define STREAM_UNSENT_BYTES_MAX ((size_t)1024 * 1024)
 #define DECODED_BYTES_MAX (64u * 1024 * 1024)
+#define STOPPED_TEXT "etcdserver: server stopped"
 /* A client's deadline gets this margin, because the server's clock is coarse and rounded down. */
 #define CLOCK_STEPS_MS 2u
 /* A client's deadline is also extended by 1 / DRIFT_PARTS of its timeout, because the clocks of two
@@ -475,6 +476,10 @@ bool grpc_stream_admit(struct grpc_call *call)
     struct grpc_server *server = call->server;
 
     assert(!call->opened);
+    if (server->has_ended_streams) {
+        grpc_refuse(call, GRPC_UNAVAILABLE, STOPPED_TEXT);
+        return false;
+    }
     if (!server->options.admit(call)) {
         grpc_restore_own_deadline(call);
         return false;
@@ -583,8 +588,9 @@ void grpc_end_streams(struct grpc_server *server)
         struct grpc_call *call = list_owner(link, struct grpc_call, stream_link);
 
         next = link->next;
-        grpc_stream_end(call, GRPC_UNAVAILABLE, "etcdserver: server stopped");
+        grpc_stream_end(call, GRPC_UNAVAILABLE, STOPPED_TEXT);
     }
+    server->has_ended_streams = true;
 }
 
 void grpc_each_stream(struct grpc_server *server, void (*visit)(struct grpc_call *call))

@@ -197,7 +197,7 @@ int grpc_server_new(struct grpc_server **ret_server, struct tasks *tasks,
 /* Frees the server. No call may be left, not even one that a handler keeps. NULL is allowed. */
 void grpc_server_free(struct grpc_server *server);
 
-/* Ends all open streams, because the server stops. */
+/* Ends all open streams and refuses new ones, because the server stops. */
 void grpc_end_streams(struct grpc_server *server);
 
 /* Returns the index of the call's method among all methods of the port, from 0. */

@@ -67,7 +67,8 @@ struct grpc_server {
     struct task tick;
     struct deadline_wheel wheel;
     struct list_link streams; /* the open streams, until their handler's gone() is called */
-    struct list_link locals;  /* local calls whose ends are not reported yet */
+    bool has_ended_streams;
+    struct list_link locals; /* local calls whose ends are not reported yet */
     /* The last time that a handler accepted a call for which it had returned FULL before. */
     uint64_t moved_ms;
     struct arena arena;

@@ -305,6 +305,23 @@ def test_more_connections_than_descriptors(start):
     assert_serves(server)
 
 
+def test_a_stop_serves_the_calls_that_cross_its_first_goaway(start):
+    server = start()
+    with Connection(server.port) as connection:
+        connection.put(1)
+        server.process.terminate()
+        assert connection.wait_for(lambda kind, *_: kind == h2.GOAWAY)[-1][3] == b"\x7f\xff\xff\xff" + bytes(4)
+        ping = connection.wait_for(lambda kind, *_: kind == h2.PING)[-1][3]
+        connection.send(h2.request(3) + frame(HEADERS, END_HEADERS, 5, h2.request_fields("/etcdserverpb.Watch/Watch")) +
+                        frame(h2.PING, h2.ACK, 0, ping) + h2.request(7))
+        frames = list(iter(connection.next_frame, None))
+    assert [payload for kind, _, _, payload in frames if kind == h2.GOAWAY] == [b"\0\0\0\5" + bytes(4)]
+    assert {stream: payload.get("grpc-status") for kind, _, stream, payload in frames if kind == HEADERS} == {3: "0", 5: "14"}
+    assert server.process.wait(10) == 0
+    server.process.returncode = None
+    server.stop = lambda: None
+
+
 def test_a_stop_lets_open_calls_end(start):
     server = start()
     connection = Connection(server.port)

@@ -228,7 +228,7 @@ static void http2_connection_pace_reading(struct http2_connection *connection)
 static bool has_nothing_to_do(const struct http2_connection *connection)
 {
     return connection->writing == NULL && connection->stream_count == 0 &&
-           (connection->server->closing || connection->is_told_to_go) &&
+           (connection->is_dismissed || connection->is_told_to_go) &&
            http2_writer_is_empty(&connection->writer);
 }
 
@@ -354,14 +354,6 @@ void http2_connection_close(struct http2_connection *connection)
     if (connection->web_client != NULL)
         http2_web_client_detach(connection->web_client);
     channel_close(connection->channel, http2_connection_on_closed);
-}
-
-void http2_connection_go_away(struct http2_connection *connection)
-{
-    if (connection->closing)
-        return;
-    http2_write_goaway(&connection->writer, connection->last_taken_id, NGHTTP2_NO_ERROR, "");
-    http2_server_note_dirty(connection->server, connection);
 }
 
 static void greet(struct http2_connection *connection)

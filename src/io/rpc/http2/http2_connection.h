@@ -10,7 +10,7 @@
  *     http2_answer.c      answers, in one piece and in many
  *     http2_send.c        which frames go next; http2_writer.h makes all but DATA
  *     http2_flow.c        bodies, and the windows that keep them within the budget
- *     http2_pings.c       pings to silent clients, and the limit on the pings of clients
+ *     http2_pings.c       pings to silent clients and at a stop, and the limit on the pings of clients
  *     http2_stream.c      pools, opens, finds and closes streams
  *     http2_web_head.c    collects the headers of a request for a route
  *     http2_limits.c      limits on frames, headers and time
@@ -159,6 +159,7 @@ struct http2_connection {
     bool has_wider_windows;  /* SETTINGS in this read have enlarged the windows */
     /* The client has sent GOAWAY, so the connection closes with its last stream. */
     bool is_told_to_go;
+    bool is_dismissed; /* the server has sent its last GOAWAY, and takes no new stream */
     bool reading;
     bool is_narrowed; /* the streams' windows are reduced; see http2_flow.c */
     bool is_leaving;  /* everything is sent, and the client should close first */
@@ -192,7 +193,6 @@ void http2_server_note_stalled(struct http2_server *server, struct http2_connect
 void http2_connection_adopt(struct http2_server *server, struct channel *channel,
                             const uint8_t *bytes, size_t size);
 void http2_connection_flush(struct http2_connection *connection);
-void http2_connection_go_away(struct http2_connection *connection);
 void http2_connection_close(struct http2_connection *connection);
 void http2_server_drop(struct http2_server *server, struct channel *channel);
 void http2_server_close_without_connections(struct http2_server *server);
@@ -228,6 +228,9 @@ void http2_limit_header(struct http2_stream *stream, size_t size);
 void http2_limit_time(struct http2_server *server, uint64_t now_ms);
 
 /* These functions are in http2_pings.c. */
+void http2_pings_announce_stop(struct http2_connection *connection);
+void http2_pings_dismiss(struct http2_connection *connection);
+void http2_pings_on_ack(struct http2_connection *connection, const uint8_t *payload);
 void http2_pings_tick(struct http2_connection *connection);
 void http2_pings_answer(struct http2_connection *connection, const uint8_t *payload);
 

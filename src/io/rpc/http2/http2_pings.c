@@ -7,6 +7,8 @@
  */
 #include "http2_connection.h"
 
+#include <string.h>
+
 /* A client may ping too early at most this many times. After that, its connection is closed. */
 #define STRIKES_MAX 2u
 
@@ -77,4 +79,35 @@ void http2_pings_answer(struct http2_connection *connection, const uint8_t *payl
     /* gRPC's clients recognize the text "too_many_pings", and then ping less often. */
     if (connection->pings.strikes > STRIKES_MAX)
         http2_connection_break(connection, NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
+}
+
+/* ---- a stop (RFC 9113, 6.8) ---- */
+
+static const uint8_t STOP_PING[HTTP2_PING_BYTES] = "stop";
+
+/* The first GOAWAY refuses no stream, because calls may be on their way. They arrive before the
+ * answer to the ping that follows it. */
+void http2_pings_announce_stop(struct http2_connection *connection)
+{
+    if (connection->closing || connection->broken)
+        return;
+    http2_write_goaway(&connection->writer, INT32_MAX, NGHTTP2_NO_ERROR, "");
+    http2_write_frame(&connection->writer, NGHTTP2_PING, NGHTTP2_FLAG_NONE, 0, STOP_PING,
+                      sizeof(STOP_PING));
+    http2_server_note_dirty(connection->server, connection);
+}
+
+void http2_pings_dismiss(struct http2_connection *connection)
+{
+    if (connection->closing || connection->broken || connection->is_dismissed)
+        return;
+    connection->is_dismissed = true;
+    http2_write_goaway(&connection->writer, connection->last_taken_id, NGHTTP2_NO_ERROR, "");
+    http2_server_note_dirty(connection->server, connection);
+}
+
+void http2_pings_on_ack(struct http2_connection *connection, const uint8_t *payload)
+{
+    if (connection->server->closing && memcmp(payload, STOP_PING, sizeof(STOP_PING)) == 0)
+        http2_pings_dismiss(connection);
 }

@@ -287,6 +287,8 @@ static void on_control(struct http2_connection *connection, const uint8_t *paylo
     case NGHTTP2_PING:
         if ((frame->flags & NGHTTP2_FLAG_ACK) == 0)
             http2_pings_answer(connection, payload);
+        else
+            http2_pings_on_ack(connection, payload);
         break;
     case NGHTTP2_GOAWAY:
         connection->is_told_to_go = true;

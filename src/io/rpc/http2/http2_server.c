@@ -175,8 +175,13 @@ static void visit_all(struct list_link *connections,
 
 static void close_after_grace(struct http2_connection *connection)
 {
+    const struct http_grace *grace = &connection->server->grace;
+
+    /* An idle client may not read its socket, and then it answers no ping. */
+    if (uv_now(connection->server->loop) - grace->began_ms >= grace->ms / 4)
+        http2_pings_dismiss(connection);
     if (!connection->closing &&
-        http_grace_is_over(&connection->server->grace, &connection->delivery, connection->channel,
+        http_grace_is_over(grace, &connection->delivery, connection->channel,
                            connection->answer_bytes > 0 || connection->writing != NULL))
         http2_connection_close(connection);
 }
@@ -265,8 +270,8 @@ void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(
         http1_close(server->http1, grace_ms, loop_part_inner_closed, &server->part);
     }
     loop_part_set_timer(&server->part, grace_ms > 0 ? CLOSING_TIMER_MS : 0, CLOSING_TIMER_MS);
-    visit_all(&server->newcomers, http2_connection_go_away);
-    visit_all(&server->connections, http2_connection_go_away);
+    visit_all(&server->newcomers, grace_ms > 0 ? http2_pings_announce_stop : http2_pings_dismiss);
+    visit_all(&server->connections, grace_ms > 0 ? http2_pings_announce_stop : http2_pings_dismiss);
     http2_server_close_without_connections(server);
 }
 

@@ -163,7 +163,7 @@ bool http2_stream_open(struct http2_connection *connection, int32_t id)
     struct http2_server *server = connection->server;
     struct http2_stream *stream;
 
-    if (server->closing || (stream = pool_take(connection)) == NULL)
+    if (connection->is_dismissed || (stream = pool_take(connection)) == NULL)
         return false;
     if (connection->stream_count >= connection->bucket_count / 2)
         table_grow(connection);

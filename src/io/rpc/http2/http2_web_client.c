@@ -116,9 +116,7 @@ static void client_start(struct http2_web_client *client, struct http2_web_call 
     const struct http2_server *server = client->connection->server;
 
     list_remove(&call->queue_link);
-    if (server->closing)
-        http_call_fail(&call->shared, 503, "this server is stopping; try another");
-    else if (server->web.open_count >= call->shared.site->calls_max)
+    if (server->web.open_count >= call->shared.site->calls_max)
         client_refuse(client, call, 503, "this server has too many open requests; try again");
     else if (client->lasting_count >= CLIENT_LASTING_MAX)
         client_refuse(client, call, 429,
