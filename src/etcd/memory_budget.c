@@ -49,6 +49,7 @@ static void budget_for_node(struct memory_budget *budget, uint64_t shared)
 static void budget_for_clients(struct memory_budget *budget, uint64_t shared, uint64_t message)
 {
     budget->requests = budget_between(shared / 10, 2 * message, 512 * MIB);
+    budget->json = budget_between(shared / 32, 2 * message, 64 * MIB);
     budget->answers = budget_between(shared / 32, 0, 1024 * MIB);
     budget->connection_answers = budget_between(shared / 128, 0, 16 * MIB);
     budget->stream_answers = budget_between(shared / 2048, 32 * KIB, MIB);
@@ -79,7 +80,8 @@ struct memory_budget memory_budget_divide(struct memory_supply supply)
 
     budget_for_node(&budget, shared);
     budget_for_clients(&budget, shared, supply.message_bytes);
-    /* A tenth is left for fragmentation of the heap, for connections and for the kernel. */
+    /* A tenth is left for fragmentation of the heap, for connections, for the kernel, and for
+     * budget.json, which is taken only for moments. */
     taken = budget_of_buffers(&budget) + shared / 10;
     budget.state = taken < shared - shared / 8 ? shared - taken : shared / 8;
     budget.heap = budget.state + budget.slabs;

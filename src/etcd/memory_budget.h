@@ -60,6 +60,8 @@ struct memory_budget {
     /* This limits the answers that wait for their clients, and the ranges being sorted. Beyond it
      * they use files. */
     uint64_t spools;
+    /* This limits the message that is read from a large JSON body. One is read at a time. */
+    uint64_t json;
 };
 
 struct memory_budget memory_budget_divide(struct memory_supply supply);

@@ -457,3 +457,14 @@ def test_wrong_limits(tmp_path, text, complaint):
     result = subprocess.run([DECREE, "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0"], capture_output=True,
                             text=True, env=dict(os.environ, DECREE_MEMORY_LIMIT=text), timeout=60, check=False)
     assert result.returncode == 64 and "DECREE_MEMORY_LIMIT must be " + complaint in result.stderr
+
+
+def test_json_of_many_parts_stays_within_the_memory(limited):
+    node = limited(1)[0].started().nodes[0]
+    parts = ",".join(["{}"] * 150_000)
+    for path, body, status in [("put", '{"key":"YQ==","unknown":[%s],"value":"%s"}' % (parts, "A" * 2_000_000), 200),
+                               ("txn", '{"success":[%s],"unknown":"%s"}' % (parts, "A" * (2**20 - 2)), 429)]:
+        connection = http.client.HTTPConnection(node.endpoint, timeout=SECONDS)
+        connection.request("POST", "/v3/kv/" + path, body)
+        assert connection.getresponse().status == status
+        connection.close()

@@ -6,7 +6,6 @@
  * message is written as JSON and read again, and must be unchanged. The converter of large
  * answers (json_pieces.h) must write the same JSON.
  */
-#include <jansson.h>
 #include <stdio.h>
 
 #include "decree.pb-c.h"
@@ -107,7 +106,6 @@ bool fuzz_take(const uint8_t *data, size_t size)
 
     if (descriptor == NULL)
         return false;
-    json_object_seed(1);
     arena_init_small(&arena, ARENA_BYTES);
     error = protobuf_json_open(&document, (const char *)data + 1, size - 1, NULL, sentence);
     for (size_t i = 0; error == 0 && i < protobuf_json_count(document); i++) {

@@ -14,7 +14,7 @@
 #include <decree/error.h>
 
 #include "base64.h"
-#include "json_parse.h"
+#include "json_number.h"
 #include "jwt_keys.h"
 
 /* ---- signatures ----
@@ -129,6 +129,7 @@ static bool jwt_signature_is_valid(const struct jwt_keys *keys, struct kv_bytes 
 /* The limit for a number in a claim. Such a number is exact in a double, and fits into 64 bits when
  * it is converted to milliseconds. */
 #define CLAIM_NUMBER_MAX 9e15
+#define CLAIM_DEPTH_MAX 64u
 
 struct jwt_parts {
     struct kv_bytes header, claims, signature;
@@ -273,85 +274,91 @@ static size_t jwt_decode(struct kv_bytes part, uint8_t *ret_data)
     return base64_decode(ret_data, &size, (const char *)part.data, part.size) ? size : 0;
 }
 
-/* Decodes a part of a token as JSON. Errors: INVALID, NOMEM. */
-static int jwt_decode_object(struct kv_bytes part, json_t **ret_object)
+/* Decodes a part of a token as a JSON object. `text` has JWT_TOKEN_BYTES bytes. */
+static bool jwt_decode_object(struct kv_bytes part, uint8_t *text, struct json_cursor *ret_object)
 {
-    uint8_t text[JWT_TOKEN_BYTES];
+    char sentence[JSON_SENTENCE_BYTES];
     size_t size = jwt_decode(part, text);
 
-    if (size == 0)
-        return DECREE_INVALID;
-    return json_parse_text((const char *)text, size, JSON_REJECT_DUPLICATES, NULL, ret_object);
+    return json_check((const char *)text, size, CLAIM_DEPTH_MAX, sentence, ret_object) == 0 &&
+           ret_object->kind == '{';
 }
 
-static int jwt_check_header(const struct jwt_keys *keys, struct kv_bytes part)
+static bool jwt_is_text(struct json_cursor value, const char *wanted)
 {
-    json_t *header;
-    int error = jwt_decode_object(part, &header);
-    const char *method;
-    bool fits;
+    char text[JWT_TOKEN_BYTES];
 
-    if (error != 0)
-        return error;
-    method = json_string_value(json_object_get(header, "alg"));
-    fits = method != NULL && strcmp(method, keys->method->name) == 0 &&
-           json_object_get(header, "crit") == NULL;
-    json_decref(header);
-    return fits ? 0 : DECREE_INVALID;
+    return value.kind == '"' && json_copy_text(&value, text, sizeof(text)) &&
+           strcmp(text, wanted) == 0;
 }
 
-static bool jwt_claim_number(const json_t *claims, const char *name, uint64_t *ret_number)
+/* Returns the value with this name. Its kind is 0 if it is missing, and '?' if it comes twice. */
+static struct json_cursor jwt_find(struct json_cursor object, const char *name)
 {
-    const json_t *claim = json_object_get(claims, name);
-    double number = json_number_value(claim);
+    struct json_cursor value = {0};
 
-    if (!json_is_number(claim) || number < 0 || number > CLAIM_NUMBER_MAX)
+    for (; json_next(&object); json_skip(&object)) {
+        bool is_wanted = jwt_is_text(object, name);
+
+        (void)json_next(&object);
+        if (is_wanted)
+            value = value.kind == 0 ? object : (struct json_cursor){.kind = '?'};
+    }
+    return value;
+}
+
+static bool jwt_claim_number(struct json_cursor claims, const char *name, uint64_t *ret_number)
+{
+    struct json_cursor claim = jwt_find(claims, name);
+    double number;
+
+    if (claim.kind != '0' || json_number_read(&claim, PROTOBUF_C_TYPE_DOUBLE, &number) != NULL ||
+        number < 0 || number > CLAIM_NUMBER_MAX)
         return false;
     *ret_number = (uint64_t)number;
     return true;
 }
 
-static bool jwt_audience_is_ours(const struct jwt_keys *keys, const json_t *audience)
+static bool jwt_audience_is_ours(const struct jwt_keys *keys, struct json_cursor audience)
 {
-    const char *name = json_string_value(audience);
-
-    if (name == NULL)
-        return false;
-    return keys->audience[0] != '\0' ? strcmp(name, keys->audience) == 0
-                                     : strcmp(name, "etcd") == 0 || strcmp(name, "decree") == 0;
+    return keys->audience[0] != '\0'
+               ? jwt_is_text(audience, keys->audience)
+               : jwt_is_text(audience, "etcd") || jwt_is_text(audience, "decree");
 }
 
 /* Returns true if the token's audience allows this cluster. The check is needed because an
  * issuer may sign tokens for other services with the same key. */
-static bool jwt_is_meant_for_us(const struct jwt_keys *keys, const json_t *object)
+static bool jwt_is_meant_for_us(const struct jwt_keys *keys, struct json_cursor object)
 {
-    const json_t *audience = json_object_get(object, "aud");
-    bool is_ours = audience == NULL || json_is_null(audience) || strcmp(keys->audience, "*") == 0 ||
+    struct json_cursor audience = jwt_find(object, "aud");
+    bool is_ours = audience.kind == 0 || audience.kind == 'n' || strcmp(keys->audience, "*") == 0 ||
                    jwt_audience_is_ours(keys, audience);
 
-    for (size_t i = 0; !is_ours && i < json_array_size(audience); i++)
-        is_ours = jwt_audience_is_ours(keys, json_array_get(audience, i));
+    for (struct json_cursor item = audience; !is_ours && audience.kind == '[' && json_next(&item);
+         json_skip(&item))
+        is_ours = jwt_audience_is_ours(keys, item);
     return is_ours;
 }
 
 /* Errors: INVALID. An expired token is not logged, because each token ends so. */
-static int jwt_claims_read(const struct jwt_keys *keys, const json_t *object, uint64_t now_seconds,
-                           struct jwt_claims *claims)
+static int jwt_claims_read(const struct jwt_keys *keys, struct json_cursor object,
+                           uint64_t now_seconds, struct jwt_claims *claims)
 {
-    const json_t *name = json_object_get(object, "username");
+    struct json_cursor user = jwt_find(object, "username");
+    char name[sizeof(claims->name) + 1];
     uint64_t begins_seconds;
 
-    claims->name_size = json_string_length(name);
-    if (claims->name_size == 0 || claims->name_size > sizeof(claims->name))
+    if (user.kind != '"' || !json_copy_text(&user, name, sizeof(name)) || name[0] == '\0')
         return jwt_refuse(keys, FLAW_USER, now_seconds);
     if (!jwt_claim_number(object, "revision", &claims->revision) || claims->revision == 0)
         return jwt_refuse(keys, FLAW_REVISION, now_seconds);
     if (!jwt_claim_number(object, "exp", &claims->expires_seconds))
         return jwt_refuse(keys, FLAW_END, now_seconds);
-    if (json_object_get(object, "nbf") != NULL &&
+    if (jwt_find(object, "nbf").kind != 0 &&
         (!jwt_claim_number(object, "nbf", &begins_seconds) || begins_seconds > now_seconds))
         return jwt_refuse(keys, FLAW_BEGIN, now_seconds);
-    memcpy(claims->name, json_string_value(name), claims->name_size);
+    claims->name_size = strlen(name);
+    memcpy(claims->name, name, claims->name_size);
     return now_seconds < claims->expires_seconds ? 0 : DECREE_INVALID;
 }
 
@@ -359,26 +366,25 @@ static int jwt_claims_read(const struct jwt_keys *keys, const json_t *object, ui
 int jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
                      struct jwt_claims *ret_claims)
 {
-    uint8_t signature[JWT_TOKEN_BYTES];
+    uint8_t signature[JWT_TOKEN_BYTES], header_text[JWT_TOKEN_BYTES], claims_text[JWT_TOKEN_BYTES];
     struct jwt_claims claims;
     struct jwt_parts parts;
-    json_t *object;
-    int error = jwt_split(text, &parts) ? jwt_decode_object(parts.claims, &object) : DECREE_INVALID;
+    struct json_cursor header, object;
+    int error;
 
-    if (error != 0)
-        return error == DECREE_INVALID ? jwt_refuse(keys, FLAW_FORM, now_seconds) : error;
-    error = jwt_check_header(keys, parts.header);
-    if (error == DECREE_INVALID)
-        error = jwt_refuse(keys, FLAW_METHOD, now_seconds);
-    if (error == 0)
-        error = jwt_claims_read(keys, object, now_seconds, &claims);
+    if (!jwt_split(text, &parts) || !jwt_decode_object(parts.claims, claims_text, &object))
+        return jwt_refuse(keys, FLAW_FORM, now_seconds);
+    if (!jwt_decode_object(parts.header, header_text, &header) ||
+        !jwt_is_text(jwt_find(header, "alg"), keys->method->name) ||
+        jwt_find(header, "crit").kind != 0)
+        return jwt_refuse(keys, FLAW_METHOD, now_seconds);
+    error = jwt_claims_read(keys, object, now_seconds, &claims);
     if (error == 0 && !jwt_signature_is_valid(
                           keys, (struct kv_bytes){text.data, text.size - parts.signature.size - 1},
                           (struct kv_bytes){signature, jwt_decode(parts.signature, signature)}))
         error = jwt_refuse(keys, FLAW_SIGNATURE, now_seconds);
     if (error == 0 && !jwt_is_meant_for_us(keys, object))
         error = jwt_refuse(keys, FLAW_AUDIENCE, now_seconds);
-    json_decref(object);
     if (error == 0)
         *ret_claims = claims;
     return error;

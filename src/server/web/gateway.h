@@ -37,6 +37,7 @@ struct gateway {
     size_t unswept_bytes;
     struct list_link body_batch; /* the bodies that `body_work` converts */
     struct side_work body_work;
+    size_t body_message_bytes_max;
 };
 
 void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *grpc,

@@ -4,21 +4,23 @@
  *
  *     a copy of the body --> a fair queue --> a thread --> the loop: the method
  *
- * The thread converts one body at a time. The tree that the JSON library jansson builds is much
- * larger than the text, and the client port's memory budget counts only the text.
+ * The thread converts one body at a time. The client port counts the text, and the part `json` of
+ * the member's memory budget limits the message.
  *
  * The thread touches only its batch of bodies, and never an HTTP call, so it needs no lock.
  *
  * A server that stops closes its connections before its services. So the remaining bodies have no
  * client any more, and never reach a service that has stopped. */
-#include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include <decree/error.h>
 
 #include "client_key.h"
 #include "command.h"
 #include "gateway_inside.h"
+#include "memory_budget.h"
 #include "protobuf_json.h"
 
 /* The limit for the nesting of a JSON request. Each txn within a txn takes three levels: the list,
@@ -177,7 +179,7 @@ static void bodies_convert(struct side_work *work)
     struct list_link *batch = work->data;
     struct arena arena;
 
-    arena_init(&arena, GATEWAY_MESSAGE_BYTES_MAX);
+    arena_init(&arena, list_owner(work, struct gateway, body_work)->body_message_bytes_max);
     for (struct list_link *link = batch->next; link != batch; link = link->next)
         conversion_run(&list_owner(link, struct gateway_body, link)->conversion, &arena);
     arena_release(&arena);
@@ -303,10 +305,10 @@ void gateway_body_read(struct gateway *gateway, struct http_call *call,
 
 void gateway_bodies_init(struct gateway *gateway)
 {
-    /* Seed jansson's hash function now. Otherwise jansson would do that when it makes its first
-     * object, which is not thread-safe on every platform. jansson also reads the locale, but that
-     * is safe because the server never changes it. */
-    json_object_seed(0);
+    const struct member_memory *memory = gateway->backend != NULL ? gateway->backend->memory : NULL;
+
+    gateway->body_message_bytes_max = memory != NULL ? (size_t)memory->budget.json
+                                                     : GATEWAY_MESSAGE_BYTES_MAX;
     fair_queue_init(&gateway->body_queue, BODY_QUANTUM_BYTES);
     list_init(&gateway->bodies_waiting);
     gateway->unswept_bytes = 0;

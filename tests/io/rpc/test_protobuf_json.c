@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_protobuf_json.c -- the JSON form of messages: what is written, what is taken in, what is
  * refused with which words, and that noise does no harm. */
-#include <errno.h>
 #include <jansson.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -341,14 +340,14 @@ static void plain_numbers_have_64_bits(void **state)
         "{\"lease\":\"-9223372036854775808\"}");
     assert_refused(MESSAGE, "{\"cluster_id\":18446744073709551616}", "cluster_id: out of range");
     assert_refused(KEY_VALUE, "{\"lease\":9223372036854775808}", "lease: out of range");
-    assert_refused(KEY_VALUE, "{\"key\":18446744073709551615}", "key: not base64");
+    assert_refused(KEY_VALUE, "{\"key\":18446744073709551615}", "key: not a string in base64");
 }
 
-/* Depth, memory for the tree and memory for the message each have a bound. */
+/* Depth and memory for the message each have a bound. */
 static void what_costs_too_much_is_refused(void **state)
 {
     enum { SIZE = 1 << 20 };
-    struct protobuf_json_limits limits = {.depth_max = 10, .memory_max = 4u << 20};
+    struct protobuf_json_limits limits = {.depth_max = 10};
     struct protobuf_json_document *document;
     char *text = calloc(1, SIZE);
     ProtobufCMessage *message;
@@ -359,18 +358,9 @@ static void what_costs_too_much_is_refused(void **state)
                      DECREE_TOO_LARGE);
     assert_string_equal(sentence, "nested deeper than 10 levels");
     assert_int_equal(protobuf_json_open(&document, text, 1000, NULL, sentence), DECREE_TOO_LARGE);
-    for (size_t i = 0; i < SIZE; i++)
-        text[i] = "[],"[i % 3];
-    text[0] = '[';
-    assert_int_equal(protobuf_json_open(&document, text, SIZE, &limits, sentence),
-                     DECREE_TOO_LARGE);
-    assert_string_equal(sentence, "would need more than 4194304 bytes of memory");
     memset(text, 'a', SIZE);
     memcpy(text, "{\"key\":\"", 8);
     memcpy(text + SIZE - 2, "\"}", 2);
-    limits.memory_max = SIZE / 2;
-    assert_int_equal(protobuf_json_open(&document, text, SIZE, &limits, sentence),
-                     DECREE_TOO_LARGE);
     arena_release(&arena);
     arena_init(&arena, 64u << 10);
     assert_int_equal(protobuf_json_read(&message, text, SIZE, NULL, KEY_VALUE, &arena, sentence),
@@ -489,46 +479,39 @@ static void changed_texts_do_no_harm(void **state)
     assert_true(refused > 1000);
 }
 
-static unsigned allocations_until_failure;
-
-static void *failing_malloc(size_t size)
+/* jansson is the reference for what is JSON, and for what a string means. */
+static void random_texts_mean_what_they_mean_to_jansson(void **state)
 {
-    if (allocations_until_failure == 0 || --allocations_until_failure > 0)
-        return malloc(size);
-    errno = ENOMEM;
-    return NULL;
-}
+    static const char *const parts[] = {
+        "\"",   "\\", "\\/", "\\n", "\\u00e9", "\\u20AC", "\\ud83d", "\\ude00", "\\u12", "\xc3",
+        "\xa9", "\n", "[",   "]",   "{",       "}",       "{\"a\":", ",",       ":",     "0",
+        "1",    "-",  ".",   "e-",  "true",    "null",    "fals",    " "};
+    struct prng prng;
 
-/* Lets each allocation of jansson fail once. */
-static void assert_lacks_memory(const ProtobufCMessageDescriptor *descriptor, const char *text)
-{
-    ProtobufCMessage *message;
-    unsigned number = 0;
-    int error;
-
-    do {
-        allocations_until_failure = ++number;
-        json_set_alloc_funcs(failing_malloc, free);
-        error = protobuf_json_read(&message, text, strlen(text), NULL, descriptor, &arena,
-                                   sentence);
-        json_set_alloc_funcs(malloc, free);
-        assert_int_equal(error, allocations_until_failure == 0 ? DECREE_NOMEM : 0);
-    } while (error != 0);
-    assert_true(number > 1);
-    arena_reset(&arena);
-}
-
-/* The buffer in which jansson collects a token grows at the token's 16th byte. */
-static void a_lack_of_memory_neither_blames_nor_changes_the_text(void **state)
-{
     (void)state;
-    assert_lacks_memory(&etcdserverpb__put_request__descriptor,
-                        "{\"key\": \"YSBrZXkgb2YgMTggYnl0ZXMu\", \"lease\": 1}");
-    assert_lacks_memory(&etcdserverpb__put_request__descriptor, "{\"lease\": 123456789012345678}");
-    assert_lacks_memory(&etcdserverpb__member_remove_request__descriptor,
-                        "{\"ID\": 18446744073709551615, \"other\": [1.5, {}]}");
-    errno = ENOMEM;
-    assert_becomes(&etcdserverpb__put_request__descriptor, "{}", "{}");
+    prng_init(&prng, 1);
+    for (unsigned i = 0; i < 100000; i++) {
+        char text[64], *end = stpcpy(text, i % 2 ? "{\"name\":\"" : "{\"x\":");
+        ProtobufCMessage *message;
+        json_t *tree;
+        int error;
+
+        for (uint64_t left = prng_below(&prng, 6); left > 0; left--)
+            end = stpcpy(end, parts[prng_below(&prng, sizeof(parts) / sizeof(parts[0]))]);
+        end = stpcpy(end, i % 2 ? "\"}" : "}");
+        tree = json_loads(text, 0, NULL);
+        error = protobuf_json_read(&message, text, (size_t)(end - text), NULL,
+                                   &etcdserverpb__authenticate_request__descriptor, &arena,
+                                   sentence);
+        assert_int_equal(error, tree != NULL ? 0 : DECREE_INVALID);
+        if (tree != NULL && i % 2)
+            assert_string_equal(((Etcdserverpb__AuthenticateRequest *)message)->name,
+                                json_string_value(json_object_get(tree, "name")));
+        json_decref(tree);
+        arena_reset(&arena);
+    }
+    assert_becomes(KEY_VALUE, "{\"k\\u0065y\":\"\\/\\/8\\u003d\"}", "{\"key\":\"//8=\"}");
+    assert_refused(KEY_VALUE, "{\"key\":\"YQ\\u0000\"}", "key: not base64");
 }
 
 int main(void)
@@ -549,7 +532,7 @@ int main(void)
         cmocka_unit_test(what_is_wrong_is_named_by_its_path),
         cmocka_unit_test(a_list_is_read_message_by_message),
         cmocka_unit_test(what_costs_too_much_is_refused),
-        cmocka_unit_test(a_lack_of_memory_neither_blames_nor_changes_the_text),
+        cmocka_unit_test(random_texts_mean_what_they_mean_to_jansson),
         cmocka_unit_test(random_messages_come_back),
         cmocka_unit_test(changed_texts_do_no_harm),
     };

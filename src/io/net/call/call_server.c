@@ -13,8 +13,6 @@
 
 /* ---- JSON over HTTP/1.1; see http_transport.h ---- */
 
-#define JSON_MEMORY_MAX ((size_t)256 << 20)
-
 static unsigned http_status_of_fault(enum call_fault fault)
 {
     switch (fault) {
@@ -39,7 +37,7 @@ static void http_refuse(struct http_call *call, unsigned status, const char *rea
 /* Decodes the message with this index in the JSON document. Returns 0, or the HTTP status with
  * which the call is refused. */
 static unsigned read_message(struct call_transport *transport,
-                             const struct protobuf_json_document *document, size_t index,
+                             struct protobuf_json_document *document, size_t index,
                              struct peer_letter *ret_decoded, char *reason)
 {
     ProtobufCMessage *message;
@@ -56,7 +54,7 @@ static unsigned read_message(struct call_transport *transport,
 
 /* Delivers all messages of the JSON document, or none if one of them is refused. */
 static void take_all(struct call_transport *transport, struct http_call *call,
-                     const struct protobuf_json_document *document)
+                     struct protobuf_json_document *document)
 {
     size_t count = protobuf_json_count(document), taken = 0;
     char reason[PEER_LINKS_ERROR_BYTES] = "too many messages";
@@ -82,14 +80,13 @@ static void take_all(struct call_transport *transport, struct http_call *call,
 
 static void http_on_handle(struct http_call *call)
 {
-    static const struct protobuf_json_limits limits = {.memory_max = JSON_MEMORY_MAX};
     struct call_transport *transport = http_call_context(call);
     const struct http_request *request = http_call_request(call);
     struct protobuf_json_document *document;
     char reason[PEER_LINKS_ERROR_BYTES];
     int error;
 
-    error = protobuf_json_open(&document, (const char *)request->body, request->body_size, &limits,
+    error = protobuf_json_open(&document, (const char *)request->body, request->body_size, NULL,
                                reason);
     if (error != 0) {
         http_refuse(call, error == DECREE_INVALID ? 400 : 413, reason);

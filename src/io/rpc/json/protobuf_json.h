@@ -16,7 +16,7 @@
  * fields of one oneof, are refused. Maps are written as protobuf-c has them, as lists of key and
  * value.
  *
- * jansson parses the text, after a quick scan has shown that it is within the limits.
+ * The reader builds no tree of the text. So the limit of the caller's arena bounds its memory.
  */
 #ifndef DECREE_RPC_PROTOBUF_JSON_H
 #define DECREE_RPC_PROTOBUF_JSON_H
@@ -56,16 +56,13 @@ int protobuf_json_print(FILE *stream, ProtobufCType type, const void *value,
 /* Fields that are 0 take their defaults. */
 struct protobuf_json_limits {
     uint32_t depth_max; /* the nesting of objects and arrays; default 64 */
-    /* The limit for the memory of the parsed text, which is estimated generously. The default is 64
-     * MiB. */
-    size_t memory_max;
 };
 
 struct protobuf_json_document;
 
-/* Parses a text that is one object, or an array of objects. `limits` may be NULL. On failure,
- * `sentence` says what is wrong, and where. Errors: INVALID; NOMEM; TOO_LARGE: the nesting or the
- * memory exceeds `limits`. */
+/* Checks and borrows a text that is one object, or an array of objects. `limits` may be NULL. On
+ * failure, `sentence` says what is wrong, and where. Errors: INVALID; NOMEM; TOO_LARGE: the nesting
+ * exceeds `limits`. */
 int protobuf_json_open(struct protobuf_json_document **ret_document, const char *text, size_t size,
                        const struct protobuf_json_limits *limits, char *sentence);
 
@@ -74,11 +71,10 @@ size_t protobuf_json_count(const struct protobuf_json_document *document);
 
 /* Converts the object at this index to a message, which lives until the arena is reset. After an
  * error, `sentence` names the faulty field: "paxos.pvalues[2].slot: not a number". Errors: INVALID;
- * NOMEM, also if the arena has reached its limit. */
-int protobuf_json_message(ProtobufCMessage **ret_message,
-                          const struct protobuf_json_document *document, size_t index,
-                          const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
-                          char *sentence);
+ * NOMEM, also if the arena has reached its limit. The indexes of successive calls must not fall. */
+int protobuf_json_message(ProtobufCMessage **ret_message, struct protobuf_json_document *document,
+                          size_t index, const ProtobufCMessageDescriptor *descriptor,
+                          struct arena *arena, char *sentence);
 
 void protobuf_json_close(struct protobuf_json_document *document); /* NULL is fine */
 

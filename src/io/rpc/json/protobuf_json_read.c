@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* protobuf_json_read.c -- converts JSON to protobuf messages.
  *
- * jansson makes a tree of the text, and the tree is walked along with the descriptor. The tree
- * needs many times as much memory as the text, so the text is scanned first to estimate that
- * memory. Each bracket, comma and colon outside of strings stands for a part of the tree, whose
- * size is roughly known.
+ * A cursor walks over the text along with the descriptor. Each function that reads a value begins
+ * at its first token, and leaves the cursor at its last.
  */
 #include <assert.h>
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include <decree/error.h>
 
@@ -17,20 +17,20 @@
 #include "protobuf_json.h"
 
 #define DEPTH_DEFAULT 64u
-#define MEMORY_DEFAULT (64u << 20)
-/* The estimated memory of an empty object or array in jansson's tree. */
-#define CONTAINER_BYTES 256u
-/* The estimated memory of a name or a value, without its text. */
-#define ENTRY_BYTES 128u
+#define MESSAGE_FIELDS_MAX 128u
 #define NAME_BYTES_MAX 128u /* the limit for a field's name */
 /* The limit for a field's path in an error text, which leaves room for the reason. */
 #define PATH_BYTES_MAX 192u
 
+_Static_assert(PROTOBUF_JSON_SENTENCE_BYTES >= JSON_SENTENCE_BYTES, "a syntax error fits");
+
 struct protobuf_json_document {
-    json_t *root;
+    struct json_cursor cursor; /* at the object with this index */
+    size_t index, count;
+    bool is_list;
 };
 
-struct place { /* a position in the tree, for the path in an error text */
+struct place { /* a position in the message, for the path in an error text */
     const struct place *up;
     const char *name; /* the field's name; NULL if this is element `index` of an array */
     size_t index;
@@ -40,47 +40,6 @@ struct reading {
     struct arena *arena;
     char *sentence;
 };
-
-static const struct protobuf_json_limits defaults = {DEPTH_DEFAULT, MEMORY_DEFAULT};
-
-/* ---- the scan before parsing ---- */
-
-/* Returns TOO_LARGE if the text nests too deeply or would need too much memory, and otherwise 0. It
- * does not check the syntax, which jansson does. */
-static int look_through(const char *text, size_t size, const struct protobuf_json_limits *limits,
-                        char *sentence)
-{
-    size_t cost = size;
-    uint32_t depth = 0;
-    bool in_string = false;
-
-    for (size_t i = 0; i < size && depth <= limits->depth_max; i++) {
-        if (in_string && text[i] == '\\')
-            i++;
-        else if (text[i] == '"')
-            in_string = !in_string;
-        else if (in_string)
-            continue;
-        else if (text[i] == '{' || text[i] == '[') {
-            depth++;
-            cost += CONTAINER_BYTES;
-        } else if (text[i] == '}' || text[i] == ']')
-            depth -= depth > 0;
-        else if (text[i] == ',' || text[i] == ':')
-            cost += ENTRY_BYTES;
-    }
-    if (depth > limits->depth_max) {
-        (void)snprintf(sentence, PROTOBUF_JSON_SENTENCE_BYTES, "nested deeper than %u levels",
-                       limits->depth_max);
-        return DECREE_TOO_LARGE;
-    }
-    if (cost > limits->memory_max) {
-        (void)snprintf(sentence, PROTOBUF_JSON_SENTENCE_BYTES,
-                       "would need more than %zu bytes of memory", limits->memory_max);
-        return DECREE_TOO_LARGE;
-    }
-    return 0;
-}
 
 /* ---- error texts ---- */
 
@@ -122,13 +81,14 @@ static void *take(struct reading *reading, size_t size)
 
 /* ---- values ---- */
 
-static int read_enum(struct reading *reading, const struct place *place, const json_t *json,
+static int read_enum(struct reading *reading, const struct place *place, struct json_cursor *json,
                      const ProtobufCEnumDescriptor *descriptor, int *ret_number)
 {
-    const char *name = json_string_value(json);
-    const ProtobufCEnumValue *value;
+    const ProtobufCEnumValue *value = NULL;
+    char name[NAME_BYTES_MAX];
 
-    value = name == NULL ? NULL : protobuf_c_enum_descriptor_get_value_by_name(descriptor, name);
+    if (json->kind == '"' && json_copy_text(json, name, sizeof(name)))
+        value = protobuf_c_enum_descriptor_get_value_by_name(descriptor, name);
     if (value != NULL)
         *ret_number = value->value;
     else if (json_number_read(json, PROTOBUF_C_TYPE_INT32, ret_number) != NULL)
@@ -136,57 +96,63 @@ static int read_enum(struct reading *reading, const struct place *place, const j
     return 0;
 }
 
-static int read_string(struct reading *reading, const struct place *place, const json_t *json,
+static int read_string(struct reading *reading, const struct place *place, struct json_cursor *json,
                        char **ret_string)
 {
-    const char *text = json_string_value(json);
-    size_t size = json_string_length(json);
+    size_t size = json->end - json->begin;
     char *string;
 
-    if (text == NULL)
+    if (json->kind != '"')
         return refuse(reading, place, "not a string");
-    if (strlen(text) != size)
-        return refuse(reading, place, "has a zero byte");
-    string = take(reading, size + 1);
+    string = take(reading, size);
     if (string == NULL)
         return DECREE_NOMEM;
-    memcpy(string, text, size + 1);
+    if (!json_copy_text(json, string, size))
+        return refuse(reading, place, "has a zero byte");
     *ret_string = string;
     return 0;
 }
 
-static int read_bytes(struct reading *reading, const struct place *place, const json_t *json,
+static int read_bytes(struct reading *reading, const struct place *place, struct json_cursor *json,
                       ProtobufCBinaryData *ret_bytes)
 {
-    const char *text = json_string_value(json);
-    size_t size = json_string_length(json);
+    const char *text = json->text + json->begin + 1;
+    bool has_escapes;
     uint8_t *data;
+    size_t size;
 
-    if (text == NULL)
+    if (json->kind != '"')
         return refuse(reading, place, "not a string in base64");
-    data = take(reading, base64_decoded_size_max(size));
+    size = json->end - json->begin - 2;
+    has_escapes = memchr(text, '\\', size) != NULL;
+    data = take(reading, has_escapes ? size : base64_decoded_size_max(size));
     if (data == NULL)
         return DECREE_NOMEM;
+    /* Some writers escape each slash. The copy is decoded in place, because it only shrinks. */
+    if (has_escapes && json_copy_text(json, (char *)data, size)) {
+        text = (const char *)data;
+        size = strlen(text);
+    }
     if (!base64_decode(data, &ret_bytes->len, text, size))
         return refuse(reading, place, "not base64");
     ret_bytes->data = data;
     return 0;
 }
 
-static int read_message(struct reading *reading, const struct place *place, const json_t *json,
-                        const ProtobufCMessageDescriptor *descriptor,
+static int read_message(struct reading *reading, const struct place *place,
+                        struct json_cursor *json, const ProtobufCMessageDescriptor *descriptor,
                         ProtobufCMessage **ret_message);
 
-static int read_value(struct reading *reading, const struct place *place, const json_t *json,
+static int read_value(struct reading *reading, const struct place *place, struct json_cursor *json,
                       const ProtobufCFieldDescriptor *field, void *ret_value)
 {
     const char *wrong;
 
     switch (field->type) {
     case PROTOBUF_C_TYPE_BOOL:
-        if (!json_is_boolean(json))
+        if (json->kind != 't' && json->kind != 'f')
             return refuse(reading, place, "not true or false");
-        *(protobuf_c_boolean *)ret_value = json_is_true(json);
+        *(protobuf_c_boolean *)ret_value = json->kind == 't';
         return 0;
     case PROTOBUF_C_TYPE_ENUM:
         return read_enum(reading, place, json, field->descriptor, ret_value);
@@ -216,22 +182,30 @@ static int read_value(struct reading *reading, const struct place *place, const 
 
 /* ---- fields ---- */
 
-static int read_repeated(struct reading *reading, const struct place *place, const json_t *json,
-                         const ProtobufCFieldDescriptor *field, uint8_t *message)
+static int read_repeated(struct reading *reading, const struct place *place,
+                         struct json_cursor *json, const ProtobufCFieldDescriptor *field,
+                         uint8_t *message)
 {
-    size_t count = json_array_size(json), size = protobuf_json_value_size(field);
-    uint8_t *values;
+    size_t count = 0, capacity = 0, size = protobuf_json_value_size(field);
+    uint8_t *values = NULL;
 
-    if (!json_is_array(json))
+    if (json->kind != '[')
         return refuse(reading, place, "not a list");
-    values = take(reading, count * size);
-    if (values == NULL)
-        return DECREE_NOMEM;
-    memset(values, 0, count * size);
-    for (size_t i = 0; i < count; i++) {
-        struct place at = {.up = place, .index = i};
-        int error = read_value(reading, &at, json_array_get(json, i), field, values + i * size);
+    for (; json_next(json); count++) {
+        struct place at = {.up = place, .index = count};
+        int error;
 
+        if (count == capacity) {
+            const uint8_t *old = values;
+
+            capacity = 2 * capacity + 2;
+            values = take(reading, capacity * size);
+            if (values == NULL)
+                return DECREE_NOMEM;
+            if (old != NULL)
+                memcpy(values, old, count * size);
+        }
+        error = read_value(reading, &at, json, field, values + count * size);
         if (error != 0)
             return error;
     }
@@ -258,7 +232,7 @@ static int mark_set(struct reading *reading, const struct place *place,
     return 0;
 }
 
-static int read_field(struct reading *reading, const struct place *place, const json_t *json,
+static int read_field(struct reading *reading, const struct place *place, struct json_cursor *json,
                       const ProtobufCFieldDescriptor *field, uint8_t *message)
 {
     int error;
@@ -269,59 +243,62 @@ static int read_field(struct reading *reading, const struct place *place, const 
     return error != 0 ? error : read_value(reading, place, json, field, message + field->offset);
 }
 
-/* Converts a field's name to camelCase, such as create_revision to createRevision. */
-static void camel_case(const char *name, char *ret_camel)
-{
-    size_t used = 0;
-    bool raise = false;
+enum spelling { SPELLED_AS_PROTO = 1, SPELLED_IN_CAMEL_CASE };
 
-    for (; *name != '\0' && used < NAME_BYTES_MAX - 1; name++) {
-        if (*name != '_')
-            ret_camel[used++] = (char)(raise ? toupper((unsigned char)*name) : *name);
-        raise = *name == '_';
-    }
-    ret_camel[used] = '\0';
+/* Compares a text with the camelCase of a name, such as createRevision for create_revision. */
+static bool is_camel_case_of(const char *text, const char *name)
+{
+    for (bool raise = false; *name != '\0'; raise = *name++ == '_')
+        if (*name != '_' && *text++ != (char)(raise ? toupper((unsigned char)*name) : *name))
+            return false;
+    return *text == '\0';
 }
 
-/* Finds the field's value in the object, under its name or its camelCase. *ret_value is NULL if it
- * is missing or null. */
-static int find_value(struct reading *reading, const struct place *place, const json_t *json,
-                      const ProtobufCFieldDescriptor *field, const json_t **ret_value)
+/* Reads a name and its value. `seen` has the spelling of each field that has come so far. */
+static int read_member(struct reading *reading, const struct place *place, struct json_cursor *json,
+                       ProtobufCMessage *message, uint8_t *seen)
 {
-    const json_t *value = json_object_get(json, field->name), *other = NULL;
-    char camel[NAME_BYTES_MAX];
+    char name[NAME_BYTES_MAX];
+    bool is_name = json_copy_text(json, name, sizeof(name));
 
-    if (strchr(field->name, '_') != NULL) {
-        camel_case(field->name, camel);
-        other = json_object_get(json, camel);
+    for (unsigned i = 0; is_name && i < message->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+        uint8_t spelling = strcmp(name, field->name) == 0 ? SPELLED_AS_PROTO
+                                                          : SPELLED_IN_CAMEL_CASE;
+        struct place at = {.up = place, .name = field->name};
+
+        if (spelling != SPELLED_AS_PROTO && !is_camel_case_of(name, field->name))
+            continue;
+        if (seen[i] == spelling)
+            return json_refuse(json, "duplicate object key", reading->sentence);
+        if (seen[i] != 0)
+            return refuse(reading, &at, "appears twice, in both spellings");
+        seen[i] = spelling;
+        (void)json_next(json);
+        return json->kind == 'n' ? 0 : read_field(reading, &at, json, field, (uint8_t *)message);
     }
-    if (value != NULL && other != NULL)
-        return refuse(reading, place, "appears twice, in both spellings");
-    value = value != NULL ? value : other;
-    *ret_value = value == NULL || json_is_null(value) ? NULL : value;
+    (void)json_next(json);
+    json_skip(json);
     return 0;
 }
 
-static int read_message(struct reading *reading, const struct place *place, const json_t *json,
-                        const ProtobufCMessageDescriptor *descriptor,
+static int read_message(struct reading *reading, const struct place *place,
+                        struct json_cursor *json, const ProtobufCMessageDescriptor *descriptor,
                         ProtobufCMessage **ret_message)
 {
+    uint8_t seen[MESSAGE_FIELDS_MAX] = {0};
     ProtobufCMessage *message;
 
-    if (!json_is_object(json))
+    assert(descriptor->n_fields <= MESSAGE_FIELDS_MAX);
+    if (json->kind != '{')
         return refuse(reading, place, "not an object");
     message = take(reading, descriptor->sizeof_message);
     if (message == NULL)
         return DECREE_NOMEM;
     protobuf_c_message_init(descriptor, message);
-    for (unsigned i = 0; i < descriptor->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &descriptor->fields[i];
-        struct place at = {.up = place, .name = field->name};
-        const json_t *value;
-        int error = find_value(reading, &at, json, field, &value);
+    while (json_next(json)) {
+        int error = read_member(reading, place, json, message, seen);
 
-        if (error == 0 && value != NULL)
-            error = read_field(reading, &at, value, field, (uint8_t *)message);
         if (error != 0)
             return error;
     }
@@ -331,79 +308,60 @@ static int read_message(struct reading *reading, const struct place *place, cons
 
 /* ---- documents ---- */
 
-/* Writes jansson's error text, without the excerpt of the input at its end, and returns INVALID. */
-static int refuse_text(const json_error_t *error, char *sentence)
+static uint32_t depth_max_of(const struct protobuf_json_limits *limits)
 {
-    const char *near = strstr(error->text, " near ");
-    int size = near == NULL ? (int)strlen(error->text) : (int)(near - error->text);
-
-    (void)snprintf(sentence, PROTOBUF_JSON_SENTENCE_BYTES, "not JSON: line %d, column %d: %.*s",
-                   error->line, error->column, size, error->text);
-    return DECREE_INVALID;
-}
-
-static int refuse_for_memory(char *sentence)
-{
-    (void)snprintf(sentence, PROTOBUF_JSON_SENTENCE_BYTES, "out of memory");
-    return DECREE_NOMEM;
+    return limits != NULL && limits->depth_max != 0 ? limits->depth_max : DEPTH_DEFAULT;
 }
 
 int protobuf_json_open(struct protobuf_json_document **ret_document, const char *text, size_t size,
                        const struct protobuf_json_limits *limits, char *sentence)
 {
-    struct protobuf_json_limits allowed = limits == NULL ? defaults : *limits;
     struct protobuf_json_document *document;
-    json_error_t json_error;
-    int error;
+    struct json_cursor json;
+    int error = json_check(text, size, depth_max_of(limits), sentence, &json);
 
-    if (allowed.depth_max == 0)
-        allowed.depth_max = DEPTH_DEFAULT;
-    if (allowed.memory_max == 0)
-        allowed.memory_max = MEMORY_DEFAULT;
-    error = look_through(text, size, &allowed, sentence);
     if (error != 0)
         return error;
-    document = calloc(1, sizeof(*document));
-    if (document == NULL)
-        return refuse_for_memory(sentence);
-    error = json_number_load(text, size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &json_error,
-                             &document->root);
-    if (error != 0) {
-        free(document);
-        return error == DECREE_NOMEM ? refuse_for_memory(sentence)
-                                     : refuse_text(&json_error, sentence);
+    document = malloc(sizeof(*document));
+    if (document == NULL) {
+        (void)snprintf(sentence, PROTOBUF_JSON_SENTENCE_BYTES, "out of memory");
+        return DECREE_NOMEM;
     }
+    *document = (struct protobuf_json_document){.cursor = json, .is_list = json.kind == '['};
+    for (; document->is_list && json_next(&json); json_skip(&json))
+        if (document->count++ == 0)
+            document->cursor = json;
     *ret_document = document;
     return 0;
 }
 
 void protobuf_json_close(struct protobuf_json_document *document)
 {
-    if (document == NULL)
-        return;
-    json_decref(document->root);
     free(document);
 }
 
 size_t protobuf_json_count(const struct protobuf_json_document *document)
 {
-    return json_is_array(document->root) ? json_array_size(document->root) : 1;
+    return document->is_list ? document->count : 1;
 }
 
-int protobuf_json_message(ProtobufCMessage **ret_message,
-                          const struct protobuf_json_document *document, size_t index,
-                          const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
-                          char *sentence)
+int protobuf_json_message(ProtobufCMessage **ret_message, struct protobuf_json_document *document,
+                          size_t index, const ProtobufCMessageDescriptor *descriptor,
+                          struct arena *arena, char *sentence)
 {
     struct reading reading = {.arena = arena, .sentence = sentence};
     struct place list = {.name = ""}, element = {.up = &list, .index = index}, alone = {0};
-    bool is_list = json_is_array(document->root);
+    struct json_cursor json;
 
-    assert(index < protobuf_json_count(document));
+    assert(document->index <= index && index < protobuf_json_count(document));
     assert(descriptor->magic == PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC);
-    return read_message(&reading, is_list ? &element : &alone,
-                        is_list ? json_array_get(document->root, index) : document->root,
-                        descriptor, ret_message);
+    for (; document->index < index; document->index++) {
+        json_skip(&document->cursor);
+        (void)json_next(&document->cursor);
+    }
+    json = document->cursor;
+    return read_message(&reading, document->is_list ? &element : &alone, &json, descriptor,
+                        ret_message);
 }
 
 int protobuf_json_read(ProtobufCMessage **ret_message, const char *text, size_t size,
@@ -411,17 +369,10 @@ int protobuf_json_read(ProtobufCMessage **ret_message, const char *text, size_t 
                        const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
                        char *sentence)
 {
-    struct protobuf_json_document *document;
-    int error = protobuf_json_open(&document, text, size, limits, sentence);
+    struct protobuf_json_document document = {0};
+    int error = json_check(text, size, depth_max_of(limits), sentence, &document.cursor);
 
-    if (error != 0)
-        return error;
-    if (json_is_object(document->root)) {
-        error = protobuf_json_message(ret_message, document, 0, descriptor, arena, sentence);
-    } else {
-        (void)snprintf(sentence, PROTOBUF_JSON_SENTENCE_BYTES, "not an object");
-        error = DECREE_INVALID;
-    }
-    protobuf_json_close(document);
-    return error;
+    return error != 0
+               ? error
+               : protobuf_json_message(ret_message, &document, 0, descriptor, arena, sentence);
 }
