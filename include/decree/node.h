@@ -315,8 +315,8 @@ int decree_node_open_with(struct decree_node **ret_node, const struct decree_nod
                           const struct decree_node_extras *extras, char **ret_error_text);
 
 /* Called once, on the loop thread. error is 0, or LOST if the outcome is unknown. That happens when
- * the node closes or ends first, or catches up by loading a peer's state. result is the pointer
- * that apply returned; for a read it is NULL. */
+ * the node closes or ends first, or catches up by loading a peer's state, or to a state that a voter
+ * contradicts. result is the pointer that apply returned; for a read it is NULL. */
 typedef void decree_done(void *argument, int error, decree_slot slot, void *result);
 
 /* Proposes a command, and calls done after this node has applied it. Copies data. Any thread may

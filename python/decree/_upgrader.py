@@ -189,7 +189,7 @@ class Upgrader:
         try:
             plan = self._perform(self._read(self._plan))
         except LostError:
-            return True
+            return False
         if plan.announcement:
             with contextlib.suppress(LostError):
                 self._propose(plan.announcement)

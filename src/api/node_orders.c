@@ -72,7 +72,8 @@ static int order_check_save(struct node_order *order, struct engine *engine, boo
     if (!order->is_asked && engine_save(engine, &order->ticket) != 0)
         return sentence_fail(
             text, DECREE_REFUSED,
-            "a node saves its state only if it has a data_dir, and its machine has save functions");
+            "a node saves its state only if it has a data_dir, and its machine has save functions, "
+            "and it has not differed from a voter since it caught up");
     order->is_asked = true;
     if (engine_has_saved(engine, order->ticket))
         return 0;

@@ -77,6 +77,13 @@ static inline bool view_is_in_step(const struct view *view)
     return view->applied >= view->machine_slot && view->held_slot == 0;
 }
 
+/* Returns true if this member has proposed the command since its start. */
+static inline bool view_has_proposed(const struct view *view, const struct decree_command *command)
+{
+    return view->is_started && command->origin == view->self &&
+           command->incarnation == view->incarnation;
+}
+
 /* Returns true if the node `id` cannot begin with this slot, and needs a checkpoint, because it
  * lacks the restored state that the cluster began with. lacks_base is what that node reports of
  * itself. */

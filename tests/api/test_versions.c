@@ -667,6 +667,32 @@ static void a_changed_apply_ends_a_member_that_catches_up(void **state)
     expect_all();
 }
 
+static void a_changed_apply_serves_nobody_beside_one_peer(void **state)
+{
+    (void)state;
+    start_all(0, 0);
+    expect_all();
+    stop(2);
+    pay(0);
+    stop(1);
+    start(0, 0, 0); /* Otherwise n1 may know the digest of n2, and so have a majority. */
+    bed.flaw = PURSE_APPLIES_AS_NEWEST;
+    for (int round = 0; round < 2; round++) {
+        start(2, 1, 2);
+        assert_int_equal(decree_node_read_wait(places[2].node, TIMEOUT_MS, NULL, NULL),
+                         DECREE_LOST);
+        assert_int_equal(decree_node_propose_wait(places[2].node, "x", 1, TIMEOUT_MS, NULL, NULL),
+                         DECREE_LOST);
+        bed.sum = purse_after_command(bed.sum, bed.version, 'x');
+        expect_state(0);
+    }
+    start(0, 0, 0);
+    pay(0);
+    stop_for_replay(2);
+    start(2, 0, 0);
+    expect_all();
+}
+
 /* Takes 20 ms. With the flaw PURSE_CANNOT_CONVERT, it differs only for the last state. */
 static uint64_t slow_digest(void *context)
 {
@@ -743,6 +769,7 @@ int main(void)
         ALL(a_changed_apply_is_noticed_by_a_digest_after_the_open),
         WITH(a_changed_apply_is_accepted_with_another_version_of_the_digest, memory),
         NODES(a_changed_apply_ends_a_member_that_catches_up),
+        ALL(a_changed_apply_serves_nobody_beside_one_peer),
         ALL(a_changed_last_state_is_refused_with_a_slow_digest),
         WITH(a_changed_load_is_refused_or_named, memory),
         WITH(a_changed_load_is_refused_or_named, group),

@@ -185,6 +185,25 @@ def test_a_lagging_member_rewrites_nothing(on_hub, tmp_path, monkeypatch):
     assert [each.balance for each in list(map(start, NAMES))] == [198] * 3
 
 
+def test_a_lagging_member_that_differs_from_its_only_peer_serves_nobody(on_hub, tmp_path, monkeypatch):
+    def start(name, fee="1"):
+        monkeypatch.setenv("BANK_FEE", fee)
+        return decree.Replicated(Bank(), name=name, data_dir=tmp_path / name, **on_hub)
+
+    a, b, c = map(start, NAMES)
+    c.book()
+    c.close()
+    assert a.book() == 198
+    b.close()
+    close_unsaved(a)  # Otherwise a may know the digest of b, and so have a majority.
+    a = start("a")
+    with start("c", fee="7") as c:
+        with pytest.raises(decree.LostError):
+            c.balance
+        assert a.balance == 198
+    assert start("c").balance == 198
+
+
 class Odd:
     """The objects whose ids are in ODD_ONES compute another result than the others, also in a replay."""
 

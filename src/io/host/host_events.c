@@ -77,8 +77,11 @@ static void note_dispute(struct host *host, const char *peer, decree_slot slot)
         start_replace_command(host->members.wording));
     (void)snprintf(host->dispute, sizeof(host->dispute), "%.*s", (int)sizeof(host->dispute) - 1,
                    text);
-    log_error(host->logger, "members_differ", "node=%s peer=%s slot=%" PRIu64 " reason=\"%s\"",
-              host->name, peer, slot, text);
+    log_error(host->logger, "members_differ", "node=%s peer=%s slot=%" PRIu64 " reason=\"%s\"%s",
+              host->name, peer, slot, text,
+              host_is_embedded(host)
+                  ? " hint=\"if a member's program has changed, first start its earlier program\""
+                  : "");
     member_event_tell(host->logger, &(struct member_event){MEMBER_DISPUTE, .node = host->name,
                                                            .peer = peer, .number = slot});
 }

@@ -180,6 +180,9 @@ void host_update_links(struct host *host);
  * ended), if they are due. They may close the host. */
 void host_notify(struct host *host);
 
+/* Returns true if the member runs in a program of the user, and not in the server. */
+bool host_is_embedded(const struct host *host);
+
 /* Fails all requests that the engine has not taken yet. Their error is LOST. */
 void host_lose_requests(struct host *host);
 

@@ -117,7 +117,7 @@ void host_on_checkpoint(void *context, decree_slot slot, uint64_t bytes, uint64_
              host->name, slot, bytes, duration_ns / MS_NS);
 }
 
-static bool host_is_embedded(const struct host *host)
+bool host_is_embedded(const struct host *host)
 {
     return host->members.wording == REFUSAL_IN_LIBRARY || host->members.wording == REFUSAL_IN_GROUP;
 }

@@ -172,7 +172,8 @@ static decree_slot applier_first_pending(const struct applier *applier)
 
 static void applier_complete_read(struct applier *applier, struct apply_item read)
 {
-    log_core_complete_read(applier->log, read.number, 0, max_u64(read.slot, applier->machine_slot));
+    log_core_complete_read(applier->log, read.number, replay_check_serve(applier->replay),
+                           max_u64(read.slot, applier->machine_slot));
 }
 
 static void applier_move_to(struct applier *applier, decree_slot slot)
@@ -185,6 +186,7 @@ static void applier_end_apply(struct applier *applier)
 {
     const struct decree_entry *entry = applier->job.entries;
 
+    replay_check_before_command(applier->replay, entry->position.slot);
     applier_move_to(applier, entry[applier->job.count - 1].position.slot);
     for (uint32_t i = 0; i < applier->job_items; i++) {
         struct apply_item item = applier_pop(applier);
@@ -197,7 +199,9 @@ static void applier_end_apply(struct applier *applier)
         /* Skip the lookup if no proposal is open, because the table of proposals may then be
          * NULL. */
         if (applier->log->proposals_open > 0)
-            log_core_complete(applier->log, &decision, 0, entry->result);
+            log_core_complete(applier->log, &decision,
+                              entry->is_awaited ? replay_check_serve(applier->replay) : 0,
+                              entry->result);
         entry++;
         decree_value_unref(item.command.value);
     }
@@ -313,12 +317,6 @@ static void applier_end_job(struct applier *applier)
 
 /* ---- the next job ---- */
 
-static bool applier_is_own(const struct applier *applier, const struct decree_command *command)
-{
-    return applier->view->is_started && command->origin == applier->view->self &&
-           command->incarnation == applier->view->incarnation;
-}
-
 /* Fills the job with the next commands of the queue. Returns false without memory. A read
  * between two commands does not end the batch: it is answered after the whole batch, because a
  * later state is valid for it too. */
@@ -345,7 +343,7 @@ static bool applier_fill_batch(struct applier *applier)
             .position = {item->slot, item->number, applier->view->folder},
             .data = item->command.value->data,
             .size = item->command.value->size,
-            .is_awaited = applier_is_own(applier, &item->command)};
+            .is_awaited = view_has_proposed(applier->view, &item->command)};
         bytes += item->command.value->size;
     }
     assert(job->count > 0);
@@ -561,7 +559,7 @@ void applier_on_command(struct applier *applier, const struct decree_pvalue *dec
     last->history = (last->history + decision->slot) * HISTORY_FACTOR +
                     quick_checksum(value->data, value->size);
     last->slot = decision->slot;
-    if (applier->found.slot != 0 && applier_is_own(applier, &decision->command))
+    if (applier->found.slot != 0 && view_has_proposed(applier->view, &decision->command))
         applier_fail(applier, MACHINE_FORKED, DECREE_IDENTITY, "");
     if (applier->lacks_state || applier_skips(applier, applier->view->version))
         return;
@@ -629,7 +627,8 @@ static uint64_t applier_digest(void *context)
         return applier->replay->digest;
     if (applier->digest_slot == applier->last.slot)
         return applier->digest;
-    if (applier->digest_asked != applier->last.slot &&
+    if ((applier->digest_asked != applier->last.slot ||
+         applier->compare->period_ns == UINT64_MAX) &&
         replay_check_affords(applier->replay, applier->compare->period_ns) &&
         applier_push(applier, (struct apply_item){.kind = JOB_DIGEST,
                                                   .slot = applier->view->applied,

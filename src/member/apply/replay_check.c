@@ -4,6 +4,7 @@
 
 #include "arithmetic.h"
 #include "bytes.h"
+#include "compare.h"
 #include "marks.h"
 #include "numbers.h"
 
@@ -82,6 +83,28 @@ struct machine_trouble replay_check_trouble(const struct replay_check *check)
                                     .slot = check->awaited.slot};
 }
 
+/* ---- missed slots ---- */
+
+static bool replay_check_is_unproven(const struct replay_check *check)
+{
+    return replay_check_is_on(check) && !check->compare->is_proven &&
+           check->confirmed < min_u64(check->changed, check->compare->missed);
+}
+
+bool replay_check_is_in_doubt(const struct replay_check *check)
+{
+    return replay_check_is_unproven(check) && compare_is_contradicted(check->compare);
+}
+
+int replay_check_serve(struct replay_check *check)
+{
+    if (replay_check_is_in_doubt(check))
+        return DECREE_LOST;
+    if (replay_check_is_on(check))
+        check->compare->is_proven = true;
+    return 0;
+}
+
 /* ---- digests, and their budget ---- */
 
 static bool replay_check_is_free(const struct replay_check *check)
@@ -157,6 +180,7 @@ void replay_check_on_digest(struct replay_check *check, struct timed_digest take
     check->has_failed = taken.digest != check->awaited.digest;
     if (check->has_failed)
         return;
+    check->confirmed = check->awaited.slot;
     check->awaited.slot = 0;
     check->noted = check->changed;
     check->is_seen = true;
@@ -168,7 +192,7 @@ bool replay_check_owes_note(const struct replay_check *check)
 {
     return replay_check_is_on(check) && check->is_seen && check->noted != check->changed &&
            check->awaited.slot < check->changed && !check->view->is_volatile &&
-           check->view->fate == ENGINE_FATE_NONE &&
+           check->view->fate == ENGINE_FATE_NONE && !replay_check_is_unproven(check) &&
            (check->digested != check->changed || check->digest != 0);
 }
 

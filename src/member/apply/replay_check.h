@@ -12,6 +12,10 @@
  * the same. It does not matter whether that state comes from the journal, from a checkpoint or from a peer. The notes of a
  * damaged journal count too, unless the member has diverged or becomes a new cluster.
  *
+ * MISSED SLOTS have no notes. A member that has caught up is unproven, and writes no note, until a majority has had its state
+ * or it has served a client. While a voter contradicts an unproven member, that member is in doubt: its requests fail, and it
+ * writes no checkpoint. It does not end, because the voter may be the wrong one, and may need its votes.
+ *
  * THE BUDGET. Each digest is timed, and is paid for with a pause of a hundred times its duration. The pauses may be owed for
  * a second, so each command of a short burst gets its note. The comparison may owe more, because it needs the digests of
  * certain slots. A state that has rested for half an election timeout gets its digest for free. A replay that has used up its
@@ -30,6 +34,8 @@
 #include "engine_compare.h"
 #include "part.h"
 
+struct compare;
+
 struct digest_note {
     decree_slot slot; /* 0: there is no note */
     uint64_t kind, digest;
@@ -41,6 +47,7 @@ struct timed_digest {
 
 struct replay_check {
     const struct view *view;
+    struct compare *compare;     /* may be NULL while the check is off */
     struct engine_checks checks; /* all zero while the check is off */
     bool is_on_disk;
     bool is_closing;
@@ -55,7 +62,8 @@ struct replay_check {
     uint64_t digest;
 
     struct digest_note awaited;
-    bool has_failed; /* The machine contradicts the awaited note. */
+    decree_slot confirmed; /* the last slot whose state has matched a note */
+    bool has_failed;       /* The machine contradicts the awaited note. */
 
     uint64_t duration_ns, pause_ns; /* of the last digest of a new state */
     uint64_t paid_ns;               /* when the pauses for all digests so far are over */
@@ -71,6 +79,13 @@ static inline void replay_check_on_change(struct replay_check *check, decree_slo
     check->changed = slot;
     check->changed_ns = check->view->now_ns;
     check->is_seen = check->view->is_started;
+}
+
+/* Call this before the next command changes the state. The slots before it have changed nothing. */
+static inline void replay_check_before_command(struct replay_check *check, decree_slot slot)
+{
+    if (check->confirmed >= check->changed)
+        check->confirmed = slot - 1;
 }
 
 /* Sets the digest, before or after the replay. */
@@ -90,6 +105,12 @@ bool replay_check_is_at_note(const struct replay_check *check);
 
 /* Returns true if the digest must be taken before the machine is changed or read. */
 bool replay_check_is_due(const struct replay_check *check);
+
+/* See MISSED SLOTS above. */
+bool replay_check_is_in_doubt(const struct replay_check *check);
+
+/* Call this before a client gets an answer from the present state. Returns 0, or the error that it must get instead. */
+int replay_check_serve(struct replay_check *check);
 
 /* Returns true if the present state is still to get its note. */
 bool replay_check_owes_note(const struct replay_check *check);

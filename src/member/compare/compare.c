@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "arithmetic.h"
 #include "quick_checksum.h"
 #include "versions.h"
 
@@ -543,6 +544,7 @@ static void verdict_judge(struct compare *compare)
     verdict_adopt_base(compare);
     commands = verdict_examine(compare, SAMPLE_COMMANDS);
     state = verdict_examine(compare, SAMPLE_STATE);
+    compare->is_proven |= state.agreed != 0 && state.agreed >= compare->missed;
     if (commands.slot != 0 && (commands.tally.winner != 0 || state.tally.winner == 0))
         verdict_on_difference(compare, &commands, SAMPLE_COMMANDS);
     else if (state.slot != 0)
@@ -590,10 +592,17 @@ void compare_on_note(struct compare *compare, decree_node_id from, const struct 
         return;
     witness = &compare->witnesses[roster_seat(from) - 1];
     is_first = witness->id != from || witness->note.run != note->run;
+    if (witness->id != from && note->count > 0 &&
+        (!compare->is_prompt || note->kind == compare->checks.kind))
+        compare->missed = max_u64(compare->missed, note->samples[note->count - 1].slot);
     witness->id = from;
     witness->heard_ns = compare->view->now_ns;
     witness->note = *note;
     compare_find_next_slot(compare, compare->view->applied);
+    if (is_first && compare->is_prompt) {
+        compare->period_ns = UINT64_MAX;
+        compare_take_sample(compare);
+    }
     if (is_first)
         compare_send(compare, peer);
     verdict_judge(compare);

@@ -44,6 +44,10 @@ struct compare {
      * a digest. It judges at once, so that a wrong state answers no request. */
     bool is_prompt, is_outvoted;
     decree_slot next_slot;
+    /* The peers were at the slot `missed` when this node first heard them. is_proven is set when a
+     * majority has had its state there or later, or when it has served a client. */
+    decree_slot missed;
+    bool is_proven;
     struct command_sum commands;
     uint64_t sample_ns; /* the time of the next compare_turn() */
     /* Entry k is the time when this node last applied a slot whose number has exactly k trailing

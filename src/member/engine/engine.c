@@ -230,6 +230,7 @@ static bool engine_offer_command(struct engine *engine, const struct decree_pval
 {
     struct decree_value *value = decision->command.value;
 
+    replay_check_before_command(&engine->replay, decision->slot);
     replay_check_on_change(&engine->replay, decision->slot);
     if (engine->view.held_slot == 0) {
         *ret_result = engine->machine.apply(engine->machine.context, decision->slot, value->data,
@@ -272,6 +273,8 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
         /* The command may have to wait for a repair. Like a loaded one it then has no result, so
          * its proposal completes with LOST. */
         is_loaded = !engine_offer_command(engine, decision, &result);
+    if (is_for_machine && engine->applier == NULL && view_has_proposed(&engine->view, command))
+        is_loaded |= replay_check_serve(&engine->replay) != 0;
     if (engine->log.proposals_open > 0 && (!is_for_machine || engine->applier == NULL))
         log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, result);
     if (engine->config.compares)
@@ -314,7 +317,8 @@ static void engine_complete_read(struct engine *engine, uint64_t name)
     else if (engine->applier != NULL && !lacks_commands)
         applier_on_read(engine->applier, name);
     else
-        log_core_complete_read(&engine->log, name, lacks_commands ? DECREE_LOST : 0,
+        log_core_complete_read(&engine->log, name,
+                               lacks_commands ? DECREE_LOST : replay_check_serve(&engine->replay),
                                engine->view.applied);
 }
 

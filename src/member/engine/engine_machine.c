@@ -160,6 +160,8 @@ int engine_save(struct engine *engine, uint64_t *ret_ticket)
 {
     if (!engine->can_save)
         return DECREE_REFUSED;
+    if (replay_check_is_in_doubt(&engine->replay))
+        return DECREE_REFUSED;
     *ret_ticket = engine->view.applied > 0 ? ++engine->saver.asked : 0;
     engine->out.wants |= WANT_TURN;
     return 0;

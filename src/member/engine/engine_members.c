@@ -280,9 +280,9 @@ static void members_on_greeting(struct engine *engine, decree_node_id from,
     if (peer != NULL && greet_recognise(&engine->peers, peer) && greeting->can_load &&
         peer->is_member)
         engine->abilities.loading |= roster_seat_bit(from);
-    /* The peer answers the first samples with its own, which should come before the missed slots. */
+    /* A member that has just started needs its peers' samples before the slots that it has missed. */
     if (engine->compare.is_prompt && peers_is_partner(&engine->peers, peer) &&
-        engine->compare.witnesses[roster_seat(from) - 1].id != from) {
+        engine->compare.witnesses[roster_seat(from) - 1].note.run != greeting->mark.run) {
         engine->compare.sample_ns = 0;
         engine->out.wants |= WANT_TURN;
     }

@@ -46,6 +46,7 @@ void engine_set_checks(struct engine *engine, const struct engine_checks *checks
     struct engine_checks own = *checks;
 
     assert(!engine->view.is_busy);
+    engine->replay.compare = &engine->compare;
     replay_check_set(&engine->replay, checks);
     if (engine->applier != NULL)
         own = applier_wrap_checks(engine->applier, checks);
@@ -113,6 +114,8 @@ bool engine_awaits_digest(const struct engine *engine)
 {
     const struct view *view = &engine->view;
 
+    if (replay_check_is_in_doubt(&engine->replay))
+        return true;
     return replay_check_is_at_note(&engine->replay) &&
            (replay_check_is_on(&engine->replay)
                 ? engine->replay.has_failed || replay_check_is_due(&engine->replay)
