@@ -307,6 +307,24 @@ void file_watch_add(struct file_watch *watch, const char *directory, const char 
     watch_set_lock(watch, false);
 }
 
+void file_watch_sample(struct file_watch *watch, const char *directory, const char *name,
+                       uint64_t offset)
+{
+    struct file_sample sample = {.offset = offset, .bytes = FS_BLOCK_BYTES};
+    char path[FS_PATH_MAX], whole[FS_PATH_MAX];
+    struct fs_stamp stamp = {.id = 0};
+    struct watched_file *file;
+
+    if (watch == NULL)
+        return;
+    fs_path(path, directory, name);
+    if (watch_stamp(watch, path, &stamp, whole) != 0 || !watch_read(watch, whole, &sample))
+        return;
+    if ((file = watch_lock_path(watch, path)) != NULL)
+        file->head = sample;
+    watch_set_lock(watch, false);
+}
+
 void file_watch_expect(struct file_watch *watch, const char *directory, const char *name,
                        struct file_sample sample)
 {

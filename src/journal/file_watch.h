@@ -76,6 +76,10 @@ void file_watch_drop(struct file_watch *watch, const char *directory, const char
 /* Checks a file and drops it. Use this if the name will be added again, which would hide a loss. */
 void file_watch_suspend(struct file_watch *watch, const char *directory, const char *name);
 
+/* Reads the block at this offset, which will not change, and keeps it as a sample. */
+void file_watch_sample(struct file_watch *watch, const char *directory, const char *name,
+                       uint64_t offset);
+
 /* Notes bytes that were just appended to a file. This does not use the disk. */
 void file_watch_expect(struct file_watch *watch, const char *directory, const char *name,
                        struct file_sample sample);

@@ -59,6 +59,17 @@ static void jobs_unwatch(const struct journal_jobs *jobs, const char *name)
     file_watch_drop(jobs->options.watch, jobs->place.directory, name);
 }
 
+/* All new frames may lie in the one block that each direct write repeats. So the last full block of
+ * frames from before the start is a sample too, or else the segment's header. */
+static void jobs_watch_current(const struct journal_jobs *jobs, const char *name, bool is_start)
+{
+    uint64_t end = jobs->disk->offset / FS_BLOCK_BYTES * FS_BLOCK_BYTES;
+
+    jobs_watch(jobs, name, FILE_OPEN);
+    file_watch_sample(jobs->options.watch, jobs->place.directory, name,
+                      is_start && end > SEGMENT_FRAMES_AT ? end - FS_BLOCK_BYTES : 0);
+}
+
 /* Brings the watched segments up to date. Call it before a cut, with the cut's lsn, and after any
  * job that may begin a segment. It uses the disk only if the segments have changed. */
 static void jobs_watch_segments(struct journal_jobs *jobs, decree_lsn needed_lsn)
@@ -78,7 +89,7 @@ static void jobs_watch_segments(struct journal_jobs *jobs, decree_lsn needed_lsn
         if (number < now.first || (changes_role && number == now.current))
             jobs_unwatch(jobs, name);
         if (changes_role && number == now.current)
-            jobs_watch(jobs, name, FILE_OPEN);
+            jobs_watch_current(jobs, name, old.first == 0);
         else if (number >= now.first && number > old.last)
             jobs_watch(jobs, name, number < now.current ? FILE_SEALED : 0);
     }

@@ -149,19 +149,19 @@ def test_a_member_stops_voting_or_a_restart_finds_its_writes(new_member, tmp_pat
             case.result()
 
 
-@pytest.mark.parametrize("later_writes", [0, 3])
-def test_an_old_copy_is_written_over_the_journal(new_member, later_writes):
+@pytest.mark.parametrize("before, after", [([3], []), ([3], [5000] * 3), ([], [1])])
+def test_an_old_copy_is_written_over_the_journal(new_member, before, after):
     member = new_member().as_decree().serves()
     write(member, [0])
     segment = min(member.data.rglob("*.journal"))
     old = segment.read_bytes()
     write(member, [1, 2])
     assert member.stop() == 0
-    write(member.as_decree().serves(), [3])
+    write(member.as_decree().serves(), before)
     with open(segment, "r+b") as file:  # cp would also truncate the file, which a check may see
         file.write(old)
-    for _ in range(later_writes):
-        subprocess.run([DECREE, "put", "late", "x" * 5000, "--timeout=300ms", "--endpoints", member.endpoint],
+    for size in after:
+        subprocess.run([DECREE, "put", "late", "x" * size, "--timeout=300ms", "--endpoints", member.endpoint],
                        capture_output=True)
     assert_stopped(member.says("file_lost").says(f"{segment}, which a restart needs, was overwritten"))
 
