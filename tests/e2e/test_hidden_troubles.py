@@ -59,6 +59,16 @@ def test_refused_certificates_at_any_level_of_the_log(make_cluster, tmp_path):
     assert "tls_refused" not in node.text_of_log()
 
 
+def test_a_client_with_a_wrong_password(make_cluster):
+    node, = make_cluster(1, ["--bcrypt-cost", "4"]).started().nodes
+    decree = Commands("--endpoints", node.endpoint)
+    decree("user", "add", "root:right")
+    decree("user", "grant-role", "root", "root")
+    decree("auth", "enable")
+    call = [DECREE, "get", "k", "--user", "app:wrong", "--endpoints", node.endpoint]
+    wait_for_warning(node, "wrong name or password", act=lambda: [subprocess.run(call, timeout=60) for _ in range(10)])
+
+
 def test_a_leak_of_connections(make_cluster):
     cluster = make_cluster(2, STEADY)
     n1, n2 = cluster.nodes

@@ -862,9 +862,37 @@ static void a_peer_is_stuck_if_it_lacks_slots_and_applies_none(void **state)
     assert_false(vitals_peer_is_stuck(&vitals, &vitals.peers[1]));
 }
 
+static void one_stall_is_no_series_of_pauses(void **state)
+{
+    (void)state;
+    begin_healthy();
+    reading.now_ms += 9000;
+    for (unsigned i = 0; i < 6; i++) {
+        reading.now_ms += 30;
+        pass(2, true, 1);
+        assert_int_equal(vitals_paused_percent(&vitals), 0);
+    }
+    reading.now_ms += 2000;
+    pass(1, true, 1);
+    assert_int_not_equal(vitals_paused_percent(&vitals), 0);
+}
+
+static void a_burst_on_a_busy_disk_leaves_no_warning(void **state)
+{
+    (void)state;
+    begin_healthy();
+    pass(50, true, 60);
+    pass(50, true, 22);
+    assert_int_not_equal(vitals.disk_slow_ms, 0);
+    pass(50, true, 16);
+    assert_int_equal(vitals.disk_slow_ms, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_burst_on_a_busy_disk_leaves_no_warning),
+        cmocka_unit_test(one_stall_is_no_series_of_pauses),
         cmocka_unit_test(a_busy_machine_is_neither_paused_nor_a_slow_disk),
         cmocka_unit_test(a_restart_explains_its_break_and_its_election),
         cmocka_unit_test(a_peer_is_stuck_if_it_lacks_slots_and_applies_none),

@@ -588,9 +588,36 @@ static void a_backup_has_stopped_only_if_it_can_follow_no_other_member(void **st
     assert_int_equal(judgement.count, 0);
 }
 
+static void a_member_of_another_cluster_is_no_cut_link(void **state)
+{
+    struct told *third = &world.told[2];
+
+    (void)state;
+    begin(3, "13 31 23 32");
+    third->diagnosis.cluster_id = 7;
+    judge(7);
+    assert_string_equal(judgement.list[0].kind, "other_cluster");
+    assert_int_equal(count_findings("peer_lost"), 1);
+
+    /* The ids are the same, and n3 knows no other member. Without a quorum it may just be behind. */
+    third->diagnosis.cluster_id = 0;
+    third->diagnosis.members = &third->view_list[2];
+    third->diagnosis.n_members = 1;
+    third->diagnosis.n_findings = 0;
+    judge(7);
+    assert_int_equal(count_findings("other_cluster"), 0);
+    third->quorum.voters = third->quorum.needed = 1;
+    judge(7);
+    assert_string_equal(judgement.list[0].kind, "other_cluster");
+    assert_string_equal(judgement.list[0].severity, "critical");
+    assert_int_equal(count_findings("link_cut"), 0);
+    assert_int_equal(judgement.margin.running, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_member_of_another_cluster_is_no_cut_link),
         cmocka_unit_test(no_spare_failure_depends_on_an_unfit_voter),
         cmocka_unit_test(a_symptom_has_no_cause_until_a_member_finds_one),
         cmocka_unit_test(a_slow_answer_is_no_wrong_clock),

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "arithmetic.h"
+#include "margin.h"
 #include "shown.h"
 
 #define CLOCKS_APART_MS 1000u
@@ -45,6 +46,54 @@ __attribute__((format(printf, 2, 3))) static void contrast_say(struct contrast *
     (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
     shown_copy(contrast->text + used, sizeof(contrast->text) - used, text);
+}
+
+/* ---- clusters ---- */
+
+static bool diagnosis_hears(const Decree__V1__Diagnosis *diagnosis, uint64_t id)
+{
+    for (size_t i = 0; i < diagnosis->n_members; i++)
+        if (diagnosis->members[i]->id == id && diagnosis->members[i]->is_heard)
+            return true;
+    return false;
+}
+
+static bool diagnosis_has_quorum(const Decree__V1__Diagnosis *diagnosis)
+{
+    return diagnosis->quorum->running >= diagnosis->quorum->needed;
+}
+
+/* Clusters with the same token have the same id. They show as two quorums without a common member. */
+bool diagnosis_is_foreign(const Decree__V1__Diagnosis *other, const Decree__V1__Diagnosis *best)
+{
+    if (other == best || other->n_members == 0 || diagnosis_hears(best, other->member_id))
+        return false;
+    if (other->cluster_id != best->cluster_id)
+        return true;
+    for (size_t i = 0; i < other->n_members && i < MARGIN_MEMBERS_MAX; i++)
+        if (other->members[i]->id == best->member_id ||
+            (other->members[i]->is_heard && diagnosis_hears(best, other->members[i]->id)))
+            return false;
+    return diagnosis_has_quorum(other) && diagnosis_has_quorum(best);
+}
+
+void contrasts_add_foreign(struct contrasts *contrasts, const Decree__V1__Diagnosis *other,
+                           const Decree__V1__Diagnosis *best)
+{
+    struct contrast *contrast;
+
+    if (contrasts->count == CONTRASTS_MAX)
+        return;
+    contrast = contrast_begin(
+        contrasts,
+        &(struct contrast){
+            .kind = "other_cluster",
+            .advice = "If the endpoints are right, see which side has your data, and compare the "
+                      "--cluster, --cluster-token and --data of both."});
+    contrast->severity = "critical";
+    contrast_say(contrast, "%s runs, but belongs to another cluster than %s.%s",
+                 diagnosis_own_name(other), diagnosis_own_name(best),
+                 diagnosis_has_quorum(other) ? " Writes through it go to another store." : "");
 }
 
 /* ---- clocks ---- */

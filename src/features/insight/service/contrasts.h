@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* contrasts.h -- finds the troubles that show only when the members' diagnoses lie side by side:
- * clocks and settings that differ, and a backup that follows no member any more. As in judgement.h,
- * no field of a diagnosis is trusted.
+ * clusters, clocks and settings that differ, and a backup that follows no member any more. As in
+ * judgement.h, no field of a diagnosis is trusted.
  */
 #ifndef DECREE_FEATURES_CONTRASTS_H
 #define DECREE_FEATURES_CONTRASTS_H
@@ -23,6 +23,13 @@ struct contrasts {
 /* Compares the diagnoses of different members. is_complete says that no further member runs. */
 void contrasts_of(const Decree__V1__Diagnosis *const *all, size_t count, bool is_complete,
                   struct contrasts *ret_contrasts);
+
+/* Returns true if `other` comes from another cluster than `best`. */
+bool diagnosis_is_foreign(const Decree__V1__Diagnosis *other, const Decree__V1__Diagnosis *best);
+
+/* Adds the finding about such a diagnosis, if there is room. */
+void contrasts_add_foreign(struct contrasts *contrasts, const Decree__V1__Diagnosis *other,
+                           const Decree__V1__Diagnosis *best);
 
 /* Returns the name of the member that has given the diagnosis. */
 const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis);

@@ -285,6 +285,10 @@ static void find_failing_calls(struct findings *findings, size_t method, enum ca
 
     if (count < (has_failed ? FAILURES_NOTABLE : REFUSALS_NOTABLE))
         return;
+    if (failures->latest[end] == GRPC_INVALID_ARGUMENT &&
+        strcmp(method_table[method].path, "/etcdserverpb.Auth/Authenticate") == 0)
+        head.advice =
+            "A client logs in with a wrong name or password. `decree top` shows who calls.";
     for (enum call_end each = CALL_SERVED; each <= CALL_REFUSED; each++)
         all += call_failures_count(failures, each);
     findings_add(findings, &head,

@@ -111,7 +111,8 @@ static void views_add(struct views *views, const Decree__V1__Diagnosis *diagnosi
     uint32_t self = views_place(views, diagnosis->member_id);
 
     if (self == views->count || views->own[self] != NULL ||
-        diagnosis->cluster_id != views->best->cluster_id)
+        diagnosis->cluster_id != views->best->cluster_id ||
+        diagnosis_is_foreign(diagnosis, views->best))
         return;
     views->own[self] = diagnosis;
     views->answered |= BIT(self);
@@ -756,7 +757,13 @@ static void judgement_add_cuts(struct judgement *judgement, const struct views *
 
 /* ---- all together ---- */
 
-static void judgement_add_contrasts(struct judgement *judgement, const struct views *views)
+static bool diagnosis_is_usable(const Decree__V1__Diagnosis *diagnosis)
+{
+    return diagnosis != NULL && diagnosis->quorum != NULL;
+}
+
+static void judgement_add_contrasts(struct judgement *judgement, const struct views *views,
+                                    Decree__V1__Diagnosis *const *diagnoses, size_t diagnosis_count)
 {
     const Decree__V1__Diagnosis *all[MARGIN_MEMBERS_MAX] = {NULL};
     size_t count = 0;
@@ -766,6 +773,9 @@ static void judgement_add_contrasts(struct judgement *judgement, const struct vi
             all[count++] = views->own[i];
     contrasts_of(all, count, views->alive == views->answered && judgement->margin.works,
                  &judgement->contrasts);
+    for (size_t i = 0; i < diagnosis_count; i++)
+        if (diagnosis_is_usable(diagnoses[i]) && diagnosis_is_foreign(diagnoses[i], views->best))
+            contrasts_add_foreign(&judgement->contrasts, diagnoses[i], views->best);
     for (size_t i = 0; i < judgement->contrasts.count; i++) {
         const struct contrast *found = &judgement->contrasts.list[i];
 
@@ -794,11 +804,6 @@ static void judgement_refer_symptoms(struct judgement *judgement)
         if (finding_is_symptom(&judgement->list[i]))
             judgement->list[i].advice =
                 "This may follow from another finding, so begin with the others.";
-}
-
-static bool diagnosis_is_usable(const Decree__V1__Diagnosis *diagnosis)
-{
-    return diagnosis != NULL && diagnosis->quorum != NULL;
 }
 
 static bool diagnosis_is_better(const Decree__V1__Diagnosis *view,
@@ -837,8 +842,8 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
     judgement_set_margin(ret_judgement, &views);
     judgement_add_cuts(ret_judgement, &views);
     for (size_t i = 0; i < count; i++)
-        if (diagnosis_is_usable(diagnoses[i]))
+        if (diagnosis_is_usable(diagnoses[i]) && !diagnosis_is_foreign(diagnoses[i], views.best))
             judgement_add_reported(ret_judgement, &views, diagnoses[i]);
-    judgement_add_contrasts(ret_judgement, &views);
+    judgement_add_contrasts(ret_judgement, &views, diagnoses, count);
     judgement_refer_symptoms(ret_judgement);
 }

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "arithmetic.h"
+
 /* A gap of this length between two measurements counts as a stall of the member. */
 #define STALL_MS 1500u
 /* A gap of this length between two measurements means that this member itself was held up. The
@@ -20,6 +22,8 @@
 #define SYNCS_ENOUGH 5u
 /* This many long syncs within a minute make a disk count as slow. */
 #define LONG_SYNCS_MANY 3u
+/* This is above the mean sync time of a busy machine, where a warning would otherwise never end. */
+#define DISK_RECOVERED_US 20000u
 /* A reading is delayed if it comes this much too late. */
 #define DELAY_MS 15u
 /* A leader that stops hands over the lead at most this long before its links end. */
@@ -153,7 +157,7 @@ static void end_period(struct vitals *vitals)
 {
     vitals->period = (vitals->period + 1) % PERIODS;
     vitals->syncs[vitals->period] = (struct amounts){{0}};
-    vitals->delays[vitals->period] = (struct delays){0, 0};
+    vitals->delays[vitals->period] = (struct delays){0, 0, 0};
     for (size_t i = 0; i < ROSTER_SEATS; i++) {
         struct peer_vitals *peer = &vitals->peers[i];
         uint64_t count = peer->last.round_trips - peer->period_start.round_trips;
@@ -170,12 +174,18 @@ static void end_period(struct vitals *vitals)
 uint64_t vitals_paused_percent(const struct vitals *vitals)
 {
     uint64_t covered_ms = UINT64_C(2) * PERIOD_MS + vitals->now_ms - vitals->period_ms;
-    uint64_t count = 0, ms = 0, percent;
+    uint64_t count = 0, ms = 0, longest_ms = 0, percent;
 
     for (uint32_t age = 0; age <= 2; age++) {
-        count += vitals->delays[(vitals->period + PERIODS - age) % PERIODS].count;
-        ms += vitals->delays[(vitals->period + PERIODS - age) % PERIODS].ms;
+        const struct delays *delays = &vitals->delays[(vitals->period + PERIODS - age) % PERIODS];
+
+        count += delays->count;
+        ms += delays->ms;
+        longest_ms = max_u64(longest_ms, delays->longest_ms);
     }
+    /* A single stall has a finding of its own. */
+    if (longest_ms >= STALL_MS && ms - longest_ms < STALL_MS)
+        ms -= longest_ms;
     percent = ms * 100 / covered_ms;
     if (percent < 25 && 3 * count * VITALS_TICK_MS >= covered_ms - ms)
         return 25;
@@ -212,12 +222,12 @@ struct disk_verdict vitals_disk(const struct vitals *vitals)
 
 /* Decides whether the disk is slow, and reports its recovery. If there is only one recent sync,
  * it must have taken NODE_LONG_SYNC_MS. A slow disk has recovered only when its mean sync time
- * is below half of DISK_SLOW_US. */
+ * is below DISK_RECOVERED_US. */
 static void judge_disk(struct vitals *vitals)
 {
     struct disk_verdict disk = vitals_disk(vitals);
     uint64_t limit_us = disk.syncs < 2              ? NODE_LONG_SYNC_MS * UINT64_C(1000)
-                        : vitals->disk_slow_ms != 0 ? DISK_SLOW_US / 2
+                        : vitals->disk_slow_ms != 0 ? DISK_RECOVERED_US
                                                     : DISK_SLOW_US;
 
     if ((disk.mean_us >= limit_us && !disk.is_mostly_quick) || disk.long_syncs >= LONG_SYNCS_MANY) {
@@ -364,8 +374,11 @@ void vitals_take(struct vitals *vitals, const struct vitals_reading *reading)
         end_period(vitals);
     if (reading->due_ms >= vitals->now_ms - gap_ms &&
         vitals->now_ms >= reading->due_ms + DELAY_MS) {
-        vitals->delays[vitals->period].count++;
-        vitals->delays[vitals->period].ms += vitals->now_ms - reading->due_ms;
+        struct delays *delays = &vitals->delays[vitals->period];
+
+        delays->count++;
+        delays->ms += vitals->now_ms - reading->due_ms;
+        delays->longest_ms = max_u64(delays->longest_ms, vitals->now_ms - reading->due_ms);
     }
     if (gap_ms >= LATE_MS)
         vitals->blind_until_ms = vitals->now_ms + vitals->silence_ms;

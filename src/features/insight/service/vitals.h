@@ -109,7 +109,7 @@ struct vitals {
     uint32_t period;
     struct amounts syncs[PERIODS];
     struct delays {
-        uint64_t count, ms;
+        uint64_t count, ms, longest_ms;
     } delays[PERIODS]; /* the readings that came late */
     struct peer_vitals peers[ROSTER_SEATS];
 };
