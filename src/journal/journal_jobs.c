@@ -12,16 +12,26 @@
 #include "disk_journal_inside.h"
 #include "file_watch.h"
 #include "fs_util.h"
+#include "journal.h"
 #include "member_event.h"
 #include "members_file.h"
 
 /* One check looks at no more files than this, so a process with many groups stays cheap. */
 #define CHECKED_FILES_MAX 512u
 
+static void log_store_error(const struct journal_jobs *jobs, enum decree_log_level level,
+                            const char *event, const struct store_error *error)
+{
+    if (error->system_errno == JOURNAL_FILE_LOST) /* No system call has returned this number. */
+        logger_write(jobs->options.logger, level, event, "reason=\"%s\"", error->text);
+    else
+        logger_write(jobs->options.logger, level, event, "errno=%d reason=\"%s\"",
+                     error->system_errno, error->text);
+}
+
 static void log_failure(const struct journal_jobs *jobs, const char *event, const struct job *job)
 {
-    log_warn(jobs->options.logger, event, "errno=%d reason=\"%s\"", job->error.system_errno,
-             job->error.text);
+    log_store_error(jobs, DECREE_LOG_WARN, event, &job->error);
 }
 
 static void log_way_of_writes(struct journal_jobs *jobs)
@@ -278,9 +288,10 @@ static int run_fail(struct journal_jobs *jobs, struct job *job)
     const struct store_error *error = result != 0 ? &job->error : job->u.failure;
 
     disk_journal_abandon(jobs->disk, error);
-    log_error(jobs->options.logger,
-              error->code == DECREE_NOMEM || result != 0 ? "journal_failed" : "journal_sync_failed",
-              "errno=%d reason=\"%s\"", error->system_errno, error->text);
+    log_store_error(jobs, DECREE_LOG_ERROR,
+                    error->code == DECREE_NOMEM || result != 0 ? "journal_failed"
+                                                               : "journal_sync_failed",
+                    error);
     if (jobs->options.fatal != NULL)
         jobs->options.fatal(jobs->options.fatal_context, error->text);
     return result;

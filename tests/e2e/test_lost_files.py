@@ -235,6 +235,7 @@ def test_the_others_go_on_and_diagnose_counts_the_failure(make_cluster):
         assert "one more failure stops the cluster" in quorum["text"] and leader.data in findings["file_lost"]
         assert not findings.keys() & {"link_cut", "no_quorum", "peer_lost"}
     assert leader.terminate() == 0
+    assert "errno=43" not in leader.text_of_log() and "is stuck" not in leader.text_of_log().split("file_lost", 1)[1]
     os.rename(leader.data + "~", leader.data)
     cluster.start(leader)
     cluster.wait_for_leader()

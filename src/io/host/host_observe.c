@@ -22,8 +22,10 @@ static void log_leader(struct host *host, const struct decree_trace *trace)
                                                            .number = trace->ballot.round});
 }
 
-static const char *resignation_reason(uint64_t cause)
+static const char *resignation_reason(const struct host *host, uint64_t cause)
 {
+    if (host_lost_file(host) != NULL)
+        return "a file is lost";
     if (cause == DECREE_RESIGNED_JOURNAL)
         return "the journal is stuck";
     return cause == DECREE_RESIGNED_CATCH_UP ? "no member has the missing slots"
@@ -64,7 +66,7 @@ void host_on_trace(void *context, const struct decree_trace *trace)
                  host_name_of(host, trace->ballot.node), trace->ballot.round);
         break;
     case DECREE_TRACE_RESIGNED:
-        note_resigned(host, resignation_reason(trace->count));
+        note_resigned(host, resignation_reason(host, trace->count));
         break;
     case DECREE_TRACE_LEADERLESS:
         log_warn(host->logger, "leader_lost", "node=%s", self);
