@@ -152,6 +152,7 @@ static void after_node_turn(void *context)
     member_notice_auth(member);
     member_give_up_store(member);
     serve_follow_limit(member);
+    serve_warn_of_lost_lines(member->options->logger, uv_now(&member->loop));
     serve_tell_ready(member);
 }
 

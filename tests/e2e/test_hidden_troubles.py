@@ -139,12 +139,31 @@ def test_lost_packets(make_cluster):
         cluster.close()
 
 
-def test_a_stopped_backup_and_a_leak_of_watches(make_cluster, tmp_path):
-    node, = make_cluster(1).started().nodes
+def test_a_log_output_that_fails(make_cluster):
+    node, = make_cluster(1, ["--log-outputs", "stderr,/dev/full"]).started().nodes
+    wait_for_warning(node, "n1 keeps logging log_output_failed: No space")
+
+
+def test_a_client_url_of_another_member(make_cluster):
+    cluster = make_cluster(3)
+    n1, n2, n3 = cluster.nodes
+    balancer, = free_ports(1)
+    for node, owner in (n1, n1), (n2, n2), (n3, n2):
+        urls = f"http://{owner.endpoint},http://127.0.0.1:{balancer},http://localhost:{owner.client_port}"
+        node.start(cluster.spec, ["--advertise-client-urls", urls])
+    cluster.wait_for_leader()
+    assert [each["text"] for each in wait_for_warning(n1, "both advertise") if each["kind"] == "url_shared"] == [
+        f"n2 and n3 both advertise http://{n2.endpoint} to clients."]
+
+
+def test_a_frozen_backup_and_a_leak_of_watches(make_cluster, tmp_path):
+    node, = make_cluster(1, ["--grpc-keepalive-timeout", "2s"]).started().nodes
     ask = [DECREE, "diagnose", "--json", "--no-probe", "--endpoints", node.endpoint]
     with subprocess.Popen([*WITH_PARENT, DECREE, "backup", "--follow", tmp_path / "b", "--endpoints", node.endpoint]) as backup:
         try:
             wait_until(lambda: b"backup_at_ms" in subprocess.run(ask, capture_output=True).stdout, 60, "it follows", pause=0.5)
+            backup.send_signal(signal.SIGSTOP)
+            wait_until(lambda: "has not answered a ping" in node.text_of_log(), 60, "the member hangs up")
         finally:
             backup.kill()
     with contextlib.closing(Stream(node.endpoint, seconds=200)) as stream:

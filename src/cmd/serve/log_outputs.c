@@ -14,6 +14,7 @@
 
 #include "arithmetic.h"
 #include "os.h"
+#include "serve_warnings.h"
 #include "standard_files.h"
 #include "thread_util.h"
 
@@ -48,7 +49,7 @@ struct log_output {
     /* Only the output's thread uses the following fields. */
     struct log_file file; /* other kinds of output use only its descriptor and path */
     uint64_t lost;
-    bool is_failing;
+    bool is_failing, is_quiet;
     char queues[2][QUEUE_BYTES];
 };
 
@@ -114,6 +115,10 @@ static void output_write_queue(struct log_output *output, const char *queue, siz
             output_report_loss(output);
         if (error == 0)
             error = output_put(output, (enum decree_log_level)at[0], at + 1, (size_t)(end - at));
+        if (output->is_quiet)
+            continue;
+        if (error != 0)
+            serve_note_lost_line(output->file.path, strerror(error));
         if (error != 0 && !output->is_failing && output->kind != OUTPUT_STDERR)
             warn_on_stderr(output->format, output->file.path, strerror(error),
                            "lines are lost until it works again");
@@ -192,6 +197,7 @@ static void output_add(struct log_output *output, enum decree_log_level level, c
     pthread_mutex_lock(&output->mutex);
     if (1 + size > QUEUE_BYTES - output->waiting_size) {
         output->dropped++;
+        serve_note_lost_line(output->file.path, "it takes lines too slowly");
     } else {
         output->waiting[output->waiting_size] = (char)level;
         memcpy(output->waiting + output->waiting_size + 1, line, size);
@@ -383,7 +389,7 @@ void log_outputs_print_ready(void *context, const char *text)
         if (line[i] == '\n')
             line[i] = '?';
     if (outputs_add(&once, &options, OUTPUT_STDOUT, "stdout") == 0) {
-        once.list[0]->is_failing = true; /* a closed standard output deserves no warning */
+        once.list[0]->is_quiet = true; /* a closed standard output deserves no warning */
         output_add(once.list[0], DECREE_LOG_INFO, line, size, false);
     } else {
         (void)standard_files_write(STDOUT_FILENO, line, size);

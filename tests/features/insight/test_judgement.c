@@ -597,7 +597,14 @@ static void a_member_of_another_cluster_is_no_cut_link(void **state)
     third->diagnosis.cluster_id = 7;
     judge(7);
     assert_string_equal(judgement.list[0].kind, "other_cluster");
+    assert_int_equal(count_findings("peer_lost"), 0);
+    third->diagnosis.member_id = third->views[2].id = 9;
+    judge(7);
+    assert_int_equal(count_findings("peer_lost"), 0);
+    third->views[2].name = (char *)"n9";
+    judge(7);
     assert_int_equal(count_findings("peer_lost"), 1);
+    third->diagnosis.member_id = third->views[2].id = 3;
 
     /* The ids are the same, and n3 knows no other member. Without a quorum it may just be behind. */
     third->diagnosis.cluster_id = 0;

@@ -4,6 +4,7 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "insight_inside.h"
 #include "memory_budget.h"
@@ -256,6 +257,57 @@ static void find_difference(struct findings *findings, uint64_t peer_id, const c
         findings->self.text, name);
 }
 
+static bool advertises_url(const struct kv_member *member, const void *url, size_t size)
+{
+    for (size_t i = 0; member != NULL && i < member->url_count; i++)
+        if (member->urls[i].size == size && memcmp(member->urls[i].data, url, size) == 0)
+            return true;
+    return false;
+}
+
+static bool url_names_host(const char *url, const char *host)
+{
+    char part[ROSTER_HOST_BYTES + 8];
+
+    (void)snprintf(part, sizeof(part), strchr(host, ':') != NULL ? "//[%s]:" : "//%s:", host);
+    return strstr(url, part) != NULL;
+}
+
+/* Reports a client URL that this member shares with a peer, if it names a member's host. Others
+ * may be localhost or a balancer, and so may one that all members advertise. */
+static void find_shared_url(struct findings *findings, const struct roster_member *peer,
+                            const char *name)
+{
+    struct backend *backend = findings->insight->services->backend;
+    const struct roster *roster = backend->ops->roster(backend);
+    const struct kv *kv = backend->ops->kv(backend);
+    const struct kv_member *own = publisher_find(kv, backend->member_id);
+
+    for (size_t i = 0; own != NULL && i < own->url_count; i++) {
+        const void *url = own->urls[i].data;
+        size_t size = own->urls[i].size;
+        struct shown shown = shown_bytes(url, size);
+        bool is_of_all = true, is_of_member = false;
+
+        if (!advertises_url(publisher_find(kv, peer->public_id), url, size))
+            continue;
+        for (size_t j = 0; j < roster->count; j++) {
+            const struct kv_member *other = publisher_find(kv, roster->members[j].public_id);
+
+            is_of_all = is_of_all && (other == NULL || advertises_url(other, url, size));
+            is_of_member = is_of_member ||
+                           url_names_host(shown.text, roster->members[j].contact.host);
+        }
+        if (is_of_member && !is_of_all)
+            findings_add(findings,
+                         &(struct finding){
+                             "url_shared", "Give each member its own --advertise-client-urls.",
+                             SEVERITY_WARNING, .subject = backend->member_id ^ peer->public_id},
+                         "%s and %s both advertise %s to clients.", findings->self.text, name,
+                         findings->audience != AUDIENCE_STRANGER ? shown.text : "one URL");
+    }
+}
+
 static void find_in_peer(struct findings *findings, const struct roster_member *member,
                          const struct backend_status *status)
 {
@@ -269,6 +321,8 @@ static void find_in_peer(struct findings *findings, const struct roster_member *
     if (peer->id != member->id)
         return;
     find_in_link(findings, peer, member->public_id, name.text);
+    if (member->public_id != backend->member_id && progress.heard)
+        find_shared_url(findings, member, name.text);
     if (progress.differs)
         find_difference(findings, member->public_id, name.text);
     if (progress.emptied)

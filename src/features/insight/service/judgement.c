@@ -31,8 +31,9 @@ struct views {
     uint32_t count;
     const Decree__V1__Diagnosis *own[MARGIN_MEMBERS_MAX]; /* NULL: that member has not answered */
     uint32_t answered, alive, voters;
-    uint32_t unfit;  /* the members that may be unable to vote or to apply, by any report */
-    uint32_t paused; /* the members whose processes are held up again and again */
+    uint32_t unfit;   /* the members that may be unable to vote or to apply, by any report */
+    uint32_t foreign; /* the members in whose name a member of another cluster has answered */
+    uint32_t paused;  /* the members whose processes are held up again and again */
     /* for each member, the set of the voters that it hears and that can vote */
     uint32_t counted[MARGIN_MEMBERS_MAX];
     /* for each member, the set of the members that it reports as lost */
@@ -110,6 +111,9 @@ static void views_add(struct views *views, const Decree__V1__Diagnosis *diagnosi
 {
     uint32_t self = views_place(views, diagnosis->member_id);
 
+    for (uint32_t i = 0; i < views->count && diagnosis_is_foreign(diagnosis, views->best); i++)
+        if (i == self || strcmp(views->best->members[i]->name, diagnosis_own_name(diagnosis)) == 0)
+            views->foreign |= BIT(i);
     if (self == views->count || views->own[self] != NULL ||
         diagnosis->cluster_id != views->best->cluster_id ||
         diagnosis_is_foreign(diagnosis, views->best))
@@ -598,7 +602,7 @@ static bool finding_is_overruled(const struct judgement *judgement, const struct
         return judgement->stop[0] == '\0' && views_with(views, "states_differ", 0) != 0;
     if (strcmp(finding->kind, "few_voters") == 0)
         return !serves;
-    return (views_lost_in(views, finding) & views->alive) != 0 ||
+    return (views_lost_in(views, finding) & (views->alive | views->foreign)) != 0 ||
            finding_is_of_pause(views, finding);
 }
 

@@ -5,9 +5,13 @@
  * keep the proxy from closing an idle connection, and they detect a client that has vanished
  * behind the proxy.
  */
-#include "http2_connection.h"
+#include "http2_pings.h"
 
 #include <string.h>
+
+#include "http2_connection.h"
+
+#define HASTENED_TICKS 3u
 
 /* A client may ping too early at most this many times. After that, its connection is closed. */
 #define STRIKES_MAX 2u
@@ -19,6 +23,18 @@
 static uint32_t pings_ticks(uint32_t ms)
 {
     return (ms - 1) / HTTP2_TICK_MS + 1;
+}
+
+void http2_pings_hasten(struct http2_stream *stream)
+{
+    struct http2_connection *connection = stream->connection;
+    uint32_t ping_at;
+
+    if (connection == NULL)
+        return;
+    ping_at = pings_ticks(connection->server->limits.ping_interval_ms);
+    if (connection->pings.silent_ticks + HASTENED_TICKS < ping_at)
+        connection->pings.silent_ticks = ping_at - HASTENED_TICKS;
 }
 
 void http2_pings_tick(struct http2_connection *connection)
