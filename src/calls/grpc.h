@@ -89,6 +89,7 @@ struct grpc_call {
     bool requires_leader;
     /* The user-agent header says that the call comes from decree's own client (grpc_client.c). */
     bool is_of_decree;
+    bool wants_pings; /* set by a handler that must learn soon if its client is frozen */
     /* admit() sets this when it first stores its state in the field `admission`. */
     bool has_admission;
     /* Flags in which the services note what the call waits for, or has waited for. They start as

@@ -82,7 +82,7 @@ class Soak(unittest.TestCase):
         self.assertEqual(options("--count", 1, "--registers"), [registers])
         self.assertEqual({re.search(r"--wire (\d)", line)[1] for line in options("--count", 6, "--kind", "wires")}, {"1", "2"})
         self.assertRegex(options("--count", 1, "--scenario", "chained")[0], "--scenario chained")
-        scenarios = {re.search(r"--scenario (\w+)", line)[1] for line in options("--count", 3, "--scenario", "all")}
+        scenarios = {re.search(r"--scenario (\w+)", line)[1] for line in options("--count", 8, "--scenario", "all")}
         self.assertGreater(len(scenarios), 1)
 
     def test_runs_use_the_storage_of_a_server_and_replay(self):

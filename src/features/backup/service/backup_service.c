@@ -323,6 +323,9 @@ static void backup_begin(struct grpc_call *call, const Decree__V1__BackupRequest
                                      .request = *request,
                                      .is_spare = count == STREAMS_MAX,
                                      .message = DECREE__V1__BACKUP_CHANGES__INIT};
+    /* A backup counts as up to date while its stream takes messages. The socket of a frozen one
+     * would take them for hours. */
+    call->wants_pings = call->is_of_decree;
     stream->message.cluster_id = backend->cluster_id;
     stream->message.compares_digests = true;
     stream->confirmed_ms = stream->unpinned_ms = tasks_now_ms(call_tasks(call));

@@ -173,9 +173,7 @@ static int wire_room(struct grpc_call *call, size_t size, uint8_t **ret_room)
 
 static void wire_more(struct grpc_call *call, size_t size)
 {
-    /* A backup counts as up to date while its stream takes messages. The socket of a frozen one
-     * would take them for hours. */
-    if (call->is_of_decree && strcmp(call->method->path, "/decree.v1.Backup/Follow") == 0)
+    if (call->wants_pings)
         http2_pings_hasten(stream_of(call));
     begin_answer(stream_of(call));
     http2_answer_more(stream_of(call), size);
