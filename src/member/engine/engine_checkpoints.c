@@ -4,7 +4,6 @@
 #include "engine_inside.h"
 
 #include "applier_state.h"
-#include "engine_machine.h"
 #include "engine_room.h"
 #include "numbers.h"
 #include "register_members.h"
@@ -146,7 +145,8 @@ void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
         abstention_on_lack(&engine->abstention, to);
     if (!abilities_may_offer(&engine->abilities, to) || !engine_may_give_checkpoint(engine, to))
         return;
-    if (engine_lacks_state(engine) && engine->view.standing.diverged == 0) {
+    if (engine->applier != NULL && engine->applier->lacks_state &&
+        engine->view.standing.diverged == 0) {
         engine->journal->ops->read_checkpoint(engine->journal, to, 0, 0); /* see applier_state.h */
     } else if (peer != NULL && peer->greeting.can_exchange && engine_saves_locally(engine)) {
         effects_send_stream(&engine->out, to, &offer);

@@ -44,21 +44,6 @@
 #define CHECK_DISK \
     "Look for other writers on that disk with `iostat -x 1`, or give the member a faster one."
 
-struct shown insight_member_name(struct backend *backend, uint64_t member_id,
-                                 enum audience audience)
-{
-    const struct kv_member *published = publisher_find(backend->ops->kv(backend), member_id);
-    const struct roster_member *member = backend_find_member(backend, member_id);
-    struct shown name;
-
-    if (audience != AUDIENCE_STRANGER && published != NULL && published->name.size > 0)
-        return shown_bytes(published->name.data, published->name.size);
-    if (audience != AUDIENCE_STRANGER && member != NULL && member->contact.name[0] != '\0')
-        return shown_text(member->contact.name);
-    (void)snprintf(name.text, sizeof(name.text), "%" PRIx64, member_id);
-    return name;
-}
-
 /* ---- the quorum ---- */
 
 bool insight_is_counted(struct backend *backend, const struct roster_member *member)

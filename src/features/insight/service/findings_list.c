@@ -1,11 +1,28 @@
 /* SPDX-License-Identifier: MIT */
 /* findings_list.c -- keeps findings sorted by severity, and equal ones in the order in which they
- * were added.
+ * were added. It also names the members in them.
  */
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 #include "insight_inside.h"
+#include "publisher.h"
+
+struct shown insight_member_name(struct backend *backend, uint64_t member_id,
+                                 enum audience audience)
+{
+    const struct kv_member *published = publisher_find(backend->ops->kv(backend), member_id);
+    const struct roster_member *member = backend_find_member(backend, member_id);
+    struct shown name;
+
+    if (audience != AUDIENCE_STRANGER && published != NULL && published->name.size > 0)
+        return shown_bytes(published->name.data, published->name.size);
+    if (audience != AUDIENCE_STRANGER && member != NULL && member->contact.name[0] != '\0')
+        return shown_text(member->contact.name);
+    (void)snprintf(name.text, sizeof(name.text), "%" PRIx64, member_id);
+    return name;
+}
 
 bool findings_are_logged(const char *kind)
 {

@@ -141,8 +141,6 @@ bool insight_is_unfit(const struct insight *insight, const struct roster_member 
 struct quorum_view insight_quorum(const struct insight *insight,
                                   const struct backend_status *status);
 void quorum_describe(struct quorum_view quorum, const char *self, char *text, size_t size);
-struct shown insight_member_name(struct backend *backend, uint64_t member_id,
-                                 enum audience audience);
 
 /* ---- findings_load.c ---- */
 
@@ -159,6 +157,9 @@ void findings_of_upkeep(struct findings *findings, const struct backend_status *
 void findings_of_log(struct findings *findings);
 
 /* ---- findings_list.c ---- */
+
+struct shown insight_member_name(struct backend *backend, uint64_t member_id,
+                                 enum audience audience);
 
 /* Returns true if findings of this kind go to the log and to `decree events`. The other kinds have
  * events of their own, or repeat what is recorded already. */
