@@ -33,10 +33,12 @@ static char folder[256];
 static struct decree_groups *groups;
 static struct decree_node *node;
 
+/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker demands these names */
 int __real_pthread_create(pthread_t *, const pthread_attr_t *, void *(*)(void *), void *);
 int __wrap_pthread_create(pthread_t *, const pthread_attr_t *, void *(*)(void *), void *);
 int __real_uv_thread_create(uv_thread_t *, uv_thread_cb, void *);
 int __wrap_uv_thread_create(uv_thread_t *, uv_thread_cb, void *);
+/* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
 int __wrap_pthread_create(pthread_t *thread, const pthread_attr_t *attributes, void *(*run)(void *),
                           void *argument)

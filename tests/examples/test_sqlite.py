@@ -121,7 +121,8 @@ class SqliteTest(unittest.TestCase):
             CREATE INDEX new_tasks ON task(state) WHERE state = "new"; ALTER TABLE task ADD COLUMN new DEFAULT 0;"""), (0, []))
         for sql in ["DELETE FROM task WHERE id = 1;",  # an index lacks this row
                     # An index keeps the deleted row.
-                    'BEGIN; DELETE FROM task WHERE id = 2; SELECT due FROM task INDEXED BY new_tasks WHERE state = "new"; COMMIT;']:
+                    'BEGIN; DELETE FROM task WHERE id = 2; '
+                    'SELECT due FROM task INDEXED BY new_tasks WHERE state = "new"; COMMIT;']:
             with self.subTest(sql):
                 self.assertEqual(self.script(f".bail off\n{sql} UPDATE task SET due = 7 WHERE id = 2 RETURNING state;"),
                                  (1, ["Error: database disk image is malformed", "new"]))

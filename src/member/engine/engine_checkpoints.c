@@ -140,18 +140,19 @@ void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
 {
     const struct peer *peer = peers_find(&engine->peers, to);
     struct stream_message offer = {.kind = STREAM_OFFER, .number = engine->view.applied};
+    /* Such a member offers even a local checkpoint; see applier_state.h. */
+    bool lacks_state = engine->applier != NULL && engine->applier->lacks_state &&
+                       engine->view.standing.diverged == 0;
 
     if (peer != NULL)
         abstention_on_lack(&engine->abstention, to);
     if (!abilities_may_offer(&engine->abilities, to) || !engine_may_give_checkpoint(engine, to))
         return;
-    if (engine->applier != NULL && engine->applier->lacks_state &&
-        engine->view.standing.diverged == 0) {
-        engine->journal->ops->read_checkpoint(engine->journal, to, 0, 0); /* see applier_state.h */
-    } else if (peer != NULL && peer->greeting.can_exchange && engine_saves_locally(engine)) {
+    if (!lacks_state && peer != NULL && peer->greeting.can_exchange &&
+        engine_saves_locally(engine)) {
         effects_send_stream(&engine->out, to, &offer);
         engine_carry_out(engine);
-    } else if (!engine->saver.may_be_local) {
+    } else if (lacks_state || !engine->saver.may_be_local) {
         engine->journal->ops->read_checkpoint(engine->journal, to, 0, 0);
     } else if (engine->machine.save_begin != NULL) {
         engine->saver.is_needed = true;

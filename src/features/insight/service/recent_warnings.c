@@ -48,8 +48,8 @@ static uint64_t warning_identity(const char *event, const char *details)
 static bool warning_is_older(const struct recent_warning *warning,
                              const struct recent_warning *other)
 {
-    if (other == NULL || warning->has_new_line != other->has_new_line)
-        return other == NULL || other->has_new_line;
+    if (warning->has_new_line != other->has_new_line)
+        return other->has_new_line;
     return warning->last_ms < other->last_ms;
 }
 
@@ -69,7 +69,7 @@ static struct recent_warning *warning_entry(struct recent_warnings *warnings, co
             continue;
         if (warning->identity == identity)
             return warning;
-        if (warning_is_older(warning, similar))
+        if (count == 0 || warning_is_older(warning, similar))
             similar = warning;
         if (++count == WARNINGS_OF_EVENT_MAX)
             return similar;
