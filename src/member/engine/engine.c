@@ -435,6 +435,25 @@ static void engine_step_due(struct engine *engine)
         register_core_step_due(&engine->registers);
 }
 
+/* If an operator's request has just ended the objections, it may wait for peers that are too far
+ * behind to vote. These ask only seldom by now, so they get an offer at once. */
+static void engine_end_withholding(struct engine *engine)
+{
+    uint32_t window = paxos_config(engine->log.paxos)->log_slots_max / 2;
+    bool has_withheld = engine->was_contradicted;
+
+    engine->was_contradicted = compare_is_contradicted(&engine->compare);
+    if (!has_withheld || engine->was_contradicted || engine->compare.leaving == 0 ||
+        engine->view.fate != ENGINE_FATE_NONE)
+        return;
+    for (uint32_t i = 0; i < engine->peers.count; i++) {
+        struct engine_progress progress = peers_progress(&engine->peers, engine->peers.all[i].id);
+
+        if (progress.heard && progress.applied + window <= engine->view.applied)
+            engine_offer_checkpoint(engine, engine->peers.all[i].id);
+    }
+}
+
 static void engine_take(struct engine *engine)
 {
     struct decree_register_effects foreign;
@@ -459,8 +478,10 @@ static void engine_take(struct engine *engine)
         engine_turn_streams(engine);
     if (engine->view.held_slot != 0)
         engine_turn_holder(engine);
-    if (members_await(engine) || engine->view.now_ns >= members_wake_at(engine))
+    if (members_await(engine) || engine->view.now_ns >= members_wake_at(engine)) {
         members_turn(engine);
+        engine_end_withholding(engine);
+    }
     if (replay_check_is_on(&engine->replay))
         engine_turn_replay(engine);
 }

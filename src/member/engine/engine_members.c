@@ -471,24 +471,6 @@ static struct greeting members_describe(const struct engine *engine)
                              .contact = view->contact};
 }
 
-/* If an operator's request has just ended the objections, it may wait for peers that are too far
- * behind to vote. These ask only seldom by now, so they get an offer at once. */
-static void members_end_withholding(struct engine *engine)
-{
-    uint32_t window = paxos_config(engine->log.paxos)->log_slots_max / 2;
-    bool has_withheld = engine->was_contradicted;
-
-    engine->was_contradicted = compare_is_contradicted(&engine->compare);
-    if (!has_withheld || engine->was_contradicted || engine->compare.leaving == 0)
-        return;
-    for (uint32_t i = 0; i < engine->peers.count; i++) {
-        struct engine_progress progress = peers_progress(&engine->peers, engine->peers.all[i].id);
-
-        if (progress.heard && progress.applied + window <= engine->view.applied)
-            engine_offer_checkpoint(engine, engine->peers.all[i].id);
-    }
-}
-
 static void members_compare(struct engine *engine)
 {
     scrubber_turn(&engine->scrubber, engine->counters.decisions);
@@ -499,8 +481,6 @@ static void members_compare(struct engine *engine)
         (void)members_know_sums(engine);
     compare_turn(&engine->compare);
     engine_carry_out(engine);
-    if (engine->view.fate == ENGINE_FATE_NONE)
-        members_end_withholding(engine);
 }
 
 static void members_step_parts(struct engine *engine)

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "engine_cores.h"
-#include "engine_rest.h"
 #include "registers_core.h"
 #include "rest.h"
 
@@ -491,18 +490,6 @@ struct engine_witness engine_witness(const struct engine *engine, decree_node_id
 }
 
 /* ---- engine_compare.h ---- */
-
-void engine_note_last_state(struct engine *engine)
-{
-    struct applier *applier = engine->applier;
-
-    if (!replay_check_owes_note(&engine->replay) || !engine_rise(engine))
-        return;
-    engine->replay.is_closing = engine->log.stepped = true;
-    if (applier != NULL)
-        applier_leave_runner(applier);
-    (void)engine_turn(engine);
-}
 
 void engine_scrub_within(struct engine *engine, uint64_t within_ns)
 {

@@ -140,3 +140,15 @@ void engine_trim(struct engine *engine)
                engine->view.standing.roster.count * sizeof(struct roster_member));
     pages_trim(engine->log.pages, engine, sizeof(*engine));
 }
+
+void engine_note_last_state(struct engine *engine)
+{
+    struct applier *applier = engine->applier;
+
+    if (!replay_check_owes_note(&engine->replay) || !engine_rise(engine))
+        return;
+    engine->replay.is_closing = engine->log.stepped = true;
+    if (applier != NULL)
+        applier_leave_runner(applier);
+    (void)engine_turn(engine);
+}
