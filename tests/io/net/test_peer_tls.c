@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "fake_resolver.h"
+#include "free_port.h"
 #include "grpc_transport.h"
 #include "http_transport.h"
 #include "loop_node.h"
@@ -62,7 +63,7 @@ static int tear_down(void **state)
 static void open_node(void **state, struct loop_node *node, struct tls_policy tls, uint16_t port)
 {
     struct peer_links_config config = {.self = node == &caller ? 1 : 2,
-                                       .listen_port = port,
+                                       .listen_port = port != 0 ? port : free_port(),
                                        .tls = tls,
                                        .connect_timeout_ms = NEVER_MS,
                                        .delivery_timeout_ms = NEVER_MS,
