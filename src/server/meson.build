@@ -11,10 +11,10 @@ server_sources = [
   '../io/slabs/late_syncs.c', '../io/slabs/safe_map.c', '../io/slabs/slab_files.c', '../io/slabs/sudden_end.c',
   'auth/audit_log.c', 'auth/auth_workers.c', 'auth/jwt_keys.c', 'auth/jwt_token.c', 'auth/secret_file.c',
   'lines/line_server.c', 'lines/log_gather.c', 'lines/log_member.c', 'lines/log_protocol.c',
-  'lines/log_rights.c', 'lines/log_roster.c', 'lines/log_service.c', 'lines/log_session.c',
+  'lines/log_rights.c', 'lines/log_service.c', 'lines/log_session.c',
   'web/console.c', 'web/gateway.c', 'web/gateway_body.c', 'web/gateway_large.c', 'web/gateway_pieces.c', 'web/gateway_stream.c',
   'web/gateway_wait.c', 'web/health.c', 'web/json_pieces.c', 'web/metrics.c', 'web/metrics_grpc.c', 'web/metrics_node.c',
-  'web/metrics_process.c', 'web/metrics_requests.c', 'web/metrics_text.c', 'web/page.c', 'web/web.c', 'web/web_access.c',
+  'web/metrics_process.c', 'web/metrics_text.c', 'web/page.c', 'web/web.c', 'web/web_access.c',
 ]
 server_lib = static_library('server', run_command(units, ' '.join(server_sources), check: true).stdout().split('\n'),
   'lines/log_backend.c', # a fuzzer replaces its functions, which the linker cannot do within a unit

@@ -67,7 +67,7 @@ def idle_flag_tables(flag_rows: str) -> list[str]:
 def metric_tables(sources: str) -> str:
     """A metric is a row of the table in metrics.c, or a name that its type and its description follow.
 
-    The durations in the table of metrics_requests.c have no type, because all are histograms.
+    The durations in the table of metrics_grpc.c have no type, because all are histograms.
     """
     # The rows of TLS_METRICS lack the prefix of their names.
     text = re.sub(r"#define TLS_METRICS(?:.*\\\n)*.*", lambda rows: rows[0].replace(" X(", " X(decree_tls_"), sources)

@@ -37,9 +37,4 @@ int member_run_set(struct member_arguments *arguments, struct client *client);
 int member_run_settle(struct member_arguments *arguments, struct client *client);
 int member_run_status(struct member_arguments *arguments, struct client *client);
 
-/* Shows the progress of a change of members until it ends. `plan` is the report with which the
- * server has answered the request for the change. This is in member_follow.c. */
-int member_follow(const struct member_arguments *arguments, const struct client *client,
-                  const Decree__V1__MembersReport *plan);
-
 #endif

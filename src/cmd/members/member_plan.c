@@ -1,14 +1,298 @@
 /* SPDX-License-Identifier: MIT */
 /* member_plan.c -- decree member replace, set, settle and status. A command asks for a change only
  * if the cluster is not making that change already, so it can be repeated. */
+#include <inttypes.h>
+#include <signal.h>
 #include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <uv.h>
 
 #include "commands.h"
 #include "member_commands.h"
 #include "member_hints.h"
 #include "member_print.h"
+#include "output_finish.h"
 
 #define PROBE_TIMEOUT_MS 2000u
+
+/* ---- following a change ---- */
+
+/* This section shows the progress of a change of members (a "plan") until the members are
+ * stable.
+ *
+ * The reports on the members come from one server at a time. The command moves to the next
+ * server if the present one may be cut off: it knows no leader, or its report is older than the
+ * previous server's. The command also learns further servers from the reports, because a plan
+ * may remove all servers that the user has named.
+ */
+
+/* The next server is asked when one has been silent, or without a leader, for this long. */
+#define SILENCE_MS 2000u
+/* The command gives up when no server has answered for this long, unless --timeout is given. */
+#define UNREACHABLE_MS 15000u
+#define RETRY_NS 50000000
+/* If the output is no terminal, the members' lag is printed at most this often. */
+#define LAG_LINE_MS 2000u
+
+struct follow {
+    const struct member_arguments *arguments;
+    const Decree__V1__MembersReport *plan, *latest;
+    /* This owns the latest report from a server. It is NULL while `latest` is still the first
+     * report, `plan`. */
+    Decree__V1__MembersReport *received;
+    char servers[2 * ENDPOINTS_MAX][ENDPOINT_NAME_BYTES + sizeof("http://")];
+    size_t server_count;
+    uint64_t began_ms, heard_ms, useful_ms, lag_ms;
+    bool in_words, on_terminal;
+    bool has_shown, has_open_line;
+};
+
+static volatile sig_atomic_t follow_signal;
+
+static void follow_on_signal(int number)
+{
+    follow_signal = number;
+}
+
+static uint64_t follow_now_ms(void)
+{
+    return uv_hrtime() / 1000000;
+}
+
+static void follow_add_server(struct follow *follow, const char *address)
+{
+    if (strncmp(address, "http://", strlen("http://")) == 0)
+        address += strlen("http://");
+    for (size_t i = 0; i < follow->server_count; i++)
+        if (strcmp(follow->servers[i], address) == 0)
+            return;
+    if (follow->server_count < sizeof(follow->servers) / sizeof(follow->servers[0]))
+        snprintf(follow->servers[follow->server_count++], sizeof(follow->servers[0]), "%s",
+                 address);
+}
+
+static void follow_learn_servers(struct follow *follow, const Decree__V1__MembersReport *report)
+{
+    for (size_t i = 0; i < report->n_members; i++)
+        for (size_t k = 0; k < report->members[i]->n_client_urls; k++)
+            follow_add_server(follow, report->members[i]->client_urls[k]);
+}
+
+/* ---- the screen ---- */
+
+static bool follow_has_news(const struct follow *follow, const Decree__V1__MembersReport *report)
+{
+    const Decree__V1__MembersReport *before = follow->latest;
+
+    if (!follow->has_shown || before->epoch != report->epoch ||
+        before->n_members != report->n_members)
+        return true;
+    for (size_t i = 0; i < report->n_members; i++)
+        if (!member_is(before->members[i], report->members[i]->state))
+            return true;
+    return false;
+}
+
+static void follow_erase_line(struct follow *follow)
+{
+    if (follow->has_open_line)
+        fputs("\r\033[K", stdout);
+    follow->has_open_line = false;
+}
+
+static bool follow_is_lagging(const Decree__V1__MemberReport *member)
+{
+    return member_is(member, "behind") && member->behind > 0 && member_will_vote(member);
+}
+
+static bool follow_lag_is_due(const struct follow *follow, const Decree__V1__MembersReport *report)
+{
+    for (size_t i = 0; i < report->n_members && !report_is(report, "stable"); i++)
+        if (follow_is_lagging(report->members[i]))
+            return follow->on_terminal || follow_now_ms() - follow->lag_ms >= LAG_LINE_MS;
+    return false;
+}
+
+/* Prints how far the members lag behind. On a terminal, the next report overwrites this line. */
+static void follow_print_lag(struct follow *follow, const Decree__V1__MembersReport *report)
+{
+    const char *separator = "Commands left to catch up: ";
+
+    for (size_t i = 0; i < report->n_members; i++) {
+        if (!follow_is_lagging(report->members[i]))
+            continue;
+        printf("%s%" PRIu64 " for %s", separator, report->members[i]->behind,
+               member_label(report->members[i]));
+        separator = ", ";
+    }
+    follow->has_open_line = follow->on_terminal;
+    if (!follow->on_terminal)
+        putchar('\n');
+}
+
+static void follow_show(struct follow *follow, const Decree__V1__MembersReport *report)
+{
+    bool lag_is_due = follow_lag_is_due(follow, report);
+
+    if (follow->in_words) {
+        follow_erase_line(follow);
+        member_print_news(follow->has_shown ? follow->latest : NULL, report);
+        if (lag_is_due)
+            follow_print_lag(follow, report);
+    } else if (lag_is_due || follow_has_news(follow, report)) {
+        (void)output_answer(follow->arguments->settings.format, &report->base);
+    }
+    if (lag_is_due)
+        follow->lag_ms = follow_now_ms();
+    follow->has_shown = true;
+    fflush(stdout);
+}
+
+/* ---- waiting ---- */
+
+static bool follow_is_late(const struct follow *follow)
+{
+    return follow->arguments->wait_ms != 0 &&
+           follow_now_ms() - follow->began_ms >= follow->arguments->wait_ms;
+}
+
+static bool follow_is_over(const struct follow *follow)
+{
+    return report_is(follow->latest, "stable") || follow_signal != 0 || follow_is_late(follow) ||
+           output_reader_has_left();
+}
+
+static bool follow_take(void *context, Decree__V1__MembersReport *report)
+{
+    struct follow *follow = context;
+
+    if (report->cluster_id != follow->plan->cluster_id || report->epoch < follow->latest->epoch) {
+        report_free(report);
+        return false;
+    }
+    follow_learn_servers(follow, report);
+    follow_show(follow, report);
+    report_free(follow->received);
+    follow->latest = follow->received = report;
+    follow->heard_ms = follow_now_ms();
+    if (report->leader_id != 0)
+        follow->useful_ms = follow->heard_ms;
+    return !follow_is_over(follow) && follow->heard_ms - follow->useful_ms < SILENCE_MS;
+}
+
+static void follow_server(struct follow *follow, const char *address)
+{
+    struct client_settings settings = follow->arguments->settings;
+    struct client *client;
+
+    settings.chosen = address;
+    if (client_connect(&settings, &client) != EXIT_OK)
+        return;
+    follow->useful_ms = follow_now_ms();
+    (void)client_members_observe(client, SILENCE_MS, follow_take, follow);
+    client_free(client);
+}
+
+static void follow_servers(struct follow *follow)
+{
+    uint64_t timeout_ms = follow->arguments->settings.timeout_ms;
+
+    do {
+        for (size_t i = 0; i < follow->server_count && !follow_is_over(follow); i++)
+            follow_server(follow, follow->servers[i]);
+        if (follow_is_over(follow))
+            return;
+        nanosleep(&(struct timespec){.tv_nsec = RETRY_NS}, NULL);
+    } while (follow_now_ms() - follow->heard_ms < (timeout_ms != 0 ? timeout_ms : UNREACHABLE_MS));
+}
+
+/* ---- the end ---- */
+
+static bool follow_has_succeeded(const struct follow *follow)
+{
+    const Decree__V1__MembersReport *plan = follow->plan, *end = follow->latest;
+
+    for (size_t i = 0; i < plan->n_members; i++) {
+        const Decree__V1__MemberReport *planned = plan->members[i];
+        const Decree__V1__MemberReport *member = report_find_id(end, planned->id);
+
+        if ((member_will_leave(planned) && member != NULL) ||
+            (member_is(planned, "joining") && (member == NULL || !member_votes(member))))
+            return false;
+    }
+    return end->prepare_quorum == plan->next_prepare_quorum &&
+           end->vote_quorum == plan->next_vote_quorum;
+}
+
+static int follow_end_stable(const struct follow *follow)
+{
+    if (!follow_has_succeeded(follow))
+        return command_fail(
+            EXIT_FAILED,
+            "decree member: the change was called off, or another one took its place; see `decree member status`\n");
+    if (follow->in_words) {
+        member_print_done(follow->latest);
+        member_hint_revoke_leaving(follow->plan);
+    }
+    return EXIT_OK;
+}
+
+static int follow_end_early(const struct follow *follow)
+{
+    if (follow_signal != 0)
+        command_error("decree member: interrupted\n");
+    else if (follow_is_late(follow))
+        command_error("decree member: the change is not complete within --wait-timeout\n");
+    else if (output_reader_has_left())
+        return EXIT_OK;
+    else
+        command_error(
+            "decree member: no known member answers; name the new ones with --endpoints\n");
+    member_print_pending(stderr, follow->latest);
+    if (follow_signal != 0)
+        raise(follow_signal); /* die by the signal, so that a calling shell script stops too */
+    return EXIT_UNAVAILABLE;
+}
+
+/* Shows the progress of a change of members until it ends. `plan` is the report with which the
+ * server has answered the request for the change. */
+static int member_follow(const struct member_arguments *arguments, const struct client *client,
+                         const Decree__V1__MembersReport *plan)
+{
+    struct sigaction action = {.sa_handler = follow_on_signal,
+                               .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
+    struct follow follow = {.arguments = arguments, .plan = plan, .latest = plan};
+    enum output_format format = arguments->settings.format;
+    struct endpoints given;
+    int status = client_endpoints(&arguments->settings, &given);
+
+    if (status != EXIT_OK)
+        return status;
+    follow.in_words = format == OUTPUT_DEFAULT || format == OUTPUT_SIMPLE;
+    follow.on_terminal = follow.in_words && isatty(STDOUT_FILENO);
+    follow.began_ms = follow.heard_ms = follow_now_ms();
+    follow_add_server(&follow, client_endpoint(client));
+    for (size_t i = 0; i < given.count; i++)
+        follow_add_server(&follow, given.items[i].url);
+    follow_learn_servers(&follow, plan);
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+    /* Open the stream of reports before showing the plan. The plan has the commands that start
+     * the new members, so the operator could otherwise start them before the stream sees it. */
+    follow_servers(&follow);
+    if (!follow.has_shown)
+        follow_show(&follow, plan);
+    follow_erase_line(&follow);
+    fflush(stdout);
+    status = report_is(follow.latest, "stable") ? follow_end_stable(&follow)
+                                                : follow_end_early(&follow);
+    report_free(follow.received);
+    return status;
+}
+
+/* ---- asking for a change ---- */
 
 static int plan_show(const struct member_arguments *arguments, const struct client *client,
                      const Decree__V1__MembersReport *plan)

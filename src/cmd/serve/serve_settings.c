@@ -11,12 +11,15 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "command_feature.h"
 #include "data_folder.h"
 #include "embedded_pages.h"
 #include "etcd_urls.h"
 #include "go_values.h"
 #include "memory_budget.h"
-#include "serve_members.h"
+#include "replica_start.h"
+#include "serve_options.h"
+#include "srv_discovery.h"
 #include "text_number.h"
 
 #define ETCD_LISTEN_DEFAULT "localhost:2379"
@@ -24,6 +27,405 @@
 #define MEMORY_BYTES_MAX 1e18
 #define MS_NS INT64_C(1000000)
 #define HOUR_MS INT64_C(3600000)
+
+#define PEERS_DEFAULT "127.0.0.1:2380"
+#define NAME_DEFAULT "n1"
+#define ETCD_PEERS_DEFAULT "http://localhost:2380"
+#define ETCD_NAME_DEFAULT "default"
+
+struct reading {
+    const struct serve_flags *flags;
+    struct serve_settings *settings;
+    struct serve_options *options;
+    struct settings *values;
+    char *sentence;
+    bool has_inherited; /* This process has taken over the data of etcd. */
+    /* The list of members may have an old address of this member, so --initial-advertise-peer-urls
+     * overrides it. */
+    bool prefers_advertised;
+};
+
+#define LABEL(reading, field) setting_label((reading)->flags, SETTING(field)).text
+#define HAS_OWN(reading, field) setting_has_own((reading)->flags, SETTING(field))
+
+/* ---- members from the DNS ---- */
+
+/* This section finds a cluster's members in the DNS, for --discovery-srv.
+ *
+ *     _etcd-server-ssl[-SUFFIX]._tcp.DOMAIN     https://TARGET:PORT
+ *     _etcd-server[-SUFFIX]._tcp.DOMAIN         http://TARGET:PORT
+ *
+ * All founders must use the same list of member names, but a founder does not know the --name of
+ * the others. So the founders call each other TARGET:PORT. Each publishes its --name for clients.
+ */
+
+#define SRV_FLAG "--discovery-srv"
+
+static bool hosts_share_address(const char *one, const char *other)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *ones = NULL, *others = NULL;
+    bool is_shared = false;
+
+    if (getaddrinfo(one, NULL, &hints, &ones) != 0)
+        return false;
+    if (getaddrinfo(other, NULL, &hints, &others) == 0) {
+        for (const struct addrinfo *a = ones; a != NULL; a = a->ai_next)
+            for (const struct addrinfo *b = others; b != NULL; b = b->ai_next)
+                is_shared = is_shared || (a->ai_addrlen == b->ai_addrlen &&
+                                          memcmp(a->ai_addr, b->ai_addr, a->ai_addrlen) == 0);
+        freeaddrinfo(others);
+    }
+    freeaddrinfo(ones);
+    return is_shared;
+}
+
+static bool member_is_advertised(const struct cluster_member *member,
+                                 const struct serve_addresses *advertised, bool looks_up)
+{
+    for (size_t i = 0; i < advertised->count; i++) {
+        const struct serve_address *address = &advertised->list[i];
+
+        if (address->port == member->port &&
+            (looks_up ? hosts_share_address(address->host, member->host)
+                      : strcasecmp(address->host, member->host) == 0))
+            return true;
+    }
+    return false;
+}
+
+/* Finds this member among the SRV targets. It first compares the host names as text, because the
+ * names of pods may not resolve yet. Only if no name matches does it resolve them and compare
+ * the addresses. */
+static int srv_find_self(const struct cluster_spec *cluster,
+                         const struct serve_addresses *advertised, decree_node_id *ret_self,
+                         char *sentence)
+{
+    decree_node_id self = 0;
+
+    for (int looks_up = 0; looks_up < 2 && self == 0; looks_up++) {
+        for (uint32_t i = 0; i < cluster->count; i++) {
+            if (!member_is_advertised(&cluster->members[i], advertised, looks_up != 0))
+                continue;
+            if (self != 0)
+                return sentence_fail(sentence, DECREE_INVALID,
+                                     SRV_FLAG
+                                     ": both %s and %s are this member, which would count twice; "
+                                     "remove one of the SRV records",
+                                     cluster->members[self - 1].name, cluster->members[i].name);
+            self = i + 1;
+        }
+    }
+    *ret_self = self;
+    return 0;
+}
+
+/* Appends an entry "target:port=URL," to `list` for each endpoint "scheme://target.:port" whose
+ * scheme matches `has_tls`. Host names are written in lower case, because the DNS may return
+ * them in any case. */
+static void srv_list_members(const char *endpoints, bool has_tls, char *list, size_t room)
+{
+    for (const char *at = endpoints; *at != '\0'; at += strspn(at, ",")) {
+        const char *host = strstr(at, "://") + strlen("://"), *port = strchr(host, ':');
+        char address[ENDPOINT_URL_BYTES];
+        size_t used = strlen(list);
+
+        (void)snprintf(address, sizeof(address), "%.*s%.*s", (int)(port - host - 1), host,
+                       (int)strcspn(port, ","), port);
+        for (char *letter = address; *letter != '\0'; letter++)
+            *letter = (char)tolower((unsigned char)*letter);
+        if ((strncmp(at, HTTPS, strlen(HTTPS)) == 0) == has_tls)
+            (void)snprintf(list + used, room - used, "%s=%s%s,", address,
+                           has_tls ? HTTPS : "http://", address);
+        at += strcspn(at, ",");
+    }
+}
+
+/* Looks up the members in the DNS, and blocks while the resolver works. *ret_self is set to the
+ * member whose SRV target matches an address in `advertised`, or to 0 if none matches. It fails
+ * with IO if there are no records, or with INVALID, and then writes a message to `sentence`.
+ *
+ * A target may have SRV records for both http and https. It then gets the scheme that this
+ * member advertises. */
+static int srv_members_find(const char *domain, const char *suffix,
+                            const struct serve_addresses *advertised,
+                            struct cluster_spec *ret_cluster, decree_node_id *ret_self,
+                            char *sentence)
+{
+    const struct srv_query query = {.domain = domain, .suffix = suffix, .wants_members = true};
+    char endpoints[ENDPOINTS_TEXT_BYTES], list[2 * ENDPOINTS_TEXT_BYTES] = "";
+    bool has_tls = advertised->list[0].has_tls;
+    int error;
+
+    if (!srv_discover(&query, endpoints, sentence))
+        return DECREE_IO;
+    srv_list_members(endpoints, has_tls, list, sizeof(list));
+    srv_list_members(endpoints, !has_tls, list, sizeof(list));
+    error = etcd_cluster_parse(SRV_FLAG, list, ret_cluster, sentence);
+    if (error != 0)
+        return error;
+    for (uint32_t i = 0; i < ret_cluster->count; i++)
+        ret_cluster->members[i].more_urls[0] = '\0';
+    error = srv_find_self(ret_cluster, advertised, ret_self, sentence);
+    if (error == 0 && *ret_self != 0 && ret_cluster->members[*ret_self - 1].is_https != has_tls)
+        return sentence_fail(
+            sentence, DECREE_INVALID,
+            SRV_FLAG
+            ": scheme mismatch: this member advertises %s, so %s needs a record of _etcd-server%s",
+            has_tls ? "https" : "http", ret_cluster->members[*ret_self - 1].name,
+            has_tls ? "-ssl" : "");
+    return error;
+}
+
+/* ---- members from the flags and the data folder; owner_plan.h decides which count ---- */
+
+/* The errors from parsing the members in the flags: `listed` for the given list, and `alone` for
+ * the default of a single member. They are reported only if the start needs those members. */
+struct list_faults {
+    int listed, alone;
+    char listed_text[SENTENCE_BYTES], alone_text[SENTENCE_BYTES];
+};
+
+/* Adds the URLs of a setting to `addresses`, if its flag is given. */
+static int serve_read_urls(struct reading *reading, enum setting setting,
+                           struct serve_addresses *addresses)
+{
+    const char *text = setting_text(reading->flags, setting);
+    struct flag_label label = setting_label(reading->flags, setting);
+
+    if (text == NULL)
+        return 0;
+    if (setting == SETTING(listen_peer_urls) || setting == SETTING(advertise_peer_urls))
+        return etcd_urls_parse(label.text, text, addresses, reading->sentence);
+    return etcd_urls_parse_clients(label.text, text, addresses, reading->sentence);
+}
+
+/* ---- the flags ---- */
+
+/* Makes a cluster of this member alone, which is the default if no flag lists members. */
+static int read_alone(const struct reading *reading, struct cluster_spec *cluster, char *sentence)
+{
+    const char *name = reading->values->name == NULL ? NAME_DEFAULT : reading->values->name;
+    const char *url = reading->values->advertise_peer_urls;
+    char alone[SERVE_ADDRESSES_MAX * CLUSTER_ENTRY_BYTES];
+    size_t size = 0;
+
+    if (url == NULL)
+        url = reading->flags->as_etcd ? ETCD_PEERS_DEFAULT : "http://" PEERS_DEFAULT;
+    do {
+        url += strspn(url, ", ");
+        size += (size_t)snprintf(alone + size, sizeof(alone) - size, "%s=%.*s,", name,
+                                 (int)strcspn(url, ","), url);
+        url += strcspn(url, ",");
+    } while (url[strspn(url, ", ")] != '\0' && size < sizeof(alone));
+    return etcd_cluster_parse(LABEL(reading, advertise_peer_urls), alone, cluster, sentence);
+}
+
+/* Returns true if the flags list members. etcd's default list, "default=http://localhost:2380",
+ * does not count if the member has another name. Sample configuration files spell that list out,
+ * and etcd treats it as not given too. */
+static bool has_list(const struct reading *reading)
+{
+    const char *list = reading->values->cluster, *name = reading->values->name;
+
+    return list != NULL &&
+           (HAS_OWN(reading, cluster) || name == NULL || strcmp(name, ETCD_NAME_DEFAULT) == 0 ||
+            strcmp(list, ETCD_NAME_DEFAULT "=" ETCD_PEERS_DEFAULT) != 0);
+}
+
+static int read_list(const struct reading *reading, struct owner_flags *flags, char *sentence)
+{
+    struct cluster_spec *cluster = &flags->listed.cluster;
+    const char *list = reading->values->cluster;
+
+    if (flags->has_own_list)
+        return cluster_spec_parse(cluster, list, false, sentence);
+    if (!flags->has_list)
+        return read_alone(reading, cluster, sentence);
+    if (flags->joins && !flags->has_own_join)
+        return etcd_cluster_parse_printed(LABEL(reading, cluster), list, cluster,
+                                          &flags->list_is_exact, sentence);
+    return etcd_cluster_parse(LABEL(reading, cluster), list, cluster, sentence);
+}
+
+static int find_self(const struct reading *reading, struct folder_members *listed, char *sentence)
+{
+    const char *name = reading->values->name;
+
+    if (name == NULL && listed->cluster.count == 1)
+        name = listed->cluster.members[0].name;
+    listed->self = cluster_spec_find(&listed->cluster, name == NULL ? NAME_DEFAULT : name);
+    if (listed->self != 0)
+        return 0;
+    if (name == NULL)
+        return sentence_fail(sentence, DECREE_INVALID,
+                             "--name is missing: the name of this member in the cluster");
+    return sentence_fail(sentence, DECREE_INVALID, "'%s', the %s of this member, is not in %s",
+                         name, LABEL(reading, name), LABEL(reading, cluster));
+}
+
+static bool has_own_founder_flags(const struct serve_flags *flags)
+{
+    for (enum setting setting = 0; setting < SETTING_COUNT; setting++)
+        if (flag_rows[setting].sharing == SHARED_BY_FOUNDERS && setting_has_own(flags, setting))
+            return true;
+    return false;
+}
+
+static void read_flags(const struct reading *reading, struct owner_flags *flags,
+                       struct list_faults *faults)
+{
+    const struct settings *values = reading->values;
+    const char *domain = values->srv_domain;
+
+    *flags = (struct owner_flags){
+        .given_name = setting_text(reading->flags, SETTING(name)),
+        .name = values->name,
+        .name_for_dns = values->name != NULL ? values->name : NAME_DEFAULT,
+        .has_list = has_list(reading),
+        .list_excludes_dns = has_list(reading) &&
+                             strcmp(values->cluster, ETCD_NAME_DEFAULT "=" ETCD_PEERS_DEFAULT) != 0,
+        .joins = settings_ask_to_join(values),
+        .asks_dns = domain != NULL && strcmp(domain, "off") != 0 && strcmp(domain, "*") != 0,
+        .is_replica = reading->options->replicas.count != 0,
+        .forces_new_cluster = values->force_new_cluster,
+        .is_offline = reading->flags->is_offline,
+        .has_own_join = values->join,
+        .has_own_list = HAS_OWN(reading, cluster),
+        .has_own_token = HAS_OWN(reading, token),
+        .has_own_founder_flags = has_own_founder_flags(reading->flags)};
+    faults->listed = read_list(reading, flags, faults->listed_text);
+    if (faults->listed == 0)
+        faults->listed = find_self(reading, &flags->listed, faults->listed_text);
+    faults->alone = read_alone(reading, &flags->alone.cluster, faults->alone_text);
+    flags->alone.self = faults->alone == 0 ? 1 : 0;
+}
+
+/* ---- the folder ---- */
+
+static int read_folder(struct reading *reading, struct owner_folder *folder,
+                       char ret_founders_token[static SNAPSHOT_TOKEN_BYTES])
+{
+    const struct folder_layout *layout = &reading->settings->layout;
+
+    *folder = (struct owner_folder){.has_data = data_folder_has_data(layout->home),
+                                    .awaits_members = data_folder_awaits_members(layout->home),
+                                    .is_nested = layout->kind == LAYOUT_NESTED,
+                                    .is_inherited = layout->kind == LAYOUT_INHERITED,
+                                    .awaits_inheritance = layout->awaits_inheritance &&
+                                                          !reading->has_inherited};
+    if (!data_folder_read_members(layout->home, &folder->known))
+        folder->known.self = 0;
+    if (!founders_file_read(layout->home, &folder->founders, ret_founders_token))
+        folder->founders.self = 0;
+    if (!folder->is_inherited || reading->flags->is_offline)
+        return 0;
+    if (command_hooks().read_heirs == NULL)
+        return sentence_fail(reading->sentence, DECREE_INVALID,
+                             "%.1000s has data of etcd, which this program cannot use",
+                             layout->given);
+    if (folder->awaits_inheritance || folder->known.self != 0)
+        return 0;
+    return command_hooks().read_heirs(reading->options, folder, reading->settings->restored_token,
+                                      reading->sentence);
+}
+
+/* ---- the DNS ---- */
+
+/* Finds this member's place among the members from the DNS's SRV records. A founder must be
+ * among them, or this fails. A member that joins need not be: its entry is made from its own
+ * name and its advertised address. */
+static int take_place_among_discovered(struct reading *reading, const struct serve_address *own)
+{
+    struct serve_options *options = reading->options;
+    struct cluster_member *self;
+
+    if (options->self == 0 && (!options->join || options->cluster.count == DECREE_MEMBERS_MAX))
+        return sentence_fail(
+            reading->sentence, DECREE_INVALID,
+            "cannot find local etcd member \"%s\" in SRV records: none of the %u for %s leads to %s, port %u; check "
+            "--initial-advertise-peer-urls",
+            options->public_name, options->cluster.count, reading->values->srv_domain, own->host,
+            (unsigned)own->port);
+    if (!options->join)
+        return 0;
+    if (options->self == 0)
+        options->self = ++options->cluster.count;
+    self = &options->cluster.members[options->self - 1];
+    *self = (struct cluster_member){.port = own->port, .is_https = own->has_tls};
+    memcpy(self->host, own->host, sizeof(self->host));
+    (void)snprintf(self->name, sizeof(self->name), "%s", options->public_name);
+    return 0;
+}
+
+static int discover_members(struct reading *reading)
+{
+    struct serve_options *options = reading->options;
+    struct serve_addresses advertised = {0};
+    int error = reading->values->advertise_peer_urls != NULL
+                    ? serve_read_urls(reading, SETTING(advertise_peer_urls), &advertised)
+                    : etcd_urls_parse("", ETCD_PEERS_DEFAULT, &advertised, reading->sentence);
+
+    if (error == 0)
+        error = srv_members_find(reading->values->srv_domain, reading->values->srv_suffix,
+                                 &advertised, &options->cluster, &options->self, reading->sentence);
+    reading->settings->security.discovered_domain = reading->values->srv_domain;
+    return error == 0 ? take_place_among_discovered(reading, &advertised.list[0]) : error;
+}
+
+/* ---- the plan ---- */
+
+static void follow_plan(struct reading *reading, const struct owner_plan *plan,
+                        const char *founders_token)
+{
+    struct serve_options *options = reading->options;
+
+    options->cluster = plan->cluster;
+    options->self = plan->self;
+    options->public_name = plan->public_name;
+    options->join = plan->join;
+    options->join_exactly = plan->join_exactly;
+    reading->prefers_advertised = plan->prefers_advertised;
+    reading->settings->restored_serves_alone = plan->serves_alone;
+    if (plan->has_founders_token)
+        memcpy(reading->settings->restored_token, founders_token, SNAPSHOT_TOKEN_BYTES);
+}
+
+/* Sets the members in the options, and whether this one joins. The layout of the folder must be known. */
+static int serve_members_read(struct reading *reading)
+{
+    char founders_token[SNAPSHOT_TOKEN_BYTES] = "";
+    struct list_faults faults;
+    struct owner_flags flags;
+    struct owner_folder folder;
+    struct owner_plan plan;
+    int error = replica_flags_read(reading->options, reading->flags, reading->sentence);
+
+    if (error == 0)
+        error = read_folder(reading, &folder, founders_token);
+    if (error != 0)
+        return error;
+    read_flags(reading, &flags, &faults);
+    switch (owner_plan_make(&plan, &flags, &folder)) {
+    case OWNER_IS_KNOWN:
+        follow_plan(reading, &plan, founders_token);
+        break;
+    case OWNER_IS_REPLICA:
+        break;
+    case OWNER_IS_IN_DNS:
+        follow_plan(reading, &plan, founders_token);
+        return discover_members(reading);
+    case OWNER_LACKS_LIST:
+        return sentence_fail(reading->sentence, faults.listed, "%s", faults.listed_text);
+    case OWNER_LACKS_ADDRESS:
+        return sentence_fail(reading->sentence, faults.alone, "%s", faults.alone_text);
+    case OWNER_IS_AMBIGUOUS:
+        return sentence_fail(reading->sentence, DECREE_INVALID,
+                             "multiple discovery or bootstrap flags are set: give either %s or %s",
+                             LABEL(reading, srv_domain), LABEL(reading, cluster));
+    }
+    return 0;
+}
 
 /* ---- the member's name and advertised addresses ---- */
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # `decree backup`: follows every change, and restores the store of any moment.
 features_store_rooms += include_directories('store')
-features_store += ['backup/store/change_feed.c', 'backup/store/change_replay.c', 'backup/store/history_digest.c']
+features_store += ['backup/store/change_feed.c', 'backup/store/history_digest.c']
 features_services_rooms += include_directories('service')
 features_services += [
   'backup/service/backup_file.c', 'backup/service/backup_moments.c', 'backup/service/backup_service.c',
@@ -9,11 +9,11 @@ features_services += [
 ]
 features_cmd_rooms += include_directories('cmd')
 features_cmd += [
-  'backup/cmd/backup_build.c', 'backup/cmd/backup_cluster.c', 'backup/cmd/backup_folder.c', 'backup/cmd/backup_follow.c',
-  'backup/cmd/backup_full.c', 'backup/cmd/backup_program.c', 'backup/cmd/backup_proof.c', 'backup/cmd/backup_reports.c',
+  'backup/cmd/backup_build.c', 'backup/cmd/backup_folder.c', 'backup/cmd/backup_follow.c',
+  'backup/cmd/backup_program.c', 'backup/cmd/backup_proof.c', 'backup/cmd/backup_reports.c',
   'backup/cmd/backup_retention.c', 'backup/cmd/backup_revisions.c', 'backup/cmd/backup_scrub.c', 'backup/cmd/backup_store.c',
   'backup/cmd/backup_text.c', 'backup/cmd/backup_undo.c', 'backup/cmd/backup_verify.c', 'backup/cmd/client_backup.c',
-  'backup/cmd/cmd_backup.c', 'backup/cmd/put_back.c',
+  'backup/cmd/cmd_backup.c',
 ]
 features_sim_rooms += include_directories('sim')
 features_sim += ['backup/sim/sim_backup.c']

@@ -1,24 +1,24 @@
 # SPDX-License-Identifier: MIT
 # The live migration from etcd, and the way back.
 features_store_rooms += include_directories('store')
-features_store += ['migration/store/migration.c', 'migration/store/migration_copy.c', 'migration/store/users_difference.c']
+features_store += ['migration/store/migration.c', 'migration/store/users_difference.c']
 features_services_rooms += include_directories('mover', 'relay')
 features_services += [
   'migration/mover/alarm_fence.c', 'migration/mover/etcd_comparison.c',
   'migration/mover/etcd_lock.c', 'migration/mover/etcd_rescue.c', 'migration/mover/fence.c',
   'migration/mover/first_copy.c', 'migration/mover/metrics_page.c', 'migration/mover/migration_check.c',
   'migration/mover/move_back.c', 'migration/mover/move_in.c', 'migration/mover/mover.c', 'migration/mover/mover_base.c',
-  'migration/mover/mover_leases.c', 'migration/mover/other_clients.c', 'migration/mover/pace.c', 'migration/mover/remote.c',
+  'migration/mover/other_clients.c', 'migration/mover/pace.c', 'migration/mover/remote.c',
   'migration/mover/remote_users.c', 'migration/mover/replay.c', 'migration/mover/replay_leases.c',
-  'migration/mover/return_users.c', 'migration/mover/snapshot_hash.c', 'migration/mover/tell_users.c',
-  'migration/relay/migration_service.c', 'migration/relay/passage_answer.c', 'migration/relay/passage_queue.c',
-  'migration/relay/passage_request.c', 'migration/relay/passage_state.c', 'migration/relay/relay.c',
+  'migration/mover/return_users.c', 'migration/mover/snapshot_hash.c',
+  'migration/relay/migration_service.c',
+  'migration/relay/relay.c',
   'migration/relay/relay_fence.c', 'migration/relay/relay_hearing.c', 'migration/relay/relay_passage.c',
   'migration/relay/relay_rights.c', 'migration/relay/relay_spools.c',
 ]
 features_server_rooms += include_directories('threads')
 features_server += [
-  'migration/threads/etcd_link.c', 'migration/threads/migration_host.c', 'migration/threads/migration_server.c',
+  'migration/threads/etcd_link.c', 'migration/threads/migration_server.c',
   'migration/threads/mover_thread.c', 'migration/threads/relay_link.c', 'migration/threads/source_tls.c',
 ]
 features_sim_rooms += include_directories('sim')

@@ -4,8 +4,8 @@ features_server_rooms += include_directories('threads')
 features_server += ['takeover/threads/serve_learners.c']
 features_cmd_rooms += include_directories('cmd')
 features_cmd += [
-  'takeover/cmd/base_pieces.c', 'takeover/cmd/etcd_key_sums.c',
-  'takeover/cmd/etcd_view.c', 'takeover/cmd/takeover.c', 'takeover/cmd/takeover_own.c',
+  'takeover/cmd/etcd_key_sums.c',
+  'takeover/cmd/etcd_view.c', 'takeover/cmd/takeover.c',
   'takeover/cmd/takeover_peers.c', 'takeover/cmd/takeover_program.c', 'takeover/cmd/takeover_record.c',
 ]
 

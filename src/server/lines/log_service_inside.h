@@ -163,16 +163,6 @@ bool log_rights_have_changed(struct log_service *service);
  * bad. */
 void log_rights_log_in(struct log_session *session, const char *token);
 
-/* ---- log_roster.c ---- */
-
-/* Writes the answer to MEMBERS. */
-void log_roster_write(const struct log_backend *backend, struct line_connection *connection);
-
-/* Passes a CHANGE request to the engine. Errors: INVALID, REFUSED, FULL, NOMEM. After an error,
- * `done` is not called. The error's explanation needs a buffer of SENTENCE_BYTES. */
-int log_roster_change(struct log_backend *backend, const struct log_line *line,
-                      engine_changed *done, void *argument, char *error_text);
-
 /* ---- log_gather.c ---- */
 
 void log_gather_line(struct log_session *session, const uint8_t *bytes, size_t size);

@@ -2,10 +2,9 @@
 /* metrics_inside.h -- what the files of the metrics share.
  *
  *     metrics.c           the page: its plain numbers, logins, members, memory and TLS
- *     metrics_grpc.c      calls of clients, by method
+ *     metrics_grpc.c      calls of clients and their durations, by method
  *     metrics_node.c      what the node below counts: roles, disk, peers, loop
  *     metrics_process.c   what the system knows of the process
- *     metrics_requests.c  durations of requests, under the names that etcd 3.6 has for them
  *     metrics_text.c      how all of it is written
  */
 #ifndef DECREE_SERVER_METRICS_INSIDE_H

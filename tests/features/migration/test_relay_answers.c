@@ -9,8 +9,8 @@
 #include <cmocka.h>
 
 #include "move_world.h"
-#include "passage_inside.h"
 #include "relay_fence.h"
+#include "relay_passage.h"
 
 #define BYTES(...) \
     ((struct kv_bytes){(const uint8_t[]){__VA_ARGS__}, sizeof((uint8_t[]){__VA_ARGS__})})

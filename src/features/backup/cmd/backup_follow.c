@@ -14,29 +14,37 @@
  * That stream may reach a member whose history differs from the backup's. So the follower sends the
  * digest (history_digest.h) of its last whole frame, and accepts the stream only if the member
  * confirms the digest. If the member cannot check it, the follower ends the stream at the first
- * message, and proves the history as backup_proof.h describes. */
+ * message, and proves the history as backup_proof.h describes.
+ */
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <decree/error.h>
 #include <uv.h>
 
+#include <decree/error.h>
+
 #include "backup_commands.h"
-#include "backup_full.h"
+#include "backup_folder.h"
 #include "backup_proof.h"
 #include "backup_retention.h"
 #include "backup_scrub.h"
 #include "backup_text.h"
 #include "client_backup.h"
 #include "client_connection.h"
+#include "client_options.h"
+#include "etcd_snapshot.h"
 #include "exit_status.h"
 #include "fs_util.h"
 #include "os.h"
+#include "snapshot_annex.h"
+#include "snapshot_target.h"
 
 /* The follower ends a stream that has been silent for too long. This is the lower bound of that
  * timeout. */
@@ -57,6 +65,185 @@
 /* The follower prints its state at this interval. */
 #define REPORT_MS 600000
 #define KEPT_BYTES ((size_t)1 << 20)
+
+/* ---- the thread for snapshots ---- */
+
+/* This section takes a full snapshot on a separate thread, so that `decree backup --follow`
+ * keeps receiving changes meanwhile. */
+
+struct full_job {
+    /* Set `path`, cluster_id and revision_min before full_job_start(). The snapshot must come from
+     * that cluster, and have revision_min or a later revision. */
+    struct backup_path path;
+    uint64_t cluster_id;
+    int64_t revision_min;
+
+    bool is_running; /* It stays true until full_job_end(). */
+    pthread_t thread;
+    struct client *client;
+    /* This is the client_connection_number() of the connection that has delivered the snapshot. */
+    uint64_t connection;
+    atomic_bool is_cancelled, is_done;
+    bool is_saved;
+    struct backup_full full;
+};
+
+/* A snapshot fails if its server is silent for this long. */
+#define SNAPSHOT_SILENCE_MS 60000u
+
+struct full_saving {
+    struct full_job *job;
+    struct snapshot_target target;
+    char sentence[SENTENCE_BYTES];
+};
+
+static bool full_take_blob(void *context, const Etcdserverpb__SnapshotResponse *response)
+{
+    struct full_saving *saving = context;
+
+    return !atomic_load(&saving->job->is_cancelled) &&
+           snapshot_target_write(&saving->target, response->blob.data, response->blob.len) ==
+               EXIT_OK;
+}
+
+/* Checks that the server belongs to the expected cluster. Like the functions below, it returns NULL
+ * or an error text. */
+static const char *full_check_cluster(struct full_job *job)
+{
+    Etcdserverpb__StatusResponse *status;
+    bool is_same;
+
+    if (client_status(job->client, &status) != GRPC_OK)
+        return client_error_text(job->client);
+    is_same = status->header != NULL && status->header->cluster_id == job->cluster_id;
+    etcdserverpb__status_response__free_unpacked(status, NULL);
+    return is_same ? NULL : "the server belongs to another cluster";
+}
+
+static const char *full_check_file(struct full_saving *saving)
+{
+    struct etcd_snapshot snapshot = {.path = saving->target.part};
+    struct full_job *job = saving->job;
+    struct snapshot_annex annex;
+
+    if (etcd_snapshot_read(&snapshot, NULL, saving->sentence) != 0 ||
+        snapshot_annex_read(snapshot.path, NULL, &annex, saving->sentence) != 0)
+        return saving->sentence;
+    if (!snapshot.has_sum || backup_snapshot_identify(snapshot.path, &job->full) != 0)
+        return "its end is missing";
+    job->full.revision = snapshot.database.revision;
+    return job->full.revision >= job->revision_min ? NULL : "the server lags behind the backup";
+}
+
+static const char *full_receive(struct full_saving *saving)
+{
+    struct full_job *job = saving->job;
+    const char *fault = full_check_cluster(job);
+    enum grpc_status code;
+
+    if (fault != NULL)
+        return fault;
+    code = client_snapshot(job->client, CLIENT_SNAPSHOT_ETCD, SNAPSHOT_SILENCE_MS, full_take_blob,
+                           saving);
+    if (code != GRPC_OK)
+        return code == GRPC_CANCELLED ? "it cannot be written" : client_error_text(job->client);
+    job->connection = client_connection_number(job->client);
+    fault = full_check_cluster(job);
+    return fault != NULL ? fault : full_check_file(saving);
+}
+
+static void *full_run(void *context)
+{
+    struct full_job *job = context;
+    struct full_saving saving = {.job = job};
+
+    if (snapshot_target_open(&saving.target, job->path.text) == EXIT_OK) {
+        const char *fault = full_receive(&saving);
+
+        if (fault != NULL && !atomic_load(&job->is_cancelled))
+            backup_say("the full snapshot from %s has failed: %s", client_endpoint(job->client),
+                       fault);
+        job->is_saved = snapshot_target_close(&saving.target,
+                                              fault == NULL ? EXIT_OK : EXIT_FAILED) == EXIT_OK;
+    }
+    atomic_store(&job->is_done, true);
+    return NULL;
+}
+
+/* Starts a thread that saves a snapshot from the server `endpoint` as job->path. Any failure, now
+ * or later, is explained on standard error. */
+static bool full_job_start(struct full_job *job, const struct client_settings *settings,
+                           const char *endpoint)
+{
+    struct client_settings one = *settings;
+    int error;
+
+    one.chosen = endpoint;
+    if (client_connect(&one, &job->client) != EXIT_OK)
+        return false;
+    atomic_store(&job->is_cancelled, false);
+    atomic_store(&job->is_done, false);
+    job->is_saved = false;
+    error = pthread_create(&job->thread, NULL, full_run, job);
+    job->is_running = error == 0;
+    if (error != 0) {
+        backup_say("cannot start a thread for the full snapshot: %s", strerror(error));
+        client_free(job->client);
+    }
+    return job->is_running;
+}
+
+/* Checks that the snapshot belongs to the backup's history. The cluster id is not enough,
+ * because one address may lead to two clusters with the same id. So the server that has sent the
+ * snapshot is asked whether it has the backup's history up to `end`. A member of release 0.3.0
+ * cannot answer that, and its snapshot is accepted. */
+static const char *full_check_history(struct full_job *job, const struct backup_place *end)
+{
+    struct history_answer answer;
+
+    if (!history_is_digest(end->proof))
+        return NULL;
+    answer = backup_ask_history(job->client, job->cluster_id, end);
+    if (answer.code != GRPC_OK)
+        return client_error_text(job->client);
+    if (answer.connection != job->connection)
+        return "its connection has ended before its history was proved";
+    return answer.is_proven || !answer.compares_digests ? NULL
+                                                        : "the server cannot prove its history";
+}
+
+/*
+ * Waits for the thread. Returns true if the snapshot is saved, and its server has the same history
+ * as the backup up to `end`, which is a frame at or after the snapshot's revision. Otherwise, or if
+ * `end` is NULL, the file is deleted.
+ */
+static bool full_job_end(struct full_job *job, const struct backup_place *end)
+{
+    const char *fault = NULL;
+    bool is_kept;
+
+    (void)pthread_join(job->thread, NULL);
+    if (job->is_saved && end != NULL)
+        fault = full_check_history(job, end);
+    if (fault != NULL)
+        backup_say("the full snapshot from %s has failed: %s", client_endpoint(job->client), fault);
+    is_kept = job->is_saved && end != NULL && fault == NULL;
+    if (job->is_saved && !is_kept)
+        (void)unlink(job->path.text);
+    client_free(job->client);
+    job->is_running = false;
+    return is_kept;
+}
+
+/* Stops the job if it runs, and deletes its file. */
+static void full_job_cancel(struct full_job *job)
+{
+    atomic_store(&job->is_cancelled, true);
+    if (job->is_running)
+        (void)full_job_end(job, NULL);
+}
+
+/* ---- the follower ---- */
 
 /* This says why the first message of a stream has not proved that the member has the backup's
  * history. */

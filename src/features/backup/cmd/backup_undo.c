@@ -14,23 +14,356 @@
  */
 #include <inttypes.h>
 
+#include <uv.h>
+
 #include <decree/error.h>
 
 #include "array.h"
-#include "backup_cluster.h"
 #include "backup_commands.h"
+#include "backup_folder.h"
+#include "backup_proof.h"
 #include "backup_revisions.h"
 #include "backup_store.h"
 #include "backup_text.h"
+#include "client.h"
 #include "client_connection.h"
 #include "exit_status.h"
 #include "go_quote.h"
+#include "kv.h"
+#include "os.h"
 #include "output_finish.h"
-#include "put_back.h"
 
 /* If the command refuses to guess which deletion to undo, it lists at most this many deletions for
  * the user to choose from. */
 #define OFFERS_MAX 8u
+
+/* ---- recognising the cluster ---- */
+
+/* This section finds out whether a running cluster is the one that a backup has followed
+ * last.
+ *
+ * The cluster's id is not enough, because clusters that were started with the same flags have
+ * the same id. So a member of the cluster is asked to compare its own history with the digest at
+ * the backup's end (backup_proof.h).
+ *
+ * Only root may ask for that. For any other user, the cluster is accepted if a follower is
+ * running, and the backup is at the cluster's current revision.
+ */
+
+struct cluster_match {
+    /* The other fields are valid only if this is OK. Otherwise the client has the error text. */
+    enum grpc_status code;
+
+    /* NULL if this is the backup's cluster. Otherwise it says why that is not proved, as text to
+     * print after the server's name. */
+    const char *doubt;
+
+    /* True if this is the backup's cluster, and the backup has reached the revision that the
+     * cluster had when backup_match_cluster() was called. */
+    bool is_up_to_date;
+};
+
+/* If `decree backup --follow` is running, the command waits up to CATCH_UP_MS for the backup to catch
+ * up with the cluster. It checks the backup every CATCH_UP_STEP_MS. */
+#define CATCH_UP_MS 5000
+#define CATCH_UP_STEP_MS 200
+/* If the backup's last frame is older than this, `decree backup --follow` is taken not to be
+ * running. */
+#define FRESH_MS 10000
+
+static const char OTHER[] =
+    "is not of the cluster that this backup has followed last, or has another history";
+static const char COMPACTED[] =
+    "has compacted the revision at which the backup ends, so nothing proves that it is the same cluster";
+static const char UNPROVEN[] = "does not prove to have the backup's history";
+static const char NEEDS_ROOT[] =
+    "proves its history only to root, and no follower of this backup is at its revision";
+
+/* Gets the cluster's id and revision with an empty txn, which is a linearizable read that needs no rights. */
+static enum grpc_status cluster_ask_position(struct client *client, uint64_t *ret_id,
+                                             int64_t *ret_revision)
+{
+    Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
+    const Etcdserverpb__ResponseHeader *header;
+    ProtobufCMessage *response;
+    enum grpc_status code = client_request(client, &request.base, &response);
+
+    if (code != GRPC_OK)
+        return code;
+    header = ((Etcdserverpb__TxnResponse *)(void *)response)->header;
+    *ret_id = header != NULL ? header->cluster_id : 0;
+    *ret_revision = header != NULL ? header->revision : 0;
+    protobuf_c_message_free_unpacked(response, NULL);
+    return GRPC_OK;
+}
+
+static int cluster_await_follower(struct backup_folder *folder, int64_t revision)
+{
+    for (int64_t until_ms = backup_steady_ms() + CATCH_UP_MS;; uv_sleep(CATCH_UP_STEP_MS)) {
+        int error = backup_folder_read(folder);
+
+        if (error != 0 || backup_moments_end(&folder->moments).revision >= revision ||
+            backup_steady_ms() >= until_ms || !backup_folder_is_followed(folder))
+            return error;
+    }
+}
+
+static uint64_t cluster_id_of(const struct backup_moments *moments, const struct backup_place *end)
+{
+    for (size_t i = 0; i < moments->chain_count; i++)
+        if (moments->chains[i].last.file == end->file)
+            return moments->chains[i].cluster_id;
+    return 0;
+}
+
+static void cluster_match_without_root(const struct backup_folder *folder, struct client *client,
+                                       const struct backup_place *end, struct cluster_match *match)
+{
+    int64_t revision = 0;
+    uint64_t id;
+
+    match->code = cluster_ask_position(client, &id, &revision);
+    if (!match->is_up_to_date || end->revision > revision || !backup_folder_is_followed(folder) ||
+        llabs(os_wall_ms() - end->time_ms) > FRESH_MS)
+        match->doubt = NEEDS_ROOT;
+}
+
+/* Checks that the cluster has the backup's history. That may need a test restore, which reads
+ * the newest files again. The restore gets a struct backup_folder of its own, so that `folder`
+ * stays unchanged. */
+static void cluster_match_history(const struct backup_folder *folder, struct client *client,
+                                  uint64_t id, struct cluster_match *match)
+{
+    struct backup_place end = backup_moments_end(&folder->moments);
+    struct history_answer answer = backup_ask_history(client, id, &end);
+    struct backup_folder own = {.path = folder->path};
+
+    if (answer.code == GRPC_OK && !answer.compares_digests)
+        answer.is_proven = backup_compare_hashes(&own, &end, client, &answer.code) == PROOF_SAME;
+    else if (answer.code == GRPC_OK && !answer.is_proven &&
+             backup_renew_digest(&own, &end, answer.compacted) == 0)
+        answer = backup_ask_history(client, id, &end);
+    backup_folder_release(&own);
+    if (answer.code == GRPC_PERMISSION_DENIED)
+        cluster_match_without_root(folder, client, &end, match);
+    else if (answer.code == GRPC_ABORTED || answer.code == GRPC_UNIMPLEMENTED)
+        match->doubt = OTHER;
+    else if (answer.code == GRPC_OUT_OF_RANGE)
+        match->doubt = COMPACTED;
+    else if (answer.code != GRPC_OK)
+        match->code = answer.code;
+    else if (!answer.is_proven)
+        match->doubt = UNPROVEN;
+}
+
+/* Checks whether the client's cluster is the backup's. Reads the folder, and gives a running follower some seconds to
+ * catch up. Errors: INVALID if there is no backup, and those of reading. */
+static int backup_match_cluster(struct backup_folder *folder, struct client *client,
+                                struct cluster_match *ret_match)
+{
+    struct backup_place end;
+    int64_t revision = 0;
+    uint64_t id = 0;
+    int error;
+
+    *ret_match = (struct cluster_match){.code = cluster_ask_position(client, &id, &revision)};
+    if (ret_match->code != GRPC_OK)
+        return 0;
+    error = cluster_await_follower(folder, revision);
+    if (error != 0)
+        return error;
+    end = backup_moments_end(&folder->moments);
+    if (end.file == 0)
+        return sentence_fail(folder->sentence, DECREE_INVALID, "'%.500s' has no backup",
+                             folder->path);
+    ret_match->is_up_to_date = end.revision >= revision;
+    if (cluster_id_of(&folder->moments, &end) != id)
+        ret_match->doubt = OTHER;
+    else
+        cluster_match_history(folder, client, id, ret_match);
+    ret_match->is_up_to_date = ret_match->is_up_to_date && ret_match->doubt == NULL;
+    return 0;
+}
+
+/* ---- putting pairs back ---- */
+
+/* This section writes deleted pairs to a running cluster, each only if its key is absent and
+ * its lease still lives.
+ *
+ * Each put is wrapped in a txn that checks that the key is absent. So it never overwrites a
+ * value that a client has written meanwhile. Several such txns go into one request.
+ */
+
+enum put_fate {
+    PUT_DONE = 1,    /* The key was put back, or would be in a dry run. */
+    PUT_EXISTS,      /* The key exists again, and is left as it is. */
+    PUT_LEASE_ENDED, /* The key's lease has ended, so the key would be gone anyway. */
+    /* The server refused the put, for example as too large. The client has the error. */
+    PUT_REFUSED
+};
+
+struct put_back {
+    struct client *client;
+    bool is_dry_run;
+    void (*report)(void *context, const struct kv_pair *pair, enum put_fate fate);
+    void *context;
+
+    int64_t known_lease; /* This caches the last lease that was looked up, or is 0. */
+    bool lease_lives;
+};
+
+/* A request stays well below the default limits of a server, which are 128 operations and 1.5 MiB. */
+#define BATCH_PAIRS_MAX 48u
+#define BATCH_BYTES_MAX ((size_t)256 << 10)
+
+/* The protobuf messages of a txn that puts a key only if it is absent. They point to each other. */
+struct guarded_put {
+    Etcdserverpb__RequestOp op, put_op, *success[1];
+    Etcdserverpb__TxnRequest txn;
+    Etcdserverpb__Compare is_absent, *compares[1];
+    Etcdserverpb__PutRequest put;
+    bool lease_lives;
+};
+
+static ProtobufCBinaryData put_bytes(struct kv_bytes bytes)
+{
+    return (ProtobufCBinaryData){bytes.size, (uint8_t *)(uintptr_t)bytes.data};
+}
+
+static enum grpc_status put_look_up_lease(struct put_back *back, int64_t lease)
+{
+    Etcdserverpb__LeaseTimeToLiveRequest request = ETCDSERVERPB__LEASE_TIME_TO_LIVE_REQUEST__INIT;
+    ProtobufCMessage *response;
+    enum grpc_status code;
+
+    if (lease == 0 || lease == back->known_lease)
+        return GRPC_OK;
+    request.id = lease;
+    code = client_request(back->client, &request.base, &response);
+    if (code != GRPC_OK)
+        return code;
+    back->known_lease = lease;
+    back->lease_lives = ((Etcdserverpb__LeaseTimeToLiveResponse *)(void *)response)->ttl >= 0;
+    protobuf_c_message_free_unpacked(response, NULL);
+    return GRPC_OK;
+}
+
+/* Builds the txn that puts the key-value pair only if its key is absent. Unless `writes` is set, it
+ * has no put, and only tests the key. */
+static void put_guard(struct guarded_put *guarded, const struct kv_pair *pair, bool writes)
+{
+    etcdserverpb__compare__init(&guarded->is_absent);
+    guarded->is_absent.key = put_bytes(pair->key);
+    guarded->is_absent.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE;
+    guarded->is_absent.target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION;
+    guarded->is_absent.create_revision = 0;
+    guarded->compares[0] = &guarded->is_absent;
+
+    etcdserverpb__put_request__init(&guarded->put);
+    guarded->put.key = put_bytes(pair->key);
+    guarded->put.value = put_bytes(pair->value);
+    guarded->put.lease = pair->lease;
+    etcdserverpb__request_op__init(&guarded->put_op);
+    guarded->put_op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
+    guarded->put_op.request_put = &guarded->put;
+    guarded->success[0] = &guarded->put_op;
+
+    etcdserverpb__txn_request__init(&guarded->txn);
+    guarded->txn.n_compare = 1;
+    guarded->txn.compare = guarded->compares;
+    guarded->txn.n_success = writes;
+    guarded->txn.success = guarded->success;
+    etcdserverpb__request_op__init(&guarded->op);
+    guarded->op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN;
+    guarded->op.request_txn = &guarded->txn;
+}
+
+static bool put_was_absent(const Etcdserverpb__TxnResponse *response, size_t index)
+{
+    return index < response->n_responses &&
+           response->responses[index]->response_case ==
+               ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_TXN &&
+           response->responses[index]->response_txn->succeeded;
+}
+
+static enum grpc_status put_batch(struct put_back *back, const struct kv_pair *pairs, size_t count)
+{
+    Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
+    Etcdserverpb__RequestOp *ops[BATCH_PAIRS_MAX], *unused_puts[BATCH_PAIRS_MAX];
+    struct guarded_put guarded[BATCH_PAIRS_MAX];
+    ProtobufCMessage *response;
+    enum grpc_status code;
+
+    for (size_t i = 0; i < count; i++) {
+        code = put_look_up_lease(back, pairs[i].lease);
+        if (code != GRPC_OK)
+            return code;
+        guarded[i].lease_lives = pairs[i].lease == 0 || back->lease_lives;
+        put_guard(&guarded[i], &pairs[i], guarded[i].lease_lives && !back->is_dry_run);
+        ops[i] = &guarded[i].op;
+        if (guarded[i].lease_lives && back->is_dry_run)
+            unused_puts[request.n_failure++] = &guarded[i].put_op;
+    }
+    /* A dry run lists its puts in the failure branch. A txn without compares never takes that
+     * branch, but the server still checks the rights and the size of the puts. */
+    request.failure = unused_puts;
+    request.n_success = count;
+    request.success = ops;
+    code = client_request(back->client, &request.base, &response);
+    if (code != GRPC_OK)
+        return code;
+    for (size_t i = 0; i < count; i++) {
+        enum put_fate fate = guarded[i].lease_lives ? PUT_DONE : PUT_LEASE_ENDED;
+
+        back->report(back->context, &pairs[i],
+                     put_was_absent((const void *)response, i) ? fate : PUT_EXISTS);
+    }
+    protobuf_c_message_free_unpacked(response, NULL);
+    return GRPC_OK;
+}
+
+/* Returns true if a single key-value pair may have caused the request to fail. That pair's lease
+ * may have ended since it was looked up, or the server may have lower limits than the default. A
+ * request that fails in this way has changed nothing. */
+static bool put_is_about_a_pair(const struct put_back *back, enum grpc_status code)
+{
+    return (code == GRPC_NOT_FOUND || code == GRPC_INVALID_ARGUMENT) &&
+           client_failed_in(back->client, "Txn");
+}
+
+static enum grpc_status put_singly(struct put_back *back, const struct kv_pair *pairs, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        enum grpc_status code = put_batch(back, &pairs[i], 1);
+
+        if (put_is_about_a_pair(back, code))
+            back->report(back->context, &pairs[i],
+                         code == GRPC_NOT_FOUND ? PUT_LEASE_ENDED : PUT_REFUSED);
+        else if (code != GRPC_OK)
+            return code;
+    }
+    return GRPC_OK;
+}
+
+/* Writes the deleted key-value pairs back to the cluster, and calls `report` for each in their
+ * order. After an error, a pair without a report may or may not be written. */
+static enum grpc_status put_back_pairs(struct put_back *back, const struct kv_pair *pairs,
+                                       size_t count)
+{
+    enum grpc_status code = GRPC_OK;
+
+    for (size_t first = 0, end = 0; code == GRPC_OK && first < count; first = end) {
+        for (size_t bytes = 0;
+             end < count && end - first < BATCH_PAIRS_MAX && bytes < BATCH_BYTES_MAX; end++)
+            bytes += 2 * pairs[end].key.size + pairs[end].value.size;
+        code = put_batch(back, &pairs[first], end - first);
+        if (put_is_about_a_pair(back, code))
+            code = put_singly(back, &pairs[first], end - first);
+    }
+    return code;
+}
+
+/* ---- the command ---- */
 
 struct deletion {
     int64_t revision, time_ms;

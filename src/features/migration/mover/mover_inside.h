@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* mover_inside.h -- struct mover, and the functions that the mover's files share. These are the files, from the top down:
  *
- *     mover.c              decides what to do in each phase, and renews etcd's leases
- *     tell_users.c         reads etcd's users for the relay
+ *     mover.c              decides what to do in each phase, renews etcd's leases, and reads its users
  *       move_in.c          follows etcd, and cuts over to decree
  *       move_back.c        returns to etcd
  *         first_copy.c     copies a snapshot of etcd
@@ -13,8 +12,7 @@
  *         etcd_comparison.h  compares etcd's voters with each other
  *         other_clients.c  finds out whether clients still call etcd directly
  *           fence.c        chooses the fence that stops writes to etcd, and guards it
- *             mover_leases.c   lists leases
- *             mover_base.c     reads the member's state, proposes steps, and computes hashes
+ *             mover_base.c     reads the member's state, proposes steps, computes hashes, and lists leases
  *               alarm_fence.h, etcd_lock.h   the two kinds of fence
  *                 remote.h                   the client of etcd
  *
@@ -282,8 +280,6 @@ bool mover_note_proof(struct mover *mover, struct store_hash hash, uint64_t orde
 /* Returns a new store with a copy of the member's users. The caller frees it with kv_free().
  * Returns NULL when out of memory, or if the member stops. */
 struct kv *mover_copy_users(struct mover *mover);
-
-/* ---- mover_leases.c ---- */
 
 struct lease_row *lease_rows_find(const struct lease_rows *rows, int64_t id);
 /* Appends a row, without sorting. */
