@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base64.h"
 #include "client_connection.h"
 #include "client_options.h"
 #include "command_line.h"
 #include "command_words.h"
 #include "commands.h"
 #include "input.h"
+#include "message_json.h"
 #include "output.h"
 #include "output_finish.h"
 
@@ -71,17 +71,11 @@ static int failure(const struct ask *ask, enum grpc_status code)
 /* ---- output ---- */
 
 /* Prints {"version":N,"value":"..."}. Unlike in other messages, the version 0 is not left out. */
-static int print_version_json(const Decree__V1__RegisterVersion *version)
+static void print_version_json(const Decree__V1__RegisterVersion *version)
 {
-    size_t size = base64_encoded_size(version->value.len);
-    char *text = malloc(size + 1);
-
-    if (text == NULL)
-        return command_fail(EXIT_FAILED, "decree register: out of memory\n");
-    base64_encode(text, version->value.data, version->value.len);
-    printf("{\"version\":%" PRIu64 ",\"value\":\"%.*s\"}", version->version, (int)size, text);
-    free(text);
-    return EXIT_OK;
+    printf("{\"version\":%" PRIu64 ",\"value\":", version->version);
+    bytes_json_print(stdout, &version->value);
+    putchar('}');
 }
 
 static void print_set(const struct ask *ask, uint64_t version, uint32_t rounds)
@@ -113,14 +107,13 @@ static int register_set(const struct ask *ask)
     return EXIT_OK;
 }
 
-static int print_found(const struct ask *ask, const Decree__V1__RegisterGetResponse *response)
+static void print_found(const struct ask *ask, const Decree__V1__RegisterGetResponse *response)
 {
     const ProtobufCBinaryData *value = &response->found->value;
-    int status = EXIT_OK;
 
     if (wants_json(ask)) {
         printf("{\"found\":");
-        status = print_version_json(response->found);
+        print_version_json(response->found);
         printf(",\"latest\":%" PRIu64 ",\"rounds\":%" PRIu32 "}\n", response->latest,
                response->rounds);
     } else if (!ask->arguments->no_newline) {
@@ -128,7 +121,6 @@ static int print_found(const struct ask *ask, const Decree__V1__RegisterGetRespo
     } else {
         output_bytes_open(value, ask->arguments->settings.hex);
     }
-    return status;
 }
 
 static int register_get(const struct ask *ask)
@@ -136,7 +128,7 @@ static int register_get(const struct ask *ask)
     Decree__V1__RegisterGetRequest request = DECREE__V1__REGISTER_GET_REQUEST__INIT;
     Decree__V1__RegisterGetResponse *response;
     enum grpc_status code;
-    int status = EXIT_FAILED;
+    int status;
 
     request.key = client_bytes(ask->arguments->key);
     if (ask->arguments->has_version) {
@@ -146,8 +138,9 @@ static int register_get(const struct ask *ask)
     code = client_register_get(ask->client, &request, &response);
     if (code != GRPC_OK)
         return failure(ask, code);
+    status = response->found != NULL ? EXIT_OK : EXIT_FAILED;
     if (response->found != NULL)
-        status = print_found(ask, response);
+        print_found(ask, response);
     else
         fprintf(stderr, "decree register get: the server's answer has no value\n");
     decree__v1__register_get_response__free_unpacked(response, NULL);
@@ -163,8 +156,8 @@ static int print_conflict(const struct ask *ask, const Decree__V1__RegisterVersi
         printf("{\"succeeded\":false,\"present\":");
         if (present == NULL)
             printf("null");
-        else if (print_version_json(present) != EXIT_OK)
-            return EXIT_FAILED;
+        else
+            print_version_json(present);
         printf("}\n");
     }
     fprintf(stderr, "%s: '%s' ", arguments->command, arguments->key);
@@ -206,8 +199,8 @@ static int compare_and_set(const struct ask *ask)
 
 /* Prints the versions in one answer to a history request. It advances *from, the next version to
  * ask for, and reduces *left, the number still wanted. */
-static int print_page(const struct ask *ask, const Decree__V1__RegisterHistoryResponse *page,
-                      uint64_t *from, uint64_t *left, bool *first)
+static void print_page(const struct ask *ask, const Decree__V1__RegisterHistoryResponse *page,
+                       uint64_t *from, uint64_t *left, bool *first)
 {
     for (size_t i = 0; *left > 0 && i < page->n_versions; i++) {
         const Decree__V1__RegisterVersion *version = page->versions[i];
@@ -216,15 +209,13 @@ static int print_page(const struct ask *ask, const Decree__V1__RegisterHistoryRe
         *left -= 1;
         if (wants_json(ask)) {
             fputs(*first ? "" : ",", stdout);
-            if (print_version_json(version) != EXIT_OK)
-                return EXIT_FAILED;
+            print_version_json(version);
         } else {
             printf("%" PRIu64 " ", version->version);
             output_bytes(&version->value, ask->arguments->settings.hex);
         }
         *first = false;
     }
-    return EXIT_OK;
 }
 
 /* Runs `decree register history`. It fetches page after page, until it has the latest version or as
@@ -235,24 +226,23 @@ static int history(const struct ask *ask)
     Decree__V1__RegisterHistoryResponse *page;
     uint64_t left = ask->arguments->limit > 0 ? ask->arguments->limit : UINT64_MAX;
     bool first = true, more = true;
-    int status = EXIT_OK;
 
     request.key = client_bytes(ask->arguments->key);
     request.from = ask->arguments->from;
-    while (status == EXIT_OK && more && left > 0) {
+    while (more && left > 0) {
         enum grpc_status code = client_register_history(ask->client, &request, &page);
 
         if (code != GRPC_OK)
             return failure(ask, code);
         if (wants_json(ask) && first && request.from == ask->arguments->from)
             printf("{\"versions\":[");
-        status = print_page(ask, page, &request.from, &left, &first);
+        print_page(ask, page, &request.from, &left, &first);
         more = page->n_versions > 0 && request.from <= page->latest;
         decree__v1__register_history_response__free_unpacked(page, NULL);
     }
     if (wants_json(ask))
         printf("]}\n");
-    return status;
+    return EXIT_OK;
 }
 
 static int compact(const struct ask *ask)
