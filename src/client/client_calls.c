@@ -128,7 +128,7 @@ enum grpc_status client_members_status(struct client *client, bool linearizable,
 
 /* ---- streams ---- */
 
-struct report_taker {
+struct report_receiver {
     client_members_take *take;
     void *context;
     bool is_malformed;
@@ -136,25 +136,25 @@ struct report_taker {
 
 static bool take_report(void *context, const uint8_t *message, size_t size)
 {
-    struct report_taker *taker = context;
+    struct report_receiver *receiver = context;
     Decree__V1__MembersReport *report = decree__v1__members_report__unpack(NULL, size, message);
 
-    taker->is_malformed = report == NULL;
-    return report != NULL && taker->take(taker->context, report);
+    receiver->is_malformed = report == NULL;
+    return report != NULL && receiver->take(receiver->context, report);
 }
 
 enum grpc_status client_members_observe(struct client *client, uint64_t silence_ms,
                                         client_members_take *take, void *context)
 {
     Decree__V1__MembersObserveRequest request = DECREE__V1__MEMBERS_OBSERVE_REQUEST__INIT;
-    struct report_taker taker = {.take = take, .context = context};
+    struct report_receiver receiver = {.take = take, .context = context};
     enum grpc_status code = client_stream(client, "/decree.v1.Members/Observe", &request.base,
-                                          silence_ms, take_report, &taker);
+                                          silence_ms, take_report, &receiver);
 
-    return taker.is_malformed ? GRPC_INTERNAL : code;
+    return receiver.is_malformed ? GRPC_INTERNAL : code;
 }
 
-struct snapshot_taker {
+struct snapshot_receiver {
     client_blob *take;
     void *context;
     bool is_malformed;
@@ -162,15 +162,15 @@ struct snapshot_taker {
 
 static bool take_blob(void *context, const uint8_t *message, size_t size)
 {
-    struct snapshot_taker *taker = context;
+    struct snapshot_receiver *receiver = context;
     Etcdserverpb__SnapshotResponse *response = etcdserverpb__snapshot_response__unpack(NULL, size,
                                                                                        message);
     bool more;
 
-    taker->is_malformed = response == NULL;
+    receiver->is_malformed = response == NULL;
     if (response == NULL)
         return false;
-    more = taker->take(taker->context, response);
+    more = receiver->take(receiver->context, response);
     etcdserverpb__snapshot_response__free_unpacked(response, NULL);
     return more;
 }
@@ -178,7 +178,7 @@ static bool take_blob(void *context, const uint8_t *message, size_t size)
 enum grpc_status client_snapshot(struct client *client, enum client_snapshot_form form,
                                  uint64_t timeout_ms, client_blob *take, void *context)
 {
-    struct snapshot_taker taker = {.take = take, .context = context};
+    struct snapshot_receiver receiver = {.take = take, .context = context};
     Etcdserverpb__SnapshotRequest request = ETCDSERVERPB__SNAPSHOT_REQUEST__INIT;
     enum grpc_status code;
 
@@ -186,6 +186,6 @@ enum grpc_status client_snapshot(struct client *client, enum client_snapshot_for
                                                     : ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__ETCD;
     request.names_cluster = form == CLIENT_SNAPSHOT_NAMED;
     code = client_stream(client, "/etcdserverpb.Maintenance/Snapshot", &request.base, timeout_ms,
-                         take_blob, &taker);
-    return taker.is_malformed ? GRPC_INTERNAL : code;
+                         take_blob, &receiver);
+    return receiver.is_malformed ? GRPC_INTERNAL : code;
 }

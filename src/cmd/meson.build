@@ -6,7 +6,7 @@ cmd_rooms = [include_directories('.', 'auth', 'cert', 'check', 'children', 'comp
 cmd_sources = [
   'command_feature.c', 'command_hints.c', 'commands.c', 'exit_status.c',
   'auth/auth_part.c', 'auth/auth_print.c', 'auth/cmd_auth.c', 'auth/cmd_role.c', 'auth/cmd_user.c', 'auth/new_password.c',
-  'cert/cert_holder.c',
+  'cert/cert_subject.c',
   'cert/cert_store.c', 'cert/cmd_cert.c',
   'check/check_tally.c', 'check/cmd_check.c',
   'children/pid_file.c', 'children/run_folder.c',

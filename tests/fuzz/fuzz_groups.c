@@ -7,9 +7,9 @@
 
 enum { PART_BUNDLE, PART_BATCH };
 
-static void ignore_mail(struct tenant *tenant)
+static void ignore_mail(struct local_group *local)
 {
-    (void)tenant;
+    (void)local;
 }
 
 static void ignore_sync(struct log_share *share, decree_lsn lsn)
@@ -38,7 +38,7 @@ static bool take_bundle(const uint8_t *data, size_t size)
     struct decree_message paxos = bundle_seal(empty, shared_links_id("n2"), shared_links_id("n1"),
                                               &carrier);
     struct peer_message message = {PEER_PAXOS, {.paxos = &paxos}};
-    struct tenant tenant = {.key.hash = 1, .wire_id = 1, .self = 1};
+    struct local_group local = {.key.hash = 1, .wire_id = 1, .self = 1};
     struct shared_links links;
     struct section section;
     struct reader sections;
@@ -47,11 +47,11 @@ static bool take_bundle(const uint8_t *data, size_t size)
 
     carrier.command.value = &value;
     shared_links_init(&links, &limits, ignore_mail, "n1", 1);
-    if (shared_links_enter(&links, &tenant) != 0 ||
-        shared_links_route(&links, &tenant, &(struct route_wish){2, "n2", "", 0, false}, 1) != 0)
+    if (shared_links_enter(&links, &local) != 0 ||
+        shared_links_route(&links, &local, &(struct route_wish){2, "n2", "", 0, false}, 1) != 0)
         abort();
     shared_links_receive(&links, &message, 1);
-    shared_links_leave(&links, &tenant);
+    shared_links_leave(&links, &local);
     shared_links_release(&links);
     is_valid = bundle_open(&message, &sections, &run, &number);
     while (is_valid && reader_left(&sections) > 0)

@@ -6,7 +6,7 @@
  *     issued.pem    the certificates that were issued and not revoked, the newest last; may be empty
  *     revoked.pem   the revoked certificates; may be empty
  *     ca.pem        the client CAs, for clients without a certificate
- *     NAME/         the files of one holder: a member or a client (cert_holder.h)
+ *     NAME/         the files of one subject: a member or a client (cert_subject.h)
  *
  * Each file is replaced atomically, and an open store is locked. Functions that return int return 0, or an
  * error after they have written error_text. */

@@ -8,7 +8,7 @@
 #include <strings.h>
 #include <time.h>
 
-#include "cert_holder.h"
+#include "cert_subject.h"
 #include "cluster_spec.h"
 #include "command_line.h"
 #include "command_words.h"
@@ -43,7 +43,7 @@ struct cert_arguments {
     const char *folder;
     int64_t days; /* 0: not given */
     bool renews;
-    struct cert_holder holder;      /* the argument of `member`, `client` and `revoke` */
+    struct cert_subject subject;    /* the argument of `member`, `client` and `revoke` */
     struct cluster_spec cluster;    /* the argument of `init` */
     const struct cert_stage *stage; /* the argument of `rotate` */
 };
@@ -74,7 +74,7 @@ static error_t cert_arguments_option(int key, char *argument, struct argp_state 
         arguments->days = (int64_t)command_line_number(argument, "--days", 1, DAYS_MAX, state);
         return 0;
     case CERT_KEY_NO_USER:
-        arguments->holder.is_no_user = true;
+        arguments->subject.is_no_user = true;
         return 0;
     case CERT_KEY_RENEW:
         arguments->renews = true;
@@ -215,15 +215,16 @@ static void cert_print_next(const struct cert_store *store, const char *words)
 }
 
 /* Prints one line about a member or client: its folder, kind, hosts and expiry. */
-static void cert_print_holder(const struct cert_store *store, const struct cert_holder *holder)
+static void cert_print_subject(const struct cert_store *store, const struct cert_subject *subject)
 {
     int64_t ca_end = tls_certificate_end(store->cas[CERT_CLIENT_CA].certificate);
 
     printf("Wrote %s/ for the %s %s%s%s, valid until %.10s",
-           cert_store_path(store, holder->name, NULL).text, holder->is_member ? "member" : "client",
-           holder->name, holder->is_member ? " at " : "", tls_words_of(holder->hosts).text,
-           tls_words_time(holder->end).text);
-    if (ca_end < holder->end)
+           cert_store_path(store, subject->name, NULL).text,
+           subject->is_member ? "member" : "client", subject->name,
+           subject->is_member ? " at " : "", tls_words_of(subject->hosts).text,
+           tls_words_time(subject->end).text);
+    if (ca_end < subject->end)
         printf(" if `decree cert rotate` replaces the CAs before %.10s",
                tls_words_time(ca_end).text);
     puts(".");
@@ -402,9 +403,9 @@ static int init_open(struct cert_store *store, const struct cluster_spec *cluste
     int error = cert_store_create(store);
 
     if (error == 0)
-        error = cert_holder_check_new(store, FIRST_CLIENT, false);
+        error = cert_subject_check_new(store, FIRST_CLIENT, false);
     for (uint32_t i = 0; error == 0 && i < cluster->count; i++)
-        error = cert_holder_check_new(store, cluster->members[i].name, true);
+        error = cert_subject_check_new(store, cluster->members[i].name, true);
     return error;
 }
 
@@ -426,15 +427,15 @@ static int init_make_cas(struct cert_store *store, int64_t days)
 /* Issues the certificates of a member, or of a client if `host` is empty. */
 static int init_issue(struct cert_store *store, const char *name, const char *host, int64_t end)
 {
-    struct cert_holder holder = {
+    struct cert_subject subject = {
         .is_member = host[0] != '\0', .start = time(NULL) - TLS_BACKDATE_SECONDS, .end = end};
     int error;
 
-    (void)snprintf(holder.name, sizeof(holder.name), "%.*s", (int)CERT_NAME_BYTES_MAX, name);
-    (void)cert_hosts_add(holder.hosts, sizeof(holder.hosts), host);
-    error = cert_holder_issue(store, &holder);
+    (void)snprintf(subject.name, sizeof(subject.name), "%.*s", (int)CERT_NAME_BYTES_MAX, name);
+    (void)cert_hosts_add(subject.hosts, sizeof(subject.hosts), host);
+    error = cert_subject_issue(store, &subject);
     if (error == 0)
-        cert_print_holder(store, &holder);
+        cert_print_subject(store, &subject);
     return error;
 }
 
@@ -445,8 +446,8 @@ static void init_undo(struct cert_store *store, const struct cluster_spec *clust
     size_t used = strlen(store->error_text);
 
     for (uint32_t i = 0; i < cluster->count; i++)
-        cert_holder_discard(store, cluster->members[i].name);
-    cert_holder_discard(store, FIRST_CLIENT);
+        cert_subject_discard(store, cluster->members[i].name);
+    cert_subject_discard(store, FIRST_CLIENT);
     cert_store_discard(store);
     (void)snprintf(store->error_text + used, sizeof(store->error_text) - used,
                    "; the new files are deleted, so the command can be repeated");
@@ -531,7 +532,7 @@ static const struct argp_option client_options[] = {
 
 static error_t issue_parse_name(int key, char *argument, struct argp_state *state)
 {
-    struct cert_holder *holder = &((struct cert_arguments *)state->input)->holder;
+    struct cert_subject *subject = &((struct cert_arguments *)state->input)->subject;
 
     if (key == ARGP_KEY_NO_ARGS)
         argp_error(state, "NAME is missing");
@@ -539,18 +540,18 @@ static error_t issue_parse_name(int key, char *argument, struct argp_state *stat
         return cert_arguments_option(key, argument, state);
     if (state->arg_num > 0)
         argp_error(state, "expected one NAME, but '%s' follows it", tls_words_of(argument).text);
-    cert_arguments_check_name(argument, holder->is_member, state);
-    (void)snprintf(holder->name, sizeof(holder->name), "%s", argument);
+    cert_arguments_check_name(argument, subject->is_member, state);
+    (void)snprintf(subject->name, sizeof(subject->name), "%s", argument);
     return 0;
 }
 
-static void issue_parse_hosts(struct cert_holder *holder, char *list, struct argp_state *state)
+static void issue_parse_hosts(struct cert_subject *subject, char *list, struct argp_state *state)
 {
     struct cluster_member address;
 
     while (list != NULL) {
         cert_arguments_address(strsep(&list, ","), true, state, &address);
-        if (!cert_hosts_add(holder->hosts, sizeof(holder->hosts), address.host))
+        if (!cert_hosts_add(subject->hosts, sizeof(subject->hosts), address.host))
             argp_error(state, "the hosts must have less than %u characters together",
                        CERT_HOSTS_BYTES);
     }
@@ -561,8 +562,8 @@ static error_t issue_parse_member(int key, char *argument, struct argp_state *st
 {
     struct cert_arguments *arguments = state->input;
 
-    arguments->holder.is_member = true;
-    if (key == ARGP_KEY_END && arguments->holder.hosts[0] == '\0' && !arguments->renews)
+    arguments->subject.is_member = true;
+    if (key == ARGP_KEY_END && arguments->subject.hosts[0] == '\0' && !arguments->renews)
         argp_error(
             state,
             "HOST is missing: give the names or addresses that others connect to, or --renew");
@@ -570,35 +571,35 @@ static error_t issue_parse_member(int key, char *argument, struct argp_state *st
         return issue_parse_name(key, argument, state);
     if (state->arg_num == 0)
         (void)issue_parse_name(key, strsep(&argument, "="), state);
-    issue_parse_hosts(&arguments->holder, argument, state);
+    issue_parse_hosts(&arguments->subject, argument, state);
     return 0;
 }
 
 static bool issue_find_exactly(const STACK_OF(X509) *record, const char *name,
-                               struct cert_holder *found)
+                               struct cert_subject *found)
 {
-    return cert_holder_find(record, name, found) && strcmp(found->name, name) == 0;
+    return cert_subject_find(record, name, found) && strcmp(found->name, name) == 0;
 }
 
 /* For --renew, copies the settings that the user has not given from the name's present
  * certificate. It refuses a revoked name, so that a periodic renewal cannot undo a revocation. */
 static int issue_inherit(struct cert_store *store, struct cert_arguments *arguments)
 {
-    struct cert_holder *holder = &arguments->holder, old;
+    struct cert_subject *subject = &arguments->subject, old;
 
-    if (!issue_find_exactly(store->issued, holder->name, &old))
+    if (!issue_find_exactly(store->issued, subject->name, &old))
         return cert_store_refuse(
-            store, "%s %s in %s: leave out --renew to make a new certificate", holder->name,
-            issue_find_exactly(store->revoked, holder->name, &old) ? "is revoked"
-                                                                   : "has no certificate",
+            store, "%s %s in %s: leave out --renew to make a new certificate", subject->name,
+            issue_find_exactly(store->revoked, subject->name, &old) ? "is revoked"
+                                                                    : "has no certificate",
             store->folder);
-    if (old.is_member != holder->is_member)
+    if (old.is_member != subject->is_member)
         return cert_store_refuse(store, "%s is %s", old.name,
                                  old.is_member ? "a member, not a client"
                                                : "a client, not a member");
-    holder->is_no_user = holder->is_no_user || old.is_no_user;
-    if (holder->hosts[0] == '\0')
-        memcpy(holder->hosts, old.hosts, sizeof(holder->hosts));
+    subject->is_no_user = subject->is_no_user || old.is_no_user;
+    if (subject->hosts[0] == '\0')
+        memcpy(subject->hosts, old.hosts, sizeof(subject->hosts));
     if (arguments->days == 0)
         arguments->days = (old.end - old.start) / TLS_DAY_SECONDS;
     return 0;
@@ -607,39 +608,40 @@ static int issue_inherit(struct cert_store *store, struct cert_arguments *argume
 static void issue_print_steps(const struct cert_store *store,
                               const struct cert_arguments *arguments)
 {
-    const struct cert_holder *holder = &arguments->holder;
+    const struct cert_subject *subject = &arguments->subject;
 
-    cert_print_holder(store, holder);
+    cert_print_subject(store, subject);
     if (arguments->renews) {
         printf("Copy the folder to its machine%s.\n",
-               holder->is_member ? "; a running member needs no restart" : "");
-    } else if (holder->is_member) {
+               subject->is_member ? "; a running member needs no restart" : "");
+    } else if (subject->is_member) {
         puts("\nCopy the folder to its machine, and start the member with its other options:");
         cert_print_command("serve");
-        cert_print_option("--name", holder->name);
-        cert_print_option("--certs", cert_store_path(store, holder->name, NULL).text);
+        cert_print_option("--name", subject->name);
+        cert_print_option("--certs", cert_store_path(store, subject->name, NULL).text);
         putchar('\n');
     } else {
         puts("\nUse it, with --endpoints if the server is not 127.0.0.1:2379:");
-        cert_print_client_use(store, holder->name, NULL);
+        cert_print_client_use(store, subject->name, NULL);
         puts("If authentication is on, choose a key that the user's roles permit.");
     }
 }
 
 static int issue_run(struct cert_store *store, struct cert_arguments *arguments)
 {
-    struct cert_holder *holder = &arguments->holder;
+    struct cert_subject *subject = &arguments->subject;
     int error = cert_store_open(store);
 
     if (error == 0)
-        error = arguments->renews ? issue_inherit(store, arguments)
-                                  : cert_holder_check_new(store, holder->name, holder->is_member);
+        error = arguments->renews
+                    ? issue_inherit(store, arguments)
+                    : cert_subject_check_new(store, subject->name, subject->is_member);
     if (error != 0)
         return error;
-    holder->start = time(NULL) - TLS_BACKDATE_SECONDS;
-    holder->end = time(NULL) +
-                  (arguments->days > 0 ? arguments->days : CERT_DAYS_DEFAULT) * TLS_DAY_SECONDS;
-    error = cert_holder_issue(store, holder);
+    subject->start = time(NULL) - TLS_BACKDATE_SECONDS;
+    subject->end = time(NULL) +
+                   (arguments->days > 0 ? arguments->days : CERT_DAYS_DEFAULT) * TLS_DAY_SECONDS;
+    error = cert_subject_issue(store, subject);
     if (error == 0)
         issue_print_steps(store, arguments);
     return error;
@@ -648,17 +650,17 @@ static int issue_run(struct cert_store *store, struct cert_arguments *arguments)
 /* Runs `decree cert revoke`. A name can be revoked again, which finishes an interrupted command. */
 static int revoke_run(struct cert_store *store, struct cert_arguments *arguments)
 {
-    const char *name = arguments->holder.name;
-    struct cert_holder found;
+    const char *name = arguments->subject.name;
+    struct cert_subject found;
     int error = cert_store_open(store);
 
     if (error != 0)
         return error;
-    if ((!cert_holder_find(store->issued, name, &found) &&
-         !cert_holder_find(store->revoked, name, &found)) ||
+    if ((!cert_subject_find(store->issued, name, &found) &&
+         !cert_subject_find(store->revoked, name, &found)) ||
         strcmp(found.name, name) != 0)
         return cert_store_refuse(store, "%s has no certificate in %s", name, store->folder);
-    error = cert_holder_revoke(store, name);
+    error = cert_subject_revoke(store, name);
     if (error == 0)
         printf(
             "Revoked all certificates of %s.\nCopy %s/NAME/crl.pem to each member%s; no restart is needed.\n",
@@ -756,24 +758,25 @@ static int rotate_check_file(struct cert_store *store, const char *name, const c
                              path.text, stage);
 }
 
-static int rotate_check_trusting(struct cert_store *store, const struct cert_holder *holder)
+static int rotate_check_trusting(struct cert_store *store, const struct cert_subject *subject)
 {
     const struct tls_pair *new_cas = &store->cas[CERT_SIDES];
-    int error = rotate_check_file(store, holder->name, "ca.pem", &new_cas[CERT_CLIENT_CA], "trust");
+    int error = rotate_check_file(store, subject->name, "ca.pem", &new_cas[CERT_CLIENT_CA],
+                                  "trust");
 
     return error != 0 ? error
-                      : rotate_check_file(store, holder->name, "peer-ca.pem",
+                      : rotate_check_file(store, subject->name, "peer-ca.pem",
                                           &new_cas[CERT_PEER_CA], "trust");
 }
 
-static int rotate_check_reissued(struct cert_store *store, const struct cert_holder *holder)
+static int rotate_check_reissued(struct cert_store *store, const struct cert_subject *subject)
 {
-    int error = rotate_check_file(store, holder->name,
-                                  holder->is_member ? "server.pem" : "client.pem",
+    int error = rotate_check_file(store, subject->name,
+                                  subject->is_member ? "server.pem" : "client.pem",
                                   &store->cas[CERT_CLIENT_CA], "reissue");
 
     return error != 0 ? error
-                      : rotate_check_file(store, holder->name, "peer.pem",
+                      : rotate_check_file(store, subject->name, "peer.pem",
                                           &store->cas[CERT_PEER_CA], "reissue");
 }
 
@@ -789,7 +792,7 @@ static int rotate_trust(struct cert_store *store)
         error = cert_store_add_cas(store, tls_certificate_end(old) - tls_certificate_start(old));
     if (error == 0)
         error = cert_store_save_cas(store);
-    return error != 0 ? error : cert_holders_visit(store, cert_holder_export_trust);
+    return error != 0 ? error : cert_subjects_visit(store, cert_subject_export_trust);
 }
 
 static void rotate_swap_cas(struct cert_store *store)
@@ -810,12 +813,12 @@ static int rotate_reissue(struct cert_store *store)
         return cert_store_refuse(
             store, "no rotation is in progress: begin with `decree cert rotate trust`");
     if (!rotate_signs_with_new(store)) {
-        error = cert_holders_visit(store, rotate_check_trusting);
+        error = cert_subjects_visit(store, rotate_check_trusting);
         rotate_swap_cas(store);
     }
     if (error == 0)
         error = cert_store_save_cas(store);
-    return error != 0 ? error : cert_holders_visit(store, cert_holder_issue);
+    return error != 0 ? error : cert_subjects_visit(store, cert_subject_issue);
 }
 
 /* Runs the last stage, which drops the old CAs. The old keys are deleted last, so an interrupted
@@ -831,12 +834,12 @@ static int rotate_drop(struct cert_store *store)
         return cert_store_refuse(
             store,
             "the certificates are still from the old CAs: run `decree cert rotate reissue` first");
-    error = cert_holders_visit(store, rotate_check_reissued);
+    error = cert_subjects_visit(store, rotate_check_reissued);
     if (error != 0)
         return error;
     while (rotate_has_begun(store))
         tls_pair_release(&store->cas[--store->ca_count]);
-    error = cert_holders_visit(store, cert_holder_export_trust);
+    error = cert_subjects_visit(store, cert_subject_export_trust);
     if (error == 0)
         error = cert_store_export_cas(store, CERT_CLIENT_CA,
                                       cert_store_path(store, "ca.pem", NULL).text);

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "cert_holder.h"
+#include "cert_subject.h"
 
 /* Returns the name to show in a suggested `decree cert` command. That is the member's name, or
  * the placeholder NAME if it is not valid for a certificate. Certificates have stricter rules

@@ -22,7 +22,7 @@
 #define FOUNDERS_BYTES \
     ((DECREE_MEMBERS_MAX + 1) * (CLUSTER_NAME_BYTES + CLUSTER_ADDRESS_BYTES) + SNAPSHOT_TOKEN_BYTES)
 
-struct search {
+struct sibling_search {
     char parent[PATH_MAX]; /* the parent of the new folder, with links resolved */
     const char *name;      /* the name of the new folder */
     const struct serve_options *options;
@@ -119,7 +119,7 @@ static bool data_folder_is_own(const char *folder, const struct serve_options *o
 }
 
 /* Returns true if parent/name has this member's data, and leaves its path in search->found. */
-static bool try_folder(struct search *search, const char *parent, const char *name)
+static bool try_folder(struct sibling_search *search, const char *parent, const char *name)
 {
     int size = snprintf(search->found, sizeof(search->found), "%s/%s",
                         strcmp(parent, "/") == 0 ? "" : parent, name);
@@ -133,7 +133,7 @@ static bool try_folder(struct search *search, const char *parent, const char *na
     return has_file(home, "identity") && data_folder_is_own(home, search->options);
 }
 
-static bool search_beside(struct search *search)
+static bool search_beside(struct sibling_search *search)
 {
     DIR *directory = opendir(search->parent);
     const struct dirent *entry;
@@ -152,7 +152,7 @@ static bool search_beside(struct search *search)
     return is_found;
 }
 
-static bool search_above(struct search *search)
+static bool search_above(struct sibling_search *search)
 {
     char above[PATH_MAX];
     const char *home = getenv("HOME");
@@ -169,7 +169,7 @@ static bool search_above(struct search *search)
 
 /* Prepares the search by splitting the folder's path into parent and name. Returns false if the
  * parent does not exist, because then no folder can be beside it. */
-static bool begin_search(struct search *search, const char *folder)
+static bool begin_search(struct sibling_search *search, const char *folder)
 {
     const char *slash = strrchr(folder, '/');
     char parent[PATH_MAX];
@@ -183,7 +183,7 @@ static bool begin_search(struct search *search, const char *folder)
 
 void data_folder_log_other(const struct serve_options *options)
 {
-    struct search search = {.options = options};
+    struct sibling_search search = {.options = options};
 
     /* A restored folder has data in base.snapshot before it has the file "identity". */
     if (has_file(options->data_dir, "identity") ||

@@ -33,7 +33,7 @@
 #define ETCD_PEERS_DEFAULT "http://localhost:2380"
 #define ETCD_NAME_DEFAULT "default"
 
-struct reading {
+struct settings_reading {
     const struct serve_flags *flags;
     struct serve_settings *settings;
     struct serve_options *options;
@@ -187,7 +187,7 @@ struct list_faults {
 };
 
 /* Adds the URLs of a setting to `addresses`, if its flag is given. */
-static int serve_read_urls(struct reading *reading, enum setting setting,
+static int serve_read_urls(struct settings_reading *reading, enum setting setting,
                            struct serve_addresses *addresses)
 {
     const char *text = setting_text(reading->flags, setting);
@@ -203,7 +203,8 @@ static int serve_read_urls(struct reading *reading, enum setting setting,
 /* ---- the flags ---- */
 
 /* Makes a cluster of this member alone, which is the default if no flag lists members. */
-static int read_alone(const struct reading *reading, struct cluster_spec *cluster, char *sentence)
+static int read_alone(const struct settings_reading *reading, struct cluster_spec *cluster,
+                      char *sentence)
 {
     const char *name = reading->values->name == NULL ? NAME_DEFAULT : reading->values->name;
     const char *url = reading->values->advertise_peer_urls;
@@ -224,7 +225,7 @@ static int read_alone(const struct reading *reading, struct cluster_spec *cluste
 /* Returns true if the flags list members. etcd's default list, "default=http://localhost:2380",
  * does not count if the member has another name. Sample configuration files spell that list out,
  * and etcd treats it as not given too. */
-static bool has_list(const struct reading *reading)
+static bool has_list(const struct settings_reading *reading)
 {
     const char *list = reading->values->cluster, *name = reading->values->name;
 
@@ -233,7 +234,8 @@ static bool has_list(const struct reading *reading)
             strcmp(list, ETCD_NAME_DEFAULT "=" ETCD_PEERS_DEFAULT) != 0);
 }
 
-static int read_list(const struct reading *reading, struct owner_flags *flags, char *sentence)
+static int read_list(const struct settings_reading *reading, struct owner_flags *flags,
+                     char *sentence)
 {
     struct cluster_spec *cluster = &flags->listed.cluster;
     const char *list = reading->values->cluster;
@@ -248,7 +250,8 @@ static int read_list(const struct reading *reading, struct owner_flags *flags, c
     return etcd_cluster_parse(LABEL(reading, cluster), list, cluster, sentence);
 }
 
-static int find_self(const struct reading *reading, struct folder_members *listed, char *sentence)
+static int find_self(const struct settings_reading *reading, struct folder_members *listed,
+                     char *sentence)
 {
     const char *name = reading->values->name;
 
@@ -272,7 +275,7 @@ static bool has_own_founder_flags(const struct serve_flags *flags)
     return false;
 }
 
-static void read_flags(const struct reading *reading, struct owner_flags *flags,
+static void read_flags(const struct settings_reading *reading, struct owner_flags *flags,
                        struct list_faults *faults)
 {
     const struct settings *values = reading->values;
@@ -303,7 +306,7 @@ static void read_flags(const struct reading *reading, struct owner_flags *flags,
 
 /* ---- the folder ---- */
 
-static int read_folder(struct reading *reading, struct owner_folder *folder,
+static int read_folder(struct settings_reading *reading, struct owner_folder *folder,
                        char ret_founders_token[static SNAPSHOT_TOKEN_BYTES])
 {
     const struct folder_layout *layout = &reading->settings->layout;
@@ -335,7 +338,8 @@ static int read_folder(struct reading *reading, struct owner_folder *folder,
 /* Finds this member's place among the members from the DNS's SRV records. A founder must be
  * among them, or this fails. A member that joins need not be: its entry is made from its own
  * name and its advertised address. */
-static int take_place_among_discovered(struct reading *reading, const struct serve_address *own)
+static int take_place_among_discovered(struct settings_reading *reading,
+                                       const struct serve_address *own)
 {
     struct serve_options *options = reading->options;
     struct cluster_member *self;
@@ -358,7 +362,7 @@ static int take_place_among_discovered(struct reading *reading, const struct ser
     return 0;
 }
 
-static int discover_members(struct reading *reading)
+static int discover_members(struct settings_reading *reading)
 {
     struct serve_options *options = reading->options;
     struct serve_addresses advertised = {0};
@@ -375,7 +379,7 @@ static int discover_members(struct reading *reading)
 
 /* ---- the plan ---- */
 
-static void follow_plan(struct reading *reading, const struct owner_plan *plan,
+static void follow_plan(struct settings_reading *reading, const struct owner_plan *plan,
                         const char *founders_token)
 {
     struct serve_options *options = reading->options;
@@ -392,7 +396,7 @@ static void follow_plan(struct reading *reading, const struct owner_plan *plan,
 }
 
 /* Sets the members in the options, and whether this one joins. The layout of the folder must be known. */
-static int serve_members_read(struct reading *reading)
+static int serve_members_read(struct settings_reading *reading)
 {
     char founders_token[SNAPSHOT_TOKEN_BYTES] = "";
     struct list_faults faults;
@@ -429,7 +433,7 @@ static int serve_members_read(struct reading *reading)
 
 /* ---- the member's name and advertised addresses ---- */
 
-static int check_name(struct reading *reading)
+static int check_name(struct settings_reading *reading)
 {
     const char *name = reading->values->name;
 
@@ -443,7 +447,7 @@ static int check_name(struct reading *reading)
 /* Reads --initial-advertise-peer-urls, and notes if none of these URLs matches this member's
  * entry in --initial-cluster. They should match, because the peers connect to the address in
  * that list. */
-static int read_advertised_peers(struct reading *reading)
+static int read_advertised_peers(struct settings_reading *reading)
 {
     struct cluster_member *self;
     struct serve_addresses advertised = {0};
@@ -468,7 +472,7 @@ static int read_advertised_peers(struct reading *reading)
 /* Checks the names that occur several times in --initial-cluster. That is how a member gets
  * several URLs, but it may also be a name that was copied by mistake. So, as in etcd, a founder
  * whose own name is repeated must advertise at least that many URLs. */
-static int check_repeated_names(struct reading *reading)
+static int check_repeated_names(struct settings_reading *reading)
 {
     const struct serve_options *options = reading->options;
     const char *list = reading->values->cluster;
@@ -566,7 +570,7 @@ void serve_settings_fall_back(struct serve_settings *settings)
 
 /* Reads the listening addresses for peers. Without --listen-peer-urls, the member listens on all
  * addresses that it advertises. */
-static int read_peers(struct reading *reading)
+static int read_peers(struct settings_reading *reading)
 {
     struct serve_options *options = reading->options;
     struct serve_addresses own = {0};
@@ -585,7 +589,7 @@ static int read_peers(struct reading *reading)
 
 /* Reads the addresses for clients. When decree runs in place of etcd and no address is given,
  * the default address uses TLS only with --certs. With --cert-file it stays plain, as in etcd. */
-static int read_clients(struct reading *reading)
+static int read_clients(struct settings_reading *reading)
 {
     struct serve_addresses *clients = &reading->options->clients;
     const char *text = reading->values->listen;
@@ -601,12 +605,12 @@ static int read_clients(struct reading *reading)
     return error == 0 ? serve_read_urls(reading, SETTING(listen_http_urls), clients) : error;
 }
 
-static int read_metrics(struct reading *reading)
+static int read_metrics(struct settings_reading *reading)
 {
     return serve_read_urls(reading, SETTING(listen_metrics_urls), &reading->options->metrics);
 }
 
-static int read_advertised_clients(struct reading *reading)
+static int read_advertised_clients(struct settings_reading *reading)
 {
     struct serve_addresses advertised = {0};
     int error = serve_read_urls(reading, SETTING(advertise_client_urls), &advertised);
@@ -622,7 +626,7 @@ static int read_advertised_clients(struct reading *reading)
 /* Reads the cluster token. Quotes and blanks around the value of its environment variable are
  * removed, but earlier releases kept them. So if the data folder was made with the raw value,
  * that value stays in use. */
-static int read_token(struct reading *reading)
+static int read_token(struct settings_reading *reading)
 {
     bool is_variable = reading->flags->from_variable[setting_flag(reading->flags, SETTING(token))];
     const char *raw = is_variable ? getenv(LABEL(reading, token)) : NULL;
@@ -640,7 +644,7 @@ static int read_token(struct reading *reading)
 /* Finds the data folder and its layout, and chooses the folder for self-signed certificates.
  * That is the same folder as in etcd. But if etcd has used the data folder, it is decree's own
  * subfolder, so that etcd's certificates stay untouched. */
-static int read_data(struct reading *reading)
+static int read_data(struct settings_reading *reading)
 {
     struct serve_settings *settings = reading->settings;
     struct folder_layout *layout = &settings->layout;
@@ -659,7 +663,7 @@ static int read_data(struct reading *reading)
     return 0;
 }
 
-static int read_hosts(struct reading *reading)
+static int read_hosts(struct settings_reading *reading)
 {
     int error = 0;
 
@@ -681,7 +685,7 @@ static int read_hosts(struct reading *reading)
 
 /* Reads one entry of --feature-gates. `gate` is NAME=BOOL, perhaps with blanks, and is modified.
  * Returns false if a gate that decree knows has a value that is no BOOL. */
-static bool read_gate(struct reading *reading, char *gate)
+static bool read_gate(struct settings_reading *reading, char *gate)
 {
     char *rest;
     const char *name = strtok_r(gate, "= ", &rest);
@@ -700,7 +704,7 @@ static bool read_gate(struct reading *reading, char *gate)
     return true;
 }
 
-static int read_gates(struct reading *reading)
+static int read_gates(struct settings_reading *reading)
 {
     const char *rest = reading->values->feature_gates;
     char gate[GATE_BYTES];
@@ -721,7 +725,7 @@ static int read_gates(struct reading *reading)
 
 /* Reads --auto-compaction-retention. A bare number means hours, or revisions; it is decimal even
  * with a leading zero. Anything else is a time. */
-static int read_retention(struct reading *reading)
+static int read_retention(struct settings_reading *reading)
 {
     const char *text = reading->values->retention;
     bool by_revision = strcmp(reading->values->compaction_mode, "revision") == 0;
@@ -768,7 +772,7 @@ static double memory_unit_bytes(const char *unit)
     return bytes;
 }
 
-static int read_memory_limit(struct reading *reading)
+static int read_memory_limit(struct settings_reading *reading)
 {
     const char *text = reading->values->memory_limit;
     double bytes = 0;
@@ -791,7 +795,7 @@ static int read_memory_limit(struct reading *reading)
     return 0;
 }
 
-static int read_spin(struct reading *reading)
+static int read_spin(struct settings_reading *reading)
 {
     reading->options->is_spin_given = HAS_OWN(reading, spin_us);
     return 0;
@@ -799,7 +803,7 @@ static int read_spin(struct reading *reading)
 
 /* ---- the log ---- */
 
-static int read_level(struct reading *reading)
+static int read_level(struct settings_reading *reading)
 {
     const char *given = reading->values->log_level;
     char lower[16] = "";
@@ -819,7 +823,7 @@ static int read_level(struct reading *reading)
     return 0;
 }
 
-static int read_format(struct reading *reading)
+static int read_format(struct settings_reading *reading)
 {
     const char *format = reading->values->log_format;
 
@@ -836,7 +840,7 @@ static int read_format(struct reading *reading)
 
 /* Reads the rules for rotating the log. A mistake in them gives only a warning, because earlier
  * releases have ignored the flag. */
-static int read_rotation(struct reading *reading)
+static int read_rotation(struct settings_reading *reading)
 {
     if (reading->values->log_rotates)
         reading->settings->adjustments[SETTING(log_rotation)] = log_rotation_parse(
@@ -846,7 +850,7 @@ static int read_rotation(struct reading *reading)
 
 /* These steps compute the settings. Their order matters, because a step may need the results of
  * those before it. */
-static int (*const STEPS[])(struct reading *) = {
+static int (*const STEPS[])(struct settings_reading *) = {
     read_format, /* This is first, because it sets the format of the other steps' errors. */
     read_level,
     read_rotation,
@@ -870,12 +874,12 @@ static int read_settings(struct serve_settings *ret_settings, const struct serve
                          bool has_inherited, char *sentence)
 {
     struct serve_options *options = &ret_settings->options;
-    struct reading reading = {.flags = flags,
-                              .settings = ret_settings,
-                              .options = options,
-                              .values = &options->settings,
-                              .has_inherited = has_inherited,
-                              .sentence = sentence};
+    struct settings_reading reading = {.flags = flags,
+                                       .settings = ret_settings,
+                                       .options = options,
+                                       .values = &options->settings,
+                                       .has_inherited = has_inherited,
+                                       .sentence = sentence};
     int error;
 
     *ret_settings = (struct serve_settings){.format = LOG_FORMAT_TEXT};

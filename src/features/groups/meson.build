@@ -7,7 +7,7 @@ sharing_pure = ['sharing/bundle.c', 'sharing/disk_notes.c', 'sharing/founding.c'
   'sharing/lead_spread.c', 'sharing/shared_links.c', 'sharing/shared_log.c']
 sharing_pure = run_command(units, ' '.join(sharing_pure), check: true).stdout().split('\n')
 sharing_sources = [
-  'sharing/group.c', 'sharing/group_clerk.c', 'sharing/group_folders.c', 'sharing/group_journal.c', 'sharing/log_fold.c',
+  'sharing/group.c', 'sharing/housekeeping.c', 'sharing/group_folders.c', 'sharing/group_journal.c', 'sharing/log_fold.c',
   'sharing/parked_fs.c', 'sharing/shared_replay.c', 'sharing/sharing.c', 'sharing/waking_line.c',
 ]
 sharing_lib = static_library('sharing', run_command(units, ' '.join(sharing_sources), check: true).stdout().split('\n'),
@@ -18,7 +18,7 @@ sharing_dep = declare_dependency(link_with: sharing_lib, include_directories: 's
 
 # The groups of a process on threads and sockets.
 groups_needs = [sharing_dep, host_dep]
-groups_sources = ['threads/crew.c', 'threads/groups_host.c', 'threads/hosted_group.c']
+groups_sources = ['threads/thread_pool.c', 'threads/groups_host.c', 'threads/hosted_group.c']
 groups_lib = static_library('groups', run_command(units, ' '.join(groups_sources), check: true).stdout().split('\n'),
   dependencies: groups_needs, kwargs: cold_rules)
 groups_dep = declare_dependency(link_with: groups_lib, include_directories: 'threads', dependencies: groups_needs)

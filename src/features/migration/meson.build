@@ -13,7 +13,7 @@ features_services += [
   'migration/mover/return_users.c', 'migration/mover/snapshot_hash.c',
   'migration/relay/migration_service.c',
   'migration/relay/relay.c',
-  'migration/relay/relay_fence.c', 'migration/relay/relay_hearing.c', 'migration/relay/relay_passage.c',
+  'migration/relay/relay_fence.c', 'migration/relay/rights_check.c', 'migration/relay/relayed_call.c',
   'migration/relay/relay_rights.c', 'migration/relay/relay_spools.c',
 ]
 features_server_rooms += include_directories('threads')

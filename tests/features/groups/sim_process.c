@@ -6,7 +6,7 @@
 
 #include "arithmetic.h"
 #include "checksum.h"
-#include "group_clerk.h"
+#include "housekeeping.h"
 #include "shared_replay.h"
 #include "start.h"
 
@@ -81,9 +81,9 @@ static void wake_disk(struct sharing *sharing, struct group_journal *journal)
     wake_within(&list_owner(journal, struct sim_group, journal)->disk_ns, 20 * MS);
 }
 
-static void wake_clerk(struct sharing *sharing)
+static void wake_housekeeping(struct sharing *sharing)
 {
-    wake_within(&((struct sim_process *)sharing)->clerk_ns, 20 * MS);
+    wake_within(&((struct sim_process *)sharing)->housekeeping_ns, 20 * MS);
 }
 
 static void on_trouble(struct sharing *sharing)
@@ -312,7 +312,7 @@ void process_open_group(struct sim_group *member)
     member->group = (struct group){.sharing = &process->sharing,
                                    .name = member->name,
                                    .keep_life = keep_life,
-                                   .tenant.key.hash = shared_links_key(member->name)};
+                                   .local.key.hash = shared_links_key(member->name)};
     parked_fs_init(&member->fs, process->folders.fs, &process->open_files);
     if (!member_read(member, &opening)) {
         engine_close(member->engine);
@@ -367,8 +367,8 @@ void process_init(struct sim_process *process, unsigned index)
 
 void process_start(struct sim_process *process)
 {
-    static const struct sharing_executor executor = {lock,       unlock,    now,        wake_centre,
-                                                     wake_group, wake_disk, wake_clerk, on_trouble};
+    static const struct sharing_executor executor = {
+        lock, unlock, now, wake_centre, wake_group, wake_disk, wake_housekeeping, on_trouble};
     static const struct journal_executor writer = {driver_needs_no_lock, driver_needs_no_lock,
                                                    driver_now, driver_wake};
     struct replay_options replay = {&process->folders, process->name, "token", small_files,
@@ -380,7 +380,7 @@ void process_start(struct sim_process *process)
     process->sharing = (struct sharing){.executor = &executor, .limits = limits};
     sharing_init(&process->sharing, process->name, prng_next(&world.prng) | 1);
     if (shared_replay(&replay, &disk, &error) != 0 ||
-        group_clerk_start(&process->sharing, &process->folders, &error) != 0) {
+        housekeeping_start(&process->sharing, &process->folders, &error) != 0) {
         disk_journal_close(disk);
         disk_restart(process->disk);
         return;
@@ -393,7 +393,7 @@ void process_start(struct sim_process *process)
     driver_init(&process->driver, &writer, disk, &options, &limits.own);
     process->driver.ops.flush = NULL;
     process->sharing.journal = &process->driver.port;
-    process->centre_ns = process->writer_ns = process->clerk_ns = world.now_ns;
+    process->centre_ns = process->writer_ns = process->housekeeping_ns = world.now_ns;
     process->is_up = true;
 }
 
@@ -526,10 +526,10 @@ static void process_turn_centre(struct sim_process *process)
     process->centre_ns = min_u64(process->centre_ns, links->tick_ns);
 }
 
-static void process_run_clerk(struct sim_process *process)
+static void process_run_housekeeping(struct sim_process *process)
 {
     lock(&process->sharing);
-    process->clerk_ns = group_clerk_work(&process->sharing, &process->folders);
+    process->housekeeping_ns = housekeeping_work(&process->sharing, &process->folders);
     unlock(&process->sharing);
 }
 
@@ -544,8 +544,8 @@ uint64_t process_work(struct sim_process *process)
         return NEVER;
     if (process->writer_ns <= world.now_ns)
         process_write(process);
-    if (process->clerk_ns <= world.now_ns)
-        process_run_clerk(process);
+    if (process->housekeeping_ns <= world.now_ns)
+        process_run_housekeeping(process);
     if (process->centre_ns <= world.now_ns)
         process_turn_centre(process);
     for (struct sim_group *member = process->groups; member < process->groups + GROUPS; member++) {
@@ -554,7 +554,7 @@ uint64_t process_work(struct sim_process *process)
         if (member->has_journal && max_u64(member->disk_ns, member->slow_until_ns) <= world.now_ns)
             member_work_on_disk(member);
     }
-    due_ns = min_u64(min_u64(process->centre_ns, process->writer_ns), process->clerk_ns);
+    due_ns = min_u64(min_u64(process->centre_ns, process->writer_ns), process->housekeeping_ns);
     for (struct sim_group *member = process->groups; member < process->groups + GROUPS; member++) {
         if (member->engine != NULL)
             due_ns = min_u64(due_ns, member->turn_ns);

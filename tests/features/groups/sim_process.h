@@ -56,7 +56,7 @@ struct sim_process {
     atomic_uint open_files;
     char name[8];
     bool is_up, is_locked, was_damaged, was_wiped;
-    uint64_t centre_ns, writer_ns, clerk_ns;
+    uint64_t centre_ns, writer_ns, housekeeping_ns;
     struct sim_group groups[GROUPS];
 };
 

@@ -21,7 +21,7 @@ static const char *const names[PROCESSES] = {"n1", "n2", "n3", "n4", "n5"};
 static struct process {
     struct shared_links links;
     struct lead_spread spread;
-    struct tenant tenants[GROUPS];
+    struct local_group local_groups[GROUPS];
     bool is_down;
 } processes[PROCESSES];
 
@@ -29,18 +29,18 @@ static bool is_pinned[GROUPS];
 static unsigned moves;
 static uint64_t now_ns;
 
-static void ignore_mail(struct tenant *tenant)
+static void ignore_mail(struct local_group *local)
 {
-    (void)tenant;
+    (void)local;
 }
 
 static void set_leader(unsigned group, unsigned leader)
 {
     for (unsigned at = 0; at < PROCESSES; at++) {
-        struct tenant *tenant = &processes[at].tenants[group];
+        struct local_group *local = &processes[at].local_groups[group];
 
-        lead_spread_count(&processes[at].links, tenant, at == leader);
-        for (struct route *route = tenant->routes; route != NULL; route = route->next)
+        lead_spread_count(&processes[at].links, local, at == leader);
+        for (struct route *route = local->routes; route != NULL; route = route->next)
             route->may_lead = at == leader && !is_pinned[group];
     }
 }
@@ -66,13 +66,13 @@ static void send_bundles(struct process *sender)
     }
 }
 
-static void obey(struct tenant *tenant, unsigned group)
+static void obey(struct local_group *local, unsigned group)
 {
-    if (tenant->successor != 0) {
-        set_leader(group, tenant->successor - 1);
+    if (local->successor != 0) {
+        set_leader(group, local->successor - 1);
         moves++;
     }
-    tenant->successor = 0;
+    local->successor = 0;
 }
 
 static void run_for(unsigned elections)
@@ -85,7 +85,7 @@ static void run_for(unsigned elections)
         for (unsigned at = 0; at < PROCESSES; at++)
             send_bundles(&processes[at]);
         for (unsigned i = 0; i < PROCESSES * GROUPS; i++)
-            obey(&processes[i / GROUPS].tenants[i % GROUPS], i % GROUPS);
+            obey(&processes[i / GROUPS].local_groups[i % GROUPS], i % GROUPS);
     }
 }
 
@@ -173,11 +173,11 @@ static int setup(void **state)
     }
     for (unsigned i = 0; i < PROCESSES * GROUPS; i++) {
         struct process *process = &processes[i / GROUPS];
-        struct tenant *tenant = &process->tenants[i % GROUPS];
+        struct local_group *local = &process->local_groups[i % GROUPS];
 
-        *tenant = (struct tenant){.key.hash = 1 + i % GROUPS, .self = 1 + i / GROUPS};
-        assert_int_equal(shared_links_enter(&process->links, tenant), 0);
-        assert_int_equal(shared_links_route(&process->links, tenant, wishes, PROCESSES), 0);
+        *local = (struct local_group){.key.hash = 1 + i % GROUPS, .self = 1 + i / GROUPS};
+        assert_int_equal(shared_links_enter(&process->links, local), 0);
+        assert_int_equal(shared_links_route(&process->links, local, wishes, PROCESSES), 0);
     }
     for (unsigned group = 0; group < GROUPS; group++)
         set_leader(group, 0);
@@ -189,7 +189,7 @@ static int teardown(void **state)
     (void)state;
     for (unsigned i = 0; i < PROCESSES * GROUPS; i++)
         shared_links_leave(&processes[i / GROUPS].links,
-                           &processes[i / GROUPS].tenants[i % GROUPS]);
+                           &processes[i / GROUPS].local_groups[i % GROUPS]);
     for (unsigned at = 0; at < PROCESSES; at++)
         shared_links_release(&processes[at].links);
     return 0;

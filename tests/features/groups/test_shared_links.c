@@ -15,12 +15,12 @@ static const struct route_wish WISH = {2, "there", "", 0, false};
 static const struct process_address ADDRESS;
 
 static struct shared_links here, there;
-static struct tenant group;
+static struct local_group group;
 static uint64_t now_ns;
 
-static void ignore_mail(struct tenant *tenant)
+static void ignore_mail(struct local_group *local)
 {
-    (void)tenant;
+    (void)local;
 }
 
 static void beat(unsigned times, bool arrives)
@@ -43,10 +43,10 @@ static void beat(unsigned times, bool arrives)
 
 static void expect_news(unsigned news, bool is_up)
 {
-    struct route *route = tenant_route(&group, WISH.member);
+    struct route *route = local_group_route(&group, WISH.member);
     struct byte_buffer inbox = {0};
 
-    assert_int_equal(tenant_take(&here, &group, &inbox), news != 0);
+    assert_int_equal(local_group_take(&here, &group, &inbox), news != 0);
     assert_int_equal(route->taken_news, news);
     assert_int_equal(route->is_up, is_up);
     route->taken_news = 0;
@@ -114,7 +114,7 @@ static int setup(void **state)
 
     (void)state;
     now_ns = 1;
-    group = (struct tenant){.key.hash = 1, .self = 1};
+    group = (struct local_group){.key.hash = 1, .self = 1};
     shared_links_init(&here, &limits, ignore_mail, "here", 1);
     shared_links_init(&there, &limits, ignore_mail, "there", 1);
     assert_int_equal(shared_links_keep(&there, "here", &ADDRESS), 0);

@@ -10,7 +10,7 @@
 
 #include "move_world.h"
 #include "relay_fence.h"
-#include "relay_passage.h"
+#include "relayed_call.h"
 
 #define BYTES(...) \
     ((struct kv_bytes){(const uint8_t[]){__VA_ARGS__}, sizeof((uint8_t[]){__VA_ARGS__})})
@@ -132,7 +132,7 @@ static void in_a_pause_a_refusal_is_repeated_and_a_success_waits(void **state)
 
 static struct tasks tasks;
 static struct relay relay;
-static struct passage watch;
+static struct relayed_call watch;
 static unsigned cancels;
 static uint8_t event[MIB];
 
@@ -142,7 +142,7 @@ static uint64_t read_clock(void *context)
     return 1;
 }
 
-static void cancel_in_etcd(struct relay_call *call)
+static void cancel_in_etcd(struct upstream_call *call)
 {
     (void)call;
     cancels++;
@@ -161,7 +161,7 @@ static int open_watch(void **state)
     cancels = 0;
     tasks_init(&tasks, &(struct task_clock){.now_ms = read_clock, .now_ns = read_clock}, 0);
     relay = (struct relay){.services = &services, .port.cancel = cancel_in_etcd};
-    watch = (struct passage){.relay = &relay, .upstream = (void *)&relay, .is_stream = true};
+    watch = (struct relayed_call){.relay = &relay, .upstream = (void *)&relay, .is_stream = true};
     task_init(&watch.task, read_nothing, NULL);
     return 0;
 }
@@ -169,7 +169,7 @@ static int open_watch(void **state)
 static int close_watch(void **state)
 {
     (void)state;
-    passage_drop_queue(&watch);
+    relayed_drop_queue(&watch);
     assert_int_equal(relay.queued_bytes, 0);
     return 0;
 }
@@ -186,9 +186,9 @@ static void a_watch_ends_when_too_many_events_wait(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < 8; i++)
-        passage_on_message(&watch, event, MIB);
+        relayed_on_message(&watch, event, MIB);
     assert_false(watch.has_end);
-    passage_on_message(&watch, event, 1);
+    relayed_on_message(&watch, event, 1);
     assert_client_must_resume();
 }
 
@@ -196,9 +196,9 @@ static void one_huge_event_may_wait_but_no_second(void **state)
 {
     (void)state;
     for (unsigned i = 1; i <= 10; i++)
-        passage_on_piece(&watch, event, MIB, i == 10);
+        relayed_on_piece(&watch, event, MIB, i == 10);
     assert_false(watch.has_end);
-    passage_on_piece(&watch, event, MIB, false);
+    relayed_on_piece(&watch, event, MIB, false);
     assert_client_must_resume();
     assert_int_equal(watch.spools.bytes, 10 * MIB);
 }
@@ -209,13 +209,13 @@ static void a_full_relay_ends_only_a_watch_that_is_behind(void **state)
 
     (void)state;
     relay.queued_bytes += bytes_of_others;
-    passage_on_message(&watch, event, 1);
+    relayed_on_message(&watch, event, 1);
     watch.taken = watch.cleared = watch.queue.size;
-    passage_forget_taken(&watch);
+    relayed_forget_taken(&watch);
     assert_int_equal(relay.queued_bytes, bytes_of_others);
-    passage_on_message(&watch, event, 1);
+    relayed_on_message(&watch, event, 1);
     assert_false(watch.has_end);
-    passage_on_message(&watch, event, 1);
+    relayed_on_message(&watch, event, 1);
     assert_client_must_resume();
     relay.queued_bytes -= bytes_of_others;
 }
@@ -229,7 +229,7 @@ static void lose_answer_of(const char *path)
     watch.call = &call;
     watch.is_stream = false;
     watch.is_unary = watch.queue.failed = true;
-    passage_on_message(&watch, event, 1);
+    relayed_on_message(&watch, event, 1);
 }
 
 static void a_write_without_room_for_its_answer_is_not_to_be_repeated(void **state)

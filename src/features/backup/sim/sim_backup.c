@@ -21,7 +21,7 @@ struct sim_file {
     /* The file has all users and leases from this revision on. 0 means that it lacks them. */
     int64_t complete_revision;
     bool is_deleted;
-    bool is_spoiled; /* The snapshot looks right, but cannot be loaded. */
+    bool is_damaged; /* The snapshot looks right, but cannot be loaded. */
     /* The code that deletes old files (retention.h) first read the snapshot at this time. It is 0
      * if that code has not read it since its last simulated restart. */
     int64_t known_ms;
@@ -138,8 +138,8 @@ static void folder_offer_snapshot(struct sim_backup *backup, struct backup_frame
         snapshot.revision > frame.revision)
         return;
     file->snapshot = snapshot;
-    file->is_spoiled = folder_one_in(backup, 4);
-    backup->has_sound_snapshot |= !file->is_spoiled;
+    file->is_damaged = folder_one_in(backup, 4);
+    backup->has_sound_snapshot |= !file->is_damaged;
     full = file_full(file);
     backup_full_write(body, &full);
     frame.flags = BACKUP_WHOLE | BACKUP_CHECKED | BACKUP_FULL;
@@ -225,7 +225,7 @@ static void folder_read(struct sim_backup *backup, struct backup_moments *moment
 static const char *folder_restore(struct sim_backup *backup, const struct backup_moment *moment)
 {
     const struct sim_file *base = &backup->files[moment->base.file];
-    struct kv *kv = base->is_spoiled ? NULL
+    struct kv *kv = base->is_damaged ? NULL
                                      : backup->owner.load(backup->owner.context, base->snapshot);
     const char *fault = NULL;
     struct change_replay replay;
@@ -263,7 +263,7 @@ static bool folder_has_snapshot(void *context, uint64_t file, const struct backu
 static bool folder_has_sound_snapshot(void *context, uint64_t file, const struct backup_full *full)
 {
     return folder_has_snapshot(context, file, full) &&
-           !((struct sim_backup *)context)->files[file].is_spoiled;
+           !((struct sim_backup *)context)->files[file].is_damaged;
 }
 
 static void folder_check_revision(struct sim_backup *backup, int64_t revision)
@@ -302,7 +302,7 @@ static void folder_check_leftovers(struct sim_backup *backup)
     for (uint64_t number = 2; number <= backup->newest; number++) {
         const struct sim_file *file = &backup->files[number];
 
-        if (file->known_ms != 0 && !file->is_spoiled && !file[-1].is_deleted &&
+        if (file->known_ms != 0 && !file->is_damaged && !file[-1].is_deleted &&
             folder_now_ms(backup) - file->known_ms >= backup->retention.keep_ms)
             verdict_fail(
                 backup->owner.cluster->verdict, "retention", folder_now_ns(backup),

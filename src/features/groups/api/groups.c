@@ -205,11 +205,11 @@ int decree_groups_measure(struct decree_groups *groups, struct decree_groups_met
     struct groups_host *host = &groups->host;
     struct decree_groups_metrics metrics = {.awake = atomic_load(&host->awake)};
 
-    crew_lock(&host->crew);
+    pool_lock(&host->pool);
     metrics.open = host->running;
     metrics.syncs = host->syncs;
     metrics.journal_bytes = host->journal_bytes;
-    crew_unlock(&host->crew);
+    pool_unlock(&host->pool);
     return sized_copy_out(ret_metrics, &metrics, sizeof(metrics));
 }
 

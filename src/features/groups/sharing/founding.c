@@ -14,12 +14,12 @@
 static bool route_has_cleared(const struct route *route)
 {
     return route != NULL &&
-           (route->has_cleared || (route->has_census && !route->tenant->is_in_census));
+           (route->has_cleared || (route->has_census && !route->local->is_in_census));
 }
 
-struct founding founding_judge(const struct tenant *tenant, const struct roster *roster)
+struct founding founding_judge(const struct local_group *local, const struct roster *roster)
 {
-    const struct roster_member *self = roster_find(roster, tenant->self);
+    const struct roster_member *self = roster_find(roster, local->self);
     struct founding founding = {.is_unproved = self != NULL && roster_added_in(self->id) == 0 &&
                                                (self->flags & ROSTER_STARTED) == 0};
 
@@ -27,12 +27,12 @@ struct founding founding_judge(const struct tenant *tenant, const struct roster 
         return founding;
     for (uint32_t i = 0; i < roster->count && founding.waits_for == 0; i++) {
         const struct roster_member *member = &roster->members[i];
-        const struct route *route = tenant_route(tenant, member->id);
+        const struct route *route = local_group_route(local, member->id);
 
         if (member == self || (member->flags & ROSTER_REPLACED) != 0)
             continue;
-        if ((tenant->is_in_doubt && !route_has_cleared(route)) ||
-            (tenant->waits_for_founders &&
+        if ((local->is_in_doubt && !route_has_cleared(route)) ||
+            (local->waits_for_founders &&
              (route == NULL || !route->is_met))) /* rule 3 of founding.h */
             founding.waits_for = member->id;
     }

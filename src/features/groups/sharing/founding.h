@@ -16,7 +16,7 @@
  *     until every other member has cleared it. A member does that in one of three ways:
  *       - Its process has sent a census, a Bloom filter of the groups on its disk, and none of the
  *         filters received so far has this group.
- *       - Its process has answered an inquiry (group_clerk.h): the group is not on its disk.
+ *       - Its process has answered an inquiry (housekeeping.h): the group is not on its disk.
  *       - It runs the group, and has accepted this founder's greeting.
  *  3. With the option waits_for_founders, the founder talks to nobody until its process, with the
  *     current disk, has met the process of every other member. Those include all that have seen a
@@ -47,10 +47,10 @@ struct founding {
     decree_node_id waits_for;
 };
 
-/* Finds out whether this process's member of the group `tenant` is a founder that must still wait
+/* Finds out whether this process's member of the group `local` is a founder that must still wait
  * before it exchanges votes, and for whom it waits. `roster` is the latest list of members that it
  * has. */
-struct founding founding_judge(const struct tenant *tenant, const struct roster *roster);
+struct founding founding_judge(const struct local_group *local, const struct roster *roster);
 
 /* Returns true if the founder may exchange more than greetings with the peer on this route. `route`
  * may be NULL. */

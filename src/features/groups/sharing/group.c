@@ -96,7 +96,7 @@ static bool group_admits(const struct group *group, const struct route *route,
 static void group_send(struct transport *transport, const struct peer_message *message)
 {
     struct group *group = (struct group *)transport;
-    struct route *route = tenant_route(&group->tenant, peer_message_to(message));
+    struct route *route = local_group_route(&group->local, peer_message_to(message));
     const struct frame *frame;
 
     if (route == NULL || !group_admits(group, route, message) ||
@@ -135,7 +135,7 @@ static void group_tell_all(struct group *group, enum section_kind kind, struct i
         .kind = kind, .is_urgent = true, .pieces = &body, .piece_count = 1, .size = body.iov_len};
 
     sharing_lock(group->sharing);
-    for (struct route *route = group->tenant.routes; route != NULL; route = route->next)
+    for (struct route *route = group->local.routes; route != NULL; route = route->next)
         shared_links_post(&group->sharing->links, route, &posting);
     group_unlock_to_send(group);
 }
@@ -154,9 +154,9 @@ static void group_tell_sleep(struct group *group, const struct sleep_notice *not
 
 /* ---- the mail ---- */
 
-void group_on_mail(struct tenant *tenant)
+void group_on_mail(struct local_group *local)
 {
-    struct group *group = list_owner(tenant, struct group, tenant);
+    struct group *group = list_owner(local, struct group, local);
 
     group->sharing->executor->wake_group(group->sharing, group);
 }
@@ -187,7 +187,7 @@ static void group_take_news(struct group *group)
     group->has_news = false;
     group->sleep.check_ns = 0;
     group->inquiry_ns = 0;
-    for (struct route *route = group->tenant.routes; route != NULL; route = route->next) {
+    for (struct route *route = group->local.routes; route != NULL; route = route->next) {
         if (route_has_gone(route, ROUTE_REFUSED | ROUTE_ABSENT))
             sink->unreachable(sink->context, route->member);
         route->taken_news = 0;
@@ -200,7 +200,7 @@ static void group_wake(struct group *group, uint64_t now_ns)
     bool after_silence = false;
 
     if (group->sleep.is_asleep) {
-        for (const struct route *route = group->tenant.routes; route != NULL; route = route->next)
+        for (const struct route *route = group->local.routes; route != NULL; route = route->next)
             after_silence = after_silence || route_has_gone(route, ROUTE_SILENT);
         sleep_end(&group->sleep, group->engine, group_limits(group), now_ns, after_silence);
         group_tell_all(group, SECTION_WAKE, (struct iovec){NULL, 0});
@@ -223,7 +223,7 @@ static bool group_ask_for_place(struct group *group)
     bool has_place;
 
     engine_status(group->engine, &status);
-    leader = tenant_route(&group->tenant, status.leader);
+    leader = local_group_route(&group->local, status.leader);
     sharing_lock(group->sharing);
     has_place = waking_line_ask(&group->sharing->line, &group->ticket,
                                 leader != NULL && (!leader->is_up || leader->is_absent));
@@ -246,10 +246,10 @@ static void group_leave_line(struct group *group)
 
 static void group_judge_founding(struct group *group)
 {
-    for (struct route *route = group->tenant.routes; route != NULL; route = route->next)
+    for (struct route *route = group->local.routes; route != NULL; route = route->next)
         route->has_cleared = route->has_cleared ||
                              engine_progress(group->engine, route->member).heard;
-    group->founding = founding_judge(&group->tenant, engine_roster(group->engine));
+    group->founding = founding_judge(&group->local, engine_roster(group->engine));
 }
 
 static const char *group_name_of(const struct group *group, decree_node_id id)
@@ -288,7 +288,7 @@ static void group_take_message(struct group *group, const struct section *sectio
                        section->to, &decoded) != 0)
         return;
     message = peer_letter_message(&decoded);
-    if (group_admits(group, tenant_route(&group->tenant, section->from), &message))
+    if (group_admits(group, local_group_route(&group->local, section->from), &message))
         sink->message(sink->context, &message);
     if (peer_message_is_greeting(&message))
         group_check_rival(group, section->from);
@@ -302,10 +302,10 @@ static void group_take_message(struct group *group, const struct section *sectio
  * warning. */
 static void group_meet_life(struct group *group, uint64_t life, uint64_t now_ns)
 {
-    if ((life > group->tenant.life || group->takes_any_life) &&
-        engine_is_untouched(group->engine) && group->keep_life(group, life)) {
+    if ((life > group->local.life || group->takes_any_life) && engine_is_untouched(group->engine) &&
+        group->keep_life(group, life)) {
         sharing_lock(group->sharing);
-        group->tenant.life = life;
+        group->local.life = life;
         sharing_unlock(group->sharing);
         group->sleep.has_announced = false;
         group_wake(group, now_ns);
@@ -315,8 +315,8 @@ static void group_meet_life(struct group *group, uint64_t life, uint64_t now_ns)
             group->logger, "group_life_differs",
             "life=%" PRIu64 " peer_life=%" PRIu64 " reason=\"the group was removed and made again "
             "%s, so the two ignore each other\" hint=\"%s\"",
-            group->tenant.life, life, life > group->tenant.life ? "at a peer" : "here",
-            life > group->tenant.life
+            group->local.life, life, life > group->local.life ? "at a peer" : "here",
+            life > group->local.life
                 ? "to keep its data, replace that peer; to give them up, remove the group here too"
                 : "to keep its data, replace this member; to give them up, remove the group at the peers too");
     }
@@ -337,7 +337,7 @@ static void group_take_absent(struct group *group, struct route *route,
     }
     reader_init(&body, section->body, section->size);
     life = read_varint(&body);
-    if (life != 0 && life <= INT64_MAX && life - 1 != group->tenant.life)
+    if (life != 0 && life <= INT64_MAX && life - 1 != group->local.life)
         group_meet_life(group, life - 1, now_ns);
 }
 
@@ -362,13 +362,13 @@ static void group_answer(struct group *group, decree_node_id sender)
         return;
     body = (struct iovec){(void *)(uintptr_t)roster->data, roster->size};
     sharing_lock(group->sharing);
-    shared_links_answer(&group->sharing->links, &group->tenant, sender,
+    shared_links_answer(&group->sharing->links, &group->local, sender,
                         &(struct posting){SECTION_ROSTER, true, false, &body, 1, roster->size});
     group_unlock_to_send(group);
     decree_value_unref(roster);
 }
 
-/* ---- inquiries; see group_clerk.h ---- */
+/* ---- inquiries; see housekeeping.h ---- */
 
 static void group_inquire(struct group *group)
 {
@@ -381,7 +381,7 @@ static void group_inquire(struct group *group)
     memcpy(inquiry.name, group->name, strlen(group->name) + 1);
     piece.iov_len = inquiry_encode(&inquiry, body);
     sharing_lock(group->sharing);
-    for (struct route *route = group->tenant.routes; route != NULL; route = route->next)
+    for (struct route *route = group->local.routes; route != NULL; route = route->next)
         if (!engine_progress(group->engine, route->member).heard)
             shared_links_post(
                 links, route,
@@ -404,7 +404,7 @@ static void group_inquire_if_due(struct group *group, uint64_t now_ns)
             group->logger, "group_waits",
             "peer=%s reason=\"%s\" hint=\"start the peer, and open the group there\"",
             group_name_of(group, group->founding.waits_for),
-            group->tenant.is_in_doubt
+            group->local.is_in_doubt
                 ? "this process may have had the group on an earlier disk, and only the peer can know"
                 : "this process has never met that founder, and waits_for_founders is set");
 }
@@ -421,7 +421,7 @@ static void group_take_roster(struct group *group, const struct reply *reply, ui
 }
 
 /* Handles a peer's reply to an inquiry, which says what the peer's disk has of this group
- * (group_clerk.h).
+ * (housekeeping.h).
  *
  * A founder that may have lost its disk must not found the group anew while a peer has votes from
  * before the loss (founding.h). A peer that lacks this generation (`life`) of the group has no such
@@ -432,7 +432,7 @@ static void group_take_roster(struct group *group, const struct reply *reply, ui
 static void group_take_reply(struct group *group, struct route *route,
                              const struct section *section, uint64_t now_ns)
 {
-    uint64_t life = group->tenant.life;
+    uint64_t life = group->local.life;
     struct reply reply;
 
     if (route == NULL || !reply_decode(section, &reply) || reply.run != group->sharing->links.run)
@@ -464,14 +464,14 @@ static void group_take_reply(struct group *group, struct route *route,
 static void group_take_section(struct group *group, decree_node_id sender,
                                const struct section *section, uint64_t now_ns)
 {
-    struct route *route = tenant_route(&group->tenant, section->from);
+    struct route *route = local_group_route(&group->local, section->from);
     bool is_expected = route != NULL && !route->is_absent;
 
     if (section->kind == SECTION_ASK)
         group_answer(group, sender);
-    if (section->kind == SECTION_REPLY && section->life == group->tenant.life)
+    if (section->kind == SECTION_REPLY && section->life == group->local.life)
         group_take_reply(group, route, section, now_ns);
-    if (section->kind > SECTION_ABSENT || section->life != group->tenant.life)
+    if (section->kind > SECTION_ABSENT || section->life != group->local.life)
         return;
     if (section->kind == SECTION_ABSENT) {
         group_take_absent(group, route, section, now_ns);
@@ -497,7 +497,7 @@ static void group_take_section(struct group *group, decree_node_id sender,
  * for a decision. A sleeping group waits for none, so it is not told. */
 static void group_report_link_failures(struct group *group)
 {
-    for (const struct route *route = group->tenant.routes; route != NULL; route = route->next)
+    for (const struct route *route = group->local.routes; route != NULL; route = route->next)
         if (route->has_taken_link_failure && !group->sleep.is_asleep)
             paxos_on_link_failure(engine_log_core(group->engine), route->member);
 }
@@ -509,18 +509,18 @@ bool group_begin_turn(struct group *group, uint64_t now_ns)
     bool is_stirred, has_namesake;
     decree_lsn durable;
 
-    assert(group->has_entered && group->tenant.self != 0);
+    assert(group->has_entered && group->local.self != 0);
     if (group->sleep.is_asleep && !engine_rise(group->engine))
         return false;
     sharing_lock(group->sharing);
-    group->has_news = tenant_take(&group->sharing->links, &group->tenant, &group->mail) ||
+    group->has_news = local_group_take(&group->sharing->links, &group->local, &group->mail) ||
                       group->has_news;
-    if (group->tenant.successor != 0)
-        group->lead.successor = group->tenant.successor;
-    group->tenant.successor = 0;
+    if (group->local.successor != 0)
+        group->lead.successor = group->local.successor;
+    group->local.successor = 0;
     is_stirred = group->is_stirred;
     group->is_stirred = false;
-    has_namesake = group->tenant.has_namesake;
+    has_namesake = group->local.has_namesake;
     durable = group->journal->share.durable;
     sharing_unlock(group->sharing);
     if (has_namesake && !group->knows_namesake)
@@ -546,7 +546,7 @@ bool group_begin_turn(struct group *group, uint64_t now_ns)
         group_wake(group, now_ns);
     if (group->sleep.is_asleep)
         return false;
-    group_lead_begin_turn(&group->lead, group->engine, &group->tenant);
+    group_lead_begin_turn(&group->lead, group->engine, &group->local);
     return true;
 }
 
@@ -569,10 +569,10 @@ static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
     engine_rest(group->engine);
     group_free_buffers(group);
     sharing_lock(group->sharing);
-    has_work = group->is_stirred || group->tenant.has_news || group->tenant.inbox.size > 0 ||
+    has_work = group->is_stirred || group->local.has_news || group->local.inbox.size > 0 ||
                group->ticket.has_place;
     if (!has_work)
-        byte_buffer_release(&group->tenant.inbox);
+        byte_buffer_release(&group->local.inbox);
     sharing_unlock(group->sharing);
     return has_work ? now_ns + RISE_AGAIN_NS : UINT64_MAX;
 }
@@ -602,12 +602,12 @@ uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy)
     if (now_ns >= group->sleep.check_ns)
         group_sync_the_rest(group);
     group_inquire_if_due(group, now_ns);
-    step = sleep_decide(&group->sleep, group->engine, &group->tenant, group_limits(group), now_ns,
+    step = sleep_decide(&group->sleep, group->engine, &group->local, group_limits(group), now_ns,
                         is_busy, &notice);
     if (step == SLEEP_REFUSE || !group->sleep.has_announced)
         group_tell_all(group, SECTION_WAKE, (struct iovec){NULL, 0});
     group->sleep.has_announced = true;
-    group_lead_end_turn(&group->lead, group->sharing, group->engine, &group->tenant,
+    group_lead_end_turn(&group->lead, group->sharing, group->engine, &group->local,
                         step == SLEEP_LEAD || step == SLEEP_BEGIN, now_ns);
     if (step == SLEEP_LEAD)
         group_tell_sleep(group, &notice);
@@ -629,14 +629,14 @@ static int group_enter_as(struct group *group, decree_node_id self, uint64_t wir
     int error;
 
     assert(!group->has_entered);
-    assert(group->tenant.key.hash == shared_links_key(group->name));
+    assert(group->local.key.hash == shared_links_key(group->name));
     group->transport.ops = &ops;
     encoder_init(&group->encoder, FRAME_BYTES_MAX_DEFAULT);
     sharing_lock(group->sharing);
-    group->tenant = (struct tenant){
-        .key = group->tenant.key, .wire_id = wire_id, .life = life, .self = self};
+    group->local = (struct local_group){
+        .key = group->local.key, .wire_id = wire_id, .life = life, .self = self};
     waking_ticket_init(&group->ticket);
-    error = shared_links_enter(&group->sharing->links, &group->tenant);
+    error = shared_links_enter(&group->sharing->links, &group->local);
     group->has_entered = error == 0;
     sharing_unlock(group->sharing);
     return error;
@@ -672,7 +672,7 @@ void group_take_answers(struct group *group,
     decree_node_id sender;
 
     sharing_lock(group->sharing);
-    (void)tenant_take(&group->sharing->links, &group->tenant, &group->mail);
+    (void)local_group_take(&group->sharing->links, &group->local, &group->mail);
     sharing_unlock(group->sharing);
     for (struct reader mail = group_mail(group); inbox_next(&mail, &sender, &section);)
         take(context, &section);
@@ -684,7 +684,7 @@ int group_route(struct group *group, const struct route_wish *wishes, uint32_t c
     int error;
 
     sharing_lock(group->sharing);
-    error = shared_links_route(&group->sharing->links, &group->tenant, wishes, count);
+    error = shared_links_route(&group->sharing->links, &group->local, wishes, count);
     group_unlock_to_send(group);
     return error;
 }
@@ -699,9 +699,9 @@ void group_leave(struct group *group)
         return;
     group_leave_line(group);
     sharing_lock(group->sharing);
-    if (group->tenant.self != 0 && engine_fate(group->engine) == ENGINE_FATE_EMPTIED)
+    if (group->local.self != 0 && engine_fate(group->engine) == ENGINE_FATE_EMPTIED)
         shared_links_doubt(&group->sharing->links);
-    shared_links_leave(&group->sharing->links, &group->tenant);
+    shared_links_leave(&group->sharing->links, &group->local);
     group->has_entered = false;
     group_unlock_to_send(group);
     group_free_buffers(group);

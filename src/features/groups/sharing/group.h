@@ -20,7 +20,7 @@
 struct group {
     struct transport transport; /* must be first */
     /* The code that creates the group sets `sharing`, `name`, turn_task, `logger`, keep_life and
-     * tenant.key. */
+     * local.key. */
     struct sharing *sharing;
     const char *name;
     /* The executor (sharing.h) keeps its task for the group's turns here. */
@@ -51,7 +51,7 @@ struct group {
     struct founding founding;
     struct group_lead lead;
     /* While the member knows no leader, it asks the process of each silent peer what that process
-     * has of the group on its disk (group_clerk.h). A process answers even if the group is not open
+     * has of the group on its disk (housekeeping.h). A process answers even if the group is not open
      * there. The next such inquiry is sent no earlier than this. */
     uint64_t inquiry_ns;
     /* This counts the inquiries that the group has sent while it waited for its peers' permission to take part (founding.h). */
@@ -62,7 +62,7 @@ struct group {
     bool knows_other_life, knows_namesake, knows_removal, knows_rival;
 
     /* The lock guards the following fields. */
-    struct tenant tenant;
+    struct local_group local;
     struct waking_ticket ticket;
     bool has_entered;
     /* The code that runs the group has work for the engine, so the group must be awake. */
@@ -101,6 +101,6 @@ void group_leave(struct group *group);
 
 /* This is the on_mail hook of struct shared_links. It is called when messages or news of a peer
  * have arrived for the group. */
-void group_on_mail(struct tenant *tenant);
+void group_on_mail(struct local_group *local);
 
 #endif

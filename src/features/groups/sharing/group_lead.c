@@ -24,14 +24,15 @@ static bool lead_may_move(const struct engine *engine, const struct route *route
     return !engine_lead_is_chosen(engine) && roster->identity != 0 && roster_is_at_rest(roster) &&
            member != NULL && (member->flags & ROSTER_VOTER) != 0 && route->is_up &&
            !route->is_absent && progress.caught_up && !progress.declines_lead &&
-           progress.rank == engine_progress(engine, route->tenant->self).rank &&
+           progress.rank == engine_progress(engine, route->local->self).rank &&
            !paxos_has_given_way(engine_log_core(engine), route->member);
 }
 
 void group_lead_begin_turn(struct group_lead *lead, struct engine *engine,
-                           const struct tenant *tenant)
+                           const struct local_group *local)
 {
-    const struct route *route = lead->successor == 0 ? NULL : tenant_route(tenant, lead->successor);
+    const struct route *route = lead->successor == 0 ? NULL
+                                                     : local_group_route(local, lead->successor);
 
     lead->successor = 0;
     lead->hands_over = route != NULL && engine_leads(engine) && lead_may_move(engine, route);
@@ -60,7 +61,7 @@ void group_lead_on_send(const struct group_lead *lead, struct sharing *sharing,
 }
 
 void group_lead_end_turn(struct group_lead *lead, struct sharing *sharing,
-                         const struct engine *engine, struct tenant *tenant, bool falls_asleep,
+                         const struct engine *engine, struct local_group *local, bool falls_asleep,
                          uint64_t now_ns)
 {
     bool leads;
@@ -70,8 +71,8 @@ void group_lead_end_turn(struct group_lead *lead, struct sharing *sharing,
     lead->publish_ns = now_ns + sharing->limits.links.heartbeat_ns / 2;
     leads = engine_leads(engine);
     sharing_lock(sharing);
-    lead_spread_count(&sharing->links, tenant, leads);
-    for (struct route *route = tenant->routes; route != NULL; route = route->next)
+    lead_spread_count(&sharing->links, local, leads);
+    for (struct route *route = local->routes; route != NULL; route = route->next)
         route->may_lead = leads && lead_may_move(engine, route);
     sharing_unlock(sharing);
 }

@@ -24,7 +24,7 @@ struct group_lead {
 /* Starts the hand-over of the leadership that the process has asked for, if it is still allowed.
  * Call it at the beginning of each turn in which the group is awake. */
 void group_lead_begin_turn(struct group_lead *lead, struct engine *engine,
-                           const struct tenant *tenant);
+                           const struct local_group *local);
 
 /* Call this for each message that the engine sends. The caller must not hold sharing_lock(). */
 void group_lead_on_send(const struct group_lead *lead, struct sharing *sharing,
@@ -33,7 +33,7 @@ void group_lead_on_send(const struct group_lead *lead, struct sharing *sharing,
 /* Reports to the process whether its member is the group's leader, and who could take over. Call it
  * at the end of each turn in which the group is awake. The caller must not hold sharing_lock(). */
 void group_lead_end_turn(struct group_lead *lead, struct sharing *sharing,
-                         const struct engine *engine, struct tenant *tenant, bool falls_asleep,
+                         const struct engine *engine, struct local_group *local, bool falls_asleep,
                          uint64_t now_ns);
 
 #endif

@@ -14,10 +14,11 @@
 
 /* Returns true if the engine and the links agree on which members are reachable. *ret_any is set
  * if any member is reachable. */
-static bool routes_agree(const struct tenant *tenant, const struct engine *engine, bool *ret_any)
+static bool routes_agree(const struct local_group *local, const struct engine *engine,
+                         bool *ret_any)
 {
     *ret_any = false;
-    for (const struct route *route = tenant->routes; route != NULL; route = route->next) {
+    for (const struct route *route = local->routes; route != NULL; route = route->next) {
         bool is_reached = route->is_up && !route->is_absent;
 
         if (is_reached != engine_hears(engine, route->member))
@@ -31,25 +32,25 @@ static bool routes_agree(const struct tenant *tenant, const struct engine *engin
  * members that it reaches (engine_is_calm()). It must also be at the same ballot and slot as the
  * leader. */
 static bool sleep_may_follow(const struct group_sleep *sleep, const struct engine *engine,
-                             const struct tenant *tenant)
+                             const struct local_group *local)
 {
     struct decree_status status;
     bool any;
 
     engine_status(engine, &status);
     return ballot_equal(status.leader_ballot, sleep->told.ballot) &&
-           engine_applied(engine) == sleep->told.applied && routes_agree(tenant, engine, &any) &&
+           engine_applied(engine) == sleep->told.applied && routes_agree(local, engine, &any) &&
            engine_is_calm(engine);
 }
 
 /* Decides whether a leader, or a member that reaches nobody, may sleep. These are rules 1 and 3 of group_sleep.h. */
-static enum sleep_step sleep_judge(const struct engine *engine, const struct tenant *tenant,
+static enum sleep_step sleep_judge(const struct engine *engine, const struct local_group *local,
                                    struct sleep_notice *ret_notice)
 {
     struct decree_status status;
     bool any;
 
-    if (!routes_agree(tenant, engine, &any))
+    if (!routes_agree(local, engine, &any))
         return SLEEP_STAY;
     engine_status(engine, &status);
     *ret_notice = (struct sleep_notice){status.leader_ballot, engine_applied(engine)};
@@ -65,8 +66,9 @@ static enum sleep_step sleep_judge(const struct engine *engine, const struct ten
  * under way, and agrees with the members that it reaches (engine_is_calm()). During the wait it may
  * briefly have journal records that no request waits for. */
 enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *engine,
-                             const struct tenant *tenant, const struct shared_links_limits *limits,
-                             uint64_t now_ns, bool is_busy, struct sleep_notice *ret_notice)
+                             const struct local_group *local,
+                             const struct shared_links_limits *limits, uint64_t now_ns,
+                             bool is_busy, struct sleep_notice *ret_notice)
 {
     uint64_t activity = engine_activity(engine);
 
@@ -75,12 +77,12 @@ enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *eng
     sleep->activity = activity;
     if (sleep->is_told) {
         sleep->is_told = false;
-        return !is_busy && sleep_may_follow(sleep, engine, tenant) ? SLEEP_BEGIN : SLEEP_REFUSE;
+        return !is_busy && sleep_may_follow(sleep, engine, local) ? SLEEP_BEGIN : SLEEP_REFUSE;
     }
     if (now_ns < sleep->check_ns)
         return SLEEP_STAY;
     sleep->check_ns = now_ns + limits->heartbeat_ns / 2;
-    return sleep_judge(engine, tenant, ret_notice);
+    return sleep_judge(engine, local, ret_notice);
 }
 
 void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_ns)

@@ -60,8 +60,9 @@ enum sleep_step {
  * SLEEP_LEAD.
  */
 enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *engine,
-                             const struct tenant *tenant, const struct shared_links_limits *limits,
-                             uint64_t now_ns, bool is_busy, struct sleep_notice *ret_notice);
+                             const struct local_group *local,
+                             const struct shared_links_limits *limits, uint64_t now_ns,
+                             bool is_busy, struct sleep_notice *ret_notice);
 
 /* Puts the group to sleep, and lets its engine release as much memory as possible (engine_rest()).
  * The engine cannot work again until engine_rise(). */

@@ -66,15 +66,15 @@ static bool receiver_get_one(struct receiver *receiver, const struct shared_link
 {
     while (receiver->next != &receiver->neighbour->routes) {
         const struct route *route = list_owner(receiver->next, struct route, of_neighbour);
-        struct tenant *tenant = route->tenant;
+        struct local_group *local = route->local;
 
         receiver->next = receiver->next->next;
-        if (!tenant->leads || !route->may_lead || now_ns < tenant->rests_until_ns)
+        if (!local->leads || !route->may_lead || now_ns < local->rests_until_ns)
             continue;
-        tenant->successor = route->member;
-        tenant->rests_until_ns = now_ns + REST_ELECTIONS * links->limits.election_ns;
-        tenant->has_news = true;
-        links->on_mail(tenant);
+        local->successor = route->member;
+        local->rests_until_ns = now_ns + REST_ELECTIONS * links->limits.election_ns;
+        local->has_news = true;
+        links->on_mail(local);
         return true;
     }
     return false;
@@ -143,9 +143,9 @@ void lead_spread_decline(struct lead_spread *spread, struct shared_links *links,
     links->takes_leads = false;
 }
 
-void lead_spread_count(struct shared_links *links, struct tenant *tenant, bool leads)
+void lead_spread_count(struct shared_links *links, struct local_group *local, bool leads)
 {
-    assert(links->leads >= tenant->leads);
-    links->leads = links->leads - tenant->leads + leads;
-    tenant->leads = leads;
+    assert(links->leads >= local->leads);
+    links->leads = links->leads - local->leads + leads;
+    local->leads = leads;
 }

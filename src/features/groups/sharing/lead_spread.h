@@ -29,7 +29,7 @@ struct lead_spread {
     uint64_t declines_until_ns;
 };
 
-/* Chooses the groups whose leaders should hand over, and sets tenant->successor for each. Call it
+/* Chooses the groups whose leaders should hand over, and sets local->successor for each. Call it
  * once in a heartbeat. is_well says that this process can write to its disk, and is not about to
  * stop. */
 void lead_spread_tick(struct lead_spread *spread, struct shared_links *links, bool is_well,
@@ -41,6 +41,6 @@ void lead_spread_decline(struct lead_spread *spread, struct shared_links *links,
 
 /* Records whether the group's member in this process is the leader, and updates the number of
  * groups that the process leads. */
-void lead_spread_count(struct shared_links *links, struct tenant *tenant, bool leads);
+void lead_spread_count(struct shared_links *links, struct local_group *local, bool leads);
 
 #endif

@@ -18,7 +18,7 @@
  * That gives the last notices, such as SECTION_ABSENT, time to reach it. */
 #define LINGER_ELECTIONS 5u
 
-/* This limits the queue of other processes' inquiries about groups (group_clerk.h). It is enough
+/* This limits the queue of other processes' inquiries about groups (housekeeping.h). It is enough
  * for some thousand inquiries. If one is dropped, its sender repeats it. */
 #define INQUIRIES_BYTES_MAX (512u << 10)
 
@@ -159,14 +159,14 @@ static void flow_add(const struct shared_links *links, struct route *route,
     neighbour->flow_bytes += bundle->value.size;
 }
 
-static struct section tenant_section(const struct tenant *tenant, decree_node_id to,
-                                     const struct posting *posting)
+static struct section local_group_section(const struct local_group *local, decree_node_id to,
+                                          const struct posting *posting)
 {
-    return (struct section){.key = tenant->key.hash,
-                            .wire_id = tenant->wire_id,
-                            .life = tenant->life,
+    return (struct section){.key = local->key.hash,
+                            .wire_id = local->wire_id,
+                            .life = local->life,
                             .kind = posting->kind,
-                            .from = tenant->self,
+                            .from = local->self,
                             .to = to,
                             .size = posting->size};
 }
@@ -174,7 +174,7 @@ static struct section tenant_section(const struct tenant *tenant, decree_node_id
 void shared_links_post(struct shared_links *links, struct route *route,
                        const struct posting *posting)
 {
-    struct section section = tenant_section(route->tenant, route->member, posting);
+    struct section section = local_group_section(route->local, route->member, posting);
     bool waits = route->queue.first != NULL;
 
     if (posting->is_again && !posting->is_urgent &&
@@ -257,8 +257,8 @@ static void neighbour_tell(const struct shared_links *links, struct neighbour *n
         if (!neighbour->is_up)
             flow_clear(route);
         route->news = (neighbour->is_up ? 0 : route->news) | news;
-        route->tenant->has_news = true;
-        links->on_mail(route->tenant);
+        route->local->has_news = true;
+        links->on_mail(route->local);
     }
 }
 
@@ -449,7 +449,7 @@ static void route_drop(struct shared_links *links, struct route **link)
     free(route);
 }
 
-static int route_add(struct shared_links *links, struct tenant *tenant,
+static int route_add(struct shared_links *links, struct local_group *local,
                      const struct route_wish *wish)
 {
     struct neighbour *neighbour = NULL;
@@ -460,8 +460,8 @@ static int route_add(struct shared_links *links, struct tenant *tenant,
         return error;
     if ((route = malloc(sizeof(*route))) == NULL)
         return DECREE_NOMEM;
-    *route = (struct route){.next = tenant->routes,
-                            .tenant = tenant,
+    *route = (struct route){.next = local->routes,
+                            .local = local,
                             .member = wish->member,
                             .neighbour = neighbour,
                             .place = neighbour_take_place(links, neighbour, wish),
@@ -469,7 +469,7 @@ static int route_add(struct shared_links *links, struct tenant *tenant,
     list_init(&route->of_neighbour);
     list_init(&route->flow);
     list_append(&neighbour->routes, &route->of_neighbour);
-    tenant->routes = route;
+    local->routes = route;
     return 0;
 }
 
@@ -484,52 +484,52 @@ static bool route_is_wished(const struct route *route, const struct route_wish *
     return false;
 }
 
-struct route *tenant_route(const struct tenant *tenant, decree_node_id member)
+struct route *local_group_route(const struct local_group *local, decree_node_id member)
 {
-    struct route *route = tenant->routes;
+    struct route *route = local->routes;
 
     while (route != NULL && route->member != member)
         route = route->next;
     return route;
 }
 
-int shared_links_route(struct shared_links *links, struct tenant *tenant,
+int shared_links_route(struct shared_links *links, struct local_group *local,
                        const struct route_wish *wishes, uint32_t count)
 {
     int first_error = 0;
 
-    for (struct route **link = &tenant->routes; *link != NULL;) {
+    for (struct route **link = &local->routes; *link != NULL;) {
         if (route_is_wished(*link, wishes, count))
             link = &(*link)->next;
         else
             route_drop(links, link);
     }
     for (uint32_t i = 0; i < count; i++) {
-        bool is_new = tenant_route(tenant, wishes[i].member) == NULL &&
+        bool is_new = local_group_route(local, wishes[i].member) == NULL &&
                       shared_links_id(wishes[i].name) != links->self;
-        int error = is_new ? route_add(links, tenant, &wishes[i]) : 0;
+        int error = is_new ? route_add(links, local, &wishes[i]) : 0;
 
         first_error = first_error != 0 ? first_error : error;
     }
     return first_error;
 }
 
-/* ---- tenants ---- */
+/* ---- local groups ---- */
 
-static struct tenant *links_tenant(const struct shared_links *links, uint64_t key)
+static struct local_group *links_local_group(const struct shared_links *links, uint64_t key)
 {
-    size_t place = hash_table_begin(&links->tenants, key);
+    size_t place = hash_table_begin(&links->local_groups, key);
 
-    return (struct tenant *)(void *)hash_table_next(&links->tenants, key, &place);
+    return (struct local_group *)(void *)hash_table_next(&links->local_groups, key, &place);
 }
 
-int shared_links_enter(struct shared_links *links, struct tenant *tenant)
+int shared_links_enter(struct shared_links *links, struct local_group *local)
 {
-    if (links_tenant(links, tenant->key.hash) != NULL)
+    if (links_local_group(links, local->key.hash) != NULL)
         return DECREE_CONFLICT;
-    if (!hash_table_reserve(&links->tenants, links->tenants.count + 1))
+    if (!hash_table_reserve(&links->local_groups, links->local_groups.count + 1))
         return DECREE_NOMEM;
-    hash_table_insert(&links->tenants, &tenant->key);
+    hash_table_insert(&links->local_groups, &local->key);
     return 0;
 }
 
@@ -551,42 +551,43 @@ static void neighbour_report_absent(const struct shared_links *links, struct nei
                   &(struct posting){.is_urgent = true, .pieces = &piece, .piece_count = 1});
 }
 
-void shared_links_leave(struct shared_links *links, struct tenant *tenant)
+void shared_links_leave(struct shared_links *links, struct local_group *local)
 {
     static const struct posting empty = {.kind = SECTION_ABSENT};
 
-    assert(links_tenant(links, tenant->key.hash) == tenant);
-    assert(links->leads >= tenant->leads);
-    links->leads -= tenant->leads;
-    while (tenant->routes != NULL) {
-        if (tenant->self != 0)
-            neighbour_report_absent(links, tenant->routes->neighbour,
-                                    tenant_section(tenant, tenant->routes->member, &empty), 0);
-        route_drop(links, &tenant->routes);
+    assert(links_local_group(links, local->key.hash) == local);
+    assert(links->leads >= local->leads);
+    links->leads -= local->leads;
+    while (local->routes != NULL) {
+        if (local->self != 0)
+            neighbour_report_absent(links, local->routes->neighbour,
+                                    local_group_section(local, local->routes->member, &empty), 0);
+        route_drop(links, &local->routes);
     }
-    hash_table_remove(&links->tenants, &tenant->key);
-    byte_buffer_release(&tenant->inbox);
+    hash_table_remove(&links->local_groups, &local->key);
+    byte_buffer_release(&local->inbox);
 }
 
-bool tenant_take(const struct shared_links *links, struct tenant *tenant, struct byte_buffer *inbox)
+bool local_group_take(const struct shared_links *links, struct local_group *local,
+                      struct byte_buffer *inbox)
 {
     struct byte_buffer empty = *inbox;
-    bool has_news = tenant->has_news;
+    bool has_news = local->has_news;
 
     assert(empty.size == 0);
-    *inbox = tenant->inbox;
-    tenant->inbox = empty;
-    tenant->has_news = false;
-    tenant->waits_for_founders = links->waits_for_founders;
-    tenant->is_in_doubt = links->notes.is_in_doubt;
-    tenant->is_in_census = tenant->is_in_doubt &&
-                           census_may_have(&links->notes.census, tenant->key.hash);
-    for (struct route *route = tenant->routes; route != NULL; route = route->next) {
+    *inbox = local->inbox;
+    local->inbox = empty;
+    local->has_news = false;
+    local->waits_for_founders = links->waits_for_founders;
+    local->is_in_doubt = links->notes.is_in_doubt;
+    local->is_in_census = local->is_in_doubt &&
+                          census_may_have(&links->notes.census, local->key.hash);
+    for (struct route *route = local->routes; route != NULL; route = route->next) {
         route->has_noted_disk = route->neighbour->has_noted_disk;
         route->is_met = links->waits_for_founders &&
                         (route->has_noted_disk ||
                          disk_notes_have_met(&links->notes, route->neighbour->id));
-        route->has_census = tenant->is_in_doubt &&
+        route->has_census = local->is_in_doubt &&
                             disk_notes_have_census(&links->notes, route->neighbour->id);
         route->has_taken_link_failure = route->has_link_failed;
         route->has_link_failed = false;
@@ -601,10 +602,10 @@ bool tenant_take(const struct shared_links *links, struct tenant *tenant, struct
 
 /* ---- receiving ---- */
 
-void shared_links_answer(struct shared_links *links, const struct tenant *tenant, decree_node_id id,
-                         const struct posting *posting)
+void shared_links_answer(struct shared_links *links, const struct local_group *local,
+                         decree_node_id id, const struct posting *posting)
 {
-    struct section section = tenant_section(tenant, 0, posting);
+    struct section section = local_group_section(local, 0, posting);
     struct neighbour *neighbour = links_find(links, id);
 
     if (neighbour != NULL)
@@ -657,51 +658,51 @@ bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section
 /* Puts a section, which is one group's message in a bundle (bundle.h), into the group's inbox. If
  * the inbox is full, the section is lost. It may have been a notice to sleep or wake, so has_news
  * is then set to alert the group. */
-static void tenant_deliver(const struct shared_links *links, struct tenant *tenant,
-                           decree_node_id sender, const uint8_t *section, size_t size)
+static void local_group_deliver(const struct shared_links *links, struct local_group *local,
+                                decree_node_id sender, const uint8_t *section, size_t size)
 {
-    if (!inbox_add(&tenant->inbox, links->limits.inbox_bytes, sender, section, size))
-        tenant->has_news = true;
-    links->on_mail(tenant);
+    if (!inbox_add(&local->inbox, links->limits.inbox_bytes, sender, section, size))
+        local->has_news = true;
+    links->on_mail(local);
 }
 
 /* Returns true if the received message `section` is meant for this group's member. A group that is
  * removed and made again gets a new generation (`life`). That must match too, so that two
  * generations of a group never exchange a message. */
-static bool tenant_takes(const struct tenant *tenant, const struct section *section)
+static bool local_group_takes(const struct local_group *local, const struct section *section)
 {
-    if (tenant->self == 0 || section->kind == SECTION_ROSTER)
-        return tenant->self == 0 && section->kind == SECTION_ROSTER;
+    if (local->self == 0 || section->kind == SECTION_ROSTER)
+        return local->self == 0 && section->kind == SECTION_ROSTER;
     return section->kind == SECTION_ASK ||
-           (section->wire_id == tenant->wire_id && section->life == tenant->life &&
-            section->to == tenant->self);
+           (section->wire_id == local->wire_id && section->life == local->life &&
+            section->to == local->self);
 }
 
 /* Answers with SECTION_ABSENT, because no group here accepts the received message `section`. The
  * sender may have removed the group and made it again, so that it has a later generation (`life`).
  * The group here is then woken. It greets its peers, and learns of the later generation. */
 static void links_refuse(const struct shared_links *links, struct neighbour *neighbour,
-                         struct tenant *tenant, struct section section)
+                         struct local_group *local, struct section section)
 {
-    bool is_other_life = tenant != NULL && tenant->self != 0 &&
-                         tenant->wire_id == section.wire_id && tenant->life != section.life;
+    bool is_other_life = local != NULL && local->self != 0 && local->wire_id == section.wire_id &&
+                         local->life != section.life;
     decree_node_id from = section.from;
 
     if (section.kind >= SECTION_ABSENT)
         return;
-    if (tenant != NULL && tenant->self != 0 && tenant->wire_id != section.wire_id &&
-        !tenant->has_namesake) {
-        tenant->has_namesake = true;
-        links->on_mail(tenant);
+    if (local != NULL && local->self != 0 && local->wire_id != section.wire_id &&
+        !local->has_namesake) {
+        local->has_namesake = true;
+        links->on_mail(local);
     }
-    if (is_other_life && tenant->life < section.life) {
-        tenant->has_news = true;
-        links->on_mail(tenant);
+    if (is_other_life && local->life < section.life) {
+        local->has_news = true;
+        links->on_mail(local);
     }
     section.from = section.to;
     section.to = from;
     if (neighbour != NULL)
-        neighbour_report_absent(links, neighbour, section, is_other_life ? tenant->life + 1 : 0);
+        neighbour_report_absent(links, neighbour, section, is_other_life ? local->life + 1 : 0);
 }
 
 void shared_links_receive(struct shared_links *links, const struct peer_message *message,
@@ -720,22 +721,22 @@ void shared_links_receive(struct shared_links *links, const struct peer_message 
         neighbour_take_report(links, neighbour, sections, now_ns);
     }
     for (const uint8_t *at = sections.at; section_read(&sections, &section); at = sections.at) {
-        struct tenant *tenant = links_tenant(links, section.key);
+        struct local_group *local = links_local_group(links, section.key);
         size_t size = (size_t)(sections.at - at);
 
         if (section.kind == SECTION_CENSUS && neighbour != NULL)
             neighbour_take_census(links, neighbour, &section);
         else if (section.kind == SECTION_INQUIRY)
             (void)inbox_add(&links->inquiries, INQUIRIES_BYTES_MAX, sender, at, size);
-        else if (tenant != NULL && tenant_takes(tenant, &section))
-            tenant_deliver(links, tenant, sender, at, size);
+        else if (local != NULL && local_group_takes(local, &section))
+            local_group_deliver(links, local, sender, at, size);
         else
-            links_refuse(links, neighbour, tenant, section);
+            links_refuse(links, neighbour, local, section);
     }
 }
 
 void shared_links_init(struct shared_links *links, const struct shared_links_limits *limits,
-                       void (*on_mail)(struct tenant *tenant), const char *name, uint64_t run)
+                       void (*on_mail)(struct local_group *local), const char *name, uint64_t run)
 {
     *links = (struct shared_links){
         .limits = *limits, .on_mail = on_mail, .self = shared_links_id(name), .run = run};
@@ -743,9 +744,9 @@ void shared_links_init(struct shared_links *links, const struct shared_links_lim
 
 void shared_links_release(struct shared_links *links)
 {
-    assert(links->tenants.count == 0 && links->leads == 0);
+    assert(links->local_groups.count == 0 && links->leads == 0);
     byte_buffer_release(&links->inquiries);
     while (links->neighbour_count > 0)
         links_drop(links, 0);
-    hash_table_release(&links->tenants);
+    hash_table_release(&links->local_groups);
 }

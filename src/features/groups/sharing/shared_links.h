@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* shared_links.h -- lets all groups of a process share one link to each other process. It does no I/O.
  *
- *     tenant      a group in this process
  *     neighbour   another process
- *     route       the way from a tenant to one of its members, through the neighbour that runs it
+ *     route       the way from a local group to one of its members, through the neighbour that runs it
  *     bundle      one message to a neighbour, which carries the messages of many groups (bundle.h)
  *     section     one message inside a bundle
  *
@@ -21,7 +20,7 @@
  *
  * REPORTS. Each urgent bundle begins with a report on the sending process (bundle.h). The processes
  * of the cluster are neighbours even without a route, so they exchange reports before any group is
- * open. Other processes' inquiries and requests for a census are answered by group_clerk.h.
+ * open. Other processes' inquiries and requests for a census are answered by housekeeping.h.
  */
 #ifndef DECREE_GROUPS_SHARED_LINKS_H
 #define DECREE_GROUPS_SHARED_LINKS_H
@@ -117,8 +116,8 @@ struct neighbour {
 };
 
 struct route {
-    struct route *next; /* the next route of the same tenant */
-    struct tenant *tenant;
+    struct route *next; /* the next route of the same group */
+    struct local_group *local;
     decree_node_id member;
     struct neighbour *neighbour;
     /* This is the index of the route's address in the neighbour's `places`. It is NEIGHBOUR_PLACES
@@ -142,7 +141,7 @@ struct route {
     bool has_taken_link_failure;
 };
 
-struct tenant {
+struct local_group {
     struct hash_entry key;
     uint64_t wire_id, life;
     /* The group's member in this process. It is 0 while a joining member does not know its id yet,
@@ -163,7 +162,7 @@ struct tenant {
     uint64_t rests_until_ns; /* The group is not asked to hand over again before this time. */
 
     /* These flags decide whether a founding member must wait before it votes (founding.h).
-     * tenant_take() sets them, and only the thread that is running the group uses them.
+     * local_group_take() sets them, and only the thread that is running the group uses them.
      *
      * is_in_doubt says that this process may have lost a disk, so the founder must first check
      * with every other member. is_in_census says that, in addition, another process may have
@@ -183,10 +182,10 @@ struct shared_links {
     struct shared_links_limits limits;
     /* This is called when a group has something in its inbox, or the state of a peer has changed.
      * It must not call the functions of this file. */
-    void (*on_mail)(struct tenant *tenant);
+    void (*on_mail)(struct local_group *local);
     decree_node_id self;
     uint64_t run;
-    struct hash_table tenants;
+    struct hash_table local_groups;
     struct neighbour *neighbours[NEIGHBOURS_MAX];
     uint32_t neighbour_count;
     /* The neighbours or their addresses have changed. groups_host.c clears this flag when it passes
@@ -204,7 +203,7 @@ struct shared_links {
     bool waits_for_founders;
     struct disk_notes notes;
 
-    /* Other processes' questions about groups wait here for group_clerk.h. Each has the sender's id
+    /* Other processes' questions about groups wait here for housekeeping.h. Each has the sender's id
      * in 4 bytes, and then the message; inbox_next() reads them. */
     struct byte_buffer inquiries;
     uint64_t leads; /* the number of groups that this process leads */
@@ -217,7 +216,7 @@ uint64_t shared_links_key(const char *group_name);
 /* Initialises the struct. `run` is a random number that identifies this start of the process.
  * Before shared_links_release(), every group must have called shared_links_leave(). */
 void shared_links_init(struct shared_links *links, const struct shared_links_limits *limits,
-                       void (*on_mail)(struct tenant *tenant), const char *name, uint64_t run);
+                       void (*on_mail)(struct local_group *local), const char *name, uint64_t run);
 void shared_links_release(struct shared_links *links);
 
 /* Keeps a link to another process of the cluster, even while no group has a member there.
@@ -230,22 +229,22 @@ void shared_links_doubt(struct shared_links *links);
 
 /* ---- a group ---- */
 
-/* Adds a group. In `tenant`, the fields `key`, wire_id, `life` and `self` must be set, and the
+/* Adds a group. In `local`, the fields `key`, wire_id, `life` and `self` must be set, and the
  * others zero. Errors: NOMEM; CONFLICT: another group has its key. */
-int shared_links_enter(struct shared_links *links, struct tenant *tenant);
+int shared_links_enter(struct shared_links *links, struct local_group *local);
 
 /* Removes the group, tells its other members that it is absent, and frees its routes and its
  * inbox. */
-void shared_links_leave(struct shared_links *links, struct tenant *tenant);
+void shared_links_leave(struct shared_links *links, struct local_group *local);
 
-/* Replaces the routes of a group (`tenant`) with one route for each member in `wishes`. After an
+/* Replaces the routes of a group (`local`) with one route for each member in `wishes`. After an
  * error, some routes are missing. Errors: NOMEM; FULL: links to more than NEIGHBOURS_MAX
  * processes would be needed. */
-int shared_links_route(struct shared_links *links, struct tenant *tenant,
+int shared_links_route(struct shared_links *links, struct local_group *local,
                        const struct route_wish *wishes, uint32_t count);
 
 /* Returns the group's route to this member, or NULL. */
-struct route *tenant_route(const struct tenant *tenant, decree_node_id member);
+struct route *local_group_route(const struct local_group *local, decree_node_id member);
 
 struct posting {
     enum section_kind kind;
@@ -260,20 +259,20 @@ struct posting {
  * there. */
 void shared_links_post(struct shared_links *links, struct route *route,
                        const struct posting *posting);
-void shared_links_answer(struct shared_links *links, const struct tenant *tenant, decree_node_id id,
-                         const struct posting *posting);
+void shared_links_answer(struct shared_links *links, const struct local_group *local,
+                         decree_node_id id, const struct posting *posting);
 
 /* Collects what has arrived for a group. Swaps the group's inbox of messages with `inbox`, which
  * must be empty. Each route's `news`, the flags of enum route_news that say what has happened to
  * the peer's process, moves to its taken_news. Returns true if something has happened besides new
  * messages, such as a peer falling silent. */
-bool tenant_take(const struct shared_links *links, struct tenant *tenant,
-                 struct byte_buffer *inbox);
+bool local_group_take(const struct shared_links *links, struct local_group *local,
+                      struct byte_buffer *inbox);
 
 /* Reads the next section of an inbox, and the id of the process that has sent it. Returns false at the end. */
 bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section *ret_section);
 
-/* ---- the clerk ---- */
+/* ---- housekeeping ---- */
 
 /* Sends a message to the process with this id. `section` is its head, and `posting` its body.
  * posting->is_urgent must be set, so the message overtakes large ones. If there is no link to that

@@ -9,7 +9,7 @@ void sharing_begin_log(struct sharing *sharing, decree_lsn lsn)
 {
     static const struct shared_log_hooks hooks = {group_journal_sync, group_journal_on_news};
 
-    assert(sharing->links.tenants.count == 0 && sharing->log.appended == 0);
+    assert(sharing->links.local_groups.count == 0 && sharing->log.appended == 0);
     shared_log_init(&sharing->log, &sharing->limits.log, &hooks, lsn);
 }
 
@@ -117,10 +117,10 @@ void sharing_flush_journal(struct sharing *sharing)
 
 /* ---- the transport ---- */
 
-/* Schedules group_clerk_work() if it has something to do. The caller holds the lock. If that
+/* Schedules housekeeping_work() if it has something to do. The caller holds the lock. If that
  * function has failed to save the record of which disk each process has (disk_notes.h), a timer
  * starts the retry, so the retry is not scheduled here. */
-static void sharing_wake_clerk_if_due(struct sharing *sharing)
+static void sharing_wake_housekeeping_if_due(struct sharing *sharing)
 {
     const struct shared_links *links = &sharing->links;
     bool is_due = links->inquiries.size > 0 ||
@@ -131,7 +131,7 @@ static void sharing_wake_clerk_if_due(struct sharing *sharing)
     for (uint32_t i = 0; i < links->neighbour_count && !is_due; i++)
         is_due = links->neighbours[i]->is_owed_census;
     if (is_due)
-        sharing->executor->wake_clerk(sharing);
+        sharing->executor->wake_housekeeping(sharing);
 }
 
 void sharing_tick(struct sharing *sharing, uint64_t now_ns)
@@ -140,7 +140,7 @@ void sharing_tick(struct sharing *sharing, uint64_t now_ns)
 
     lead_spread_tick(&sharing->spread, &sharing->links, is_well, now_ns);
     shared_links_tick(&sharing->links, now_ns);
-    sharing_wake_clerk_if_due(sharing);
+    sharing_wake_housekeeping_if_due(sharing);
 }
 
 void sharing_on_link_failure(void *context, decree_node_id peer)
@@ -159,7 +159,7 @@ static void sharing_on_message(void *context, const struct peer_message *message
 
     sharing_lock(sharing);
     shared_links_receive(&sharing->links, message, now_ns);
-    sharing_wake_clerk_if_due(sharing);
+    sharing_wake_housekeeping_if_due(sharing);
     sharing_unlock(sharing);
 }
 

@@ -5,7 +5,7 @@
  *     the centre       polls the shared journal and the transport, and calls the functions below
  *     a group's turn   runs the group's member; see group.h
  *     a group's disk   writes the group's own journal; see group_journal.h
- *     the clerk        answers other processes' inquiries about groups; see group_clerk.h
+ *     housekeeping     answers other processes' inquiries about groups; see housekeeping.h
  *
  * An executor runs this work: either the threads in threads/, or a simulation. It never runs the same
  * piece of work twice at once. One lock guards the common state. The lock is never held during a
@@ -35,7 +35,7 @@ struct sharing_executor {
     void (*wake_centre)(struct sharing *sharing);
     void (*wake_group)(struct sharing *sharing, struct group *group);
     void (*wake_disk)(struct sharing *sharing, struct group_journal *journal);
-    void (*wake_clerk)(struct sharing *sharing);
+    void (*wake_housekeeping)(struct sharing *sharing);
     /* This is called with the lock held, when `failure` or `is_stuck` has changed. */
     void (*on_trouble)(struct sharing *sharing);
 };

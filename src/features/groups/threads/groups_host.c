@@ -9,8 +9,8 @@
 #include "checksum.h"
 #include "file_watch.h"
 #include "group.h"
-#include "group_clerk.h"
 #include "group_journal.h"
+#include "housekeeping.h"
 #include "loop_init.h"
 #include "memory_hub.h"
 #include "os.h"
@@ -20,7 +20,7 @@
 
 #define KIB (UINT64_C(1) << 10)
 #define MIB (UINT64_C(1) << 20)
-/* Distant timers are rounded to multiples of grid_ns (crew.h). grid_ns is the heartbeat interval
+/* Distant timers are rounded to multiples of grid_ns (thread_pool.h). grid_ns is the heartbeat interval
  * divided by this number. */
 #define GRID_STEPS 8u
 /* Free heap memory is returned to the system when the number of awake groups has fallen to a
@@ -40,12 +40,12 @@ static struct groups_host *host_of(struct sharing *sharing)
 
 static void executor_lock(struct sharing *sharing)
 {
-    crew_lock(&host_of(sharing)->crew);
+    pool_lock(&host_of(sharing)->pool);
 }
 
 static void executor_unlock(struct sharing *sharing)
 {
-    crew_unlock(&host_of(sharing)->crew);
+    pool_unlock(&host_of(sharing)->pool);
 }
 
 static uint64_t executor_now_ns(struct sharing *sharing)
@@ -56,27 +56,27 @@ static uint64_t executor_now_ns(struct sharing *sharing)
 
 static void executor_wake_centre(struct sharing *sharing)
 {
-    crew_wake_centre(&host_of(sharing)->crew);
+    pool_wake_centre(&host_of(sharing)->pool);
 }
 
 /* Schedules a turn of the group. A joining group that is still asking its peers for the roster
  * has no turns yet. For such a group, the thread that is opening it is woken instead. */
 static void executor_wake_group(struct sharing *sharing, struct group *group)
 {
-    if (group->has_entered && group->tenant.self == 0)
-        pthread_cond_broadcast(&host_of(sharing)->crew.changed);
+    if (group->has_entered && group->local.self == 0)
+        pthread_cond_broadcast(&host_of(sharing)->pool.changed);
     else
-        crew_wake(&host_of(sharing)->crew, group->turn_task);
+        pool_wake(&host_of(sharing)->pool, group->turn_task);
 }
 
 static void executor_wake_disk(struct sharing *sharing, struct group_journal *journal)
 {
-    crew_wake(&host_of(sharing)->crew, journal->disk_task);
+    pool_wake(&host_of(sharing)->pool, journal->disk_task);
 }
 
-static void executor_wake_clerk(struct sharing *sharing)
+static void executor_wake_housekeeping(struct sharing *sharing)
 {
-    crew_wake(&host_of(sharing)->crew, &host_of(sharing)->clerk);
+    pool_wake(&host_of(sharing)->pool, &host_of(sharing)->housekeeping);
 }
 
 static void executor_on_trouble(struct sharing *sharing)
@@ -87,10 +87,10 @@ static void executor_on_trouble(struct sharing *sharing)
         struct listed_group *listed = list_owner(at, struct listed_group, link);
 
         if (sharing->failure.code != 0)
-            crew_wake(&host->crew, &listed->turn);
-        crew_wake(&host->crew, &listed->disk);
+            pool_wake(&host->pool, &listed->turn);
+        pool_wake(&host->pool, &listed->disk);
     }
-    pthread_cond_broadcast(&host->crew.changed);
+    pthread_cond_broadcast(&host->pool.changed);
 }
 
 /* ---- links ---- */
@@ -153,11 +153,11 @@ static void host_update_links(struct groups_host *host)
         links->neighbours[i]->is_linked = true;
         link_list_add(list, links->neighbours[i]);
     }
-    crew_unlock(&host->crew);
+    pool_unlock(&host->pool);
     if (host_has_sockets(host))
         is_set = peer_links_set(host->transport, list->peers, list->count) == 0;
     free(list);
-    crew_lock(&host->crew);
+    pool_lock(&host->pool);
     links->has_moved = links->has_moved || !is_set;
 }
 
@@ -173,10 +173,10 @@ static bool host_measure_links(struct groups_host *host)
         uint64_t bytes = 0;
 
         if (neighbour->link_bytes >= MEASURED_BYTES) {
-            crew_unlock(&host->crew);
+            pool_unlock(&host->pool);
             if (host_has_sockets(host))
                 bytes = peer_links_waiting_bytes(host->transport, neighbour->id);
-            crew_lock(&host->crew);
+            pool_lock(&host->pool);
             neighbour->link_bytes = bytes;
         }
         waits = waits || neighbour->flow_count > 0;
@@ -213,25 +213,25 @@ static void host_write_folds(struct groups_host *host, uint64_t now_ns)
 
 /* ---- the centre ---- */
 
-static uint64_t host_run_clerk(struct crew_task *task, uint64_t now_ns)
+static uint64_t host_run_housekeeping(struct pool_task *task, uint64_t now_ns)
 {
-    struct groups_host *host = list_owner(task, struct groups_host, clerk);
+    struct groups_host *host = list_owner(task, struct groups_host, housekeeping);
 
     (void)now_ns;
-    return group_clerk_work(&host->sharing, &host->folders);
+    return housekeeping_work(&host->sharing, &host->folders);
 }
 
 /* Returns free heap memory to the system. Groups free their buffers when they fall asleep. The C
  * library would not return that memory by itself, because it lies between blocks that are still
  * in use. */
-static uint64_t host_trim(struct crew_task *task, uint64_t now_ns)
+static uint64_t host_trim(struct pool_task *task, uint64_t now_ns)
 {
-    struct crew *crew = &list_owner(task, struct groups_host, trim)->crew;
+    struct thread_pool *pool = &list_owner(task, struct groups_host, trim)->pool;
 
     (void)now_ns;
-    crew_unlock(crew);
+    pool_unlock(pool);
     os_trim_heap();
-    crew_lock(crew);
+    pool_lock(pool);
     return UINT64_MAX;
 }
 
@@ -245,7 +245,7 @@ static void host_trim_if_due(struct groups_host *host)
         host->sharing.is_closing)
         return;
     host->most_awake = awake;
-    crew_wake(&host->crew, &host->trim);
+    pool_wake(&host->pool, &host->trim);
 }
 
 /* Does the periodic work of the process, once in a heartbeat. The caller holds the lock. */
@@ -255,11 +255,11 @@ static void host_tick(struct groups_host *host, uint64_t now_ns)
 
     sharing_tick(&host->sharing, now_ns);
     host_trim_if_due(host);
-    crew_unlock(&host->crew);
+    pool_unlock(&host->pool);
     host_write_folds(host, now_ns);
     if (host->journal != NULL)
         journal_thread_metrics(host->journal, &metrics);
-    crew_lock(&host->crew);
+    pool_lock(&host->pool);
     host->syncs = histogram_count(&metrics.sync_ns);
     host->journal_bytes = metrics.journal_bytes;
 }
@@ -272,7 +272,7 @@ static uint64_t centre_flush(void *context, uint64_t now_ns)
     struct shared_links *links = &host->sharing.links;
     bool waits;
 
-    crew_lock(&host->crew);
+    pool_lock(&host->pool);
     if (host->journal == NULL && (host->journal = host->started_journal) != NULL)
         host->sharing.journal = journal_thread_port(host->journal);
     if (now_ns >= links->tick_ns)
@@ -280,7 +280,7 @@ static uint64_t centre_flush(void *context, uint64_t now_ns)
     if (links->has_moved)
         host_update_links(host);
     waits = host_measure_links(host);
-    crew_unlock(&host->crew);
+    pool_unlock(&host->pool);
     sharing_flush_links(&host->sharing, host->transport);
     if (host->journal != NULL)
         sharing_flush_journal(&host->sharing);
@@ -313,9 +313,9 @@ static void centre_poll(void *context, uint64_t until_ns)
     failure = journal_thread_failure(host->journal);
     if (failure == NULL)
         return;
-    crew_lock(&host->crew);
+    pool_lock(&host->pool);
     sharing_fail(&host->sharing, failure);
-    crew_unlock(&host->crew);
+    pool_unlock(&host->pool);
 }
 
 static void host_wake(void *context)
@@ -447,7 +447,7 @@ static int host_open_journal(struct groups_host *host, char *sentence)
                 .value_bytes_max = KIB,
                 .spares_syncs = true},
         .logger = options->logger,
-        .run_together = crew_run_together};
+        .run_together = pool_run_together};
     struct journal_thread_options thread = {.sink = sharing_journal_sink(&host->sharing),
                                             .wake = host_wake,
                                             .wake_context = host,
@@ -475,11 +475,11 @@ static int host_open_journal(struct groups_host *host, char *sentence)
         return sentence_fail(sentence, error, "cannot start the journal's thread: %s",
                              decree_error_text(error));
     }
-    crew_lock(&host->crew);
+    pool_lock(&host->pool);
     sharing_begin_log(&host->sharing, lsn);
     host->started_journal = journal;
-    crew_wake_centre(&host->crew);
-    crew_unlock(&host->crew);
+    pool_wake_centre(&host->pool);
+    pool_unlock(&host->pool);
     return 0;
 }
 
@@ -498,9 +498,9 @@ int groups_host_complete_start(struct groups_host *host, char *sentence)
     }
     if (error != 0 && error != DECREE_FULL) {
         (void)store_error_set(&failure, error, 0, "%s", sentence);
-        crew_lock(&host->crew);
+        pool_lock(&host->pool);
         sharing_fail(&host->sharing, &failure);
-        crew_unlock(&host->crew);
+        pool_unlock(&host->pool);
     }
     pthread_mutex_unlock(&host->starting);
     return error;
@@ -558,7 +558,7 @@ static int host_open_files(struct groups_host *host, char *sentence)
         log_warn(host->options.logger, "groups_wait_for_room", "reason=\"%s\"", sentence);
     else if (error != 0)
         return error;
-    error = group_clerk_start(&host->sharing, &host->folders, &failure);
+    error = housekeeping_start(&host->sharing, &host->folders, &failure);
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
@@ -608,15 +608,20 @@ static void host_release(struct groups_host *host)
     waker_release(&host->waker);
     (void)uv_loop_close(&host->loop);
     hash_table_release(&host->names);
-    crew_release(&host->crew);
+    pool_release(&host->pool);
 }
 
 static int host_init(struct groups_host *host, char *sentence)
 {
-    static const struct sharing_executor executor = {
-        executor_lock,       executor_unlock,    executor_now_ns,     executor_wake_centre,
-        executor_wake_group, executor_wake_disk, executor_wake_clerk, executor_on_trouble};
-    struct crew_centre centre = {host, centre_flush, centre_poll, centre_interrupt, centre_close};
+    static const struct sharing_executor executor = {executor_lock,
+                                                     executor_unlock,
+                                                     executor_now_ns,
+                                                     executor_wake_centre,
+                                                     executor_wake_group,
+                                                     executor_wake_disk,
+                                                     executor_wake_housekeeping,
+                                                     executor_on_trouble};
+    struct pool_centre centre = {host, centre_flush, centre_poll, centre_interrupt, centre_close};
     int error = loop_init(&host->loop);
 
     if (error == 0 && (error = waker_init(&host->waker, &host->loop)) != 0)
@@ -634,7 +639,7 @@ static int host_init(struct groups_host *host, char *sentence)
     pthread_mutex_init(&host->starting, NULL);
     pthread_mutex_init(&host->folding, NULL);
     list_init(&host->groups);
-    crew_init(&host->crew, &centre, host->sharing.limits.links.heartbeat_ns / GRID_STEPS);
+    pool_init(&host->pool, &centre, host->sharing.limits.links.heartbeat_ns / GRID_STEPS);
     return 0;
 }
 
@@ -654,17 +659,17 @@ int groups_host_open(struct groups_host *host, const struct groups_host_options 
         error = host_meet_cluster(host, sentence);
     if (error == 0)
         error = host_open_transport(host, sentence);
-    if (error == 0 && (!crew_add(&host->crew.disks, &host->trim, host_trim) ||
-                       !crew_add(&host->crew.disks, &host->clerk, host_run_clerk)))
+    if (error == 0 && (!pool_add(&host->pool.disks, &host->trim, host_trim) ||
+                       !pool_add(&host->pool.disks, &host->housekeeping, host_run_housekeeping)))
         error = sentence_explain(sentence, DECREE_NOMEM);
-    /* crew_add() has marked both tasks as running. Clear that, so that their first wake runs
+    /* pool_add() has marked both tasks as running. Clear that, so that their first wake runs
      * them. */
-    host->trim.is_running = host->clerk.is_running = false;
-    if (error == 0 && crew_start(&host->crew) != 0)
+    host->trim.is_running = host->housekeeping.is_running = false;
+    if (error == 0 && pool_start(&host->pool) != 0)
         error = sentence_fail(sentence, DECREE_IO, "cannot start a thread");
     if (error == 0)
         return 0;
-    crew_stop(&host->crew);
+    pool_stop(&host->pool);
     centre_close(host);
     host_release(host);
     return error;
@@ -672,7 +677,7 @@ int groups_host_open(struct groups_host *host, const struct groups_host_options 
 
 void groups_host_stop(struct groups_host *host)
 {
-    crew_stop(&host->crew);
+    pool_stop(&host->pool);
 }
 
 void groups_host_close(struct groups_host *host)

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* groups_host.h -- gives the shared state of all groups (sharing.h) a real clock, disk and
- * network, and runs it on the threads of crew.h. For an individual group, see hosted_group.h. */
+ * network, and runs it on the threads of thread_pool.h. For an individual group, see hosted_group.h. */
 #ifndef DECREE_IO_GROUPS_HOST_H
 #define DECREE_IO_GROUPS_HOST_H
 
 #include <stdatomic.h>
 
 #include "cluster_spec.h"
-#include "crew.h"
 #include "group_folders.h"
 #include "journal_thread.h"
 #include "log_fold.h"
@@ -15,6 +14,7 @@
 #include "peer_certificates.h"
 #include "peer_network.h"
 #include "sharing.h"
+#include "thread_pool.h"
 #include "waker.h"
 
 /* Most groups are small, so the first file of their journal is too. */
@@ -40,7 +40,7 @@ struct groups_host_options {
 struct listed_group {
     struct hash_entry name; /* must be first */
     struct list_link link;
-    struct crew_task turn, disk;
+    struct pool_task turn, disk;
 };
 
 struct groups_host {
@@ -48,13 +48,13 @@ struct groups_host {
     struct groups_host_options options;
     struct group_folders folders;
     struct file_watch *watch; /* has the files of all journals; the shared journal checks it */
-    struct crew crew;
+    struct thread_pool pool;
     atomic_uint open_files, awake;
 
     /* A start moves the records that only the shared journal has to their groups' own journals
      * (shared_replay.h). On a full disk that fails, and must be retried. This mutex is held during
      * each retry. Until a retry has succeeded, it is also held while a group is removed. Take it
-     * before crew.lock. */
+     * before pool.lock. */
     pthread_mutex_t starting;
     /* While the start is unfinished because the disk has no room for the groups' records, this is
      * the shared journal. It stays open only to keep the directory locked. It is NULL once a retry
@@ -70,17 +70,17 @@ struct groups_host {
      * records in the shared journal are durably cancelled (group_journal.h). */
     struct list_link groups;
     uint32_t running;
-    struct crew_task clerk;
+    struct pool_task housekeeping;
     struct journal_thread *started_journal; /* NULL until the start is complete */
     /* the most groups that were awake at once since free heap memory was last returned */
     uint32_t most_awake;
-    struct crew_task trim; /* This task returns free heap memory to the system. */
+    struct pool_task trim; /* This task returns free heap memory to the system. */
     /* NULL until a group has a state machine that keeps its state on disk */
     struct machine_threads *machine_threads;
     /* These are the shared journal's metrics, as of the last heartbeat. */
     uint64_t syncs, journal_bytes;
 
-    /* Only the lead thread, which polls for I/O (crew.h), uses the following fields. */
+    /* Only the lead thread, which polls for I/O (thread_pool.h), uses the following fields. */
     uv_loop_t loop;
     bool is_in_loop;
     uv_timer_t timer;

@@ -63,9 +63,9 @@ static struct hosted_group *hosted_of(struct host_carrier *carrier)
     return list_owner(carrier, struct hosted_group, carrier);
 }
 
-static struct crew *crew_of(const struct hosted_group *group)
+static struct thread_pool *pool_of(const struct hosted_group *group)
 {
-    return &group->shared->crew;
+    return &group->shared->pool;
 }
 
 static void logger_add_name(void *context, enum decree_log_level level, const char *event,
@@ -95,11 +95,11 @@ static void carrier_wake(struct host_carrier *carrier, bool calls, bool stirs)
 {
     struct hosted_group *group = hosted_of(carrier);
 
-    crew_lock(crew_of(group));
+    pool_lock(pool_of(group));
     group->is_called = group->is_called || calls;
     group->group.is_stirred = group->group.is_stirred || stirs;
-    crew_wake(crew_of(group), &group->listed.turn);
-    crew_unlock(crew_of(group));
+    pool_wake(pool_of(group), &group->listed.turn);
+    pool_unlock(pool_of(group));
 }
 
 static int carrier_start(struct host_carrier *carrier, const struct host_carried *carried,
@@ -120,13 +120,13 @@ static int carrier_start(struct host_carrier *carrier, const struct host_carried
     /* Close the journal's files now, to save file descriptors (parked_fs.h). A writer thread would
      * do that too, but may not get to this group soon. */
     parked_fs_park(&group->fs, true);
-    crew_lock(crew_of(group));
+    pool_lock(pool_of(group));
     group->has_journal = true;
     /* This returns the struct's all-zero pages to the system, so a concurrent write to one of them
      * could be lost. It is safe here, because no other thread writes to the group now. */
     pages_trim(pages_system(), group, sizeof(*group));
-    crew_let_run(crew_of(group), &group->listed.disk);
-    crew_unlock(crew_of(group));
+    pool_let_run(pool_of(group), &group->listed.disk);
+    pool_unlock(pool_of(group));
     *ret_journal = &group->journal.driver.port;
     *ret_transport = &group->group.transport;
     return 0;
@@ -155,9 +155,9 @@ static void carrier_measure(struct host_carrier *carrier, struct journal_metrics
     struct hosted_group *group = hosted_of(carrier);
     const struct journal_driver *driver = &group->journal.driver;
 
-    crew_lock(crew_of(group));
+    pool_lock(pool_of(group));
     *ret_metrics = driver->metrics;
-    crew_unlock(crew_of(group));
+    pool_unlock(pool_of(group));
     ret_metrics->journal_bytes = driver->schedule.policy.state.sizes.bytes;
     ret_metrics->replay_bytes = driver->schedule.policy.state.sizes.replay_bytes;
     ret_metrics->checkpoint_bytes = driver->schedule.policy.checkpoint_bytes;
@@ -197,10 +197,10 @@ static void group_close_host(struct hosted_group *group)
     group_count_awake(group, false);
     group->erases = host_carried_close(group->host);
     group->host = NULL;
-    crew_lock(crew_of(group));
+    pool_lock(pool_of(group));
     group_journal_close(&group->journal);
     group->is_closed = true;
-    crew_unlock(crew_of(group));
+    pool_unlock(pool_of(group));
 }
 
 /* Runs one turn of the group's member (group->host). Once the member has ended, for example after a
@@ -232,7 +232,7 @@ static uint64_t group_turn_host(struct hosted_group *group, uint64_t now_ns, boo
     return is_due ? 0 : due_ns;
 }
 
-static uint64_t group_run_turn(struct crew_task *task, uint64_t now_ns)
+static uint64_t group_run_turn(struct pool_task *task, uint64_t now_ns)
 {
     struct hosted_group *group = list_owner(task, struct hosted_group, listed.turn);
     const struct store_error *failure = &group->shared->sharing.failure;
@@ -241,12 +241,12 @@ static uint64_t group_run_turn(struct crew_task *task, uint64_t now_ns)
 
     if (group->host == NULL)
         return UINT64_MAX;
-    crew_lock(crew_of(group));
+    pool_lock(pool_of(group));
     is_called = group->is_called;
     group->is_called = false;
     must_close = group->must_close;
     failure = failure->code != 0 ? failure : NULL;
-    crew_unlock(crew_of(group));
+    pool_unlock(pool_of(group));
     group->calls->on_thread(group->context, true);
     if (must_close)
         group_close_host(group);
@@ -256,7 +256,7 @@ static uint64_t group_run_turn(struct crew_task *task, uint64_t now_ns)
     return due_ns;
 }
 
-static uint64_t group_run_disk(struct crew_task *task, uint64_t now_ns)
+static uint64_t group_run_disk(struct pool_task *task, uint64_t now_ns)
 {
     (void)now_ns;
     return group_journal_work(&list_owner(task, struct hosted_group, listed.disk)->journal, 16);
@@ -280,17 +280,17 @@ static void group_unname(struct hosted_group *group)
 
 static void group_free(struct hosted_group *group)
 {
-    struct crew *crew = crew_of(group);
+    struct thread_pool *pool = pool_of(group);
 
     group->is_claimed = true; /* This keeps other threads away while the lock is released. */
     list_remove(&group->listed.link);
-    crew_end(crew_of(group), &group->listed.turn, !group->has_run);
-    crew_end(crew_of(group), &group->listed.disk, !group->has_journal);
+    pool_end(pool_of(group), &group->listed.turn, !group->has_run);
+    pool_end(pool_of(group), &group->listed.disk, !group->has_journal);
     group_unname(group);
-    crew_unlock(crew);
+    pool_unlock(pool);
     free(group->path);
     pages_give(pages_system(), group, sizeof(*group));
-    crew_lock(crew);
+    pool_lock(pool);
 }
 
 static bool group_is_done(const struct hosted_group *group)
@@ -315,9 +315,9 @@ static int group_claim_closed(struct hosted_group *group, bool for_removal, char
                              "cannot be written; make room, and try again",
                              group->name);
     group->is_claimed = group->journal.gives_up = true;
-    crew_wake(crew_of(group), &group->listed.disk);
+    pool_wake(pool_of(group), &group->listed.disk);
     while (group->journal.state < GROUP_JOURNAL_LEAVING)
-        (void)crew_wait(crew_of(group), UINT64_MAX);
+        (void)pool_wait(pool_of(group), UINT64_MAX);
     return 0;
 }
 
@@ -326,10 +326,10 @@ static int group_enlist(struct hosted_group *group, char *sentence)
     struct groups_host *host = group->shared;
 
     if (!hash_table_reserve(&host->names, host->names.count + 1) ||
-        !crew_add(&host->crew.turns, &group->listed.turn, group_run_turn))
+        !pool_add(&host->pool.turns, &group->listed.turn, group_run_turn))
         return sentence_explain(sentence, DECREE_NOMEM);
-    if (!crew_add(&host->crew.disks, &group->listed.disk, group_run_disk)) {
-        crew_end(&host->crew, &group->listed.turn, true);
+    if (!pool_add(&host->pool.disks, &group->listed.disk, group_run_disk)) {
+        pool_end(&host->pool, &group->listed.turn, true);
         return sentence_explain(sentence, DECREE_NOMEM);
     }
     hash_table_insert(&host->names, &group->listed.name);
@@ -351,7 +351,7 @@ static struct hosted_group *group_new(struct groups_host *host, const char *name
         return NULL;
     }
     (void)snprintf(group->name, sizeof(group->name), "%s", name);
-    group->listed.name.hash = group->group.tenant.key.hash = shared_links_key(name);
+    group->listed.name.hash = group->group.local.key.hash = shared_links_key(name);
     list_init(&group->listed.link);
     group->carrier = (struct host_carrier){
         carrier_wake, carrier_start, carrier_route, carrier_measure, GROUP_FIRST_SEGMENT_BYTES,
@@ -382,7 +382,7 @@ int hosted_group_claim(struct hosted_group **ret_group, struct groups_host *host
         return error;
     if ((group = group_new(host, name)) == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
-    crew_lock(&host->crew);
+    pool_lock(&host->pool);
     while ((earlier = host_find(host, group->listed.name.hash)) != NULL && !earlier->is_claimed &&
            group_is_done(earlier))
         group_free(earlier);
@@ -393,7 +393,7 @@ int hosted_group_claim(struct hosted_group **ret_group, struct groups_host *host
     else
         error = earlier != NULL ? group_claim_closed(earlier, for_removal, sentence)
                                 : group_enlist(group, sentence);
-    crew_unlock(&host->crew);
+    pool_unlock(&host->pool);
     if (error != 0 || earlier != NULL) {
         free(group->path);
         pages_give(pages_system(), group, sizeof(*group));
@@ -465,9 +465,9 @@ static int group_ask_peers(struct hosted_group *group, const struct host_options
 
         group_ask(&group->group);
         for (bool waits = true; waits && !admission->has_place;) {
-            crew_lock(crew_of(group));
-            waits = group->group.tenant.inbox.size > 0 || crew_wait(crew_of(group), until_ns);
-            crew_unlock(crew_of(group));
+            pool_lock(pool_of(group));
+            waits = group->group.local.inbox.size > 0 || pool_wait(pool_of(group), until_ns);
+            pool_unlock(pool_of(group));
             group_take_answers(&group->group, admission_take, admission);
         }
     }
@@ -515,11 +515,11 @@ static int host_share_machine_threads(struct groups_host *host, struct host_opti
 
     if (options->disk_machine == NULL)
         return 0;
-    crew_lock(&host->crew);
+    pool_lock(&host->pool);
     if (host->machine_threads == NULL)
         error = machine_threads_open(&host->machine_threads, MACHINE_THREADS_MAX);
     options->machine_threads = host->machine_threads;
-    crew_unlock(&host->crew);
+    pool_unlock(&host->pool);
     return error == 0 ? 0 : sentence_fail(sentence, error, "cannot start the machine's thread");
 }
 
@@ -564,11 +564,11 @@ void hosted_group_run(struct hosted_group *group, const struct host_owner_calls 
     group->context = context;
     engine_trim(group->group.engine);
     group_count_awake(group, true);
-    crew_lock(crew_of(group));
+    pool_lock(pool_of(group));
     group->has_run = true;
     group->shared->running++;
-    crew_let_run(crew_of(group), &group->listed.turn);
-    crew_unlock(crew_of(group));
+    pool_let_run(pool_of(group), &group->listed.turn);
+    pool_unlock(pool_of(group));
 }
 
 /* ---- removing and closing ---- */
@@ -580,11 +580,11 @@ int hosted_group_remove(struct hosted_group *group, char *sentence)
 
     if (error != 0)
         return sentence_fail(sentence, error, "%s", failure.text);
-    crew_lock(crew_of(group));
+    pool_lock(pool_of(group));
     if (group->has_journal && group->journal.state == GROUP_JOURNAL_ABANDONED)
         group_journal_forget(&group->journal);
     group_unname(group);
-    crew_unlock(crew_of(group));
+    pool_unlock(pool_of(group));
     return 0;
 }
 
@@ -607,8 +607,8 @@ static void group_begin_close(struct hosted_group *group)
     group->listed.turn.is_watched = group->listed.disk.is_watched = true;
     group->shared->running -= group->has_run && !group->must_close;
     group->must_close = true;
-    crew_wake(crew_of(group), &group->listed.turn);
-    crew_wake(crew_of(group), &group->listed.disk);
+    pool_wake(pool_of(group), &group->listed.turn);
+    pool_wake(pool_of(group), &group->listed.disk);
 }
 
 /* If the member has turned out to have lost its data, closing also erases the directory that this
@@ -617,25 +617,25 @@ static void group_begin_close(struct hosted_group *group)
  * directory. */
 void hosted_group_close(struct hosted_group *group)
 {
-    struct crew *crew = crew_of(group);
+    struct thread_pool *pool = pool_of(group);
     struct store_error ignored;
 
-    crew_lock(crew);
+    pool_lock(pool);
     assert(group->is_claimed || group->shared->sharing.is_closing);
     group_begin_close(group);
     while ((group->has_run && (!group->is_closed || group->listed.turn.is_running)) ||
            group_journal_is_waited_for(group))
-        (void)crew_wait(crew, UINT64_MAX);
+        (void)pool_wait(pool, UINT64_MAX);
     if (group->erases && group_is_done(group)) {
-        crew_unlock(crew);
+        pool_unlock(pool);
         if (disk_journal_erase(group->shared->folders.fs, group->path, &ignored) == 0)
             group_folder_drop_unused(&group->shared->folders, group->name);
-        crew_lock(crew);
+        pool_lock(pool);
     }
     group->erases = group->is_claimed = false;
     if (group_is_done(group))
         group_free(group);
-    crew_unlock(crew);
+    pool_unlock(pool);
 }
 
 /* This begins to close all groups before it waits for any, so that their disk syncs overlap. */
@@ -643,7 +643,7 @@ void hosted_groups_close(struct groups_host *host)
 {
     struct list_link *groups = &host->groups, *next;
 
-    crew_lock(&host->crew);
+    pool_lock(&host->pool);
     host->sharing.is_closing = true;
     for (struct list_link *at = groups->next; at != groups; at = at->next)
         group_begin_close(list_owner(at, struct hosted_group, listed.link));
@@ -652,17 +652,17 @@ void hosted_groups_close(struct groups_host *host)
         bool is_open = group->is_claimed;
 
         next = at->next;
-        crew_unlock(&host->crew);
+        pool_unlock(&host->pool);
         if (is_open)
             group->calls->close(group->context);
         else
             hosted_group_close(group);
-        crew_lock(&host->crew);
+        pool_lock(&host->pool);
     }
-    crew_unlock(&host->crew);
+    pool_unlock(&host->pool);
     groups_host_stop(host);
-    crew_lock(&host->crew);
+    pool_lock(&host->pool);
     while (!list_alone(groups))
         group_free(list_owner(groups->next, struct hosted_group, listed.link));
-    crew_unlock(&host->crew);
+    pool_unlock(&host->pool);
 }

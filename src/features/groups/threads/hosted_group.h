@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* hosted_group.h -- one group of a groups_host. It is an ordinary host (host.h), except that it has
- * no event loop of its own. The shared threads of crew.h run its turns.
+ * no event loop of its own. The shared threads of thread_pool.h run its turns.
  *
  * A caller first claims the group, which reserves its name. It then does one of these:
  *
@@ -38,7 +38,7 @@ void hosted_group_share_log(struct hosted_group *group);
 int hosted_group_open(struct hosted_group *group, struct host_options *options,
                       struct host **ret_host, char *sentence);
 
-/* Lets the shared threads (crew.h) run the group's turns. */
+/* Lets the shared threads (thread_pool.h) run the group's turns. */
 void hosted_group_run(struct hosted_group *group, const struct host_owner_calls *calls,
                       void *context);
 

@@ -162,7 +162,7 @@ static void look_at_changes(void *argument, const struct member_view *view)
         if (!portion->is_over)
             portion_take(portion, &change);
     }
-    portion->is_spoiled |= kv_spoiled_reads(view->kv) != spoiled;
+    portion->is_damaged |= kv_spoiled_reads(view->kv) != spoiled;
     if (portion->is_over)
         kv_unpin(portion->walk.kv);
 }
@@ -177,7 +177,7 @@ static bool portion_read(struct mover *mover, struct portion *portion)
         return false;
     if (portion->bytes.failed || portion->last_key.failed)
         return mover_fail_memory(mover);
-    if (portion->is_spoiled)
+    if (portion->is_damaged)
         return mover_fail(mover, MOVER_TRIES_AGAIN,
                           "a slab file of this member is damaged; see its log");
     if (portion->is_lost || portion->main == 0)

@@ -25,7 +25,7 @@ struct portion {
     uint64_t skipped;
     /* This is the key of the last skipped deletion. */
     struct byte_buffer last_key;
-    bool is_pinned, has_place, is_over, is_abandoned, is_spoiled, is_lost, is_too_large;
+    bool is_pinned, has_place, is_over, is_abandoned, is_damaged, is_lost, is_too_large;
 
     struct kv_change *changes;
     size_t count, room;

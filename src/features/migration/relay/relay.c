@@ -7,7 +7,7 @@
 #include "caller.h"
 #include "kv_auth.h"
 #include "migration.pb-c.h"
-#include "relay_passage.h"
+#include "relayed_call.h"
 
 /* Diverts the call to the relay if it must go to etcd, or wait. Returns true if it has done so. */
 static bool relay_takes(struct relay *relay, struct grpc_call *call)
@@ -15,7 +15,7 @@ static bool relay_takes(struct relay *relay, struct grpc_call *call)
     const struct migration *migration = relay_migration(relay);
 
     if (call->is_own || !method_moves_with_store(call_method(call)) ||
-        (migration_serves(migration) && !passage_is_delayed(call, migration->delay_ms)))
+        (migration_serves(migration) && !relayed_is_delayed(call, migration->delay_ms)))
         return false;
     /* The result is ignored. The check only keeps the token from expiring in decree. */
     if (call->has_token && kv_auth_is_enabled(call_kv(call)))
@@ -48,7 +48,7 @@ static enum admit_verdict relay_admit(struct grpc_call *call)
 static void end_local_stream(struct grpc_call *call)
 {
     if (method_moves_with_store(call_method(call)))
-        grpc_stream_end(call, GRPC_UNAVAILABLE, PASSAGE_MOVED_TEXT);
+        grpc_stream_end(call, GRPC_UNAVAILABLE, RELAYED_MOVED_TEXT);
 }
 
 /* Reacts to changes of the migration's state, and wakes the calls that wait for them. When the
@@ -63,7 +63,7 @@ static void relay_turn(void *context)
     if (relay->is_active && relay->port.users != NULL &&
         relay->port.users->answered != relay->answered) {
         relay->answered = relay->port.users->answered;
-        passages_wake_hearings(relay);
+        relayed_calls_wake_checks(relay);
     }
     if (migration->attempt == relay->attempt && migration->order == relay->order &&
         migration->delay_ms == relay->delay_ms)
@@ -77,14 +77,14 @@ static void relay_turn(void *context)
     if (has_left && relay->has_local_streams)
         grpc_each_undiverted(relay->calls, end_local_stream);
     relay->has_local_streams = !has_left;
-    passages_wake(relay);
+    relayed_calls_wake(relay);
     if (relay->port.context != NULL)
         relay->port.follow(relay->port.context);
 }
 
 static void relay_stop(void *relay)
 {
-    passages_end(relay);
+    relayed_calls_end(relay);
 }
 
 /* Returns why the member cannot serve clients during a migration, or NULL. Clients are briefly
@@ -128,7 +128,7 @@ static const char *fence_danger(const struct services *services)
 
 static int relay_open(const struct service_parts *parts, void **ret_relay)
 {
-    int error = passages_set_detour(parts->calls);
+    int error = relayed_calls_set_detour(parts->calls);
     struct relay *relay = error == 0 ? malloc(sizeof(*relay)) : NULL;
 
     if (relay == NULL)
@@ -139,7 +139,7 @@ static int relay_open(const struct service_parts *parts, void **ret_relay)
                             .has_local_streams = true};
     if (parts->port != NULL)
         relay->port = *(const struct relay_port *)parts->port;
-    list_init(&relay->passages);
+    list_init(&relay->relayed_calls);
     parts->hooks->follow = relay_turn;
     parts->hooks->follower = relay;
     parts->hooks->outage = relay_outage;

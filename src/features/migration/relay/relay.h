@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* relay.h -- the relay, which passes the calls of a member's clients on to etcd during a migration,
- * or makes them wait. A PASSAGE is one such call.
+ * or makes them wait.
  *
  *     admit -+-> decree's store serves -> the method's handler
- *            \-> a passage, which waits while nobody serves
+ *            \-> a relayed call, which waits while nobody serves
  *                  +-> etcd serves -> a linearizable read of decree -> etcd
  *                  \-> decree's store serves by now -> the method's handler
  *
@@ -28,10 +28,10 @@ struct relay {
     struct service_hooks *hooks;
     struct grpc_server *calls;
     struct relay_port port;
-    struct list_link passages;
+    struct list_link relayed_calls;
     size_t queued_bytes; /* the size of etcd's answers that clients have not read yet */
     /* This many LeaseTimeToLive calls are under way to etcd, to check clients' rights for the keys
-     * of a lease (relay_hearing.h). */
+     * of a lease (rights_check.h). */
     unsigned questions;
     /* asked_ms is when the relay last asked for etcd's users. `answered` is the value that
      * relay_users.answered had in the relay's last turn. */

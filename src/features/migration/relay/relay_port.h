@@ -17,7 +17,7 @@
 #define RELAY_API_VERSION "decree"
 
 struct kv;
-struct relay_call;
+struct upstream_call;
 
 /* etcd's users and roles, without passwords. The relay asks for them, and a mover answers (mover_tell_users()). */
 struct relay_users {
@@ -62,11 +62,11 @@ struct relay_port {
     void *context;                         /* NULL if this server cannot migrate */
     size_t (*member_count)(void *context); /* how many members of etcd can get a call now */
     /* Begins a call to etcd, always as a stream. Returns NULL, and makes no callback, if the call cannot begin now. */
-    struct relay_call *(*begin)(void *context, const struct relay_request *request);
+    struct upstream_call *(*begin)(void *context, const struct relay_request *request);
     /* Errors: FULL, NOMEM. */
-    int (*send)(struct relay_call *call, const uint8_t *message, size_t size);
-    void (*half_close)(struct relay_call *call);
-    void (*cancel)(struct relay_call *call);
+    int (*send)(struct upstream_call *call, const uint8_t *message, size_t size);
+    void (*half_close)(struct upstream_call *call);
+    void (*cancel)(struct upstream_call *call);
     /* Called after each turn in which the state of the migration has changed. */
     void (*follow)(void *context);
     struct relay_users *users;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* relay_rights.h -- checks the rights of requests that decree passes on to etcd under its own certificate (relay_hearing.h).
+/* relay_rights.h -- checks the rights of requests that decree passes on to etcd under its own certificate (rights_check.h).
  *
  * The rules are those of the store (kv_auth.h). This file only turns each request into the command or the keys that the store judges.
  *

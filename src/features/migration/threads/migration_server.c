@@ -120,7 +120,7 @@ static size_t host_member_count(void *context)
     return relay_link_count(&((struct migration_host *)context)->link);
 }
 
-static struct relay_call *host_begin(void *context, const struct relay_request *request)
+static struct upstream_call *host_begin(void *context, const struct relay_request *request)
 {
     return relay_link_begin(&((struct migration_host *)context)->link, request);
 }

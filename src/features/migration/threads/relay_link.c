@@ -42,7 +42,7 @@ struct relay_connection {
     uint64_t outside_since_ms;
 };
 
-struct relay_call {
+struct upstream_call {
     struct grpc_client_call call;
     struct relay_connection *connection;
     /* request.owner is NULL until the call has begun, and after it was cancelled. */
@@ -139,49 +139,49 @@ static bool is_broken_off(const struct reply *reply)
 
 static void on_message(struct grpc_client_call *call, const uint8_t *message, size_t size)
 {
-    struct relay_call *relayed = call->context;
+    struct upstream_call *upstream = call->context;
 
-    relayed->request.message(relayed->request.owner, message, size);
+    upstream->request.message(upstream->request.owner, message, size);
 }
 
 static void on_piece(struct grpc_client_call *call, const uint8_t *data, size_t size, bool is_last)
 {
-    struct relay_call *relayed = call->context;
+    struct upstream_call *upstream = call->context;
 
-    relayed->request.piece(relayed->request.owner, data, size, is_last);
+    upstream->request.piece(upstream->request.owner, data, size, is_last);
 }
 
 static void on_done(struct grpc_client_call *call)
 {
-    struct relay_call *relayed = call->context;
+    struct upstream_call *upstream = call->context;
     struct relay_end end = {call->reply.code, call->reply.text,
                             call->surely_not_done || is_from_learner(&call->reply)};
     char text[REPLY_TEXT_BYTES];
 
-    relayed->connection->call_count--;
+    upstream->connection->call_count--;
     if (is_broken_off(&call->reply)) {
         (void)snprintf(text, sizeof(text), "decree: etcd at %.200s has broken off the call: %.250s",
-                       relayed->connection->name, call->reply.text);
+                       upstream->connection->name, call->reply.text);
         end.status = GRPC_UNAVAILABLE;
         end.text = text;
     }
-    if (relayed->request.owner != NULL)
-        relayed->request.ended(relayed->request.owner, &end);
+    if (upstream->request.owner != NULL)
+        upstream->request.ended(upstream->request.owner, &end);
     reply_release(&call->reply);
-    free(relayed);
+    free(upstream);
 }
 
-struct relay_call *relay_link_begin(struct relay_link *link, const struct relay_request *request)
+struct upstream_call *relay_link_begin(struct relay_link *link, const struct relay_request *request)
 {
     struct relay_connection *connection = choose(link, request->skipped_members);
-    struct relay_call *relayed = connection != NULL ? malloc(sizeof(*relayed)) : NULL;
+    struct upstream_call *upstream = connection != NULL ? malloc(sizeof(*upstream)) : NULL;
     size_t count_before;
 
-    if (relayed == NULL)
+    if (upstream == NULL)
         return NULL;
-    *relayed = (struct relay_call){.connection = connection, .request = *request};
-    relayed->request.owner = NULL;
-    relayed->call = (struct grpc_client_call){
+    *upstream = (struct upstream_call){.connection = connection, .request = *request};
+    upstream->request.owner = NULL;
+    upstream->call = (struct grpc_client_call){
         .path = request->path,
         .timeout_ms = request->timeout_ms,
         .requires_leader = request->requires_leader,
@@ -191,29 +191,29 @@ struct relay_call *relay_link_begin(struct relay_link *link, const struct relay_
         .done = on_done,
         .message = on_message,
         .piece = request->piece != NULL ? on_piece : NULL,
-        .context = relayed};
+        .context = upstream};
     count_before = connection->call_count++;
-    grpc_client_start(connection->client, &relayed->call);
+    grpc_client_start(connection->client, &upstream->call);
     if (connection->call_count == count_before)
         return NULL;
-    relayed->request.owner = request->owner;
-    return relayed;
+    upstream->request.owner = request->owner;
+    return upstream;
 }
 
-int relay_link_send(struct relay_call *relayed, const uint8_t *message, size_t size)
+int relay_link_send(struct upstream_call *upstream, const uint8_t *message, size_t size)
 {
-    return grpc_client_send(relayed->connection->client, &relayed->call, message, size);
+    return grpc_client_send(upstream->connection->client, &upstream->call, message, size);
 }
 
-void relay_link_half_close(struct relay_call *relayed)
+void relay_link_half_close(struct upstream_call *upstream)
 {
-    grpc_client_half_close(relayed->connection->client, &relayed->call);
+    grpc_client_half_close(upstream->connection->client, &upstream->call);
 }
 
-void relay_link_cancel(struct relay_call *relayed)
+void relay_link_cancel(struct upstream_call *upstream)
 {
-    relayed->request.owner = NULL;
-    grpc_client_cancel(relayed->connection->client, &relayed->call, GRPC_CANCELLED, "");
+    upstream->request.owner = NULL;
+    grpc_client_cancel(upstream->connection->client, &upstream->call, GRPC_CANCELLED, "");
 }
 
 /* ---- probes ---- */

@@ -53,10 +53,11 @@ bool relay_link_tend(struct relay_link *link, bool is_wanted);
 
 /* These are the functions of struct relay_port. */
 size_t relay_link_count(const struct relay_link *link);
-struct relay_call *relay_link_begin(struct relay_link *link, const struct relay_request *request);
-int relay_link_send(struct relay_call *relayed, const uint8_t *message, size_t size);
-void relay_link_half_close(struct relay_call *relayed);
-void relay_link_cancel(struct relay_call *relayed);
+struct upstream_call *relay_link_begin(struct relay_link *link,
+                                       const struct relay_request *request);
+int relay_link_send(struct upstream_call *upstream, const uint8_t *message, size_t size);
+void relay_link_half_close(struct upstream_call *upstream);
+void relay_link_cancel(struct upstream_call *upstream);
 
 /* Returns why no member of etcd serves, or an empty text if one does. */
 const char *relay_link_trouble(const struct relay_link *link);

@@ -79,34 +79,34 @@ uint64_t takeover_cluster_id(uint64_t etcd_cluster_id)
 
 /* ---- the plan ---- */
 
-struct hearing {
+struct claim_list {
     const struct takeover_claim *const *claims;
     uint32_t count;
 };
 
-static const struct takeover_claim *claim_of(struct hearing hearing, uint64_t id)
+static const struct takeover_claim *claim_of(struct claim_list known, uint64_t id)
 {
-    for (uint32_t i = 0; i < hearing.count; i++)
-        if (hearing.claims[i]->member_id == id)
-            return hearing.claims[i];
+    for (uint32_t i = 0; i < known.count; i++)
+        if (known.claims[i]->member_id == id)
+            return known.claims[i];
     return NULL;
 }
 
 /* Returns true if any member's claim says that the operator has declared the member `id` lost. One
  * claim is enough, so that the operator need not report the loss to every member. */
-static bool is_lost(struct hearing hearing, uint64_t id)
+static bool is_lost(struct claim_list known, uint64_t id)
 {
-    for (uint32_t i = 0; i < hearing.count; i++)
-        for (uint32_t k = 0; k < hearing.claims[i]->lost_count; k++)
-            if (hearing.claims[i]->lost[k] == id)
+    for (uint32_t i = 0; i < known.count; i++)
+        for (uint32_t k = 0; k < known.claims[i]->lost_count; k++)
+            if (known.claims[i]->lost[k] == id)
                 return true;
     return false;
 }
 
-static bool drops_writes(struct hearing hearing)
+static bool drops_writes(struct claim_list known)
 {
-    for (uint32_t i = 0; i < hearing.count; i++)
-        if (hearing.claims[i]->drops_writes)
+    for (uint32_t i = 0; i < known.count; i++)
+        if (known.claims[i]->drops_writes)
             return true;
     return false;
 }
@@ -128,14 +128,14 @@ static bool is_later(const struct takeover_claim *one, const struct takeover_cla
     return one->member_id < other->member_id;
 }
 
-static const struct takeover_claim *find_source(struct hearing hearing)
+static const struct takeover_claim *find_source(struct claim_list known)
 {
     const struct takeover_claim *source = NULL;
 
-    for (uint32_t i = 0; i < hearing.count; i++) {
-        const struct takeover_claim *claim = hearing.claims[i];
+    for (uint32_t i = 0; i < known.count; i++) {
+        const struct takeover_claim *claim = known.claims[i];
 
-        if (is_voter_in(&claim->view, claim->member_id) && !is_lost(hearing, claim->member_id) &&
+        if (is_voter_in(&claim->view, claim->member_id) && !is_lost(known, claim->member_id) &&
             (source == NULL || is_later(claim, source)))
             source = claim;
     }
@@ -151,17 +151,17 @@ struct voters {
     const struct takeover_claim *heard[DECREE_MEMBERS_MAX];
 };
 
-static void count_voters(struct hearing hearing, const struct takeover_view *view,
+static void count_voters(struct claim_list known, const struct takeover_view *view,
                          struct voters *ret_voters)
 {
     *ret_voters = (struct voters){0};
     for (uint32_t i = 0; i < view->count; i++) {
-        const struct takeover_claim *claim = claim_of(hearing, view->members[i].id);
+        const struct takeover_claim *claim = claim_of(known, view->members[i].id);
 
         if (view->members[i].is_learner)
             continue;
         ret_voters->count++;
-        if (is_lost(hearing, view->members[i].id))
+        if (is_lost(known, view->members[i].id))
             ret_voters->lost++;
         else if (claim == NULL)
             ret_voters->unheard |= 1u << i;
@@ -343,7 +343,7 @@ static int check_likeness(const struct voters *voters, struct takeover_plan *pla
 
 /* ---- the decision ---- */
 
-static int plan_founding(struct hearing hearing, const struct voters *voters,
+static int plan_founding(struct claim_list known, const struct voters *voters,
                          struct takeover_plan *plan)
 {
     const struct takeover_view *view = &plan->source->view;
@@ -353,38 +353,38 @@ static int plan_founding(struct hearing hearing, const struct voters *voters,
         if (lacks_key_sums(voters, voters->heard[i], &plan->wanted))
             plan->awaited |= 1u << (takeover_find(view, voters->heard[i]->member_id) -
                                     view->members);
-    plan->step = lacks_key_sums(voters, hearing.claims[0], &plan->wanted) ? TAKEOVER_COMPARE
-                                                                          : TAKEOVER_HEAR;
+    plan->step = lacks_key_sums(voters, known.claims[0], &plan->wanted) ? TAKEOVER_COMPARE
+                                                                        : TAKEOVER_HEAR;
     if (plan->awaited != 0)
         return 0;
     error = check_likeness(voters, plan);
     if (error != 0)
         return error;
     plan->dropped = count_dropped(voters, plan->source);
-    if (plan->dropped > 0 && !drops_writes(hearing))
+    if (plan->dropped > 0 && !drops_writes(known))
         return refuse_takeover(plan, REFUSAL_ETCD_WRITES_MISSING, plan->dropped, 0);
     plan->digest = digest_of(plan->source);
     for (uint32_t i = 0; i < voters->heard_count; i++)
         if (voters->heard[i]->ready != plan->digest)
             plan->awaited |= 1u << (takeover_find(view, voters->heard[i]->member_id) -
                                     view->members);
-    plan->step = hearing.claims[0]->ready != plan->digest ? TAKEOVER_PREPARE
-                 : plan->awaited != 0                     ? TAKEOVER_WAIT
-                                                          : TAKEOVER_FOUND;
+    plan->step = known.claims[0]->ready != plan->digest ? TAKEOVER_PREPARE
+                 : plan->awaited != 0                   ? TAKEOVER_WAIT
+                                                        : TAKEOVER_FOUND;
     return 0;
 }
 
 int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
                     bool is_alone_for_long, struct takeover_plan *ret_plan)
 {
-    const struct hearing hearing = {claims, count};
-    const struct takeover_claim *own = claims[0], *source = find_source(hearing);
+    const struct claim_list known = {claims, count};
+    const struct takeover_claim *own = claims[0], *source = find_source(known);
     struct voters voters;
 
     *ret_plan = (struct takeover_plan){.step = TAKEOVER_JOIN, .source = source};
-    if (source == NULL || is_lost(hearing, own->member_id))
+    if (source == NULL || is_lost(known, own->member_id))
         return 0;
-    count_voters(hearing, &source->view, &voters);
+    count_voters(known, &source->view, &voters);
     if (voters.count - voters.lost <= voters.count / 2 && own->lost_count > 0)
         return refuse_takeover(ret_plan, REFUSAL_ETCD_MINORITY, voters.count - voters.lost,
                                voters.count);
@@ -398,8 +398,7 @@ int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
     }
     if (takeover_find(&source->view, own->member_id) == NULL)
         return refuse_takeover(ret_plan, REFUSAL_ETCD_REMOVED, 0, 0);
-    return is_voter_in(&source->view, own->member_id) ? plan_founding(hearing, &voters, ret_plan)
-                                                      : 0;
+    return is_voter_in(&source->view, own->member_id) ? plan_founding(known, &voters, ret_plan) : 0;
 }
 
 /* ---- bytes ---- */

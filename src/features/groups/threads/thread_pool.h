@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* crew.h -- the threads that serve all groups of a process.
+/* thread_pool.h -- the threads that serve all groups of a process.
  *
  *     the lead    polls the network and the shared journal, runs the turns that are due, and flushes
  *     a watcher   becomes the lead if a turn takes long; the former lead finishes that turn
@@ -10,8 +10,8 @@
  * single node. Because of the watcher, an apply() that blocks stops only its own group. Lead, watcher
  * and helpers are the same threads in changing roles. More of them start when a group needs them.
  */
-#ifndef DECREE_IO_CREW_H
-#define DECREE_IO_CREW_H
+#ifndef DECREE_GROUPS_THREAD_POOL_H
+#define DECREE_GROUPS_THREAD_POOL_H
 
 #include <pthread.h>
 
@@ -20,26 +20,26 @@
 #include "linked_list.h"
 #include "timer_heap.h"
 
-#define CREW_WRITERS_FIRST 4u
-#define CREW_WRITERS_MAX 16u
-#define CREW_TURNERS_MAX 32u
+#define POOL_WRITERS_FIRST 4u
+#define POOL_WRITERS_MAX 16u
+#define POOL_TURNERS_MAX 32u
 
 /* Work that the threads run again and again. Only one thread at a time runs a task. */
-struct crew_task {
+struct pool_task {
     struct timer_node timer; /* must be first */
     /* Runs the task. Returns the time of its next run, or 0 to run again at once. A wake can
      * start that run earlier. The writer threads call their tasks with the lock held. */
-    uint64_t (*run)(struct crew_task *task, uint64_t now_ns);
-    struct crew_queue *queue;
+    uint64_t (*run)(struct pool_task *task, uint64_t now_ns);
+    struct pool_queue *queue;
     struct list_link link;
     bool is_running, is_woken;
-    /* If this is set, the condition variable crew.changed is signalled after each run of the
+    /* If this is set, the condition variable pool.changed is signalled after each run of the
      * task. */
     bool is_watched;
     unsigned slowness;
 };
 
-struct crew_queue {
+struct pool_queue {
     struct list_link ready;
     struct timer_heap timers;
     uint32_t tasks;
@@ -47,7 +47,7 @@ struct crew_queue {
 
 /* The functions that poll and flush the network and the shared journal. The lead thread calls them
  * without holding the lock. */
-struct crew_centre {
+struct pool_centre {
     void *context;
     /* Returns the time at which it must be called again. */
     uint64_t (*flush)(void *context, uint64_t now_ns);
@@ -57,18 +57,18 @@ struct crew_centre {
     void (*close)(void *context);
 };
 
-struct crew {
+struct thread_pool {
     pthread_mutex_t lock;
-    /* Threads that wait for a task, such as one that closes a group, wait on this in crew_wait().
+    /* Threads that wait for a task, such as one that closes a group, wait on this in pool_wait().
      * It is signalled after each run of a task with is_watched, and groups_host.c signals it for
      * its own events. */
     pthread_cond_t changed;
     pthread_cond_t for_watcher, for_helpers, for_writers;
-    struct crew_centre centre;
+    struct pool_centre centre;
     /* Timers that are far away are rounded to multiples of this, so that they fire together. */
     uint64_t grid_ns;
 
-    struct crew_queue turns, disks;
+    struct pool_queue turns, disks;
     /* the turns of slow groups that are ready, and wait for a helper thread */
     struct list_link slow;
     /* Identifies the "lead": the thread that now polls for I/O and runs the groups' turns. It has
@@ -81,43 +81,43 @@ struct crew {
     bool is_polling, is_centre_due, owes_interrupt, is_stopping;
     bool has_watcher, watcher_sleeps;
     uint32_t idle, helping, turner_count, writer_count;
-    uv_thread_t turners[CREW_TURNERS_MAX], writers[CREW_WRITERS_MAX];
+    uv_thread_t turners[POOL_TURNERS_MAX], writers[POOL_WRITERS_MAX];
 };
 
 /* The struct must be all zero. Tasks may be added before the start. */
-void crew_init(struct crew *crew, const struct crew_centre *centre, uint64_t grid_ns);
+void pool_init(struct thread_pool *pool, const struct pool_centre *centre, uint64_t grid_ns);
 
-/* Starts the threads. After the error IO, the owner calls crew_stop() and then calls the close() of
- * struct crew_centre itself. */
-int crew_start(struct crew *crew);
+/* Starts the threads. After the error IO, the owner calls pool_stop() and then calls the close() of
+ * struct pool_centre itself. */
+int pool_start(struct thread_pool *pool);
 
 /* Stops the threads, and waits for them. The tasks of all groups must have ended. Before this
- * returns, the thread that polls for I/O calls the close() of struct crew_centre. */
-void crew_stop(struct crew *crew);
-void crew_release(struct crew *crew);
+ * returns, the thread that polls for I/O calls the close() of struct pool_centre. */
+void pool_stop(struct thread_pool *pool);
+void pool_release(struct thread_pool *pool);
 
-/* Calls `work` on this thread and on up to CREW_WRITERS_MAX others, and waits for them. */
-void crew_run_together(void (*work)(void *context), void *context);
+/* Calls `work` on this thread and on up to POOL_WRITERS_MAX others, and waits for them. */
+void pool_run_together(void (*work)(void *context), void *context);
 
-void crew_lock(struct crew *crew);
-void crew_unlock(struct crew *crew);
+void pool_lock(struct thread_pool *pool);
+void pool_unlock(struct thread_pool *pool);
 
 /* ---- with the lock ---- */
 
-/* Adds a task. No thread runs it until crew_let_run(), because until then it counts as running
+/* Adds a task. No thread runs it until pool_let_run(), because until then it counts as running
  * on the caller's thread. Returns false when out of memory. */
-bool crew_add(struct crew_queue *queue, struct crew_task *task,
-              uint64_t (*run)(struct crew_task *task, uint64_t now_ns));
-void crew_let_run(struct crew *crew, struct crew_task *task);
+bool pool_add(struct pool_queue *queue, struct pool_task *task,
+              uint64_t (*run)(struct pool_task *task, uint64_t now_ns));
+void pool_let_run(struct thread_pool *pool, struct pool_task *task);
 
 /* Waits until the task is not running, and removes it. The task must not be woken afterwards.
- * Pass is_held if crew_let_run() was never called for it. */
-void crew_end(struct crew *crew, struct crew_task *task, bool is_held);
+ * Pass is_held if pool_let_run() was never called for it. */
+void pool_end(struct thread_pool *pool, struct pool_task *task, bool is_held);
 
-void crew_wake(struct crew *crew, struct crew_task *task);
-void crew_wake_centre(struct crew *crew);
+void pool_wake(struct thread_pool *pool, struct pool_task *task);
+void pool_wake_centre(struct thread_pool *pool);
 
 /* Waits for the condition `changed`. Returns false if until_ns comes first. */
-bool crew_wait(struct crew *crew, uint64_t until_ns);
+bool pool_wait(struct thread_pool *pool, uint64_t until_ns);
 
 #endif

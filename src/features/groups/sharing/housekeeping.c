@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* group_clerk.c -- see group_clerk.h. */
-#include "group_clerk.h"
+/* housekeeping.c -- see housekeeping.h. */
+#include "housekeeping.h"
 
 /* ---- the notes ---- */
 
-static int clerk_begin_notes(struct disk_notes *notes, const struct group_folders *folders,
-                             struct store_error *error)
+static int housekeeping_begin_notes(struct disk_notes *notes, const struct group_folders *folders,
+                                    struct store_error *error)
 {
     struct group_names names = {.count = 0};
     int result = group_folders_list(folders, &names, error);
@@ -18,7 +18,7 @@ static int clerk_begin_notes(struct disk_notes *notes, const struct group_folder
 }
 
 /* Writes the recorded disk numbers (disk_notes.h) to their file. The caller holds the lock. */
-static void clerk_keep_notes(struct sharing *sharing, const struct group_folders *folders)
+static void housekeeping_keep_notes(struct sharing *sharing, const struct group_folders *folders)
 {
     struct disk_notes *notes = &sharing->links.notes;
     uint8_t data[DISK_NOTES_BYTES_MAX];
@@ -43,8 +43,8 @@ static void clerk_keep_notes(struct sharing *sharing, const struct group_folders
                                                 sharing->limits.own.second_ns;
 }
 
-int group_clerk_start(struct sharing *sharing, const struct group_folders *folders,
-                      struct store_error *ret_error)
+int housekeeping_start(struct sharing *sharing, const struct group_folders *folders,
+                       struct store_error *ret_error)
 {
     struct disk_notes *notes = &sharing->links.notes;
     uint8_t *data;
@@ -63,15 +63,15 @@ int group_clerk_start(struct sharing *sharing, const struct group_folders *folde
     if (result == DECREE_NOT_FOUND || result == DECREE_CORRUPT) {
         bool is_damaged = result == DECREE_CORRUPT;
 
-        if ((result = clerk_begin_notes(notes, folders, ret_error)) != 0)
+        if ((result = housekeeping_begin_notes(notes, folders, ret_error)) != 0)
             return result;
         if (is_damaged)
             disk_notes_doubt(notes);
         sharing_lock(sharing);
-        clerk_keep_notes(sharing, folders);
-        /* If clerk_keep_notes() has failed to write the file, it has set a time for the retry. But
-         * no timer runs yet, because only the result of group_clerk_work() sets one. Clearing the
-         * time makes sharing.c schedule group_clerk_work(), which then retries the write. */
+        housekeeping_keep_notes(sharing, folders);
+        /* If housekeeping_keep_notes() has failed to write the file, it has set a time for the retry. But
+         * no timer runs yet, because only the result of housekeeping_work() sets one. Clearing the
+         * time makes sharing.c schedule housekeeping_work(), which then retries the write. */
         sharing->notes_again_ns = 0;
         sharing_unlock(sharing);
     }
@@ -79,7 +79,7 @@ int group_clerk_start(struct sharing *sharing, const struct group_folders *folde
 }
 
 /* Logs that this process may have lost an earlier disk. The caller holds the lock. */
-static void clerk_log_doubt(struct sharing *sharing)
+static void housekeeping_log_doubt(struct sharing *sharing)
 {
     sharing->has_logged_doubt = true;
     sharing_unlock(sharing);
@@ -99,8 +99,8 @@ static void census_add_name(void *context, const char *name)
 
 /* Sends the neighbour a census, which is a Bloom filter of the groups on this disk. The caller
  * holds the lock. If this fails, nothing is sent, and the neighbour will ask again. */
-static void clerk_take_census(struct sharing *sharing, const struct group_folders *folders,
-                              struct neighbour *neighbour)
+static void housekeeping_take_census(struct sharing *sharing, const struct group_folders *folders,
+                                     struct neighbour *neighbour)
 {
     decree_node_id id = neighbour->id;
     struct census census = {{0}};
@@ -127,8 +127,9 @@ static void clerk_take_census(struct sharing *sharing, const struct group_folder
 
 /* Answers another process's question about which files of a group this disk has. If the files
  * cannot be read, no reply is sent, so the inquirer keeps waiting. */
-static void clerk_answer(struct sharing *sharing, const struct group_folders *folders,
-                         decree_node_id sender, struct section section, struct group_trace *trace)
+static void housekeeping_answer(struct sharing *sharing, const struct group_folders *folders,
+                                decree_node_id sender, struct section section,
+                                struct group_trace *trace)
 {
     const struct roster *roster = &trace->standing.roster;
     struct decree_value *bytes = NULL;
@@ -165,7 +166,7 @@ static void clerk_answer(struct sharing *sharing, const struct group_folders *fo
 }
 
 /* Answers all waiting questions of other processes about groups. The caller holds the lock. */
-static void clerk_answer_all(struct sharing *sharing, const struct group_folders *folders)
+static void housekeeping_answer_all(struct sharing *sharing, const struct group_folders *folders)
 {
     struct byte_buffer inquiries = sharing->links.inquiries;
     struct group_trace *trace;
@@ -178,7 +179,7 @@ static void clerk_answer_all(struct sharing *sharing, const struct group_folders
     trace = malloc(sizeof(*trace));
     reader_init(&inbox, inquiries.data, inquiries.size);
     while (trace != NULL && inbox_next(&inbox, &sender, &section))
-        clerk_answer(sharing, folders, sender, section, trace);
+        housekeeping_answer(sharing, folders, sender, section, trace);
     free(trace);
     byte_buffer_release(&inquiries);
     sharing_lock(sharing);
@@ -186,7 +187,7 @@ static void clerk_answer_all(struct sharing *sharing, const struct group_folders
 
 /* The lock is released during the loop over the neighbours, so one of them may be removed
  * meanwhile. The loop may then skip another neighbour, which is served in the next call. */
-uint64_t group_clerk_work(struct sharing *sharing, const struct group_folders *folders)
+uint64_t housekeeping_work(struct sharing *sharing, const struct group_folders *folders)
 {
     struct shared_links *links = &sharing->links;
 
@@ -195,15 +196,15 @@ uint64_t group_clerk_work(struct sharing *sharing, const struct group_folders *f
     if (sharing->failure.code != 0)
         return UINT64_MAX;
     if (links->notes.is_in_doubt && !sharing->has_logged_doubt)
-        clerk_log_doubt(sharing);
+        housekeeping_log_doubt(sharing);
     if (links->notes.changes > links->notes.kept_changes &&
         sharing->executor->now_ns(sharing) >= sharing->notes_again_ns)
-        clerk_keep_notes(sharing, folders);
+        housekeeping_keep_notes(sharing, folders);
     for (uint32_t i = 0; i < links->neighbour_count; i++)
         if (links->neighbours[i]->is_owed_census)
-            clerk_take_census(sharing, folders, links->neighbours[i]);
+            housekeeping_take_census(sharing, folders, links->neighbours[i]);
     if (links->inquiries.size > 0)
-        clerk_answer_all(sharing, folders);
+        housekeeping_answer_all(sharing, folders);
     sharing->executor->wake_centre(sharing);
     return links->notes.changes > links->notes.kept_changes ? sharing->notes_again_ns : UINT64_MAX;
 }

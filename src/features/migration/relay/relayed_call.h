@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: MIT */
-/* relay_passage.h -- passes one call of a client on to etcd, and returns the answer. Such a call is
- * a PASSAGE. relay.h has the rules. */
-#ifndef DECREE_ETCD_RELAY_PASSAGE_H
-#define DECREE_ETCD_RELAY_PASSAGE_H
+/* relayed_call.h -- passes one call of a client on to etcd, and returns the answer.
+ * relay.h has the rules. */
+#ifndef DECREE_ETCD_RELAYED_CALL_H
+#define DECREE_ETCD_RELAYED_CALL_H
 
 #include "migration.h"
 #include "relay.h"
-#include "relay_hearing.h"
 #include "relay_spools.h"
+#include "rights_check.h"
 
-#define PASSAGE_MOVED_TEXT "decree: the store moves between etcd and decree; open this stream again"
-#define PASSAGE_RETRY_MS 20u
-#define PASSAGE_TEXT_BYTES 512u
+#define RELAYED_MOVED_TEXT "decree: the store moves between etcd and decree; open this stream again"
+#define RELAYED_RETRY_MS 20u
+#define RELAYED_TEXT_BYTES 512u
 
-struct passage {
+struct relayed_call {
     struct list_link link;
     struct task task;
     struct relay *relay;
     struct grpc_call *call; /* NULL after it has ended, or was handed to the local store */
-    struct relay_call *upstream;
+    struct upstream_call *upstream;
     /* These give the kind of call. If both are false, it is a request for a lock or an election,
      * which may wait for a long time. */
     bool is_unary, is_stream;
@@ -26,7 +26,7 @@ struct passage {
     bool has_request;
     /* These say how the call identifies itself to etcd; see pick_proof(). */
     bool borrows_certificate, has_no_token;
-    struct relay_hearing hearing;
+    struct rights_check check;
     uint64_t waiting_since_ms;
     uint64_t due_ms; /* A write is delayed until this time, so that etcd can catch up. */
     bool has_met_pause;
@@ -57,39 +57,39 @@ struct passage {
     bool has_end, is_untouched;
     uint64_t ended_ms;
     enum grpc_status status;
-    char text[PASSAGE_TEXT_BYTES];
+    char text[RELAYED_TEXT_BYTES];
 };
 
-static inline struct tasks *passage_tasks(const struct passage *passage)
+static inline struct tasks *relayed_tasks(const struct relayed_call *relayed)
 {
-    return passage->relay->services->tasks;
+    return relayed->relay->services->tasks;
 }
 
-static inline void passage_wake(struct passage *passage)
+static inline void relayed_wake(struct relayed_call *relayed)
 {
-    tasks_add(passage_tasks(passage), &passage->task);
+    tasks_add(relayed_tasks(relayed), &relayed->task);
 }
 
-static inline uint64_t passage_waited_ms(const struct passage *passage)
+static inline uint64_t relayed_waited_ms(const struct relayed_call *relayed)
 {
-    return tasks_now_ms(passage_tasks(passage)) - passage->waiting_since_ms;
+    return tasks_now_ms(relayed_tasks(relayed)) - relayed->waiting_since_ms;
 }
 
-static inline size_t passage_member_count(const struct passage *passage)
+static inline size_t relayed_member_count(const struct relayed_call *relayed)
 {
-    return passage->relay->port.member_count(passage->relay->port.context);
+    return relayed->relay->port.member_count(relayed->relay->port.context);
 }
 
-static inline bool passage_etcd_serves(const struct passage *passage)
+static inline bool relayed_etcd_serves(const struct relayed_call *relayed)
 {
-    return passage->relay->port.trouble(passage->relay->port.context)[0] == '\0';
+    return relayed->relay->port.trouble(relayed->relay->port.context)[0] == '\0';
 }
 
 /* Returns true if the client requires a leader, and the member of etcd has none. */
-static inline bool passage_lacks_leader(const struct passage *passage)
+static inline bool relayed_lacks_leader(const struct relayed_call *relayed)
 {
-    return passage->call->requires_leader && passage->status == GRPC_UNAVAILABLE &&
-           strcmp(passage->text, etcd_error_text(ETCD_NO_LEADER)) == 0;
+    return relayed->call->requires_leader && relayed->status == GRPC_UNAVAILABLE &&
+           strcmp(relayed->text, etcd_error_text(ETCD_NO_LEADER)) == 0;
 }
 
 static inline const struct migration *relay_migration(const struct relay *relay)
@@ -99,23 +99,23 @@ static inline const struct migration *relay_migration(const struct relay *relay)
 
 /* Returns true if the call is a write that must be delayed, so that etcd can catch up while the
  * migration goes back to it. */
-bool passage_is_delayed(const struct grpc_call *call, uint64_t delay_ms);
+bool relayed_is_delayed(const struct grpc_call *call, uint64_t delay_ms);
 
 /* Sets the handler for the calls that grpc_detour() diverts. That handler passes them on to etcd,
  * or makes them wait. Errors: NOMEM. */
-int passages_set_detour(struct grpc_server *calls);
+int relayed_calls_set_detour(struct grpc_server *calls);
 
-/* passages_wake() wakes all relayed calls. passages_wake_hearings() wakes only those that wait for
+/* relayed_calls_wake() wakes all relayed calls. relayed_calls_wake_checks() wakes only those that wait for
  * etcd's users, to have their rights checked. */
-void passages_wake(struct relay *relay);
-void passages_wake_hearings(struct relay *relay);
+void relayed_calls_wake(struct relay *relay);
+void relayed_calls_wake_checks(struct relay *relay);
 
-void passages_end(struct relay *relay);
+void relayed_calls_end(struct relay *relay);
 
 /* These keep etcd's messages until the client takes them. */
-void passage_drop_queue(struct passage *passage);
-void passage_on_piece(void *owner, const uint8_t *data, size_t size, bool is_last);
-void passage_on_message(void *owner, const uint8_t *message, size_t size);
-void passage_forget_taken(struct passage *passage);
+void relayed_drop_queue(struct relayed_call *relayed);
+void relayed_on_piece(void *owner, const uint8_t *data, size_t size, bool is_last);
+void relayed_on_message(void *owner, const uint8_t *message, size_t size);
+void relayed_forget_taken(struct relayed_call *relayed);
 
 #endif

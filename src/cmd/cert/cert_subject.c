@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_holder.c -- issues, finds and revokes one name's certificates; see cert_holder.h. */
-#include "cert_holder.h"
+/* cert_subject.c -- issues, finds and revokes one name's certificates; see cert_subject.h. */
+#include "cert_subject.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -16,17 +16,17 @@
 #define MAY_DIFFER "; it may differ from the --name of the member"
 #define LOCAL_HOSTS "localhost,127.0.0.1,::1"
 
-struct holder_part {
+struct subject_part {
     const char *cert_file, *key_file;
     size_t side;
     bool is_server, is_client;
 };
 
-static const struct holder_part server_part = {"server.pem", "server-key.pem", CERT_CLIENT_CA, true,
-                                               false};
-static const struct holder_part peer_part = {"peer.pem", "peer-key.pem", CERT_PEER_CA, true, true};
-static const struct holder_part client_part = {"client.pem", "client-key.pem", CERT_CLIENT_CA,
-                                               false, true};
+static const struct subject_part server_part = {"server.pem", "server-key.pem", CERT_CLIENT_CA,
+                                                true, false};
+static const struct subject_part peer_part = {"peer.pem", "peer-key.pem", CERT_PEER_CA, true, true};
+static const struct subject_part client_part = {"client.pem", "client-key.pem", CERT_CLIENT_CA,
+                                                false, true};
 
 const char *cert_name_fault(const char *name, bool is_member)
 {
@@ -55,80 +55,81 @@ bool cert_hosts_add(char *hosts, size_t size, const char *host)
                                                          used > 0 ? "," : "", host) < size - used;
 }
 
-static bool holder_name(const X509 *certificate, char ret_name[static TLS_NAME_BYTES])
+static bool subject_name(const X509 *certificate, char ret_name[static TLS_NAME_BYTES])
 {
     return tls_certificate_common_name(certificate, ret_name) ||
            X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_organizationalUnitName,
                                      ret_name, TLS_NAME_BYTES) > 0;
 }
 
-static bool holder_owns(const char *name, const X509 *certificate)
+static bool subject_owns(const char *name, const X509 *certificate)
 {
     char found[TLS_NAME_BYTES];
 
-    return holder_name(certificate, found) && strcasecmp(found, name) == 0;
+    return subject_name(certificate, found) && strcasecmp(found, name) == 0;
 }
 
-/* Fills `holder` from the certificate of a client, or from a member's peer.pem. Returns false
+/* Fills `subject` from the certificate of a client, or from a member's peer.pem. Returns false
  * for any other certificate. That includes a member's server.pem, which has no information that
  * its peer.pem lacks. */
-static bool holder_describe(X509 *certificate, struct cert_holder *holder)
+static bool subject_describe(X509 *certificate, struct cert_subject *subject)
 {
     uint32_t usage = X509_get_extended_key_usage(certificate);
 
-    holder->is_member = (usage & XKU_SSL_SERVER) != 0;
-    holder->is_no_user = !tls_certificate_common_name(certificate, holder->name);
-    holder->start = tls_certificate_start(certificate);
-    holder->end = tls_certificate_end(certificate);
-    return (usage & XKU_SSL_CLIENT) != 0 && holder_name(certificate, holder->name) &&
-           cert_name_fault(holder->name, holder->is_member) == NULL &&
-           tls_certificate_hosts(certificate, holder->hosts, sizeof(holder->hosts));
+    subject->is_member = (usage & XKU_SSL_SERVER) != 0;
+    subject->is_no_user = !tls_certificate_common_name(certificate, subject->name);
+    subject->start = tls_certificate_start(certificate);
+    subject->end = tls_certificate_end(certificate);
+    return (usage & XKU_SSL_CLIENT) != 0 && subject_name(certificate, subject->name) &&
+           cert_name_fault(subject->name, subject->is_member) == NULL &&
+           tls_certificate_hosts(certificate, subject->hosts, sizeof(subject->hosts));
 }
 
-/* Returns the index in `record` of the newest certificate for this name, or -1. It fills `holder`
+/* Returns the index in `record` of the newest certificate for this name, or -1. It fills `subject`
  * from that certificate. */
-static int holder_locate(const STACK_OF(X509) *record, const char *name, struct cert_holder *holder)
+static int subject_locate(const STACK_OF(X509) *record, const char *name,
+                          struct cert_subject *subject)
 {
     for (int i = sk_X509_num(record) - 1; i >= 0; i--)
-        if (holder_owns(name, sk_X509_value(record, i)) &&
-            holder_describe(sk_X509_value(record, i), holder))
+        if (subject_owns(name, sk_X509_value(record, i)) &&
+            subject_describe(sk_X509_value(record, i), subject))
             return i;
     return -1;
 }
 
-bool cert_holder_find(const STACK_OF(X509) *record, const char *name,
-                      struct cert_holder *ret_holder)
+bool cert_subject_find(const STACK_OF(X509) *record, const char *name,
+                       struct cert_subject *ret_subject)
 {
-    return holder_locate(record, name, ret_holder) >= 0;
+    return subject_locate(record, name, ret_subject) >= 0;
 }
 
-int cert_holders_visit(struct cert_store *store,
-                       int (*visit)(struct cert_store *store, const struct cert_holder *holder))
+int cert_subjects_visit(struct cert_store *store,
+                        int (*visit)(struct cert_store *store, const struct cert_subject *subject))
 {
     STACK_OF(X509) *record = X509_chain_up_ref(store->issued);
     int error = record != NULL ? 0 : sentence_explain(store->error_text, DECREE_NOMEM);
-    struct cert_holder holder;
+    struct cert_subject subject;
     char name[TLS_NAME_BYTES];
 
     for (int i = 0; error == 0 && i < sk_X509_num(record); i++)
-        if (holder_name(sk_X509_value(record, i), name) &&
-            holder_locate(record, name, &holder) == i)
-            error = visit(store, &holder);
+        if (subject_name(sk_X509_value(record, i), name) &&
+            subject_locate(record, name, &subject) == i)
+            error = visit(store, &subject);
     sk_X509_pop_free(record, X509_free);
     return error;
 }
 
-int cert_holder_check_new(struct cert_store *store, const char *name, bool is_member)
+int cert_subject_check_new(struct cert_store *store, const char *name, bool is_member)
 {
-    struct cert_holder found;
+    struct cert_subject found;
 
-    if (cert_holder_find(store->issued, name, &found))
+    if (cert_subject_find(store->issued, name, &found))
         return cert_store_refuse(store, "the %s %s exists already: %s",
                                  found.is_member ? "member" : "client", found.name,
                                  found.is_member == is_member && strcmp(found.name, name) == 0
                                      ? "add --renew to replace its files"
                                      : "choose another name");
-    if (cert_holder_find(store->revoked, name, &found) && found.is_member == is_member)
+    if (cert_subject_find(store->revoked, name, &found) && found.is_member == is_member)
         return 0;
     if (cert_store_has(store, name, NULL))
         return cert_store_refuse(store, "%s exists already: remove it, or choose another name",
@@ -136,93 +137,94 @@ int cert_holder_check_new(struct cert_store *store, const char *name, bool is_me
     return 0;
 }
 
-int cert_holder_export_trust(struct cert_store *store, const struct cert_holder *holder)
+int cert_subject_export_trust(struct cert_store *store, const struct cert_subject *subject)
 {
-    int error = tls_save_folder(cert_store_path(store, holder->name, NULL).text, store->error_text);
+    int error = tls_save_folder(cert_store_path(store, subject->name, NULL).text,
+                                store->error_text);
 
     if (error == 0)
         error = cert_store_export_cas(store, CERT_CLIENT_CA,
-                                      cert_store_path(store, holder->name, "ca.pem").text);
-    if (error == 0 && holder->is_member)
+                                      cert_store_path(store, subject->name, "ca.pem").text);
+    if (error == 0 && subject->is_member)
         error = cert_store_export_cas(store, CERT_PEER_CA,
-                                      cert_store_path(store, holder->name, "peer-ca.pem").text);
+                                      cert_store_path(store, subject->name, "peer-ca.pem").text);
     return error != 0 ? error
                       : cert_store_export_crls(
-                            store, cert_store_path(store, holder->name, "crl.pem").text);
+                            store, cert_store_path(store, subject->name, "crl.pem").text);
 }
 
 /* Removes this name's certificates from store->issued if they expire at end_max or earlier. */
-static void holder_forget(struct cert_store *store, const char *name, int64_t end_max)
+static void subject_forget(struct cert_store *store, const char *name, int64_t end_max)
 {
     for (int i = sk_X509_num(store->issued) - 1; i >= 0; i--) {
         const X509 *certificate = sk_X509_value(store->issued, i);
 
-        if (holder_owns(name, certificate) && tls_certificate_end(certificate) <= end_max)
+        if (subject_owns(name, certificate) && tls_certificate_end(certificate) <= end_max)
             X509_free(sk_X509_delete(store->issued, i));
     }
 }
 
-static int holder_record(struct cert_store *store, STACK_OF(X509) *record, X509 *certificate)
+static int subject_record(struct cert_store *store, STACK_OF(X509) *record, X509 *certificate)
 {
     if (X509_add_cert(record, certificate, X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP) != 1)
         return sentence_explain(store->error_text, DECREE_NOMEM);
     return 0;
 }
 
-static int holder_make_pair(struct cert_store *store, const struct cert_holder *holder,
-                            const struct holder_part *part, struct tls_pair *pair)
+static int subject_make_pair(struct cert_store *store, const struct cert_subject *subject,
+                             const struct subject_part *part, struct tls_pair *pair)
 {
     char hosts[CERT_HOSTS_BYTES + sizeof(LOCAL_HOSTS)], host[TLS_ENTRY_BYTES];
     struct tls_request request = {
-        .common_name = holder->is_no_user ? NULL : holder->name,
-        .unit = holder->is_no_user ? holder->name : NULL,
+        .common_name = subject->is_no_user ? NULL : subject->name,
+        .unit = subject->is_no_user ? subject->name : NULL,
         .hosts = hosts,
         .is_server = part->is_server,
         .is_client = part->is_client,
-        .start = holder->start,
-        .end = holder->end,
+        .start = subject->start,
+        .end = subject->end,
     };
 
     if (tls_certificate_end(store->cas[part->side].certificate) <= time(NULL))
         return cert_store_refuse(
             store, "the CAs in %s have expired: replace them with `decree cert rotate`",
             store->folder);
-    (void)snprintf(hosts, sizeof(hosts), "%s", holder->hosts);
+    (void)snprintf(hosts, sizeof(hosts), "%s", subject->hosts);
     for (const char *list = LOCAL_HOSTS; part == &server_part && tls_list_next(&list, host);)
         (void)cert_hosts_add(hosts, sizeof(hosts), host);
     if (!tls_issue(&store->cas[part->side], &request, pair))
-        return cert_store_refuse(store, "OpenSSL cannot make the certificate of %s", holder->name);
-    return holder_record(store, store->issued, pair->certificate);
+        return cert_store_refuse(store, "OpenSSL cannot make the certificate of %s", subject->name);
+    return subject_record(store, store->issued, pair->certificate);
 }
 
-/* issued.pem is saved before the holder's own files, so that each certificate that exists can be
+/* issued.pem is saved before the subject's own files, so that each certificate that exists can be
  * revoked. */
-int cert_holder_issue(struct cert_store *store, const struct cert_holder *holder)
+int cert_subject_issue(struct cert_store *store, const struct cert_subject *subject)
 {
-    const struct holder_part *parts[] = {holder->is_member ? &server_part : &client_part,
-                                         &peer_part};
-    size_t count = holder->is_member ? 2 : 1;
+    const struct subject_part *parts[] = {subject->is_member ? &server_part : &client_part,
+                                          &peer_part};
+    size_t count = subject->is_member ? 2 : 1;
     struct tls_pair pairs[2] = {0};
     int error = 0;
 
-    assert(cert_name_fault(holder->name, holder->is_member) == NULL);
-    holder_forget(store, holder->name, time(NULL));
+    assert(cert_name_fault(subject->name, subject->is_member) == NULL);
+    subject_forget(store, subject->name, time(NULL));
     for (size_t i = 0; error == 0 && i < count; i++)
-        error = holder_make_pair(store, holder, parts[i], &pairs[i]);
+        error = subject_make_pair(store, subject, parts[i], &pairs[i]);
     if (error == 0)
         error = cert_store_save_records(store);
     if (error == 0)
-        error = cert_holder_export_trust(store, holder);
+        error = cert_subject_export_trust(store, subject);
     for (size_t i = 0; error == 0 && i < count; i++)
-        error = tls_save_pair(cert_store_path(store, holder->name, parts[i]->cert_file).text,
-                              cert_store_path(store, holder->name, parts[i]->key_file).text,
+        error = tls_save_pair(cert_store_path(store, subject->name, parts[i]->cert_file).text,
+                              cert_store_path(store, subject->name, parts[i]->key_file).text,
                               &pairs[i], store->error_text);
     for (size_t i = 0; i < count; i++)
         tls_pair_release(&pairs[i]);
     return error;
 }
 
-void cert_holder_discard(const struct cert_store *store, const char *name)
+void cert_subject_discard(const struct cert_store *store, const char *name)
 {
     const char *const files[] = {"ca.pem",
                                  "peer-ca.pem",
@@ -239,16 +241,16 @@ void cert_holder_discard(const struct cert_store *store, const char *name)
     (void)rmdir(cert_store_path(store, name, NULL).text);
 }
 
-int cert_holder_revoke(struct cert_store *store, const char *name)
+int cert_subject_revoke(struct cert_store *store, const char *name)
 {
     int error = 0;
 
     for (int i = 0; error == 0 && i < sk_X509_num(store->issued); i++)
-        if (holder_owns(name, sk_X509_value(store->issued, i)))
-            error = holder_record(store, store->revoked, sk_X509_value(store->issued, i));
+        if (subject_owns(name, sk_X509_value(store->issued, i)))
+            error = subject_record(store, store->revoked, sk_X509_value(store->issued, i));
     if (error != 0)
         return error;
-    holder_forget(store, name, INT64_MAX);
+    subject_forget(store, name, INT64_MAX);
     error = cert_store_save_records(store);
-    return error != 0 ? error : cert_holders_visit(store, cert_holder_export_trust);
+    return error != 0 ? error : cert_subjects_visit(store, cert_subject_export_trust);
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* relay_hearing.h -- checks the rights of a client with a certificate, before its request is passed on to etcd. Such a check is a
- * HEARING.
+/* rights_check.h -- checks the rights of a client with a certificate, before its request is passed on to etcd.
  *
  * A token is passed on with its call, and etcd checks it. A client's certificate cannot be passed on. So decree checks the
  * request itself, and sends it under its own certificate, which may be root's. The check uses only data that were read from etcd
@@ -11,15 +10,15 @@
  * Renewals of leases are the exception, because a client's lock must not depend on reading the users. After its first renewal, a
  * stream uses the last known users, which are read again each second.
  */
-#ifndef DECREE_ETCD_RELAY_HEARING_H
-#define DECREE_ETCD_RELAY_HEARING_H
+#ifndef DECREE_ETCD_RIGHTS_CHECK_H
+#define DECREE_ETCD_RIGHTS_CHECK_H
 
 #include "relay.h"
 #include "relay_rights.h"
 
 /* The check of one request's rights. The caller sets `relay`, `call` and `task`, and zeros the
  * rest. */
-struct relay_hearing {
+struct rights_check {
     struct relay *relay;
     struct grpc_call *call;
     struct task *task;       /* This task is woken when the check can go on. */
@@ -30,15 +29,15 @@ struct relay_hearing {
     bool is_judged, has_renewed;
     struct relay_leases leases; /* the leases whose keys are still to be checked */
     /* This call asks etcd for the keys of the last lease in `leases`. */
-    struct relay_call *question;
+    struct upstream_call *question;
     bool is_answered;
 };
 
 /* Continues the check of the request's rights. Returns true, also in later calls, once
- * hearing->verdict is final. It may replace `message` with a new encoding; see relay_rights.h. */
-bool relay_hearing_step(struct relay_hearing *hearing, struct byte_buffer *message);
+ * check->verdict is final. It may replace `message` with a new encoding; see relay_rights.h. */
+bool rights_check_step(struct rights_check *check, struct byte_buffer *message);
 
 /* Ends the check in any state. The struct can then be used for the call's next message. */
-void relay_hearing_end(struct relay_hearing *hearing);
+void rights_check_end(struct rights_check *check);
 
 #endif
