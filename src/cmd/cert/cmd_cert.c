@@ -18,9 +18,6 @@
 #include "tls_items.h"
 #include "tls_system.h"
 
-int cert_init(int argc, char **argv);
-int cert_rotate(int argc, char **argv);
-
 /* ---- the command line ---- */
 
 /* The default stays below 825 days, because Apple's systems refuse a server's certificate that is
@@ -474,7 +471,7 @@ static int init_run(struct cert_store *store, struct cert_arguments *arguments)
     return error;
 }
 
-int cert_init(int argc, char **argv)
+static int cert_init(int argc, char **argv)
 {
     static const struct argp_option options[] = {CERT_OPTION_DIR, CERT_OPTION_DAYS, {0}};
     static const struct argp argp = {.options = options,
@@ -886,7 +883,7 @@ static int rotate_run(struct cert_store *store, struct cert_arguments *arguments
     return 0;
 }
 
-int cert_rotate(int argc, char **argv)
+static int cert_rotate(int argc, char **argv)
 {
     static const struct argp_option options[] = {CERT_OPTION_DIR, {0}};
     static const struct argp argp = {.options = options,

@@ -72,7 +72,7 @@ static void base_pieces_forget(struct base_pieces *pieces)
     base_store_release(&pieces->store);
 }
 
-static bool load(struct base_pieces *pieces, const uint8_t *sum, char *reason)
+static bool base_pieces_load(struct base_pieces *pieces, const uint8_t *sum, char *reason)
 {
     int error;
 
@@ -94,7 +94,7 @@ static bool load(struct base_pieces *pieces, const uint8_t *sum, char *reason)
 /* A cursor generates the snapshot from front to back, and any downloading member may use it.
  * Returns the cursor that is nearest at or before the offset `at`, or else a new one at the start.
  * Returns NULL when out of memory. */
-static struct base_cursor *find_cursor(struct base_pieces *pieces, uint64_t at)
+static struct base_cursor *base_pieces_find_cursor(struct base_pieces *pieces, uint64_t at)
 {
     struct base_cursor *best = NULL;
 
@@ -111,7 +111,7 @@ static struct base_cursor *find_cursor(struct base_pieces *pieces, uint64_t at)
     return best->writer != NULL ? best : NULL;
 }
 
-static bool read_whole(struct base_cursor *cursor, uint8_t *data, size_t size)
+static bool base_pieces_read_whole(struct base_cursor *cursor, uint8_t *data, size_t size)
 {
     for (size_t done = 0, part; done < size; done += part) {
         if (!snapshot_writer_read(cursor->writer, data + done, size - done, &part))
@@ -131,17 +131,17 @@ static bool base_pieces_read(struct base_pieces *pieces, const uint8_t *sum, uin
     struct base_cursor *cursor;
     bool is_sound;
 
-    if (!load(pieces, sum, reason))
+    if (!base_pieces_load(pieces, sum, reason))
         return false;
-    cursor = find_cursor(pieces, at);
+    cursor = base_pieces_find_cursor(pieces, at);
     is_sound = cursor != NULL;
     if (is_sound && at - cursor->at >= snapshot_writer_left(cursor->writer))
         return false;
     while (is_sound && cursor->at < at)
-        is_sound = read_whole(cursor, data, (size_t)min_u64(*size, at - cursor->at));
+        is_sound = base_pieces_read_whole(cursor, data, (size_t)min_u64(*size, at - cursor->at));
     if (is_sound) {
         *size = (size_t)min_u64(*size, snapshot_writer_left(cursor->writer));
-        is_sound = read_whole(cursor, data, *size);
+        is_sound = base_pieces_read_whole(cursor, data, *size);
     }
     if (is_sound)
         return true;
