@@ -23,7 +23,6 @@
 
 #include "holdback_state.h"
 #include "machines.h"
-#include "node_failure.h"
 #include "node_inside.h"
 #include "sender.h"
 

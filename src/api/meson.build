@@ -3,8 +3,8 @@
 api_rooms = include_directories('.', 'storage')
 api_needs = [host_dep, features_api_needs, broadcast_dep, log_dep]
 api_sources = [
-  'broadcast.c', 'log.c', 'log_board.c', 'log_subscription.c', 'machines.c', 'member_forms.c', 'node.c', 'node_files.c',
-  'node_members.c', 'node_orders.c', 'node_recover.c', 'node_wait.c', 'open_released.c', 'open_shorter.c',
+  'broadcast.c', 'log.c', 'log_board.c', 'machines.c', 'member_forms.c', 'node.c', 'node_files.c',
+  'node_members.c', 'node_recover.c', 'node_wait.c', 'open_released.c',
   'storage/power_disk.c', 'storage/storage_check.c', 'storage/storage_fs.c',
 ]
 api_lib = static_library('api', run_command(units, ' '.join(api_sources), check: true).stdout().split('\n'),

@@ -30,7 +30,6 @@
 #include "machine_threads.h"
 #include "machines.h"
 #include "member_forms.h"
-#include "node_failure.h"
 #include "node_files.h"
 #include "node_inside.h"
 #include "node_members.h"

@@ -1,10 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* node_inside.h -- the internal functions of node.c that node_wait.c, broadcast.c and groups.c
- * use. */
+/* node_inside.h -- the functions of node.c for the other files of the public API. */
 #ifndef DECREE_NODE_NODE_INSIDE_H
 #define DECREE_NODE_NODE_INSIDE_H
 
 #include <decree/node.h>
+
+/* Ends the node with DECREE_FATE_FAILED after its present turn. A machine calls this from
+ * `apply` if it has no memory for a command. Until the node ends, the machine must ignore
+ * commands, save nothing, and complete requests with LOST.
+ *
+ * The node is the one that runs on the calling thread. It is not an argument, because `apply`
+ * may run before decree_node_open() has returned the node.
+ */
+void node_fail_for_memory(void);
 
 /* Returns true if the caller is the node's loop thread. For a node without a thread, that is the
  * thread that has run it last. */

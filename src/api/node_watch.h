@@ -2,13 +2,28 @@
 /* node_watch.h -- the work that a public node does after each turn of its loop.
  *
  * It reports a new leader, and warns of silent members while there is no leader. It carries out a
- * hand-over of the lead, and the requests of node_orders.h. It also collects metrics for other
- * threads.
+ * hand-over of the lead, and the orders to switch or save a machine. It also collects metrics for
+ * other threads.
  */
 #ifndef DECREE_NODE_NODE_WATCH_H
 #define DECREE_NODE_NODE_WATCH_H
 
-#include "node_orders.h"
+#include "host.h"
+
+/* An order is a request to switch or save a machine (decree/machine.h). Any thread queues it. After
+ * each turn the loop tells the engine what is wanted, and completes the orders that are done or
+ * late. */
+struct node_orders {
+    /* These orders have left the queue, and are not completed yet. Only the loop thread uses this
+     * list. */
+    struct node_order *taken;
+    uv_mutex_t lock;
+    /* The lock guards the following fields. */
+    struct node_order *queued;
+    bool is_stopped;
+    /* This counts the orders in `taken` and `queued`, and may be read without the lock. */
+    atomic_uint count;
+};
 
 struct hand_over {
     decree_node_id to; /* the next leader; 0: any other voter */
@@ -67,7 +82,8 @@ int node_watch_hand_over(struct node_watch *watch, decree_node_id to, uint64_t t
 int node_watch_metrics(struct node_watch *watch, bool is_on_loop,
                        struct decree_metrics *ret_metrics);
 
-/* Works like node_orders_add(), and wakes the loop. */
+/* Queues an order to switch to this version, or with 0 to save, and wakes the loop. Errors: FULL,
+ * CLOSED, NOMEM. */
 int node_watch_order(struct node_watch *watch, uint32_t version, uint64_t timeout_ms,
                      decree_machine_done *done, void *argument);
 

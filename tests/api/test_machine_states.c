@@ -14,7 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node_failure.h"
 #include "node_inside.h"
 
 #define COMMANDS_MAX 1000u

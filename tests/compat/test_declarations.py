@@ -2,7 +2,7 @@
 """test_declarations.py RELEASE HEADERS COMPILER... -- compares the public headers with those of a release.
 
 A program that was compiled for the release keeps working only if each of its functions, structs, enums and constants is
-still the same. Structs in GROWN may have new members at their end: open_released.c and open_shorter.c convert them,
+still the same. Structs in GROWN may have new members at their end: open_released.c converts them,
 or the caller passes their size. So may all structs that begin with struct_size.
 Unions in WIDER may have more members, because others are larger.
 """

@@ -1,12 +1,53 @@
 /* SPDX-License-Identifier: MIT */
-/* failpoints.c -- arms the points, kills the process, and wraps the transport; see failpoints.h. */
+/* failpoints.c -- arms the points, kills the process, and wraps the transport and the files; see
+ * failpoints.h. */
+#include "failpoints.h"
+
 #include <assert.h>
+#include <errno.h>
 #include <signal.h>
+#include <stdatomic.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "failpoints_inside.h"
+#include "format.h"
+
+struct failpoint_arm {
+    atomic_int when; /* enum failpoint_when; the journal's thread reads it too */
+    uint32_t receivers;
+};
+
+struct failpoints {
+    struct transport port;
+    struct transport *transport; /* the real transport, which `port` wraps */
+    struct transport_sink sink;  /* the real sink */
+    uint32_t answered;           /* a bit for each peer that answers heartbeats */
+    void (*status)(void *context, struct decree_status *ret_status);
+    void *status_context;
+
+    struct failpoints_options options;
+    struct failpoint_arm arms[FAILPOINTS];
+    atomic_bool dead;
+    enum failpoint_harm harm;
+    /* The failpoint that has been reached, if any. The process dies there once the messages of this
+     * turn are flushed. */
+    enum failpoint reached;
+    decree_slot delivered; /* the last slot whose decision was reported */
+
+    /* The last ballot in which this node has proposed, and the range of slots that it proposed
+     * for. */
+    struct decree_ballot ballot;
+    decree_slot first, last;
+    /* The lsn of the record with the node's own vote, while a failpoint waits for that record to
+     * become durable. Otherwise it is 0. */
+    decree_lsn vote_lsn;
+
+    struct fs fs;
+    struct fs_ops fs_ops;
+    atomic_int journal_file; /* the descriptor of the journal segment in use, or -1 */
+};
 
 static const struct {
     const char *text, *help;
@@ -16,6 +57,8 @@ static const struct {
     FAILPOINT_TABLE(FAILPOINT_ROW)
 #undef FAILPOINT_ROW
 };
+
+static void failpoints_init_fs(struct failpoints *failpoints);
 
 enum failpoint failpoint_find(const char *text)
 {
@@ -95,7 +138,8 @@ static _Noreturn void kill_self(void)
         pause();
 }
 
-void failpoints_die(struct failpoints *failpoints, enum failpoint point, enum failpoint_when when)
+static void failpoints_die(struct failpoints *failpoints, enum failpoint point,
+                           enum failpoint_when when)
 {
     const struct failpoints_options *options = &failpoints->options;
 
@@ -401,4 +445,94 @@ int failpoints_new(struct failpoints **ret_failpoints, const struct failpoints_o
 void failpoints_free(struct failpoints *failpoints)
 {
     free(failpoints);
+}
+
+/* ---- the files ---- */
+
+/* The points apply only to the segment in use, which is the file that was last opened with
+ * FS_OPEN_WRITE. Files that are prepared for later use are opened in another mode. Writes before
+ * the first frame of a segment do not count as a batch.
+ */
+
+static struct failpoints *owner(struct fs *fs)
+{
+    return (struct failpoints *)((char *)fs - offsetof(struct failpoints, fs));
+}
+
+static const struct fs_ops *system_ops(void)
+{
+    return fs_system()->ops;
+}
+
+static int on_open(struct fs *fs, const char *path, enum fs_open_mode mode, int *ret_file)
+{
+    int result = system_ops()->open(fs_system(), path, mode, ret_file);
+
+    if (result == 0 && mode == FS_OPEN_WRITE)
+        atomic_store(&owner(fs)->journal_file, *ret_file);
+    return result;
+}
+
+static enum failpoint_when when_at(struct failpoints *failpoints, enum failpoint point, int file)
+{
+    if (file != atomic_load(&failpoints->journal_file))
+        return FAILPOINT_NEVER;
+    return (enum failpoint_when)atomic_load(&failpoints->arms[point].when);
+}
+
+static ssize_t on_write(struct fs *fs, int file, const struct iovec *pieces, int count,
+                        uint64_t offset)
+{
+    struct failpoints *failpoints = owner(fs);
+    enum failpoint_when when = when_at(failpoints, FAILPOINT_JOURNAL_WRITE, file);
+    ssize_t put;
+
+    if (offset < SEGMENT_FRAMES_AT)
+        when = FAILPOINT_NEVER;
+    if (when == FAILPOINT_BEFORE)
+        failpoints_die(failpoints, FAILPOINT_JOURNAL_WRITE, when);
+    if (atomic_load(&failpoints->dead))
+        return -EIO;
+    put = system_ops()->write(fs_system(), file, pieces, count, offset);
+    if (when == FAILPOINT_AFTER && put > 0)
+        failpoints_die(failpoints, FAILPOINT_JOURNAL_WRITE, when);
+    return put;
+}
+
+static int on_sync(struct fs *fs, int file)
+{
+    struct failpoints *failpoints = owner(fs);
+    enum failpoint_when when = when_at(failpoints, FAILPOINT_JOURNAL_SYNC, file);
+    int result;
+
+    if (when == FAILPOINT_BEFORE)
+        failpoints_die(failpoints, FAILPOINT_JOURNAL_SYNC, when);
+    if (atomic_load(&failpoints->dead))
+        return -EIO;
+    result = system_ops()->sync(fs_system(), file);
+    if (when == FAILPOINT_AFTER && result == 0)
+        failpoints_die(failpoints, FAILPOINT_JOURNAL_SYNC, when);
+    return result;
+}
+
+/* Fills in failpoints->fs and fs_ops, the file operations that fire the journal's failpoints.
+ *
+ * Copies the system's table of file operations, and replaces some. The others can stay, because
+ * they ignore the `fs` through which they are called. */
+static void failpoints_init_fs(struct failpoints *failpoints)
+{
+    assert(system_ops()->write != NULL);
+    failpoints->fs_ops = *system_ops();
+    failpoints->fs_ops.open = on_open;
+    failpoints->fs_ops.write = on_write;
+    failpoints->fs_ops.sync = on_sync;
+    /* Direct writes are switched off, because they have no moment between write and sync. */
+    failpoints->fs_ops.direct = NULL;
+    failpoints->fs.ops = &failpoints->fs_ops;
+    atomic_init(&failpoints->journal_file, -1);
+}
+
+struct fs *failpoints_fs(struct failpoints *failpoints)
+{
+    return &failpoints->fs;
 }

@@ -10,7 +10,6 @@
  *     host_observe.c     logs the events of the protocol core
  *     host_events.c      logs the events about members
  *     host_recover.c     makes a new cluster of one member
- *     host_order.c       chooses the order of the founders
  */
 #ifndef DECREE_NODE_HOST_INSIDE_H
 #define DECREE_NODE_HOST_INSIDE_H
@@ -138,16 +137,6 @@ bool host_explain_load(const struct host *host, int error, char *ret_text);
 /* Locks and reads the data directory, and opens transport, engine and journal. */
 int host_start_parts(struct host *host, struct host_start *start, char *error_text);
 
-/* Chooses the order of the founders, whose settings may list them in different orders (see
- * adopts_order in host_members.h). Call it before all other steps of opening. */
-int host_choose_order(struct host *host, struct host_options *options);
-
-/* Returns true if `roster` has the same founders as `options`, but in another order. */
-bool host_has_other_order(const struct host_options *options, const struct roster *roster);
-
-/* Switches `options` and the host to the roster's order of founders. */
-void host_adopt_order(struct host *host, struct host_options *options, const struct roster *roster);
-
 /* Copies this node's id and roster from the file "members" into the host, and sets
  * start->contact. */
 void host_take_standing(struct host *host, struct host_start *start);
@@ -190,11 +179,5 @@ void host_turn(struct host *host);
 
 /* Called when the timer fires. The turn of this iteration sets the timer again. */
 void host_on_timer(void *context);
-
-/* ---- host_base.c ---- */
-
-/* Loads the registers that a restored member begins with, after the engine is opened. Errors: IO,
- * NOMEM, CORRUPT, VERSION. */
-int host_seed_registers(struct host *host, const struct host_options *options);
 
 #endif

@@ -14,10 +14,23 @@
 #define DECREE_NODE_REQUEST_QUEUE_H
 
 #include <stdatomic.h>
+#include <stddef.h>
 
 #include <decree/node.h>
 
-#include "request_block.h"
+/* Small requests are allocated next to each other in blocks.
+ *
+ * One thread fills a request, the loop reads it, and the journal's thread reads it again. If each
+ * request comes from malloc(), the requests are scattered in memory, and each step waits for the
+ * cache of another core. In a block, the processor prefetches the next requests.
+ *
+ * A block is freed with the last of its pieces. So it suits only pieces that live about equally long.
+ */
+struct request_blocks { /* begins as all zero */
+    /* The block that new pieces come from. It is NULL if there is none, or while a thread takes a
+     * piece of it. */
+    _Atomic(struct request_block *) open;
+};
 
 enum request_kind { REQUEST_PROPOSE = 1, REQUEST_READ, REQUEST_REGISTER };
 

@@ -3,19 +3,18 @@
 net_rooms = include_directories('.', 'call', 'memory', 'tcp', 'user')
 net_sources = [
   'chunk.c', 'codec.c', 'decode.c', 'drop_log.c', 'encode.c', 'encoded_queue.c', 'fields.c', 'link_pace.c', 'link_silence.c', 'peer_link.c',
-  'peer_link_tls.c', 'peer_links.c', 'peer_network.c', 'roster_fetch.c', 'send_queue.c', 'value_block.c',
+  'peer_links.c', 'peer_network.c', 'roster_fetch.c', 'send_queue.c', 'value_block.c',
   'memory/memory_hub.c',
   'user/user_frame.c', 'user/user_transport.c',
 ]
 if with_calls
-  net_sources += ['peer_proto.c', 'call/call_answers.c', 'call/call_server.c', 'call/call_transport.c']
+  net_sources += ['peer_proto.c', 'call/call_transport.c']
 endif
 
 # Each transport has an open function and sources. peer_network.c gets the function, or NULL.
 network_opens = configuration_data()
 foreach name, network : {
-  'tcp': ['tcp_open', ['tcp/tcp.c', 'tcp/tcp_inbound.c', 'tcp/tcp_listener.c', 'tcp/tcp_question.c',
-                           'tcp/tcp_votes.c', 'tcp/tcp_wire.c']],
+  'tcp': ['tcp_open', ['tcp/tcp_inbound.c', 'tcp/tcp_votes.c', 'tcp/tcp_wire.c']],
   'http': ['http_transport_open', ['call/http_transport.c']],
   'grpc': ['grpc_transport_open', ['call/grpc_transport.c']],
 }

@@ -4,7 +4,6 @@
  *
  *     peer_links.c    the peers, the choice between two links, opening and closing
  *     peer_link.c     one link: its state, its timer, its back-off
- *     peer_link_tls.c whether a link's next connection has TLS
  *     a wire          a struct peer_wire: encodes messages, makes connections, writes to them
  *
  * A link:
@@ -28,15 +27,45 @@
 #ifndef DECREE_NET_PEER_LINKS_PARTS_H
 #define DECREE_NET_PEER_LINKS_PARTS_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 #include "drop_log.h"
 #include "endpoints.h"
 #include "link_pace.h"
 #include "link_silence.h"
-#include "log_bound.h"
 #include "loop_part.h"
 #include "peer_links.h"
 #include "prng.h"
 #include "send_queue.h"
+
+#define LOG_BOUND_WINDOW_MS 1000u
+#define LOG_BOUND_LINES_MAX 5u /* At most this many lines are written in LOG_BOUND_WINDOW_MS. */
+
+/* Limits the rate of log lines about the faults of other programs. */
+struct log_bound { /* begins as zero */
+    uint64_t window_ms;
+    uint32_t count, suppressed;
+};
+
+/* Returns true if one more line may be written now. *ret_suppressed is then the number of lines
+ * that were left out before it. */
+static inline bool log_bound_allows(struct log_bound *bound, uint64_t now_ms,
+                                    uint32_t *ret_suppressed)
+{
+    if (now_ms - bound->window_ms >= LOG_BOUND_WINDOW_MS) {
+        bound->window_ms = now_ms;
+        bound->count = 0;
+    }
+    if (bound->count == LOG_BOUND_LINES_MAX) {
+        bound->suppressed++;
+        return false;
+    }
+    bound->count++;
+    *ret_suppressed = bound->suppressed;
+    bound->suppressed = 0;
+    return true;
+}
 
 #define PEER_LINK_TLS_REASONS_MAX 4u
 
@@ -288,16 +317,7 @@ bool peer_link_note_silence(struct peer_link *link);
 /* Returns the other link to the same peer, or NULL if `link` is closed. */
 struct peer_link *peer_link_other(const struct peer_link *link);
 
-/* ---- peer_link_tls.c ---- */
-
-/* Sets endpoint.tls for the next connection. Returns false if the peer needs TLS and this node has none. */
-bool peer_link_choose_tls(struct peer_link *link);
-
 /* A wire calls this before peer_link_closed() if the handshake has failed. */
 void peer_link_note_tls_failure(struct peer_link *link, const char *reason);
-
-/* Warns if a connection has no TLS although this node has certificates. Call this when the first
- * answer has come on it. */
-void peer_link_note_tls_outcome(struct peer_link *link);
 
 #endif

@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* channel_inside.h -- shared by the files of channels.
  *
- *     channel.c            opening, failing, closing
- *     channel_read.c       socket -> session -> owner
- *     channel_write.c      owner -> session -> socket
- *     channel_handshake.c  the handshake of one channel
- *     channel_group.c      the channels of one context: the order and the bounds of their handshakes
- *     channel_peer.c       address and name of the other side
+ *     channel.c            opening, reading, writing, failing, closing
+ *     channel_handshake.c  the handshakes, with their order and their bounds
  *
  *     NEW --a whole record--> QUEUED --> WORKING --> OPEN        any --> ENDED
  *      |                        ^           |         ^
@@ -149,35 +145,18 @@ static inline uint64_t channel_now_ms(const struct channel_tls *tls)
 int channel_socket(const struct channel_tls *tls);
 void channel_wake(struct channel_tls *tls);
 void channel_fail(struct channel_tls *tls, int error, const char *reason); /* reason may be NULL */
-void channel_fail_session(struct channel_tls *tls);
 void channel_leave_job(struct channel_tls *tls);
-
-/* These functions are in channel_read.c. */
 void channel_pace_reading(struct channel_tls *tls);
-void channel_deliver(struct channel_tls *tls);
-void channel_read_alert(struct channel_tls *tls);
-
-/* These functions are in channel_write.c. */
 void channel_flush(struct channel_tls *tls);
-void channel_continue_writing(struct channel_tls *tls);
-void channel_abort_writing(struct channel_tls *tls, int error);
-void channel_add_close_notify(struct channel_tls *tls);
 void channel_send_last(struct channel_tls *tls);
 
 /* These functions are in channel_handshake.c. */
 void channel_handshake_begin(struct channel_tls *tls);
 void channel_handshake_receive(struct channel_tls *tls, const uint8_t *bytes, ssize_t size);
-/* This function runs on a handshake thread. */
-void channel_handshake_step(struct channel_step *step);
-void channel_handshake_stepped(const struct channel_step *step);
 void channel_handshake_refuse(struct channel_tls *tls, int error, const char *reason);
-
-/* These functions are in channel_group.c. */
 /* Returns the context's group of channels, or NULL when out of memory. */
 struct channel_group *channel_group_of(struct tls_context *context);
 void channel_group_move(struct channel_tls *tls, enum channel_phase phase);
-void channel_group_make_room(struct channel_group *group);
-void channel_group_dispatch(struct channel_group *group);
 void channel_group_log(const struct channel_tls *tls, const char *event, const char *reason);
 
 #endif

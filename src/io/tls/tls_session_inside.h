@@ -25,7 +25,4 @@ SSL *tls_session_new_accepting(struct tls_set *set, bool offers_http2);
 SSL *tls_session_new_connecting(struct tls_set *set, const char *host, bool wants_http2);
 const struct tls_session *tls_session_state(const SSL *session);
 
-/* tls_verify.c: judges the other side's certificates, and returns X509_V_OK or an X509_V_ERR_*. */
-int tls_verify(struct tls_session *state, SSL *session, X509_STORE_CTX *store);
-
 #endif

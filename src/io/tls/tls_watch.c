@@ -39,7 +39,7 @@ static void watch_work(struct side_work *work)
     struct tls_watch *watch = work->data;
 
     tls_check_run(&watch->check);
-    /* Free OpenSSL's state for this thread; see job_on_work() in channel_group.c. */
+    /* Free OpenSSL's state for this thread; see job_on_work() in channel_handshake.c. */
     OPENSSL_thread_stop();
 }
 

@@ -3,9 +3,7 @@
  *
  *     http_transport.c    sends messages as JSON over HTTP/1.1; it implements struct peer_wire
  *     grpc_transport.c    sends messages as protobuf over HTTP/2; it implements struct peer_wire too
- *     call_answers.c      tracks the calls that are under way, and handles their answers
- *     call_transport.c    opens a transport, and checks and delivers incoming messages
- *     call_server.c       receives both kinds of calls on one port
+ *     call_transport.c    tracks the calls that are under way, and receives both kinds on one port
  */
 #ifndef DECREE_NET_CALL_PARTS_H
 #define DECREE_NET_CALL_PARTS_H
@@ -60,29 +58,7 @@ int call_transport_new(struct transport **ret_transport, size_t struct_bytes,
  * or grpc transport calls this. */
 void call_transport_release(struct call_transport *transport);
 
-enum call_fault { CALL_MALFORMED = 1, CALL_STRANGER, CALL_ELSEWHERE };
-
-/* Checks and decodes one incoming message, with memory from transport->receiving. Returns true if
- * it is valid and for this node. The caller then passes it to call_deliver(), or drops it.
- * Otherwise this sets *ret_fault, and writes a text to `reason`, which has
- * PEER_LINKS_ERROR_BYTES. */
-bool call_unwrap(struct call_transport *transport, const Decree__V1__Message *message,
-                 struct peer_letter *ret_decoded, enum call_fault *ret_fault, char *reason);
-
-/* Passes the message to the sink, unless the transport is closing, and then frees it. */
-void call_deliver(struct call_transport *transport, const struct peer_letter *decoded);
-
-/* Counts and logs a call that is refused. */
-void call_note_refused(struct call_transport *transport, const char *reason);
-
-/* ---- call_server.c ---- */
-
-/* Opens the HTTP/1.1 server and the gRPC server on one port. On failure, peer_links_abandon()
- * closes them. Errors: IO, NOMEM. */
-int call_server_open(struct call_transport *transport, char *error_text);
 void call_server_close(struct peer_links *links);
-
-/* ---- call_answers.c ---- */
 
 /* Returns true if one more call may begin and a message is waiting for it. */
 bool call_may_begin(const struct call_link *link);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_transport.c -- sends messages as protobuf over gRPC. call_server.c receives them. */
+/* grpc_transport.c -- sends messages as protobuf over gRPC. call_transport.c receives them. */
 #include "grpc_transport.h"
 
 #include <stdio.h>

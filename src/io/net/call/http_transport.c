@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http_transport.c -- sends messages as JSON over HTTP/1.1. call_server.c receives them. */
+/* http_transport.c -- sends messages as JSON over HTTP/1.1. call_transport.c receives them. */
 #include "http_transport.h"
 
 #include <stdio.h>

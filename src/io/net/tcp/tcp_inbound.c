@@ -1,17 +1,161 @@
 /* SPDX-License-Identifier: MIT */
-/* tcp_inbound.c -- an accepted connection. It is a stranger until it has sent a valid hello, and then carries the
- * messages of one peer.
- *
- * A frame is decoded only after three checks: its size must be allowed, all its bytes must have
- * arrived, and its checksum must be right. The first fault ends the connection. With TLS, no byte
- * gets here before the handshake has passed.
- */
+/* tcp_inbound.c -- the connections that the tcp transport accepts. Each is a stranger until it has
+ * sent a valid hello, and then carries the messages of one peer. */
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "address_list.h"
 #include "fork_guard.h"
+#include "listen_address.h"
 #include "tcp_parts.h"
+
+/* ---- questions over HTTP ---- */
+
+/* Any program, such as curl, may ask for the chosen value or the roster:
+ *
+ *     GET /value HTTP/1.1             200 and the value's bytes, or 503 while none is chosen
+ *     GET /roster HTTP/1.1            likewise
+ *
+ * The connection ends after one answer. Until then it counts as a connection without a hello, so the limits on their
+ * number and their time apply to it. A frame begins with the byte 0xc4, so it cannot be mistaken for a request.
+ */
+
+#define METHOD "GET "
+#define REQUEST_BYTES_MAX 8192u
+#define HEAD_BYTES 256u
+
+struct answer {
+    struct inbound *inbound;
+    struct decree_value *value; /* the body; NULL if `head` has the whole answer */
+    uv_write_t write;
+    char head[HEAD_BYTES];
+};
+
+static void inbound_close(struct inbound *inbound);
+static void inbound_reject(struct inbound *inbound, const char *reason);
+static void tcp_listener_admit(struct inbound *inbound, decree_node_id peer, bool is_urgent);
+static void tcp_listener_forget(struct inbound *inbound);
+
+/* Returns true if the bytes so far are the beginning of an HTTP request. */
+static bool question_begins(const uint8_t *data, size_t size)
+{
+    size_t letters = size < strlen(METHOD) ? size : strlen(METHOD);
+
+    return size > 0 && memcmp(data, METHOD, letters) == 0;
+}
+
+static void on_question_answered(uv_write_t *write, int status)
+{
+    struct answer *answer = write->data;
+
+    (void)status; /* an error is ignored, because the client may have left */
+    decree_value_unref(answer->value);
+    inbound_close(answer->inbound);
+    free(answer);
+}
+
+static void write_answer_head(struct answer *answer, const char *status, const char *text)
+{
+    int size = snprintf(answer->head, sizeof(answer->head),
+                        "HTTP/1.1 %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n"
+                        "Connection: close\r\n\r\n%s",
+                        status, answer->value == NULL ? "text/plain" : "application/octet-stream",
+                        answer->value == NULL ? strlen(text) : answer->value->size, text);
+
+    assert(size > 0);
+    assert((size_t)size < sizeof(answer->head));
+}
+
+/* Answers the request with the source's value. `source` is NULL for an unknown path. */
+static void answer_question(struct inbound *inbound, const struct value_source *source)
+{
+    bool is_synod = inbound->tcp->links.config.value != NULL;
+    struct answer *answer = calloc(1, sizeof(*answer));
+    uv_buf_t pieces[2];
+
+    if (answer == NULL) {
+        inbound_close(inbound);
+        return;
+    }
+    answer->inbound = inbound;
+    answer->write.data = answer;
+    if (source != NULL)
+        answer->value = decree_value_ref(source->value(source->context));
+    if (source == NULL)
+        write_answer_head(answer, "404 Not Found",
+                          is_synod ? "only /value is available\n" : "only /roster is available\n");
+    else if (answer->value == NULL)
+        write_answer_head(answer, "503 Service Unavailable",
+                          is_synod ? "not chosen yet\n" : "this node has no roster\n");
+    else
+        write_answer_head(answer, "200 OK", "");
+    pieces[0] = uv_buf_init(answer->head, (unsigned)strlen(answer->head));
+    if (answer->value != NULL)
+        pieces[1] = uv_buf_init((char *)(uintptr_t)answer->value->data, answer->value->size);
+    channel_read_stop(&inbound->channel);
+    if (channel_write(&answer->write, &inbound->channel, pieces, answer->value == NULL ? 1 : 2,
+                      on_question_answered) != 0)
+        on_question_answered(&answer->write, 0);
+}
+
+/* Returns true if the head of the request has arrived, up to its empty line. */
+static bool question_is_complete(const uint8_t *data, size_t size)
+{
+    return memmem(data, size, "\r\n\r\n", 4) != NULL || memmem(data, size, "\n\n", 2) != NULL;
+}
+
+static bool question_is(const char *asked, const uint8_t *data, size_t size)
+{
+    size_t length = strlen(asked);
+
+    if (size <= length || memcmp(data, asked, length) != 0)
+        return false;
+    return data[length] == ' ' || data[length] == '?' || data[length] == '\r' ||
+           data[length] == '\n';
+}
+
+static const struct value_source *question_source(const struct peer_links_config *config,
+                                                  const uint8_t *data, size_t size)
+{
+    if (question_is(METHOD "/value", data, size))
+        return config->value;
+    return question_is(METHOD "/roster", data, size) ? config->roster : NULL;
+}
+
+static void question_pass_query(const struct value_source *source, const uint8_t *data, size_t size)
+{
+    size_t begin = strlen(METHOD "/roster?"), end = begin;
+
+    if (source == NULL || source->on_query == NULL || size < begin ||
+        memcmp(data, METHOD "/roster?", begin) != 0)
+        return;
+    while (end < size && data[end] > ' ')
+        end++;
+    source->on_query(source->context, (const char *)data + begin, end - begin);
+}
+
+/* Takes the bytes of an HTTP request, and answers when it is complete. The connection then closes
+ * by itself. */
+static void question_take(struct inbound *inbound, const uint8_t *data, size_t size)
+{
+    assert(inbound->peer == 0);
+    assert(question_begins(data, size));
+    if (question_is_complete(data, size)) {
+        question_pass_query(inbound->tcp->links.config.roster, data, size);
+        answer_question(inbound, question_source(&inbound->tcp->links.config, data, size));
+    } else if (size > REQUEST_BYTES_MAX) {
+        inbound_reject(inbound, "an overlong request");
+    }
+}
+
+/* ---- one connection ---- */
+
+/* A frame is decoded only after three checks: its size must be allowed, all its bytes must have
+ * arrived, and its checksum must be right. The first fault ends the connection. With TLS, no byte
+ * gets here before the handshake has passed.
+ */
 
 /* TCP keep-alive eventually closes the connection of a peer that has lost power. */
 #define KEEPALIVE_S 10u
@@ -30,7 +174,8 @@ static void on_inbound_closed(uv_handle_t *handle)
     loop_part_let_go(&tcp->links.part);
 }
 
-void inbound_close(struct inbound *inbound)
+/* The struct stays until libuv has closed the socket. */
+static void inbound_close(struct inbound *inbound)
 {
     if (inbound->is_closing)
         return;
@@ -40,7 +185,8 @@ void inbound_close(struct inbound *inbound)
     channel_close(&inbound->channel, on_inbound_closed);
 }
 
-void inbound_reject(struct inbound *inbound, const char *reason)
+/* Logs the reason, counts the rejection, and closes the connection. */
+static void inbound_reject(struct inbound *inbound, const char *reason)
 {
     char remote[ADDRESS_TEXT_BYTES];
     uint32_t suppressed;
@@ -258,7 +404,10 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
         votes_send_receipt(inbound);
 }
 
-int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_listener *listener)
+/* Accepts a connection. Errors: NOMEM: the connection still waits to be accepted; IO: the
+ * connection is gone. */
+static int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp,
+                          struct tcp_listener *listener)
 {
     struct inbound *inbound = calloc(1, sizeof(*inbound));
     int error;
@@ -289,3 +438,215 @@ int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_lis
     channel_close(&inbound->channel, on_inbound_closed);
     return DECREE_IO;
 }
+
+/* ---- the listener ---- */
+
+/* Each peer has two connections here, one of them for urgent messages. A new connection replaces
+ * the peer's old one of the same kind, because a peer connects again only after it has lost the
+ * old one.
+ *
+ * The number of connections without a hello ("strangers") is limited: when there are too many,
+ * the oldest is closed. A member sends its hello at once, so a crowd of silent connections
+ * cannot keep it out. Connections of guests (peer_links.h) are limited in the same way.
+ *
+ * When file descriptors run out, libuv accepts and closes the connections that wait, so the loop
+ * does not spin.
+ */
+
+#define BACKLOG 511
+/* A connection that could not be accepted for lack of memory is tried again after this time. */
+#define ACCEPT_AGAIN_MS 100u
+/* The limit for connections from nodes that are not peers. It leaves room for a whole cluster,
+ * because a node that was down for long may know none of the current members. */
+#define GUEST_CONNECTIONS_MAX 64u
+
+static void list_append_inbound(struct inbounds *list, struct inbound *inbound)
+{
+    assert((list->first == NULL) == (list->last == NULL));
+    assert((list->first == NULL) == (list->count == 0));
+    inbound->previous = list->last;
+    inbound->next = NULL;
+    if (list->last == NULL)
+        list->first = inbound;
+    else
+        list->last->next = inbound;
+    list->last = inbound;
+    list->count++;
+}
+
+static void list_remove_inbound(struct inbounds *list, struct inbound *inbound)
+{
+    assert(list->count > 0);
+    if (inbound->previous == NULL)
+        list->first = inbound->next;
+    else
+        inbound->previous->next = inbound->next;
+    if (inbound->next == NULL)
+        list->last = inbound->previous;
+    else
+        inbound->next->previous = inbound->previous;
+    list->count--;
+}
+
+/* Sets the timer for the timeout of the oldest connection without a hello, or for the next attempt
+ * to accept. */
+static void set_listener_timer(struct tcp *tcp)
+{
+    const struct inbound *oldest = tcp->strangers.first;
+    uint64_t now_ms = uv_now(tcp->links.loop), delay_ms = UINT64_MAX;
+
+    if (oldest != NULL) {
+        uint64_t end_ms = oldest->since_ms + tcp->links.config.hello_timeout_ms;
+
+        delay_ms = end_ms > now_ms ? end_ms - now_ms : 0;
+    }
+    for (uint32_t i = 0; i < tcp->listener_count; i++)
+        if (tcp->listeners[i].is_accept_due && delay_ms > ACCEPT_AGAIN_MS)
+            delay_ms = ACCEPT_AGAIN_MS;
+    if (delay_ms == UINT64_MAX)
+        loop_part_stop_timer(&tcp->links.part);
+    else
+        loop_part_set_timer(&tcp->links.part, delay_ms, 0);
+}
+
+static void accept_one(struct tcp *tcp, struct tcp_listener *listener)
+{
+    struct inbound *inbound;
+    int error = inbound_accept(&inbound, tcp, listener);
+
+    assert(!tcp->links.part.is_closing);
+    listener->is_accept_due = error == DECREE_NOMEM;
+    if (error != 0)
+        return;
+    tcp->links.counters.accepted++;
+    list_append_inbound(&tcp->strangers, inbound);
+    if (tcp->strangers.count > tcp->links.config.strangers_max)
+        inbound_reject(tcp->strangers.first, "too many connections without a hello");
+}
+
+static void on_listener_timer(void *context)
+{
+    struct tcp *tcp = context;
+    uint64_t now_ms = uv_now(tcp->links.loop);
+
+    for (uint32_t i = 0; i < tcp->listener_count; i++)
+        if (tcp->listeners[i].is_accept_due)
+            accept_one(tcp, &tcp->listeners[i]);
+    while (tcp->strangers.first != NULL &&
+           tcp->strangers.first->since_ms + tcp->links.config.hello_timeout_ms <= now_ms)
+        inbound_reject(tcp->strangers.first, "no hello in time");
+    set_listener_timer(tcp);
+}
+
+static void on_connection(uv_stream_t *stream, int status)
+{
+    struct tcp_listener *listener = (struct tcp_listener *)(void *)stream;
+    struct tcp *tcp = stream->data;
+    uint32_t suppressed;
+
+    if (status == 0)
+        accept_one(tcp, listener);
+    else if (peer_links_may_log(&tcp->links, &suppressed))
+        log_warn(tcp->links.config.logger, "accept_failed", "reason=\"%s\" suppressed=%u",
+                 uv_strerror(status), suppressed);
+    if (listener->is_accept_due || !loop_part_has_timer(&tcp->links.part))
+        set_listener_timer(tcp);
+}
+
+static void close_oldest_guests(struct tcp *tcp)
+{
+    uint32_t guests = 0;
+
+    for (struct inbound *inbound = tcp->members.last, *older; inbound != NULL; inbound = older) {
+        older = inbound->previous;
+        if (peer_links_find(&tcp->links, inbound->peer) == NULL && ++guests > GUEST_CONNECTIONS_MAX)
+            inbound_close(inbound);
+    }
+}
+
+/* Admits a connection that has sent its hello. It replaces any older connection that has the
+ * same `peer` and is_urgent. */
+static void tcp_listener_admit(struct inbound *inbound, decree_node_id peer, bool is_urgent)
+{
+    struct tcp *tcp = inbound->tcp;
+
+    assert(inbound->peer == 0);
+    for (struct inbound *older = tcp->members.first; older != NULL; older = older->next) {
+        if (older->peer == peer && older->is_urgent == is_urgent) {
+            inbound_close(older);
+            break;
+        }
+    }
+    list_remove_inbound(&tcp->strangers, inbound);
+    inbound->peer = peer;
+    inbound->is_urgent = is_urgent;
+    list_append_inbound(&tcp->members, inbound);
+    close_oldest_guests(tcp);
+}
+
+/* Removes a connection that is closing from the listener's lists. */
+static void tcp_listener_forget(struct inbound *inbound)
+{
+    struct tcp *tcp = inbound->tcp;
+
+    list_remove_inbound(inbound->peer == 0 ? &tcp->strangers : &tcp->members, inbound);
+}
+
+/* Listens on one more address. Returns 0 or an error of libuv. */
+static int add_listener(struct tcp *tcp, const char *host, uint16_t port, struct tls_policy tls,
+                        uint16_t *ret_port)
+{
+    struct tcp_listener *listener = &tcp->listeners[tcp->listener_count++];
+    struct sockaddr_storage address;
+    int error = uv_tcp_init(tcp->links.loop, &listener->socket);
+
+    assert(error == 0);
+    loop_part_hold(&tcp->links.part);
+    listener->socket.data = tcp;
+    listener->tls = tls;
+    error = listen_address_find(host, port, &address);
+    return error != 0
+               ? error
+               : listen_address_open(&listener->socket, &address, BACKLOG, on_connection, ret_port);
+}
+
+int tcp_listener_open(struct tcp *tcp, char *error_text)
+{
+    const struct peer_links_config *config = &tcp->links.config;
+    int error = add_listener(tcp, config->listen_host, config->listen_port, config->tls,
+                             &tcp->links.port);
+
+    if (error != 0)
+        return peer_links_listen_failed(&tcp->links, error, error_text);
+    for (uint32_t i = 0; i < config->more_listen_count; i++) {
+        const struct peer_address *more = &config->more_listen[i];
+        uint16_t port;
+
+        error = add_listener(tcp, more->host, more->port, peer_links_more_policy(&tcp->links, more),
+                             &port);
+        if (error != 0)
+            peer_links_more_failed(&tcp->links, more, error);
+    }
+    return 0;
+}
+
+static void on_listener_closed(uv_handle_t *handle)
+{
+    struct tcp *tcp = handle->data;
+
+    loop_part_let_go(&tcp->links.part);
+}
+
+void tcp_listener_close(struct peer_links *links)
+{
+    struct tcp *tcp = (struct tcp *)links;
+
+    while (tcp->strangers.first != NULL)
+        inbound_close(tcp->strangers.first);
+    while (tcp->members.first != NULL)
+        inbound_close(tcp->members.first);
+    for (uint32_t i = 0; i < tcp->listener_count; i++)
+        uv_close((uv_handle_t *)&tcp->listeners[i].socket, on_listener_closed);
+}
+
+const struct loop_part_calls tcp_listener_calls = {.timer = on_listener_timer};

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* tcp_parts.h -- the inside of the tcp transport.
  *
- *     tcp.c            opening
- *     tcp_wire.c       connections to peers: hello, encoding, writing
- *     tcp_listener.c   accepts connections, and bounds the number of strangers
- *     tcp_inbound.c    an accepted connection: hello, frames, decoding
+ *     tcp_wire.c       opening, and connections to peers: hello, encoding, writing
+ *     tcp_inbound.c    accepted connections: their bounds, hello, frames, questions over HTTP
  *     tcp_votes.c      votes and receipts, which travel back on an accepted connection
- *     tcp_question.c   the one request that a stranger may make
  */
 #ifndef DECREE_NET_TCP_PARTS_H
 #define DECREE_NET_TCP_PARTS_H
@@ -75,27 +72,11 @@ extern const struct peer_wire tcp_wire;
 ssize_t tcp_write_queue(struct channel *channel, const struct send_queue *queue,
                         size_t *ret_offered);
 
-/* ---- tcp_listener.c ---- */
+/* ---- tcp_inbound.c ---- */
 
 extern const struct loop_part_calls tcp_listener_calls;
 int tcp_listener_open(struct tcp *tcp, char *error_text);
 void tcp_listener_close(struct peer_links *links);
-
-/* Admits a connection that has sent its hello. It replaces any older connection that has the
- * same `peer` and is_urgent. */
-void tcp_listener_admit(struct inbound *inbound, decree_node_id peer, bool is_urgent);
-/* Removes a connection that is closing from the listener's lists. */
-void tcp_listener_forget(struct inbound *inbound);
-
-/* ---- tcp_inbound.c ---- */
-
-/* Accepts a connection. Errors: NOMEM: the connection still waits to be accepted; IO: the
- * connection is gone. */
-int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_listener *listener);
-void inbound_close(
-    struct inbound *inbound); /* the struct stays until libuv has closed the socket */
-/* Logs the reason, counts the rejection, and closes the connection. */
-void inbound_reject(struct inbound *inbound, const char *reason);
 
 /* ---- tcp_votes.c ---- */
 
@@ -114,14 +95,5 @@ void votes_drop(struct inbound *inbound);
 /* Handles `count` new bytes on a link that is UP, and delivers the votes that are complete.
  * Returns false if the bytes are not valid votes. The sink may close the link. */
 bool votes_take(struct peer_link *link, struct votes_buffer *buffer, size_t count);
-
-/* ---- tcp_question.c ---- */
-
-/* Returns true if the bytes so far are the beginning of an HTTP request. */
-bool question_begins(const uint8_t *data, size_t size);
-
-/* Takes the bytes of an HTTP request, and answers when it is complete. The connection then closes
- * by itself. */
-void question_take(struct inbound *inbound, const uint8_t *data, size_t size);
 
 #endif

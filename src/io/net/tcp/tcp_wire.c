@@ -17,6 +17,7 @@
 
 #include "dial.h"
 #include "socket_progress.h"
+#include "tcp.h"
 #include "tcp_parts.h"
 
 #define PIECES_MAX 256u /* the limit for buffers in one system call */
@@ -447,3 +448,30 @@ const struct peer_wire tcp_wire = {.name = "tcp",
                                    .socket = tcp_wire_socket,
                                    .stop_listening = tcp_listener_close,
                                    .release = tcp_wire_release};
+
+/* ---- opening the transport ---- */
+
+int tcp_open(struct transport **ret_transport, uv_loop_t *loop,
+             const struct peer_links_config *config, const struct transport_sink *sink,
+             char *error_text)
+{
+    struct tcp *tcp = calloc(1, sizeof(*tcp));
+    int error = tcp == NULL ? DECREE_NOMEM
+                            : peer_links_init(&tcp->links, &tcp_wire, loop, &tcp_listener_calls,
+                                              config, sink);
+
+    if (error != 0) {
+        free(tcp);
+        (void)snprintf(error_text, PEER_LINKS_ERROR_BYTES, "out of memory");
+        return error;
+    }
+    encoder_init(&tcp->encoder, tcp->links.config.message_bytes_max);
+    decoder_init(&tcp->decoder);
+    error = tcp_listener_open(tcp, error_text);
+    if (error != 0) {
+        peer_links_abandon(&tcp->links);
+        return error;
+    }
+    *ret_transport = &tcp->links.transport;
+    return 0;
+}

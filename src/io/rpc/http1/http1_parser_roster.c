@@ -2,7 +2,7 @@
 /* http1_parser_roster.c -- implements http1_parser.h for builds without an HTTP library.
  *
  * Such a build parses HTTP for one purpose: to read the answer to GET /roster from a member that has the transport tcp
- * (tcp_question.c). So this file reads only answers of this form, and refuses all others:
+ * (tcp_inbound.c). So this file reads only answers of this form, and refuses all others:
  *
  *     HTTP/1.1 NNN ...  |  headers, one of them Content-Length  |  empty line  |  body
  */
