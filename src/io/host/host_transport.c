@@ -388,11 +388,6 @@ static int open_transport(struct host *host, const struct host_start *start, cha
 {
     const struct host_options *options = &start->options;
     struct transport_sink sink = {host, on_message, on_unreachable};
-    struct memory_config memory = {.self = host->self,
-                                   .cluster_id = host->roster->wire_id,
-                                   .logger = options->logger,
-                                   .wake = host_common_wake,
-                                   .wake_context = &host->common};
     struct user_transport_config user = {.self = host->self,
                                          .member_count = options->cluster.count,
                                          .cluster_id = host->roster->wire_id,
@@ -404,8 +399,8 @@ static int open_transport(struct host *host, const struct host_start *start, cha
     if (options->failpoints != NULL)
         sink = failpoints_sink(options->failpoints, &sink);
     if (options->hub != NULL) {
-        error = memory_transport_open(&host->common.transport, options->hub, &memory, &sink);
-        host->poll_transport = memory_transport_poll;
+        error = memory_transport_open(&host->common.transport, options->hub, &user, &sink);
+        host->poll_transport = user_transport_poll;
     } else if (options->transport != NULL) {
         error = user_transport_open(&host->common.transport, options->transport, &user, &sink);
         host->poll_transport = user_transport_poll;

@@ -2,7 +2,7 @@
 # The codec, and the transports over it.
 net_rooms = include_directories('.', 'call', 'memory', 'tcp', 'user')
 net_sources = [
-  'chunk.c', 'codec.c', 'decode.c', 'drop_log.c', 'encode.c', 'encoded_queue.c', 'fields.c', 'link_pace.c', 'link_silence.c', 'peer_link.c',
+  'chunk.c', 'codec.c', 'decode.c', 'drop_log.c', 'encode.c', 'fields.c', 'link_pace.c', 'link_silence.c', 'peer_link.c',
   'peer_links.c', 'peer_network.c', 'roster_fetch.c', 'send_queue.c', 'value_block.c',
   'memory/memory_hub.c',
   'user/user_frame.c', 'user/user_transport.c',

@@ -67,7 +67,8 @@ static void memory_tear_down(struct bed *bed)
 
 static void memory_open(struct bed_node *node)
 {
-    struct memory_config config = {.self = node->id, .inbox_bytes_max = node->bed->queue_bytes_max};
+    struct user_transport_config config = {.self = node->id,
+                                           .inbox_bytes_max = node->bed->queue_bytes_max};
     struct transport_sink sink = bed_sink(node);
 
     assert_int_equal(memory_transport_open(&node->transport, node->bed->hub, &config, &sink), 0);
@@ -80,13 +81,16 @@ static void memory_meet(struct bed_node *node, struct bed_node *peer)
 
 static bool memory_poll(struct bed_node *node)
 {
-    return memory_transport_poll(node->transport);
+    return user_transport_poll(node->transport);
 }
 
 static uint64_t memory_dropped(struct bed_node *node, struct bed_node *peer)
 {
+    struct decree_transport_counters counters;
+
     assert_ptr_not_equal(node, peer); /* the receiver has the queue */
-    return memory_transport_dropped(peer->transport);
+    decree_transport_counters((struct decree_transport *)peer->transport, &counters);
+    return counters.dropped;
 }
 
 const struct bed_kind bed_memory = {"memory",    memory_set_up, memory_tear_down, memory_open,

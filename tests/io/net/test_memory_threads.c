@@ -105,7 +105,7 @@ static void on_woken(uv_async_t *async)
     struct node *node = async->data;
     bool all;
 
-    (void)memory_transport_poll(node->transport);
+    (void)user_transport_poll(node->transport);
     send_next(node);
     if (node->sent < MESSAGES)
         (void)uv_async_send(async);
@@ -120,7 +120,7 @@ static void *run(void *argument)
 {
     struct node *node = argument;
     struct transport_sink sink = {node, on_message, on_unreachable};
-    struct memory_config config = {.self = node->id, .wake = wake, .wake_context = node};
+    struct user_transport_config config = {.self = node->id, .wake = wake, .wake_context = node};
 
     if (uv_loop_init(&node->loop) != 0 || uv_async_init(&node->loop, &node->woken, on_woken) != 0)
         abort();
@@ -168,7 +168,7 @@ static void an_id_is_taken_once(void **state)
 {
     struct node node = {0};
     struct transport_sink sink = {&node, on_message, on_unreachable};
-    struct memory_config config = {.self = 1};
+    struct user_transport_config config = {.self = 1};
     struct transport *second;
     struct decree_hub *hub;
 

@@ -141,7 +141,7 @@ static void receiving(void **state)
 static void opening(void **state)
 {
     struct transport_sink sink = {NULL, NULL, NULL};
-    struct memory_config config = {.self = 1};
+    struct user_transport_config config = {.self = 1};
     struct transport *transport = NULL;
     struct decree_hub *hub = NULL;
 

@@ -306,7 +306,7 @@ static void centre_poll(void *context, uint64_t until_ns)
     uv_run(&host->loop, until_ns > now_ns ? UV_RUN_ONCE : UV_RUN_NOWAIT);
     host->is_in_loop = false;
     if (host->options.hub != NULL)
-        (void)memory_transport_poll(host->transport);
+        (void)user_transport_poll(host->transport);
     if (host->journal == NULL)
         return;
     journal_thread_poll(host->journal);
@@ -388,11 +388,11 @@ static int host_open_transport(struct groups_host *host, char *sentence)
     uint64_t cluster_id = checksum(options->token, strlen(options->token),
                                    shared_links_key("groups"));
     decree_node_id self = shared_links_id(options->name);
-    struct memory_config memory = {.self = self,
-                                   .cluster_id = cluster_id,
-                                   .logger = options->logger,
-                                   .wake = host_wake,
-                                   .wake_context = host};
+    struct user_transport_config memory = {.self = self,
+                                           .cluster_id = cluster_id,
+                                           .logger = options->logger,
+                                           .wake = host_wake,
+                                           .wake_context = host};
     struct peer_network_config network = {.network = options->network,
                                           .self = self,
                                           .cluster_id = cluster_id,

@@ -24,9 +24,6 @@
 /* If the user sets a larger frame_bytes_max, it is reduced to this size. Every peer accepts a batch
  * or a message of this size. */
 #define FRAME_BYTES_MOST (32u << 20)
-/* This many peers can be tracked at a time, which covers all members and some nodes that are not
- * members. */
-#define PEERS_MAX 48u
 
 /* The encoded messages that wait for the next flush to one peer. */
 struct outgoing {
@@ -44,7 +41,7 @@ struct incoming {
 /* The peers that the user's program has reported as unreachable. */
 struct hints {
     uint32_t count;
-    decree_node_id ids[PEERS_MAX];
+    decree_node_id ids[USER_PEERS_MAX];
 };
 
 struct decree_transport {
@@ -55,8 +52,8 @@ struct decree_transport {
     struct decoder decoder;
     uint64_t batches, frames_taken;
     uint32_t outgoing_count;
-    struct outgoing outgoing[PEERS_MAX];
-    struct incoming incoming[PEERS_MAX];
+    struct outgoing outgoing[USER_PEERS_MAX];
+    struct incoming incoming[USER_PEERS_MAX];
     atomic_bool allows_any_id;
     bool polling;
     pthread_mutex_t lock;
@@ -132,7 +129,7 @@ static struct outgoing *user_outgoing_to(struct decree_transport *user, decree_n
     for (uint32_t i = 0; i < user->outgoing_count; i++)
         if (user->outgoing[i].to == to)
             return &user->outgoing[i];
-    if (user->outgoing_count == PEERS_MAX)
+    if (user->outgoing_count == USER_PEERS_MAX)
         return NULL;
     outgoing = &user->outgoing[user->outgoing_count++];
     *outgoing = (struct outgoing){.to = to, .last = &outgoing->first};
@@ -290,7 +287,6 @@ static struct encoded_message *copy_frame(const uint8_t *frame, size_t size,
         return NULL;
     memcpy(encoded->chunk->data, frame, size);
     encoded->from = head->from;
-    encoded->to = head->to;
     return encoded;
 }
 
@@ -324,7 +320,7 @@ static void hints_add(struct hints *hints, decree_node_id id)
     for (uint32_t i = 0; i < hints->count; i++)
         if (hints->ids[i] == id)
             return;
-    if (hints->count < PEERS_MAX)
+    if (hints->count < USER_PEERS_MAX)
         hints->ids[hints->count++] = id;
 }
 
@@ -400,7 +396,7 @@ static struct incoming *user_incoming_from(struct decree_transport *user, decree
 {
     struct incoming *least = &user->incoming[0];
 
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < USER_PEERS_MAX; i++) {
         if (user->incoming[i].from == from)
             return &user->incoming[i];
         if (incoming_worth(&user->incoming[i]) < incoming_worth(least))
@@ -465,6 +461,7 @@ bool user_transport_poll(struct transport *transport)
 static void user_close(struct transport *transport, void (*closed)(void *context), void *context)
 {
     struct decree_transport *user = (struct decree_transport *)transport;
+    void (*detached)(void *context) = user->config.detached;
 
     assert(!user->polling);
     user_lock(user);
@@ -473,13 +470,15 @@ static void user_close(struct transport *transport, void (*closed)(void *context
     encoded_queue_release(&user->inbox);
     user->unreachable.count = 0;
     user_unlock(user);
-    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+    for (uint32_t i = 0; i < USER_PEERS_MAX; i++) {
         while (user->outgoing[i].first != NULL)
             frame_free(outgoing_pop(&user->outgoing[i]));
         user_batch_release(&user->incoming[i].batch);
     }
     encoder_release(&user->encoder);
     decoder_release(&user->decoder);
+    if (detached != NULL)
+        detached(user->options.context);
     closed(context);
 }
 

@@ -19,6 +19,10 @@
 #include "logger.h"
 #include "transport.h"
 
+/* This many peers can be tracked at a time. That covers as many links as a transport over sockets
+ * has, and some nodes that are not members. */
+#define USER_PEERS_MAX (2u * DECREE_MEMBERS_MAX + 16u)
+
 /* Fields that are 0 take their defaults. */
 struct user_transport_config {
     decree_node_id self;
@@ -31,6 +35,8 @@ struct user_transport_config {
      * returned. */
     void (*wake)(void *context);
     void *wake_context;
+    /* May be NULL. close() calls it with the context of `send`, and it may free the transport. */
+    void (*detached)(void *context);
 };
 
 /* Connects the node to the transport. sink is copied. close() disconnects the node, and calls
