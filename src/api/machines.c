@@ -326,15 +326,6 @@ static void *apply_to_machine(void *context, decree_slot slot, const uint8_t *da
     return machine->apply(machine->context, slot, data, size);
 }
 
-bool machines_is_complete(const struct decree_machine *machine)
-{
-    bool saves = machine->save_begin != NULL;
-
-    return saves == (machine->save_next != NULL) && saves == (machine->save_end != NULL) &&
-           saves == (machine->load_begin != NULL) && saves == (machine->load_next != NULL) &&
-           saves == (machine->load_end != NULL);
-}
-
 static bool can_save(const struct machines *machines)
 {
     for (unsigned byte = 0; byte < 256; byte++)

@@ -58,7 +58,15 @@ struct decree_machine machines_all(struct machines *machines);
  * Returns true if the machine has all functions for saving and loading, or none. With only some, it
  * would crash at its first save or load.
  */
-bool machines_is_complete(const struct decree_machine *machine);
+static inline bool machines_is_complete(const struct decree_machine *machine)
+{
+    bool saves = machine->save_begin != NULL;
+
+    return saves == (machine->save_next != NULL) && saves == (machine->save_end != NULL) &&
+           saves == (machine->load_begin != NULL) && saves == (machine->load_next != NULL) &&
+           saves == (machine->load_end != NULL);
+}
+
 #define MACHINES_INCOMPLETE \
     "set all of save_begin, save_next, save_end, load_begin, load_next and load_end, or none"
 

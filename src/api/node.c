@@ -24,6 +24,7 @@
 #include "fork_guard.h"
 #include "host.h"
 #include "host_carrier.h"
+#include "library_parts.h"
 #include "logger_stderr.h"
 #include "loop_init.h"
 #include "loop_part.h"
@@ -474,6 +475,8 @@ static int choose_disk_machine(struct decree_node *node)
 
     if (node->extras.disk_machine == NULL)
         return 0;
+    if (!LIBRARY_HAS_DISK)
+        return sentence_fail(node->sentence, DECREE_INVALID, LIBRARY_LACKS("disk"));
     if (engine_copy_machine(&node->disk_machine, node->extras.disk_machine, node->sentence) != 0)
         return DECREE_INVALID;
     host->disk_machine = &node->disk_machine;

@@ -5,6 +5,8 @@
 #include <pthread.h>
 
 #include "fork_guard.h"
+#include "library_parts.h"
+#include "sentence.h"
 #include "storage_fs.h"
 
 static struct fs_ops guarded_ops;
@@ -36,6 +38,8 @@ int node_files_open(struct fs **ret_files, const struct decree_storage *storage,
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
+    if (storage != NULL && !LIBRARY_HAS_STORAGE)
+        return sentence_fail(sentence, DECREE_INVALID, LIBRARY_LACKS("storage"));
     if (storage != NULL)
         return storage_fs_new(ret_files, storage, sentence);
     (void)pthread_once(&once, guarded_init);

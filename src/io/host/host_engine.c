@@ -8,11 +8,17 @@
 #include "engine_cores.h"
 #include "fs_util.h"
 #include "host_inside.h"
+#include "library_parts.h"
 #include "random_seed.h"
 #include "register_backup.h"
 #include "spinner.h"
 #include "time_units.h"
 #include "user_transport.h"
+
+static bool host_has_registers(const struct host_options *options)
+{
+    return LIBRARY_HAS_REGISTERS && !options->without_registers;
+}
 
 /* ---- the registers of a restored member ---- */
 
@@ -51,7 +57,7 @@ static int host_seed_registers(struct host *host, const struct host_options *opt
     uint8_t *portion;
     int file, error;
 
-    if (!options->members.has_base || options->members.lacks_base || options->without_registers ||
+    if (!options->members.has_base || options->members.lacks_base || !host_has_registers(options) ||
         options->data_dir == NULL)
         return 0;
     fs_path(path, options->data_dir, REGISTER_BACKUP_NAME);
@@ -95,7 +101,7 @@ uint32_t host_register_bytes_max(const struct host_options *options)
     uint32_t bytes = smaller(options->value_bytes_max, REGISTER_VALUE_BYTES_MAX);
     uint32_t frame_bytes = frame_bytes_max(options);
 
-    if (options->without_registers)
+    if (!host_has_registers(options))
         return 0;
     if (frame_bytes != 0 && frame_bytes < 2 * REGISTER_OVERHEAD_BYTES)
         return smaller(bytes, frame_bytes / 2);
@@ -144,7 +150,7 @@ static int open_engine(struct host *host, const struct host_options *options,
                  .scout_on_demand = options->scout_on_demand,
                  .trace = host_on_trace,
                  .context = host},
-        .registers = options->without_registers ? NULL : &registers,
+        .registers = host_has_registers(options) ? &registers : NULL,
         .members = changing,
         .vote_bytes_max = options->memory.vote_bytes,
         .machine = options->machine,

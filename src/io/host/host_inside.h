@@ -37,6 +37,7 @@ struct host_start {
     /* An error text if the checkpoint is from a state machine on disk and this one is in memory, or
      * the reverse. */
     const char *other_kind;
+    bool needs_registers; /* The journal has registers, but the library is built without them. */
     /* The roster from a peer that lists the founders in another order. Its count is 0 if none
      * came. */
     struct roster other_order;

@@ -12,8 +12,10 @@
 
 #include "arithmetic.h"
 #include "host_inside.h"
+#include "library_parts.h"
 #include "loader.h"
 #include "member_event.h"
+#include "register_record.h"
 #include "roster_fetch.h"
 #include "spill_heap.h"
 #include "time_units.h"
@@ -284,16 +286,33 @@ static int host_begin_replay(void *context)
     return error;
 }
 
+/* Returns true, and notes it, if the record is of a register although the library has none. The next
+ * checkpoint would drop that record, which only the option without_registers allows. */
+static bool misses_registers(struct host_start *start, const struct decree_record *record)
+{
+    const struct decree_value *bytes = record->pvalue.command.value;
+    struct register_record decoded;
+
+    if (LIBRARY_HAS_REGISTERS || start->options.without_registers ||
+        record->type != DECREE_RECORD_FOREIGN || bytes == NULL)
+        return false;
+    if (!register_record_decode(bytes, &decoded) || register_record_has_key(decoded.kind))
+        start->needs_registers = true;
+    return start->needs_registers;
+}
+
 /* Gives the engine one record that was saved from a damaged journal. The engine keeps all votes
  * until the repair ends. These may be hundreds of MiB, so their values are kept in files
  * (spill_heap.h). */
 static int host_salvage(void *context, const struct decree_record *record)
 {
-    const struct host_start *start = context;
+    struct host_start *start = context;
     struct decree_record kept = *record;
     int error;
 
-    if (record->type != DECREE_RECORD_ACCEPT)
+    if (misses_registers(start, record))
+        return DECREE_VERSION;
+    if (record->type != DECREE_RECORD_ACCEPT || start->options.memory.salvage == NULL)
         return engine_salvage(start->host->engine, record);
     kept.pvalue.command.value = spilled_value(start->options.memory.salvage,
                                               record->pvalue.command.value);
@@ -338,6 +357,8 @@ static int host_restore(void *context, const struct decree_record *record)
 {
     struct host_start *start = context;
 
+    if (misses_registers(start, record))
+        return DECREE_VERSION;
     if (++start->done % RECORDS_PER_CHECK == 0)
         report_progress(start, start->done, "records of the journal");
     return engine_restore(start->host->engine, record);
@@ -523,6 +544,9 @@ static int refuse_folder(const struct host *host, struct host_start *start, char
     int error = start->run.load_error != 0 ? start->run.load_error : refusal->cause;
     char text[HOST_TROUBLE_BYTES];
 
+    if (start->needs_registers)
+        return sentence_fail(error_text, DECREE_VERSION,
+                             "%s has registers, but " LIBRARY_LACKS("registers"), host->data_dir);
     if (host_explain_load(host, error, text)) {
         refusal->cause = error;
         refusal->detail = text;
