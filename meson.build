@@ -190,6 +190,7 @@ subdir('packaging/link')
 if with_program
   subdir('src/machines/kv')
   subdir('src/client')
+  subdir('src/etcd_files')
   subdir('src/etcd')
   subdir('src/sim/etcd')
   subdir('src/server')

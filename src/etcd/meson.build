@@ -1,16 +1,13 @@
 # SPDX-License-Identifier: MIT
 # etcd's services without I/O, for the server and for the simulator.
-etcd_rooms = [include_directories('.', 'about', 'files', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'shares',
-  'store', 'watch'), features_services_rooms]
+etcd_rooms = [include_directories('.', 'about', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'shares',
+  'store', 'watch', 'wire', '../etcd_files'), features_services_rooms]
 etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_sources = [
   'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'memory_budget.c', 'service_feature.c', 'services.c', 'shown.c',
   'spool.c', 'write_cost.c',
   'about/health_service.c', 'about/proto_files.c', 'about/reflection_service.c',
-  'files/annex.c', 'files/bolt.c', 'files/bolt_writer.c', 'files/crc32c.c', 'files/etcd_database.c', 'files/etcd_hash.c',
-  'files/etcd_history.c', 'files/etcd_position.c', 'files/etcd_small.c', 'files/etcd_tail.c', 'files/etcd_wal.c',
-  'files/etcd_writer.c',
-  'keys/answer.c', 'keys/kv_messages.c', 'keys/kv_propose.c', 'keys/kv_service.c', 'keys/page_counts.c', 'keys/protobuf_wire.c',
+  'keys/answer.c', 'keys/kv_messages.c', 'keys/kv_propose.c', 'keys/kv_service.c', 'keys/page_counts.c',
   'keys/range_reader.c', 'keys/range_sort.c', 'keys/range_stream.c', 'keys/txn_duplicates.c', 'keys/txn_request.c',
   'keys/txn_service.c',
   'lease/lease_list.c', 'lease/lease_service.c', 'lease/lease_table.c', 'lease/lessor.c', 'lease/lessor_deadlines.c',
@@ -27,8 +24,9 @@ etcd_sources = [
   'store/kv_losses.c', 'store/kv_mending.c', 'store/kv_quota.c', 'store/kv_stores.c', 'store/write_pace.c',
   'watch/watch_batch.c', 'watch/watch_hub.c', 'watch/watch_lag.c', 'watch/watch_large.c', 'watch/watch_messages.c',
   'watch/watch_places.c', 'watch/watch_service.c', 'watch/watcher.c',
+  'wire/protobuf_wire.c',
 ]
 etcd_lib = static_library('etcd', run_command(units, ' '.join(etcd_sources), check: true).stdout().split('\n'),
-  descriptor_set_c, features_services,
+  descriptor_set_c, etcd_files_sources, features_services,
   include_directories: etcd_rooms, dependencies: etcd_needs, pic: true)
 etcd_dep = declare_dependency(link_with: etcd_lib, include_directories: etcd_rooms, dependencies: etcd_needs)

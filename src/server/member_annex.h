@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* member_annex.h -- supplies the ordered log and the registers of a running member for its
- * snapshots (etcd/files/annex.h). */
+ * snapshots (etcd_files/annex.h). */
 #ifndef DECREE_SERVER_MEMBER_ANNEX_H
 #define DECREE_SERVER_MEMBER_ANNEX_H
 

@@ -52,6 +52,11 @@ class TidyTest(unittest.TestCase):
         self.assert_finds("layers", {"base/bytes.c": '#include "host.h"\n'}, "base/ must not know io/host/")
         self.assert_finds("layers", {"src/machines/kv/kv.c": "#include <time.h>\n"}, "must not know <time.h>")
 
+    def test_files_of_etcd(self):
+        header, text = {"src/etcd_files/bolt.h": ""}, '#include "bolt.h"\n'
+        self.assertEqual(self.offences("layers", {**header, "src/etcd/maintenance/a.c": text}), [])
+        self.assert_finds("layers", {**header, "src/etcd/keys/a.c": text}, "only maintenance/")
+
     def test_features(self):
         feature = {"src/features/migration/mover/remote.h": "", "src/features/feature_list.h": "X(migration_server)\n"}
         self.assertEqual(self.offences("features", feature), [])

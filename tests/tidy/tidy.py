@@ -29,6 +29,7 @@ SOUGHT_WORDS = {"src/client/client.c": r"refusals\[\] = \{.*?\};|#define (?:LEAR
 WIRES = {"calls", "io/loop", "io/tls", "io/rpc"}
 HOSTS = {"io/host", "io/members", "io/system", "io/failpoints"}
 CORES = {"base", "base/port", "paxos", "register"}
+FORMATS = {"etcd/wire", "etcd_files"}
 LAYERS = {
     "include": set(),
     "base": set(),
@@ -41,7 +42,9 @@ LAYERS = {
     "machines/kv": {"base"},
     "member": CORES,
     "calls": {"base"},
-    "etcd": {"base", "calls", "proto", "machines/kv", "member"},
+    "etcd/wire": {"base", "machines/kv"},
+    "etcd_files": {"base", "machines/kv", "etcd/wire"},
+    "etcd": {"base", "calls", "proto", "machines/kv", "member", *FORMATS},
     "journal": {"base", "base/port", "os"},
     "member/start": {*CORES, "member", "journal"},
     "io/loop": {"base", "os"},
@@ -57,10 +60,10 @@ LAYERS = {
     "io/slabs": {"base", "os", "machines/kv", "journal", "io/system"},
     "proto": set(),
     "server": {"base", "os", "etcd", "proto", "machines/kv", "machines/log", "member", "member/start", *WIRES, *HOSTS, "api",
-               "io/replicas", "io/slabs"},
+               "io/replicas", "io/slabs", *FORMATS},
     "client": {"base", "proto", *WIRES},
     "sim": {"base", "base/port", "proto", "paxos", "machines/broadcast", "machines/kv", "member", "journal", "io/rpc", "io/net",
-            "calls", "etcd", "member/start"},
+            "calls", "etcd", "member/start", *FORMATS},
     "web/lab": {*CORES, "machines/broadcast", "machines/kv", "member", "member/start", "journal", "io/net", "sim"},
     "examples": set(),
 }
@@ -91,7 +94,7 @@ FEATURE_EXCEPTIONS = "tests/tidy/features.txt"
 # Folders with rooms: each room is in ROOMS_PAGE, and rooms have an order too.
 WITH_ROOMS = ("src/cmd/", "src/etcd/", "src/features/", "src/io/", "src/machines/kv/", "src/member/", "src/server/", "src/sim/",
               "web/lab/")
-PURE = ("base", "paxos", "register", "member", "machines/broadcast", "machines/log", "machines/kv", "calls", "etcd")
+PURE = ("base", "paxos", "register", "member", "machines/broadcast", "machines/log", "machines/kv", "calls", "etcd", *FORMATS)
 
 # What the pure folders may include of the system: no clock, no file, no socket, no thread.
 PURE_SYSTEM = {"assert.h", "ctype.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h",
@@ -234,6 +237,8 @@ def check_layers(root):
                 target = owner.get(name, folder)
                 if allowed is not None and target != folder and target not in allowed:
                     yield f"{where}: {folder}/ must not know {target}/: {name}"
+                elif target == "etcd_files" and re.match(r"src/etcd/(?!maintenance/)", path):
+                    yield f"{where}: of the services, only maintenance/ may know etcd_files/: {name}"
             elif folder in PURE and not name.startswith("decree/") and name not in PURE_SYSTEM:
                 yield f"{where}: {folder}/ is pure and must not know <{name}>"
 

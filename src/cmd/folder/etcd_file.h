@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_file.h -- reads a file of etcd for the parsers in src/etcd/files/. It reads ahead while they
+/* etcd_file.h -- reads a file of etcd for the parsers in src/etcd_files/. It reads ahead while they
  * read sequentially. */
 #ifndef DECREE_CMD_ETCD_FILE_H
 #define DECREE_CMD_ETCD_FILE_H

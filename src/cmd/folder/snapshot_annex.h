@@ -2,7 +2,7 @@
 /* snapshot_annex.h -- lets commands read decree's own data in a snapshot of etcd's format, such as
  * registers and the ordered log.
  *
- * They are in additional buckets of the database (etcd/files/annex.h). An error's text goes to
+ * They are in additional buckets of the database (etcd_files/annex.h). An error's text goes to
  * `sentence`, a buffer of SENTENCE_BYTES.
  */
 #ifndef DECREE_CMD_SNAPSHOT_ANNEX_H
