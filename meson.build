@@ -15,6 +15,16 @@ with_calls = 'http' in transports or 'grpc' in transports # the port of either t
 with_tls = get_option('tls').disable_auto_if(not with_calls).allowed()
 is_whole = with_tls and 'tcp' in transports and 'http' in transports and 'grpc' in transports
 
+# A part that is left out loses its sources, but keeps its include folders. So the other files keep their command lines, and
+# only those that include built_parts.h are compiled again.
+without = get_option('without')
+has = {}
+foreach part : ['backup', 'groups', 'insight', 'lab', 'migration', 'origins', 'simulator', 'takeover']
+  has += {part: part not in without and 'all' not in without}
+endforeach
+has += {'lab': has['lab'] and has['simulator']}
+only_headers = {'includes': true, 'compile_args': true} # for the partial_dependency() of such a part
+
 with_program = false
 with_python = false
 with_tests = false
@@ -83,7 +93,9 @@ public_inc = include_directories('include')
 public_headers = []
 foreach name : ['broadcast', 'disk', 'error', 'groups', 'log', 'machine', 'member', 'node', 'paxos', 'register', 'sim', 'storage',
     'synod', 'transport', 'version']
-  public_headers += files('include/decree' / name + '.h')
+  if has.get(name == 'sim' ? 'simulator' : name, true)
+    public_headers += files('include/decree' / name + '.h')
+  endif
 endforeach
 
 # ---- other libraries ----
@@ -154,9 +166,16 @@ subdir('src/sim')
 # ---- libdecree: the layers so far, which show decree_* and nothing else ----
 
 # Each is a member of libdecree.a, which a program carries only if it calls a public function of these layers.
-archive_members = {'base': [base_lib], 'cores': [paxos_lib, register_lib], 'node': [net_lib, host_lib, api_lib], 'sim': [sim_lib]}
+archive_members = {'base': [base_lib], 'cores': [paxos_lib, register_lib], 'node': [net_lib, host_lib, api_lib]}
 decree_parts = [base_lib, os_lib, paxos_lib, register_lib, broadcast_lib, log_lib, journal_lib, loop_lib, tls_lib, rpc_lib, net_lib,
-  engine_lib, start_lib, host_lib, api_lib, sim_lib] + features_libraries + (with_calls ? [proto_lib, calls_lib] : [])
+  engine_lib, start_lib, host_lib, api_lib] + features_libraries + (with_calls ? [proto_lib, calls_lib] : [])
+if has['simulator']
+  archive_members += {'sim': [sim_lib]}
+  decree_parts += sim_lib
+endif
+if not has['simulator'] or not has['groups'] # decree.map names their functions
+  os_library_args += cc.get_supported_link_arguments('-Wl,--undefined-version')
+endif
 library_kind = is_top ? 'both' : get_option('default_library')
 
 # It is never unloaded, because OpenSSL keeps a callback of tls_session.c after the last node has closed.
@@ -214,7 +233,9 @@ if is_top
 endif
 if is_top and with_program
   subdir('examples')
-  subdir('bench')
+  if without == []
+    subdir('bench')
+  endif
 endif
 if with_python
   subdir('python')
@@ -225,9 +246,12 @@ if with_tests
   fast_link_args = has_lld ? ['-fuse-ld=lld'] : []
   cmocka_dep = declare_dependency(dependencies: cmocka_dep, link_args: fast_link_args,
     compile_args: get_option('optimization') == '2' ? ['-Og'] : cold_args)
-  subdir('web/lab')
+  if without == []
+    subdir('web/lab')
+  endif
   subdir('tests')
 endif
 
 summary({'os': os_form, 'transports': transports, 'tls': with_tls, 'http_parser': http_parser, 'program': with_program,
+  'without': without == [] ? 'nothing' : without,
   'pages': get_option('pages'), 'units': with_units, 'python': with_python, 'tests': with_tests}, bool_yn: true, list_sep: ', ')

@@ -18,15 +18,19 @@ example_poll_loop = executable('poll_loop', 'poll_loop.c', include_directories: 
   dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
 example_own_storage = executable('own_storage', 'own_storage.c', include_directories: public_inc,
   dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
-example_sim_bank = executable('sim_bank', 'sim_bank.c', include_directories: public_inc,
-  dependencies: sim_dep.partial_dependency(link_args: true, links: true))
+if has['simulator']
+  example_sim_bank = executable('sim_bank', 'sim_bank.c', include_directories: public_inc,
+    dependencies: sim_dep.partial_dependency(link_args: true, links: true))
+endif
 example_banks = []
 foreach release : ['1', '2']
   example_banks += executable('bank' + release, 'bank.c', c_args: '-DRELEASE=' + release, include_directories: public_inc,
     dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
 endforeach
-example_sharded_store = executable('sharded_store', 'sharded_store.c', include_directories: public_inc,
-  dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
+if has['groups']
+  example_sharded_store = executable('sharded_store', 'sharded_store.c', include_directories: public_inc,
+    dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
+endif
 
 sqlite_dep = dependency('sqlite3', version: '>=3.37', required: false) # only this example needs it
 if sqlite_dep.found()

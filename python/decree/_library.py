@@ -54,6 +54,8 @@ def library() -> ctypes.CDLL:
         raise LibraryError(f"cannot load decree's C library: {error}; {advice}") from None
     for name, (result, *arguments) in _abi.FUNCTIONS.items():
         if not hasattr(loaded, name):
+            if name.startswith("decree_sim_"):  # A build may leave the simulator out.
+                continue
             raise LibraryError(f"{path} is older than this package, as it lacks {name}; {advice}")
         function = getattr(loaded, name)
         function.restype, function.argtypes = result, arguments

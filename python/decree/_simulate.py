@@ -15,7 +15,7 @@ from . import _abi
 from ._callbacks import Callbacks, describe
 from ._code import survey_program
 from ._convert import U32_MAX, to_bytes, to_integer, to_optional, wrong_type
-from ._errors import ConflictError, MisuseError, Rejected, SimulationError, TooLargeError
+from ._errors import ConflictError, LibraryError, MisuseError, Rejected, SimulationError, TooLargeError
 from ._library import decode, error_of, library
 from ._machine import FAILED, Adapter, NotSaved, check_function, digest_number
 from ._objects import Objects
@@ -119,6 +119,8 @@ class Simulator:
             self.callbacks.release()
             outcome.set_result(code)
 
+        if not hasattr(library(), "decree_sim_run_sized"):
+            raise LibraryError("decree's C library was built without the part 'simulator'; use a build that has it")
         function = library().decree_sim_run_sized
         outcome: Outcome[int] = Outcome()
         try:

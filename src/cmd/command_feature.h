@@ -52,6 +52,10 @@ struct command_feature {
 
 extern const struct command_feature *const command_features[]; /* ends with NULL */
 
+/* Explains a word for which the program has no command. Returns a static text if the build has
+ * left that command out, or else NULL. */
+const char *command_left_out(const char *word);
+
 /* Returns the hooks of all features together. */
 struct command_hooks command_hooks(void);
 

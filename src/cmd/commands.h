@@ -51,13 +51,18 @@ enum command_group {
     X(SECURITY, "auth", auth, "switch authentication on or off, or print a token")               \
     X(SECURITY, "cert", cert, "make, renew and revoke certificates for TLS")                     \
     X(LEARNING, "demo", demo, "start a cluster, kill its leader, and check every write")         \
-    X(LEARNING, "lab", lab, "learn Paxos in a browser, and watch simulated runs")                \
-    X(LEARNING, "sim", sim, "simulate whole clusters under faults")                              \
     X(OTHER, "completion", completion, "print the completion script for bash, zsh or fish")
+
+/* A build can leave these out, so they join the table as the commands of features do. */
+#define LAB_COMMANDS(X) \
+    X(LEARNING, "lab", lab, "learn Paxos in a browser, and watch simulated runs")
+#define SIMULATOR_COMMANDS(X) X(LEARNING, "sim", sim, "simulate whole clusters under faults")
 
 /* Each command's function gets the command's word as argv[0], and returns the exit status. */
 #define COMMAND_FUNCTION(group, word, name, help) int cmd_##name(int argc, char **argv);
 COMMAND_TABLE(COMMAND_FUNCTION)
+LAB_COMMANDS(COMMAND_FUNCTION)
+SIMULATOR_COMMANDS(COMMAND_FUNCTION)
 
 struct subcommand {
     const char *word;

@@ -9,6 +9,7 @@
 
 #include "client_options.h"
 #include "cmd_serve.h"
+#include "command_feature.h"
 #include "command_hints.h"
 #include "command_words.h"
 #include "commands.h"
@@ -51,7 +52,12 @@ static void main_print_help(FILE *stream)
 
 static int reject_word(const char *word)
 {
-    command_hint_print(word);
+    const char *left_out = command_left_out(word);
+
+    if (left_out != NULL)
+        command_error("decree %s: %s\n", word, left_out);
+    else
+        command_hint_print(word);
     return etcdctl_status(EXIT_USAGE, EXIT_FAILED);
 }
 
@@ -132,8 +138,9 @@ static void take_signals_as_init(void)
 static bool main_is_server(int argc, char **argv)
 {
     int next = 1 + client_options_count(argc - 1, argv + 1);
-    bool has_command = next < argc && (subcommand_find(subcommand_expand(argv[next])) != NULL ||
-                                       strcmp(argv[next], "version") == 0);
+    bool has_command = next < argc &&
+                       (subcommand_find(subcommand_expand(argv[next])) != NULL ||
+                        command_left_out(argv[next]) != NULL || strcmp(argv[next], "version") == 0);
 
     if (etcdctl_is_name() || (has_command && strncmp(argv[1], "--", 2) == 0))
         return false;

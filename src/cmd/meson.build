@@ -17,7 +17,6 @@ cmd_sources = [
   'folder/given_snapshot.c', 'folder/lost_commands.c', 'folder/recovery_trial.c', 'folder/snapshot_annex.c',
   'folder/snapshot_target.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c', 'keys/key_request.c',
-  'lab/cmd_lab.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_session.c',
   'maintenance/cmd_alarm.c', 'maintenance/cmd_defrag.c', 'maintenance/cmd_endpoint.c', 'maintenance/cmd_hash.c',
   'maintenance/cmd_move_leader.c', 'maintenance/cmd_snapshot.c', 'maintenance/cmd_status.c', 'maintenance/endpoint_health.c',
@@ -38,12 +37,17 @@ cmd_sources = [
   'serve/flag_rows.c', 'serve/log_file.c', 'serve/log_outputs.c', 'serve/replica_marks.c', 'serve/replica_start.c',
   'serve/serve_arguments.c', 'serve/serve_flags.c', 'serve/serve_security.c',
   'serve/serve_settings.c', 'serve/shared_flags.c', 'serve/tls_flags.c',
-  'sim/cmd_sim.c', 'sim/finding.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c', 'sim/soak.c',
-  'sim/soak_plan.c', 'sim/soak_worker.c',
   'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',
   'watch/cmd_watch.c',
 ]
-cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_dep, yaml_dep, thread_dep, argp_dep, features_cmd_needs,
+cmd_sim_sources = [
+  'sim/cmd_sim.c', 'sim/finding.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c', 'sim/soak.c',
+  'sim/soak_plan.c', 'sim/soak_worker.c',
+]
+cmd_sources += has['simulator'] ? cmd_sim_sources : []
+cmd_sources += has['lab'] ? 'lab/cmd_lab.c' : []
+cmd_sim_dep = has['simulator'] ? sim_etcd_dep : sim_etcd_dep.partial_dependency(kwargs: only_headers)
+cmd_dependencies = [client_dep, server_dep, cmd_sim_dep, journal_dep, jansson_dep, yaml_dep, thread_dep, argp_dep, features_cmd_needs,
   meson.get_compiler('c').find_library('m', required: false)]
 
 # All but main() and the pages is a library, so that the tests can have it too.

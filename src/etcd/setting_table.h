@@ -78,7 +78,7 @@
       .help = "Keep the journal in DIR/decree, for example on a faster disk; each later start needs the flag too. A takeover " \
               "reads the log of etcd from DIR") \
     X(lost_members, TEXT, NULL, .own = "lost-members", .variable = "DECREE_LOST_MEMBERS", .word = "NAME,...", \
-      .group = GROUP_MEMBER, \
+      .group = GROUP_MEMBER, .left_out = NEEDS_TAKEOVER, \
       .help = "On the folder of a stopped etcd: do not wait for these members, whose folders are lost. One member needs the " \
               "option, and a majority must be left (variable DECREE_LOST_MEMBERS)") \
     X(drops_writes, SWITCH, false, .own = "drop-unapplied-writes", .group = GROUP_MEMBER, \
@@ -224,11 +224,11 @@
       .help = "Rules for that: maxsize in MiB, maxage in days, maxbackups, localtime, compress (default: {\"maxsize\": 100}, " \
               "and all files stay)") \
     X(slow_keys_ms, TIME, 100, .etcd = "warning-apply-duration", .older = "experimental-warning-apply-duration", \
-      .word = "TIME", .zero_is_default = true, .group = GROUP_LOG, \
+      .word = "TIME", .zero_is_default = true, .group = GROUP_LOG, .left_out = NEEDS_INSIGHT, \
       .help = "Log a request for keys that takes so long, with its client and keys; 1ms logs all") \
     X(slow_call_ms, TIME, 300, .etcd = "warning-unary-request-duration", \
       .older = "experimental-warning-unary-request-duration", .word = "TIME", .zero_is_default = true, .group = GROUP_LOG, \
-      .help = "Log any request that takes so long, unless it is a stream") \
+      .left_out = NEEDS_INSIGHT, .help = "Log any request that takes so long, unless it is a stream") \
     X(debug, SWITCH, false, .etcd = "debug") \
     \
     /* ---- users ---- */ \

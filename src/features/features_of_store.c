@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* features_of_store.c -- gives the store its extension, from feature_list.h. */
-#include "feature_list.h"
+/* features_of_store.c -- gives the store its extension. It can have only one. */
+#include "built_parts.h"
 #include "kv_extension.h"
+#include "left_out.h"
 
-#define DECLARE(name) extern const struct kv_extension name;
-STORE_FEATURE(DECLARE)
+#if WITH_MIGRATION
+extern const struct kv_extension migration_extension;
+const struct kv_extension *const kv_extension = &migration_extension;
+#else
+const struct kv_extension *const kv_extension = NULL;
+#endif
 
-/* Expands to the address of the extension in the list. If the list is empty, only the NULL after it
- * remains. */
-#define CHOOSE(name) true ? &(name): /* NOLINT(bugprone-macro-parentheses): NULL completes it */
-const struct kv_extension *const kv_extension = STORE_FEATURE(CHOOSE) NULL;
+const char kv_extension_left_out[] = "the cluster's data have a migration from etcd, but " LEFT_OUT(
+    "migration");

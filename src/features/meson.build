@@ -2,7 +2,7 @@
 # Each feature adds its sources, its rooms and its needs to these lists. The layer that a list names compiles them with its own.
 # The paths of sources begin in this folder.
 features_store = ['features_of_store.c'] # src/machines/kv/
-features_store_rooms = []
+features_store_rooms = [include_directories('.')]
 features_services = ['features_of_services.c'] # src/etcd/
 features_services_rooms = []
 features_server = ['features_of_server.c'] # src/server/
@@ -27,5 +27,15 @@ if with_program
 endif
 
 foreach list : ['features_store', 'features_services', 'features_server', 'features_sim', 'features_cmd']
-  set_variable(list, files(run_command(units, ' '.join(get_variable(list)), check: true).stdout().split('\n')))
+  built = []
+  foreach source : get_variable(list)
+    built += has.get(source.split('/')[0], true) ? source : []
+  endforeach
+  set_variable(list, files(run_command(units, ' '.join(built), check: true).stdout().split('\n')))
 endforeach
+
+built_parts = configuration_data()
+foreach part, is_built : has
+  built_parts.set10(part, is_built)
+endforeach
+configure_file(input: 'built_parts.h.in', output: 'built_parts.h', configuration: built_parts)

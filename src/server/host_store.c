@@ -21,6 +21,7 @@
 #include "shown.h"
 #include "snapshot_file.h"
 #include "start.h"
+#include "sudden_end.h"
 #include "time_units.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -214,6 +215,11 @@ static void apply_in_replay(struct kv_backend *backend, const uint8_t *data, uin
     kv_apply(backend->stores.kv, data, size, &backend->result);
 }
 
+static void stop_for_build(const char *sentence)
+{
+    sudden_end(EX_CONFIG, "%s", sentence);
+}
+
 /* ---- the node ---- */
 
 static struct host *host_of(void *store)
@@ -326,7 +332,7 @@ static void show_key(struct kv_bytes key, char ret_text[static SLAB_FILES_KEY_BY
 int host_store_init(struct host_store *store, const char *data_dir, struct member_memory *memory,
                     enum host_store_use use)
 {
-    const struct kv_store_port port = {store, options_of_store, &store->folder};
+    const struct kv_store_port port = {store, options_of_store, &store->folder, stop_for_build};
     const struct slab_files_options files = {data_dir,
                                              memory->logger,
                                              memory->budget.cached,

@@ -24,7 +24,7 @@ sim_sources = [
 ]
 sim_inc = include_directories('.', 'check', 'cluster', 'draw', 'faults', 'registers', 'world')
 sim_lib = static_library('sim', run_command(units, ' '.join(sim_sources), check: true).stdout().split('\n'),
-  include_directories: sim_inc,
+  include_directories: sim_inc, build_by_default: has['simulator'],
   dependencies: [base_dep, paxos_dep, register_dep, broadcast_dep, port_dep, journal_dep, net_dep, start_dep],
   kwargs: library_rules + {'c_args': library_args + sim_args})
 sim_dep = declare_dependency(link_with: sim_lib, include_directories: sim_inc,

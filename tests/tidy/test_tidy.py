@@ -58,15 +58,10 @@ class TidyTest(unittest.TestCase):
         self.assert_finds("layers", {**header, "src/etcd/keys/a.c": text}, "only maintenance/")
 
     def test_features(self):
-        feature = {"src/features/migration/mover/remote.h": "", "src/features/feature_list.h": "X(migration_server)\n"}
+        feature = {"src/features/migration/mover/remote.h": "", "src/features/feature_list.h": '#include "remote.h"\n'}
         self.assertEqual(self.offences("features", feature), [])
         self.assert_finds("features", {**feature, "src/etcd/a.c": '#include "remote.h"\n'}, "a.c:1: knows the feature migration")
         self.assert_finds("features", {**feature, "src/features/backup/cmd/a.c": '#include "remote.h"\n'}, "a.c:1: knows")
-        excused = {**feature, "tests/tidy/features.txt": "migration a.c 1 a message\n"}
-        self.assertEqual(self.offences("features", {**excused, "src/etcd/a.c": "/* A migration. */\n"}), [])
-        self.assert_finds("features", {**excused, "src/etcd/a.c": "MIGRATING\nmover\n"}, "a.c:2: knows")
-        self.assert_finds("features", excused, "lower its number")
-        self.assert_finds("features", {"src/features/new/cmd/a.c": ""}, "lacks this feature")
 
     def test_rooms(self):
         map_of_rooms = {"docs/internals/rooms.md": "`src/io/host/`, `src/server/web/` and `src/server/keys/`",

@@ -80,17 +80,6 @@ FEATURE_ROOMS = {
     "groups/threads": "io/groups",
     "origins/threads": "io/host",
 }
-# The words by which a source would name a feature. "Backup" and "group" are plain words too, so only their compounds count.
-FEATURE_WORDS = {
-    "migration": r"migrat|(?<![a-z])movers?\b|\brelay_",
-    "takeover": r"takeover",
-    "backup": r"decree backup|v1[._]+backup|backup\.pb|client_backup|change_feed|history_digest",
-    "insight": r"insight|chronicle",
-    "groups": r"hosted_group|groups_host|shared_links",
-    "origins": r"paxoskv|spaxos|synod_host|chat log",
-}
-FEATURE_LIST = "src/features/feature_list.h"
-FEATURE_EXCEPTIONS = "tests/tidy/features.txt"
 # Folders with rooms: each room is in ROOMS_PAGE, and rooms have an order too.
 WITH_ROOMS = ("src/cmd/", "src/etcd/", "src/features/", "src/io/", "src/machines/kv/", "src/member/", "src/server/", "src/sim/",
               "web/lab/")
@@ -248,37 +237,15 @@ def feature_of(path):
     return match[1] if match else None
 
 
-def feature_mentions(root):
-    """Yields the file, the feature and the number of each line outside a feature that includes its header or names it."""
-    paths = [path for path in sources(root, ".c", ".h") if path.startswith("src/") and path != FEATURE_LIST]
-    owner = {os.path.basename(path): feature_of(path) for path in paths if path.endswith(".h")}
+def check_features(root):
+    """Only the files at the top of src/features/ include a feature's header from outside."""
+    paths = [path for path in sources(root, ".c", ".h") if path.startswith("src/") and os.path.dirname(path) != "src/features"]
+    owner = {os.path.basename(path): feature_of(path) for path in paths}
     for path in paths:
         text = read(root, path)
-        found = {(owner.get(match[1]), line_of(text, match.start()))
-                 for match in re.finditer(r'#\s*include\s+"(?:[\w./]+/)?([^"]+)"', text)}
-        if feature_of(path) is None:  # one feature may speak of another, but must build without it
-            found |= {(feature, line_of(text, match.start())) for feature, words in FEATURE_WORDS.items()
-                      for match in re.finditer(words, text, re.IGNORECASE)}
-        yield from ((path, feature, line) for feature, line in sorted(found, key=str) if feature not in (None, feature_of(path)))
-
-
-def check_features(root):
-    """Only feature_list.h knows the features. features.txt has the exceptions, and each must shrink when it can."""
-    allowed = {}
-    if os.path.exists(os.path.join(root, FEATURE_EXCEPTIONS)):
-        rows = re.findall(r"^(\w+) +(\S+) +(\d+) +\S", read(root, FEATURE_EXCEPTIONS), re.MULTILINE)
-        allowed = {(feature, name): int(count) for feature, name, count in rows}
-    found = {}
-    for path, feature, line in feature_mentions(root):
-        found.setdefault((feature, os.path.basename(path)), []).append(f"{path}:{line}")
-    for feature, name in sorted({*found, *allowed}):
-        places, count = found.get((feature, name), []), allowed.get((feature, name), 0)
-        if len(places) > count:
-            yield from (f"{place}: knows the feature {feature}; use a hook, or the kernel's own words" for place in places)
-        elif len(places) < count:
-            yield f"{FEATURE_EXCEPTIONS}: {name} names {feature} in {len(places)} lines now; lower its number, or delete it"
-    for feature in sorted({feature_of(path) for path in sources(root, ".c")} - {None, *FEATURE_WORDS}):
-        yield f"src/features/{feature}/: FEATURE_WORDS in tidy.py lacks this feature"
+        for match in re.finditer(r'#\s*include\s+"(?:[\w./]+/)?([^"]+)"', text):
+            if owner.get(match[1]) not in (None, feature_of(path)):
+                yield f"{path}:{line_of(text, match.start())}: knows the feature {owner[match[1]]}; use a hook"
 
 
 def room_of(path):

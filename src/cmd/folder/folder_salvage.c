@@ -8,6 +8,7 @@
 
 #include "base_store.h"
 #include "folder_remains.h"
+#include "kv_extension.h"
 #include "kv_salvage.h"
 #include "logger_stderr.h"
 #include "lost_commands.h"
@@ -121,6 +122,8 @@ static int salvage_saved(struct folder_salvage *work, bool is_outdated, char *se
                                  .context = &work->logger.logger};
     struct kv *kv = kv_salvage(&salvage, &work->store.options);
 
+    if (salvage.needs_extension)
+        return sentence_fail(sentence, DECREE_VERSION, "%s", kv_extension_left_out);
     if (kv == NULL)
         return explain_file_error(work, salvage.error, sentence);
     log_findings(&work->logger.logger, &salvage);

@@ -13,6 +13,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "command_feature.h"
 #include "command_line.h"
 #include "commands.h"
 #include "embedded_pages.h"
@@ -402,3 +403,7 @@ int cmd_lab(int argc, char **argv)
     return arguments.folder != NULL ? lab_export(&embedded_lab, arguments.folder)
                                     : lab_serve(&arguments);
 }
+
+static const struct subcommand lab_rows[] = {LAB_COMMANDS(COMMAND_ROW){NULL, NULL, NULL, 0}};
+
+const struct command_feature lab_program = {.commands = lab_rows, .after = "demo"};

@@ -10,6 +10,7 @@
 #include "commands.h"
 #include "each_endpoint.h"
 #include "endpoint_commands.h"
+#include "left_out.h"
 #include "message_fields.h"
 #include "message_json.h"
 #include "short_text.h"
@@ -197,6 +198,8 @@ static int status_run(const char *command, bool native, int argc, char **argv)
     const struct client_settings *client = &arguments.each.client;
 
     command_line_parse(&argp, command, argc, argv, &arguments);
+    if (arguments.names && command_hooks().show_status == NULL)
+        return command_fail(EXIT_USAGE, "%s --names: " LEFT_OUT("insight") "\n", command);
     /* Show the table with the members' names only on a terminal, or with --names. Other output
      * must keep the rows and columns of release 0.2.0, on which scripts rely. */
     if (client->format == OUTPUT_DEFAULT && command_hooks().show_status != NULL &&

@@ -20,6 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base_file.h"
@@ -39,6 +40,7 @@
 #include "go_flags.h"
 #include "kv.h"
 #include "kv_build.h"
+#include "left_out.h"
 #include "output_finish.h"
 #include "replica_marks.h"
 #include "segment.h"
@@ -643,6 +645,14 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
     return error;
 }
 
+static bool asks_for_backup(const struct restoring *restoring)
+{
+    struct stat found;
+
+    return restoring->to != NULL ||
+           (!restoring->salvages && stat(restoring->file, &found) == 0 && S_ISDIR(found.st_mode));
+}
+
 static int restore(struct restoring *restoring, int64_t *ret_revision)
 {
     const struct memory_limit *limit = &restoring->settings.options.memory_limit;
@@ -654,9 +664,10 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     if (error == 0 && !restoring->salvages && command_hooks().find_snapshot != NULL)
         error = command_hooks().find_snapshot(&restoring->file, restoring->to, folder,
                                               restoring->sentence);
-    else if (error == 0 && restoring->to != NULL && command_hooks().find_snapshot == NULL)
-        error = sentence_fail(restoring->sentence, DECREE_INVALID,
-                              "this program restores only snapshots; leave out --to");
+    else if (error == 0 && command_hooks().find_snapshot == NULL && asks_for_backup(restoring))
+        error = sentence_fail(
+            restoring->sentence, DECREE_INVALID,
+            "only a backup can be a folder or take --to, and " LEFT_OUT("backup"));
     if (error != 0)
         return error;
     restoring->etcd.path = restoring->file;

@@ -5,7 +5,9 @@
 #include <assert.h>
 #include <string.h>
 
+#include "built_parts.h"
 #include "cluster_spec.h"
+#include "left_out.h"
 #include "spinner.h"
 
 #define NO_DISCOVERY \
@@ -23,6 +25,9 @@
 #define LEASES_STORED "decree always stores the remaining time of leases"
 #define ETCD_IGNORES "etcd ignores it too"
 #define NO_PROXY "decree has no proxy for the v2 API"
+
+#define NEEDS_INSIGHT (WITH_INSIGHT ? NULL : LEFT_OUT("insight"))
+#define NEEDS_TAKEOVER (WITH_TAKEOVER ? NULL : LEFT_OUT("takeover"))
 
 #define ROW(field, type, value, ...) \
     {.kind = KIND_##type, .offset = offsetof(struct settings, field), __VA_ARGS__},

@@ -106,6 +106,8 @@ struct flag_row {
     const char *why_not; /* the flag has no effect, for this reason */
     /* Giving the flag is an error, unless its value is empty, "off" or "*". */
     bool is_refused;
+    /* If the build lacks the part that reads this setting, its flags fail with this text. */
+    const char *left_out;
 };
 
 extern const struct flag_row flag_rows[FLAG_ROWS];

@@ -237,6 +237,9 @@ int serve_flags_set(struct serve_flags *flags, unsigned flag, const char *value,
     int error;
 
     assert(flag_name(flag) != NULL);
+    if (flag_row(flag)->left_out != NULL && (value == NULL || value[0] != '\0'))
+        return sentence_fail(error_text, DECREE_INVALID, "%s: %s", flag_label(flags, flag).text,
+                             flag_row(flag)->left_out);
     if (value == NULL)
         value = "true";
     error = flag_is_own(flag) ? flag_check_bounds(flags, flag, value, error_text)

@@ -16,6 +16,7 @@
 #include "embedded_pages.h"
 #include "etcd_urls.h"
 #include "go_values.h"
+#include "left_out.h"
 #include "memory_budget.h"
 #include "replica_start.h"
 #include "serve_options.h"
@@ -324,9 +325,8 @@ static int read_folder(struct settings_reading *reading, struct owner_folder *fo
     if (!folder->is_inherited || reading->flags->is_offline)
         return 0;
     if (command_hooks().read_heirs == NULL)
-        return sentence_fail(reading->sentence, DECREE_INVALID,
-                             "%.1000s has data of etcd, which this program cannot use",
-                             layout->given);
+        return sentence_fail(reading->sentence, DECREE_VERSION,
+                             "%.1000s has data of etcd, but " LEFT_OUT("takeover"), layout->given);
     if (folder->awaits_inheritance || folder->known.self != 0)
         return 0;
     return command_hooks().read_heirs(reading->options, folder, reading->settings->restored_token,

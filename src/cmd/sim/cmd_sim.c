@@ -14,6 +14,7 @@
 #include <decree/error.h>
 #include <decree/version.h>
 
+#include "command_feature.h"
 #include "commands.h"
 #include "sentence.h"
 #include "sim_arguments.h"
@@ -442,3 +443,8 @@ int cmd_sim(int argc, char **argv)
         return soak_run(&arguments.soak, arguments.json);
     return arguments.replay != NULL ? sim_replay(&arguments) : sim(&arguments, &verdict);
 }
+
+static const struct subcommand simulator_rows[] = {
+    SIMULATOR_COMMANDS(COMMAND_ROW){NULL, NULL, NULL, 0}};
+
+const struct command_feature simulator_program = {.commands = simulator_rows, .after = "demo"};

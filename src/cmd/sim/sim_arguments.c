@@ -362,7 +362,11 @@ static void check_scenario(const struct sim_arguments *arguments, struct argp_st
 static void check_feature(const struct sim_arguments *arguments, struct argp_state *state)
 {
     const struct sim_choice *choice = &arguments->choice;
+    const char *left_out = arguments->feature != NULL ? arguments->feature->left_out
+                                                      : sim_knobs_left_out(&choice->overrides);
 
+    if (left_out != NULL)
+        argp_error(state, "%s", left_out);
     if (arguments->feature != NULL &&
         (choice->etcd || choice->registers || choice->scenario != NULL || soak_has_knobs(choice) ||
          arguments->svg != NULL || arguments->is_soak || arguments->replay != NULL))
@@ -456,10 +460,12 @@ static void build_options(struct argp_option *options, char (*names)[32])
     memcpy(options, fixed_options, sizeof(fixed_options));
     for (size_t i = 0; sim_features[i] != NULL; i++) {
         assert(i < SIM_FEATURES_MAX);
-        options[next++] = (struct argp_option){.name = sim_features[i]->option,
-                                               .key = FEATURE_KEY + (int)i,
-                                               .doc = sim_features[i]->help,
-                                               .group = 1};
+        options[next++] = (struct argp_option){
+            .name = sim_features[i]->option,
+            .key = FEATURE_KEY + (int)i,
+            .flags = sim_features[i]->left_out != NULL ? OPTION_HIDDEN : 0,
+            .doc = sim_features[i]->help,
+            .group = 1};
     }
     options[next++] = (struct argp_option){.doc = "Knobs:", .group = 4};
     for (size_t i = 0; i < count; i++) {

@@ -373,6 +373,9 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
         return EXCHANGE_HELD;
     if (backend->mending.is_held)
         stop_at_damage(backend);
+    if (backend->result.error == KV_MALFORMED && size > 1 && data[1] == COMMAND_EXTENSION &&
+        kv_extension == NULL)
+        backend->stores.port.stop(kv_extension_left_out);
     if (backend->result.error == KV_MALFORMED)
         note_skipped(backend, slot);
     if (size > 1 && data[1] == COMMAND_EXTENSION && kv_custody(backend->stores.kv)->needs_store)

@@ -135,6 +135,8 @@ static int report_fault(const struct kv_stores *stores, const struct kv_loading 
 
     if (error == SNAPSHOT_OK)
         return 0;
+    if (reason == kv_extension_left_out)
+        stores->port.stop(reason);
     log_error(stores->logger, "image_refused", "offset=%" PRIu64 " reason=\"%s\"", offset, reason);
     if (error == SNAPSHOT_NO_MEMORY)
         return DECREE_NOMEM;

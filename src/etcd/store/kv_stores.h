@@ -20,6 +20,9 @@ struct kv_store_port { /* where stores get their memory and their files */
     void *context;
     struct kv_options (*options)(void *context); /* returns the options for a new store */
     struct slab_folder *folder;                  /* the folder that these options name, or NULL */
+    /* Ends the process, because its build cannot use the cluster's data. It may be NULL if all
+     * members have the same build, as in the simulator. */
+    void (*stop)(const char *sentence);
 };
 
 struct kv_stores {

@@ -16,4 +16,4 @@ features_cmd += [
   'backup/cmd/cmd_backup.c',
 ]
 features_sim_rooms += include_directories('sim')
-features_sim += ['backup/sim/sim_backup.c']
+features_sim += ['backup/sim/client_follower.c', 'backup/sim/sim_backup.c']

@@ -11,18 +11,21 @@ sharing_sources = [
   'sharing/parked_fs.c', 'sharing/shared_replay.c', 'sharing/sharing.c', 'sharing/waking_line.c',
 ]
 sharing_lib = static_library('sharing', run_command(units, ' '.join(sharing_sources), check: true).stdout().split('\n'),
-  sharing_pure, dependencies: sharing_needs, kwargs: library_rules)
+  sharing_pure, dependencies: sharing_needs, build_by_default: has['groups'], kwargs: library_rules)
 # Only tests/tidy uses it.
-sharing_pure_lib = static_library('sharing_pure', objects: [sharing_lib.extract_objects(sharing_pure), journal_lib.extract_objects(journal_records)])
+sharing_pure_lib = static_library('sharing_pure', build_by_default: has['groups'],
+  objects: [sharing_lib.extract_objects(sharing_pure), journal_lib.extract_objects(journal_records)])
 sharing_dep = declare_dependency(link_with: sharing_lib, include_directories: 'sharing', dependencies: sharing_needs)
 
 # The groups of a process on threads and sockets.
 groups_needs = [sharing_dep, host_dep]
 groups_sources = ['threads/thread_pool.c', 'threads/groups_host.c', 'threads/hosted_group.c']
 groups_lib = static_library('groups', run_command(units, ' '.join(groups_sources), check: true).stdout().split('\n'),
-  dependencies: groups_needs, kwargs: cold_rules)
+  dependencies: groups_needs, build_by_default: has['groups'], kwargs: cold_rules)
 groups_dep = declare_dependency(link_with: groups_lib, include_directories: 'threads', dependencies: groups_needs)
 
-features_api += files('api/groups.c')
-features_api_needs += groups_dep
-features_libraries += [sharing_lib, groups_lib]
+features_api_needs += has['groups'] ? groups_dep : groups_dep.partial_dependency(kwargs: only_headers)
+if has['groups']
+  features_api += files('api/groups.c')
+  features_libraries += [sharing_lib, groups_lib]
+endif

@@ -19,3 +19,4 @@ features_cmd += [
   'insight/cmd/insight_calls.c', 'insight/cmd/insight_program.c', 'insight/cmd/judgement_print.c', 'insight/cmd/load_view.c',
   'insight/cmd/status_names.c', 'insight/cmd/survey.c',
 ]
+features_sim += ['insight/sim/etcd_outage.c']

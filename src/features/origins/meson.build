@@ -14,6 +14,6 @@ features_cmd += [
 
 synod_host_sources = ['threads/synod_host.c', 'threads/synod_journal.c', 'threads/synod_spec.c']
 synod_host_lib = static_library('synod_host', run_command(units, ' '.join(synod_host_sources), check: true).stdout().split('\n'),
-  dependencies: host_dep, kwargs: cold_rules)
+  dependencies: host_dep, build_by_default: has['origins'], kwargs: cold_rules)
 synod_host_dep = declare_dependency(link_with: synod_host_lib, include_directories: 'threads', dependencies: host_dep)
-features_cmd_needs += synod_host_dep
+features_cmd_needs += has['origins'] ? synod_host_dep : synod_host_dep.partial_dependency(kwargs: only_headers)

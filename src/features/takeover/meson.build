@@ -9,6 +9,7 @@ features_cmd += [
   'takeover/cmd/takeover_peers.c', 'takeover/cmd/takeover_program.c', 'takeover/cmd/takeover_record.c',
 ]
 
-takeover_plan_lib = static_library('takeover_plan', 'plan/takeover_plan.c', dependencies: start_dep, pic: true)
+takeover_plan_lib = static_library('takeover_plan', 'plan/takeover_plan.c', dependencies: start_dep, pic: true,
+  build_by_default: has['takeover'])
 takeover_plan_dep = declare_dependency(link_with: takeover_plan_lib, include_directories: 'plan', dependencies: start_dep)
-features_server_needs += takeover_plan_dep
+features_server_needs += has['takeover'] ? takeover_plan_dep : takeover_plan_dep.partial_dependency(kwargs: only_headers)

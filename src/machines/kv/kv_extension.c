@@ -61,9 +61,8 @@ uint8_t *kv_extension_section(const struct kv *kv, size_t *ret_size)
 
 const char *kv_extension_load(struct kv *kv, const uint8_t *data, size_t size)
 {
-    const char *reason = kv_extension != NULL
-                             ? kv_extension->load_section(kv, data, size)
-                             : "it has the state of a feature that this program lacks";
+    const char *reason = kv_extension != NULL ? kv_extension->load_section(kv, data, size)
+                                              : kv_extension_left_out;
 
     kv_update_custody(kv);
     return reason;

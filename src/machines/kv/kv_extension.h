@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* kv_extension.h -- hooks by which a feature keeps replicated state in the store.
  *
- * The store has room for one such feature, which src/features/feature_list.h names. It gets a kind of command
+ * The store has room for one such feature, which src/features/features_of_store.c names. It gets a kind of command
  * (COMMAND_EXTENSION), a section of each image, and some bytes of memory in each store. The store reads none of these. It only
  * asks who is the master of its data (struct kv_custody), after each call that may have changed the answer.
  */
@@ -34,6 +34,10 @@ struct kv_extension {
 /* The hooks of the program's extension. This is NULL if it has none, and each store is then always
  * its own master. */
 extern const struct kv_extension *const kv_extension;
+
+/* A program without the extension refuses its commands and its section with this text. It must not
+ * skip them, because they change what later commands do. */
+extern const char kv_extension_left_out[];
 
 /* ---- These functions call the hooks, and also work without an extension. ---- */
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* console.c -- serves the console's page on the client port; see console.h. */
 #include "console.h"
+#include "built_parts.h"
+#include "left_out.h"
 
 #include <assert.h>
 #include <string.h>
@@ -17,7 +19,9 @@ void console_answer(const struct page *page, struct http_call *call)
     if (page == NULL) {
         http_call_fail(call, 404, "The console is off: this member runs with --console=false.");
     } else if (page->file_count == 0) {
-        http_call_fail(call, 404, "This decree was built without the console.\n" PAGE_ADVICE);
+        http_call_fail(call, 404,
+                       WITH_INSIGHT ? "This decree was built without the console.\n" PAGE_ADVICE
+                                    : "There is no console, because " LEFT_OUT("insight"));
     } else if (rest[0] == '\0') {
         /* Redirect to the path with a final slash, which the page's relative links need. A relative
          * target also works behind a proxy. */

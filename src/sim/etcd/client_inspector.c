@@ -12,6 +12,7 @@
 #include "health.pb-c.h"
 #include "insight.pb-c.h"
 #include "members.pb-c.h"
+#include "sim_feature.h"
 
 struct known_hash {
     struct known_hash *next;
@@ -244,6 +245,8 @@ static uint64_t inspector_act(struct etcd_client *client)
     inspector->due_ns = client_now(client) + random_between(&client->prng, 0, 2 * options->inspect);
     inspector->asked =
         &questions[prng_below(&client->prng, sizeof(questions) / sizeof(questions[0]))];
+    if (sim_diagnosis == NULL && strstr(inspector->asked->path, ".Insight/") != NULL)
+        return options->inspect;
     inspector->name = (unsigned)random_between(&client->prng, 1, MODEL_NAMES - 1);
     if (inspector->asked->write != NULL)
         inspector->asked->write(inspector, &client->clients->out);

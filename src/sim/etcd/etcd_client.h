@@ -8,8 +8,7 @@
  *     client_keepers.c   keepers, which renew the leases of sessions
  *     client_observer.c  the observer of an election
  *     client_watches.c   watchers
- *     client_backups.c   the archivist, which saves and restores snapshots
- *                        the follower, which records the changes since those snapshots
+ *     client_archivist.c the archivist, which saves and restores snapshots
  *     client_inspector.c the inspector, which asks members about themselves
  *     client_registers.c the registrar, which uses a register
  *
@@ -134,7 +133,7 @@ struct session {
 void session_drop_lease(struct session *session);
 
 extern const struct etcd_role etcd_writer, etcd_administrator, etcd_session, etcd_keeper,
-    etcd_observer, etcd_watcher, etcd_archivist, etcd_follower, etcd_inspector, etcd_registrar;
+    etcd_observer, etcd_watcher, etcd_archivist, etcd_inspector, etcd_registrar;
 
 void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *members);
 /* Call this after the members have stopped. */

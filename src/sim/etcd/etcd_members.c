@@ -8,10 +8,10 @@
 
 #include "byte_order.h"
 #include "etcd_fakes.h"
-#include "insight_port.h"
 #include "kv_exchange.h"
 #include "random_range.h"
 #include "services.h"
+#include "sim_feature.h"
 #include "sim_witness.h"
 
 #define MS SIM_MILLISECOND
@@ -87,27 +87,6 @@ static void *port_resize(void *context, void *block, size_t size)
         return realloc(block, size);
     free(block);
     return NULL;
-}
-
-/* Reports the node's metrics. The simulated network counts no bytes for each link, so each packet
- * counts as one byte. */
-static bool port_read_node(struct backend *backend, struct node_figures *ret_figures)
-{
-    const struct etcd_member *member = list_owner(backend, struct etcd_member, backend.base);
-    const struct sim_cluster *cluster = member->members->cluster;
-    const struct roster *roster = backend->ops->roster(backend);
-
-    if (roster == NULL)
-        return false;
-    *ret_figures = (struct node_figures){.durable = member->status.persisted,
-                                         .waits_for_disk = member->status.held > 0,
-                                         .decided = member->status.decided,
-                                         .has_proposals = member->status.proposals > 0,
-                                         .leader_changes = member->leader_changes};
-    for (uint32_t i = 0; i < roster->count; i++)
-        ret_figures->links[roster_seat(roster->members[i].id)].received_bytes =
-            cluster->network.links[roster->members[i].contact.port][member->node->id].delivered;
-    return true;
 }
 
 /* ---- what its lessor asks for ---- */
@@ -548,7 +527,6 @@ static uint64_t small_or(struct etcd_member *member, uint64_t low, uint64_t high
 
 static struct etcd_options member_options(struct etcd_member *member)
 {
-    static const struct insight_port insight = {.read_node = port_read_node};
     const struct etcd_members *members = member->members;
     uint32_t election_ms = (uint32_t)(members->options->election / MS);
     uint32_t token_seconds = prng_below(&member->prng, 4) == 0 ? 2 : 300;
@@ -572,8 +550,8 @@ static struct etcd_options member_options(struct etcd_member *member)
     options.turn_steps_max = (uint32_t)small_or(member, 1, 8, 0);
     options.stream_unsent_bytes_max = (size_t)small_or(member, 1, 1024, 0);
     options.watch_fragment_bytes = member->fragment_bytes = (size_t)small_or(member, 64, 512, 0);
-    if (members->options->inspect != 0 || members->options->outage != 0)
-        options.feature_ports[service_feature_place(&insight_services)] = &insight;
+    if (sim_diagnosis != NULL && (members->options->inspect != 0 || members->options->outage != 0))
+        sim_diagnosis->add_port(&options);
     if (members->has_usual_turns) {
         options.turn_steps_max = 0;
         options.stream_unsent_bytes_max = options.watch_fragment_bytes = member->fragment_bytes = 0;

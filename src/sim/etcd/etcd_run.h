@@ -41,10 +41,9 @@ bool etcd_run_takes_writes(struct etcd_run *etcd, unsigned nodes, uint64_t withi
 bool etcd_run_is_damaged(const struct etcd_member *member);
 
 /*
- * These are the last phases, in etcd_outage.c, etcd_replicas.c, etcd_recovery.c and drill.c. Before
+ * These are the last phases, in etcd_replicas.c, etcd_recovery.c and drill.c. Before
  * each, all nodes must run and have applied the same commands.
  */
-void etcd_run_outage(struct etcd_run *etcd);
 void etcd_run_lose_volumes(struct etcd_run *etcd);
 void etcd_run_recovery(struct etcd_run *etcd);
 void etcd_run_drill(struct etcd_run *etcd);

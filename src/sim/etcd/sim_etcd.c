@@ -7,6 +7,7 @@
 #include "arithmetic.h"
 #include "etcd_run.h"
 #include "kv_propose.h"
+#include "sim_feature.h"
 
 /* Each phase of the run must end within this many election timeouts, plus further terms such as
  * twice the longest TTL of a lease; see etcd_run_limit_ns(). */
@@ -286,8 +287,8 @@ static void run_phases(struct etcd_run *etcd)
     for (unsigned id = 1; id <= run->cluster.node_count && !run->world.stopped; id++)
         sim_node_crash(sim_cluster_node(&run->cluster, id), true);
     run_compare_stores(etcd);
-    if (!run->world.stopped && run->options.outage != 0) {
-        etcd_run_outage(etcd);
+    if (!run->world.stopped && run->options.outage != 0 && sim_diagnosis != NULL) {
+        sim_diagnosis->run_outage(etcd);
         run_compare_stores(etcd);
     }
     if (!run->world.stopped && run->options.auto_join != 0 && run->options.recover == 0) {
@@ -319,8 +320,8 @@ static void run_add_clients(struct etcd_clients *clients, const struct sim_optio
         etcd_clients_add(clients, &etcd_observer);
     if (options->snapshot != 0)
         etcd_clients_add(clients, &etcd_archivist);
-    if (options->backup != 0)
-        etcd_clients_add(clients, &etcd_follower);
+    if (options->backup != 0 && sim_follower != NULL)
+        etcd_clients_add(clients, sim_follower);
     if (options->inspect != 0) {
         etcd_clients_add(clients, &etcd_inspector);
         etcd_clients_add(clients, &etcd_registrar);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "auth_help.h"
+#include "built_parts.h"
 #include "byte_buffer.h"
 #include "checksum.h"
 #include "delta.h"
@@ -115,12 +116,22 @@ static bool see_change(void *context, const struct kv_change *change)
     return true;
 }
 
+#if WITH_INSIGHT
 static bool see_usage(void *context, struct kv_bytes key, const struct kv_usage *usage)
 {
     see_bytes(context, key);
     see_bytes(context, (struct kv_bytes){(const uint8_t *)usage, sizeof(*usage)});
     return true;
 }
+
+static void see_all_usage(struct kv *kv, uint64_t *sum)
+{
+    struct kv_usage_reader usage = {.range_end = {(const uint8_t *)"", 1}};
+
+    while (kv_usage_step(&usage, kv, see_usage, sum)) {}
+    byte_buffer_release(&usage.key);
+}
+#endif
 
 static uint64_t seen(struct kv *kv)
 {
@@ -132,7 +143,6 @@ static uint64_t seen(struct kv *kv)
                                       .number = kv_revision(kv) + 1};
     struct kv_range_request request = {.key = zero, .range_end = zero};
     uint64_t sum = hash_of(kv) + (uint64_t)kv_revision(kv) + 1000 * kv_auth_revision(kv);
-    struct kv_usage_reader usage = {.range_end = zero};
     struct kv_range_result range;
     struct kv_lease lease;
 
@@ -142,8 +152,7 @@ static uint64_t seen(struct kv *kv)
     assert_int_equal(kv_range(kv, &request, see_pair, &sum, &range), KV_OK);
     sum += range.count;
     kv_changes(kv, kv_compacted(kv), INT64_MAX, see_change, &sum);
-    while (kv_usage_step(&usage, kv, see_usage, &sum)) {}
-    byte_buffer_release(&usage.key);
+    IF_BUILT(INSIGHT, see_all_usage(kv, &sum));
     for (int64_t id = 1; id <= LEASES; id++) {
         sum += kv_lease(kv, id, &lease) ? lease.stamp : 0;
         kv_lease_keys(kv, id, see_bytes, &sum);

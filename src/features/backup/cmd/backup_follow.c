@@ -849,10 +849,11 @@ static int follower_run(struct follower *follower)
         failures = follower->has_message && code != GRPC_RESOURCE_EXHAUSTED ? 0 : failures + 1;
         refusals = is_refusal(code) ? refusals + 1 : 0;
         if (code == GRPC_UNIMPLEMENTED && refusals == servers && !follower->has_ever_followed)
-            return command_fail(EXIT_FAILED,
-                                "decree backup: %s is etcd, or a release before 0.3.0; use `decree "
-                                "snapshot save`\n",
-                                client_endpoint(follower->client));
+            return command_fail(
+                EXIT_FAILED,
+                "decree backup: %s is etcd, or a release before 0.3.0, or lacks the part 'backup'; use `decree "
+                "snapshot save`\n",
+                client_endpoint(follower->client));
         if (refusals == servers && !follower->has_ever_followed)
             return client_failure(follower->client, code);
         uv_sleep(follower_recover(

@@ -20,14 +20,9 @@
 #define DECREE_BACKUP_SIM_BACKUP_H
 
 #include "backup.pb-c.h"
+#include "client_archivist.h"
 #include "retention.h"
 #include "sim_cluster.h"
-
-struct saved_snapshot {
-    struct kv_bytes bytes;
-    bool is_native;
-    int64_t revision; /* This is 0 if there is no snapshot. */
-};
 
 struct sim_backup_owner {
     struct sim_cluster *cluster;

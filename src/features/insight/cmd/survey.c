@@ -89,7 +89,7 @@ static void *member_ask(void *argument)
 const char *survey_error(const struct survey_member *member)
 {
     if (member->code == GRPC_UNIMPLEMENTED)
-        return "it runs etcd, or a release of decree before 0.3.0";
+        return "it runs etcd, or a release of decree before 0.3.0, or lacks the part 'insight'";
     return member->code != GRPC_OK ? client_error_text(member->client) : NULL;
 }
 

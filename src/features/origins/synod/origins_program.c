@@ -7,4 +7,4 @@
 
 static const struct subcommand COMMANDS[] = {ORIGINS_COMMANDS(COMMAND_ROW){NULL, NULL, NULL, 0}};
 
-const struct command_feature origins_program = {.commands = COMMANDS, .after = "sim"};
+const struct command_feature origins_program = {.commands = COMMANDS, .after = "demo"};

@@ -159,6 +159,8 @@ static enum snapshot_error take_contents(struct image_loader *loader)
         return add_rest(loader);
     case IMAGE_EXTENSION:
         reason = kv_extension_load(loader->kv, loader->contents, loader->size);
+        if (reason == kv_extension_left_out)
+            return fail(loader, SNAPSHOT_VERSION, reason);
         break;
     case IMAGE_SLAB:
         reason = image_records_begin_slab(&loader->records, loader->contents, loader->size);

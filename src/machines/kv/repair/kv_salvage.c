@@ -6,6 +6,7 @@
 
 #include "image.h"
 #include "kv_build.h"
+#include "kv_extension.h"
 #include "kv_inside.h"
 #include "salvaged_records.h"
 #include "store_files.h"
@@ -39,11 +40,12 @@ static bool slab_is_sound(const struct slab *slab)
     return true;
 }
 
-static struct kv *load_saved(const struct kv_salvage *salvage, const struct kv_options *options)
+static struct kv *load_saved(struct kv_salvage *salvage, const struct kv_options *options)
 {
     struct snapshot_loader *snapshot = salvage->is_snapshot ? snapshot_loader_new(options) : NULL;
     struct image_loader *image = salvage->is_snapshot ? NULL : image_loader_new(options);
     struct kv *kv = NULL;
+    uint64_t offset;
 
     if (snapshot != NULL &&
         snapshot_loader_add(snapshot, salvage->saved.data, salvage->saved.size) == SNAPSHOT_OK)
@@ -51,6 +53,8 @@ static struct kv *load_saved(const struct kv_salvage *salvage, const struct kv_o
     if (image != NULL &&
         image_loader_add(image, salvage->saved.data, salvage->saved.size) == SNAPSHOT_OK)
         (void)image_loader_finish(image, &kv);
+    salvage->needs_extension = image != NULL &&
+                               image_loader_reason(image, &offset) == kv_extension_left_out;
     snapshot_loader_free(snapshot);
     image_loader_free(image);
     return kv;
@@ -412,7 +416,7 @@ struct kv *kv_salvage(struct kv_salvage *salvage, const struct kv_options *optio
 
     salvage->is_exact = false;
     rebuilding.kv = salvage->is_outdated ? NULL : load_by_list(&rebuilding, options);
-    if (rebuilding.kv != NULL)
+    if (rebuilding.kv != NULL || salvage->needs_extension)
         return rebuilding.kv;
     rebuilding.kv = kv_new(options);
     salvage->error = rebuilding.kv != NULL ? rebuild(&rebuilding) : SLAB_NO_MEMORY;

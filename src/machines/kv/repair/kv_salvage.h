@@ -48,6 +48,7 @@ struct kv_salvage {
     /* Says why no store was made. It is an errno, SLAB_NO_MEMORY, or SLAB_BAD_SOURCE if the disk
      * has failed to read a mapped page. */
     int error;
+    bool needs_extension; /* No store was made; kv_extension_left_out says why. */
 };
 
 /* Builds the store. The options must have the folder with the slab files, before

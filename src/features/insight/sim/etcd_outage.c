@@ -12,7 +12,9 @@
  */
 #include "etcd_run.h"
 
+#include "insight_port.h"
 #include "judgement.h"
+#include "sim_feature.h"
 
 #define SETTLE_ELECTIONS 6u
 /* If the diagnosis says that the cluster cannot decide, the running nodes are offered writes for
@@ -185,7 +187,7 @@ static void outage_try_verdict(struct outage *outage)
                          outage->running >> 1, works ? "no" : "a", judgement->text);
 }
 
-void etcd_run_outage(struct etcd_run *etcd)
+static void outage_run(struct etcd_run *etcd)
 {
     struct outage *outage = calloc(1, sizeof(*outage));
 
@@ -204,3 +206,35 @@ void etcd_run_outage(struct etcd_run *etcd)
     model_heap_release(&outage->heap);
     free(outage);
 }
+
+/* ---- what a simulated member measures for its diagnosis ---- */
+
+/* Reports the node's metrics. The simulated network counts no bytes for each link, so each packet
+ * counts as one byte. */
+static bool port_read_node(struct backend *backend, struct node_figures *ret_figures)
+{
+    const struct etcd_member *member = list_owner(backend, struct etcd_member, backend.base);
+    const struct sim_cluster *cluster = member->members->cluster;
+    const struct roster *roster = backend->ops->roster(backend);
+
+    if (roster == NULL)
+        return false;
+    *ret_figures = (struct node_figures){.durable = member->status.persisted,
+                                         .waits_for_disk = member->status.held > 0,
+                                         .decided = member->status.decided,
+                                         .has_proposals = member->status.proposals > 0,
+                                         .leader_changes = member->leader_changes};
+    for (uint32_t i = 0; i < roster->count; i++)
+        ret_figures->links[roster_seat(roster->members[i].id)].received_bytes =
+            cluster->network.links[roster->members[i].contact.port][member->node->id].delivered;
+    return true;
+}
+
+static void port_add(struct etcd_options *options)
+{
+    static const struct insight_port port = {.read_node = port_read_node};
+
+    options->feature_ports[service_feature_place(&insight_services)] = &port;
+}
+
+const struct sim_diagnosis insight_sim = {.add_port = port_add, .run_outage = outage_run};
