@@ -6,7 +6,7 @@ import re
 import shutil
 
 PACKAGES = {"curl": "curl", "etcd": "etcd-server", "etcd3gw": "python3-etcd3gw", "etcdctl": "etcd-client", "fish": "fish",
-            "zsh": "zsh"}
+            "promtool": "prometheus", "rclone": "rclone", "rsync": "rsync", "zsh": "zsh"}
 
 
 def skip_without_client(item, call, report):

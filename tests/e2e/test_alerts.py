@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: MIT
-"""test_alerts.py -- each alert that the manual recommends is silent in a healthy cluster, and fires in its trouble.
-The expressions come from the page, so a new alert fails here until it has a trouble."""
+"""test_alerts.py -- each alert of alerts.yml is silent in a healthy cluster, and fires in its trouble.
+promtool evaluates the rules on the metrics of real members. A new alert fails here until it has a trouble."""
 import itertools
+import json
 import os
-import pathlib
 import re
 import shutil
 import signal
+import subprocess
+import tempfile
 import time
 import urllib.request
 
@@ -17,32 +19,49 @@ import test_damage
 import test_full_disk
 from certificates import Authority
 from client_commands import Commands
-from nodes import STEADY
+from manual_pages import SOURCE, text_of
+from nodes import STEADY, free_ports
+from test_backup import follower  # noqa: F401
 from test_insight import findings
 from test_memory import put_small_keys
 from wait import wait_until
 
-PAGE = pathlib.Path(os.environ["DECREE_SOURCE"], "docs/running/monitoring.md").read_text(encoding="utf-8")
-ALERTS = re.findall(r"`([^`]* (?:==|<|>) [^`]*)`", PAGE.partition("## Alerts")[2].partition("\n## ")[0])
+RULES = SOURCE / "packaging/helm/decree/alerts.yml"
+ALERTS = dict(re.findall(r"alert: Decree(\w+)\n(.*?) for:", RULES.read_text(), re.S))
 
 
 def scrape(node):
     try:
         with urllib.request.urlopen(f"http://{node.endpoint}/metrics", timeout=20) as page:
-            rows = re.findall(r"^(\w+)(?:{.*})? (\S+)$", page.read().decode(), re.M)
+            rows = [("up", "", 1), *re.findall(r"^(\w+)(?:{(.*)})? (\S+)$", page.read().decode(), re.M)]
     except OSError:
-        return {"up": 0}
-    return {"up": 1, **{name: float(value) for name, value in rows}}
+        rows = [("up", "", 0)]
+    return {(name, labels): float(value) for name, labels, value in rows}
+
+
+def fires_on(alert, series):
+    """The series have a value for each minute. Returns True if the alert fires after 40 minutes."""
+    question = {"expr": f'count(ALERTS{{alertname="Decree{alert}",alertstate="firing"}}) > bool 0', "eval_time": "40m"}
+    test = {"interval": "1m", "input_series": [{"series": name, "values": values} for name, values in series.items()],
+            "promql_expr_test": [question]}
+    with tempfile.NamedTemporaryFile("w") as file:
+        json.dump({"rule_files": [str(RULES)], "tests": [test]}, file)
+        file.flush()
+        done = subprocess.run(["promtool", "test", "rules", file.name], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True)
+    assert done.returncode == 0 or re.search(r'got: ?"?{} 1', done.stdout), done.stdout
+    return done.returncode != 0
 
 
 def fires(alert, node, before):
-    """Evaluates an alert as Python, which reads these few operators as Prometheus does."""
-    now = scrape(node)
-    functions = {"time": time.time, "increase": lambda name: now[name] - before[name]}
-    try:
-        return eval(re.sub(r"(\w+)\[1h]", r"'\1'", alert), functions, now)
-    except (NameError, KeyError):  # A missing series gives no alert.
-        return False
+    """Gauges stay as they are now. Counters rise in each quarter of an hour as they have since `before`."""
+    series = {}
+    for (name, labels), value in scrape(node).items():
+        if name in ALERTS[alert]:
+            step = max(value - before.get((name, labels), 0), 0) / 15 if name.endswith("_total") else 0
+            value -= time.time() * name.endswith("_timestamp_seconds")  # promtool's clock begins at 0.
+            series[f'{name}{{job="decree",{labels}}}'] = f"{value:f}+{step:f}x40"
+    return fires_on(alert, series)
 
 
 # Each trouble first yields the healthy member to watch. Each further step makes things worse.
@@ -71,10 +90,16 @@ def disk_lost(make_cluster, _):
     assert "n3 has lost its data" in str(findings(witness))
 
 
+def new_member_stays_away(make_cluster, _):
+    node, = make_cluster(1).started().nodes
+    yield node
+    Commands("--endpoints", node.endpoint)("member", "set", f"n1,n2=127.0.0.1:{free_ports(1)[0]}", "--no-wait")
+
+
 def store_grows(make_cluster, _):
     node, = make_cluster(1, ["--quota-backend-bytes", "1000000"]).started().nodes
-    while True:
-        yield node
+    yield node
+    for _ in range(17):
         node.client.put(b"k", bytes(50000))
 
 
@@ -82,9 +107,12 @@ def index_grows(make_cluster, _):
     node, = make_cluster(1, ["--memory-limit", "70000000"]).started().nodes
     node.client.call("/etcdserverpb.Lease/LeaseGrant", rpc.messages.LeaseGrantRequest(ID=1, TTL=3600),
                      rpc.messages.LeaseGrantResponse, 60)
+    yield node
     for batch in itertools.count():
-        yield node
         put_small_keys(node, batch)
+        now = scrape(node)
+        if now["decree_memory_state_bytes", ""] > 0.82 * now["decree_memory_state_limit_bytes", ""]:
+            return
 
 
 def member_on(make_cluster, disk):
@@ -134,20 +162,45 @@ def certificate_ages(make_cluster, _):
     cluster.nodes[0].signal(signal.SIGHUP)
 
 
-TROUBLES = {"up ==": member_down, "has_leader": majority_down, "decree_trouble": disk_is_full, "emptied": disk_lost,
-            "quota": store_grows, "memory": index_grows, "disk_available": disk_fills, "leader_changes": leader_changes,
-            "repairs": journal_rots, "certificate": certificate_ages}
+TROUBLES = {"NoLeader": majority_down, "MemberDown": member_down, "MemberCutOff": majority_down, "MemberEmptied": disk_lost,
+            "ChangeStuck": new_member_stays_away, "Trouble": disk_is_full, "QuotaNear": store_grows, "MemoryNear": index_grows,
+            "DiskNear": disk_fills, "LeaderChanges": leader_changes, "Repaired": journal_rots,
+            "CertificateExpires": certificate_ages}
 
 
 def test_each_alert_has_a_trouble():
-    assert sorted(word for alert in ALERTS for word in TROUBLES if word in alert) == sorted(TROUBLES)
-    assert len(ALERTS) == len(TROUBLES)
+    assert set(ALERTS) == {*TROUBLES, "BackupStopped", "BackupCopyFails"}
 
 
-@pytest.mark.parametrize("word", TROUBLES)
-def test_the_alert_fires(make_cluster, make_disk, word):
-    alert, = [each for each in ALERTS if word in each]
-    steps = TROUBLES[word](make_cluster, make_disk)
+def test_prometheus_takes_the_configuration_of_the_guide(tmp_path):
+    shutil.copy(RULES, tmp_path)
+    (tmp_path / "prometheus.yml").write_text(re.search(r"```yaml\n(.*?)```", text_of("docs/running/production.md"), re.S)[1])
+    assert f"{len(ALERTS)} rules found" in subprocess.check_output(["promtool", "check", "config", tmp_path / "prometheus.yml"],
+                                                                   text=True)
+
+
+def test_a_stopped_backup(make_cluster, follower):  # noqa: F811
+    node, = make_cluster(1).started().nodes
+    follower.start(node.endpoint)
+    follower.reach(1)
+    before = scrape(node)
+    wait_until(lambda: not fires("BackupStopped", node, before), 60, "the backup of an idle store counts as running")
+    follower.kill()
+    wait_until(lambda: fires("BackupStopped", node, scrape(node)), 60, "the alert fires")
+
+
+@pytest.mark.parametrize("minutes, expected", [("aiiii" * 9, False), ("a" * 45, False), ("aiiii" * 6 + "affffaiiii" * 2, False),
+                                               ("affff" * 9, True), (("a" * 14 + "f") * 3, True)])
+def test_a_failed_copy(minutes, expected):
+    """In each minute, the unit is activating, inactive or failed."""
+    series = {f'node_systemd_unit_state{{name="decree-backup-copy.service",state="{state}"}}':
+              " ".join(str(int(letter == state[0])) for letter in minutes) for state in ("activating", "inactive", "failed")}
+    assert fires_on("BackupCopyFails", series) == expected
+
+
+@pytest.mark.parametrize("alert", TROUBLES)
+def test_the_alert_fires(make_cluster, make_disk, alert):
+    steps = TROUBLES[alert](make_cluster, make_disk)
     node = next(steps)
     before = scrape(node)
     assert not fires(alert, node, before)
