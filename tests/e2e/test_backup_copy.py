@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: MIT
+"""test_backup_copy.py -- packaging/copy-backup with rclone. A folder is the storage here; test_recipes.py has a server."""
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from manual_pages import SOURCE
+from missing_clients import require_clients_of
+from nodes import DECREE
+from test_backup import SECONDS, follower as running_follower, put  # noqa: F401
+from test_snapshot import decree
+from wait import wait_until
+
+
+@pytest.fixture
+def node(make_cluster):
+    require_clients_of("rclone ")
+    return make_cluster(1).started().nodes[0]
+
+
+@pytest.fixture
+def backup(node, running_follower):  # noqa: F811
+    running_follower.start(node.endpoint)
+    running_follower.reach(put(node, b"first"))
+    return running_follower
+
+
+def copy(backup, status=0, **variables):
+    """Returns the log of rclone, and the script's errors."""
+    done = subprocess.run([SOURCE / "packaging/copy-backup", "backups", ":local:copy"], cwd=backup.folder.parent, text=True,
+                          env=dict(os.environ, PATH=f"{os.path.dirname(DECREE)}:{os.environ['PATH']}", RCLONE_CONFIG=os.devnull,
+                                   RCLONE_LOG_LEVEL="INFO", **variables), capture_output=True, timeout=300)
+    assert done.returncode == status, done.stderr
+    return done.stderr
+
+
+def contents(folder):
+    return {path.name: path.read_bytes() for path in folder.iterdir()}
+
+
+def add_files(backup, node):
+    backup.kill()
+    backup.start(node.endpoint, "--full-every", "1s")
+    wait_until(lambda: put(node, b"more") and (backup.folder / "00000003.snapshot").exists(), SECONDS, "two more snapshots")
+    backup.kill()
+    backup.start(node.endpoint)
+    backup.reach(put(node, b"last"))
+
+
+def test_a_file_may_grow_while_it_is_sent(backup, node, tmp_path):
+    for _ in range(8):
+        revision = put(node, b"large", os.urandom(1_000_000))
+    backup.reach(revision)
+    assert "ERROR" not in copy(backup, RCLONE_BWLIMIT="2M", RCLONE_BUFFER_SIZE="0")  # The follower appends each second.
+    decree("backup", "verify", tmp_path / "copy")
+    decree("backup", "export", tmp_path / "copy", tmp_path / "file", "--to", revision)
+
+
+def test_the_copy_restores_after_each_file(backup, node, tmp_path):
+    copy(backup)
+    interrupted = shutil.copytree(tmp_path / "copy", tmp_path / "interrupted")
+    add_files(backup, node)
+    names = re.findall(r"(\S+): Copied", copy(backup))
+    assert len(names) >= 6
+    for name in names:
+        shutil.copy(tmp_path / "copy" / name, interrupted)
+        decree("backup", "export", interrupted, tmp_path / "file", "--to", "latest")
+    assert "last" in decree("backup", "changes", interrupted)
+
+
+def test_neither_damage_nor_a_new_folder_reaches_the_copy(backup, node, tmp_path):
+    copy(backup)
+    before = contents(tmp_path / "copy")
+    backup.kill()
+    os.truncate(backup.folder / "00000001.changes", 60)
+    copy(backup, 78)
+    shutil.rmtree(backup.folder)
+    backup.folder.mkdir()
+    copy(backup, 1)
+    backup.start(node.endpoint)
+    backup.reach(put(node, b"second"))
+    assert "another folder" in copy(backup, 78)
+    assert contents(tmp_path / "copy") == before
+
+    backup.kill()
+    shutil.rmtree(backup.folder)
+    shutil.copytree(tmp_path / "copy", backup.folder)
+    backup.start(node.endpoint)
+    backup.reach(put(node, b"third"))
+    copy(backup)
+    assert "third" in decree("backup", "changes", tmp_path / "copy")
+
+
+def test_only_old_files_that_the_folder_has_dropped_are_deleted(backup, node, tmp_path):
+    add_files(backup, node)
+    for path in backup.folder.glob("0000000[13].*"):
+        os.utime(path, (1e9, 1e9))
+    copy(backup)
+    (tmp_path / "copy/notes").touch()
+    os.utime(tmp_path / "copy/notes", (1e9, 1e9))
+    before = set(contents(tmp_path / "copy"))
+    for path in backup.folder.glob("00000001.*"):
+        path.unlink()
+    (backup.folder / "00000002.snapshot").unlink()
+    copy(backup)
+    assert before - set(contents(tmp_path / "copy")) == {"00000001.changes", "00000001.snapshot"}
