@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cert_subject.h"
+#include "listen_address.h"
 
 /* Returns the name to show in a suggested `decree cert` command. That is the member's name, or
  * the placeholder NAME if it is not valid for a certificate. Certificates have stricter rules
@@ -27,6 +28,23 @@ void member_hint_certificates(FILE *stream, const char *name, const char *addres
         cluster_member_parse_address(&entry, address, error_text) == 0 ? entry.host : "HOST");
 }
 
+/* Prints the options for decree.service, if the member has a machine of its own. They lack --data,
+ * because the service has its own folder. */
+static void member_hint_service(FILE *stream, const Decree__V1__MemberReport *member)
+{
+    const char *options = strstr(member->start_command, "--join ");
+    const char *data = options != NULL ? strstr(options, " --data ") : NULL, *rest;
+    char error_text[SENTENCE_BYTES];
+    struct cluster_member entry;
+
+    if (data == NULL || cluster_member_parse_address(&entry, member->address, error_text) != 0 ||
+        listen_address_is_loopback(entry.host))
+        return;
+    rest = strchr(data + strlen(" --data "), ' ');
+    fprintf(stream, "Or, for systemd, in /etc/default/decree:\n  DAEMON_ARGS=\"%.*s%s\"\n",
+            (int)(data - options), options, rest != NULL ? rest : "");
+}
+
 void member_hint_start(FILE *stream, const Decree__V1__MemberReport *member)
 {
     if (strstr(member->start_command, " --certs ") != NULL)
@@ -35,6 +53,7 @@ void member_hint_start(FILE *stream, const Decree__V1__MemberReport *member)
             "Start it on its machine, and add its own options, such as --audit-log, --log-listen, "
             "--listen-metrics-urls or --auto-compaction-retention:\n  %s\n",
             member->start_command);
+    member_hint_service(stream, member);
 }
 
 void member_hint_revoke(const Decree__V1__MembersReport *report, uint64_t id)
