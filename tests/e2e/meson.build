@@ -45,7 +45,8 @@ e2e_sandboxed += ['freeing_room']
 e2e_sandboxed += ['changing_limit', 'surroundings']
 e2e_thorough += ['lost_files']
 e2e_sandboxed += ['lost_files']
-e2e_sandboxed += ['alerts']
+e2e_thorough += ['backup_copy', 'recipes']
+e2e_sandboxed += ['alerts', 'recipes']
 # These take longest, so they begin first, in this order.
 e2e_first = ['remedies', 'readme', 'backup', 'migrate', 'insight', 'full_disk', 'synod', 'partition', 'snapshot', 'lock', 'kill',
   'backup_doubts', 'backup_faults', 'checkpoint', 'lease', 'memory', 'register', 'takeover']
@@ -62,7 +63,7 @@ foreach name : e2e_usual + e2e_thorough
   endif
   foreach part : parts
     test('e2e-' + name + part[0], e2e_python, suite: ['e2e', 'processes'] + part[1],
-      timeout: name in ['backup_doubts', 'backup_faults', 'lost_files', 'memory', 'small_disks', 'unread_lists'] ? 900 : 180,
+      timeout: name in ['backup_doubts', 'backup_faults', 'lost_files', 'memory', 'recipes', 'small_disks', 'unread_lists'] ? 900 : 180,
       priority: e2e_priorities.get(name, 0),
       depends: [decree_exe, decree_archive, decree_shared, failing_disk, no_threads, silent_resolver, wrong_clock],
       env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path(),

@@ -4,7 +4,7 @@
 A block after the line <!-- tested --> is run: ```sh in a shell, all of one page in one folder and one after the other;
 ```c is compiled against the library and run. A ```text block right after it is what must be printed.
 A block after <!-- file NAME --> is saved in that folder first; pkg-config finds the library of the build.
-Blocks after <!-- recipe --> share one shell, with its variables and jobs, and wait for their servers themselves.
+Blocks after <!-- recipe --> need several machines, and test_recipes.py runs them.
 """
 import contextlib
 import functools
@@ -29,8 +29,7 @@ SECONDS = 180
 # A page that uses the files of another one.
 PREDECESSORS = {"docs/embedding/testing.md": "docs/embedding/tutorial.md"}
 # `make test` has other tests of what these pages show.
-LONG_PAGES = {"docs/embedding/python.md", "docs/reference/replicated.md", "docs/internals/simulator.md", "docs/migrating.md",
-              "docs/running/members.md", "docs/running/security.md"}
+LONG_PAGES = {"docs/embedding/python.md", "docs/reference/replicated.md", "docs/internals/simulator.md", "docs/migrating.md"}
 RECIPE = re.compile(r"^<!-- recipe -->\n```sh\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
 BLOCK = re.compile(r"^<!-- (?:tested|file (\S+)) -->\n```(\w+)\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
 
@@ -139,14 +138,6 @@ def test_page(page, start_shell, tmp_path):
         printed = run_c(text, tmp_path) if language == "c" else run_shell(start_shell, text, tmp_path)
         if expected:
             assert with_first_ballot(printed) == expected, text
-
-
-@pytest.mark.parametrize("page", cases(page for page in PAGES if RECIPE.search(text_of(page))))
-def test_recipes(page, start_shell):
-    recipes = RECIPE.findall(text_of(page))
-    assert len(recipes) >= 7
-    script = "".join(recipe + 'test "$(decree get city --print-value-only --timeout 30s)" = Paris\n' for recipe in recipes)
-    assert start_shell(script, "-euxo").wait(480) == 0
 
 
 def test_the_ports_of_a_page_are_free_after_it(start_shell):
