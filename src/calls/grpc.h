@@ -37,19 +37,20 @@
 #define GRPC_PATH_BYTES_MAX 127u
 #define GRPC_ROOM_BYTES 5u /* gRPC puts a prefix of this size before each message. */
 
+struct grpc_call;
 struct grpc_server;
 struct grpc_head;
 struct grpc_method;
 struct grpc_token;
 struct grpc_wire;
+struct kv_result;
 
 /* The state of a call that waits for its turn in a fair queue (fair_queue.h). Such a call needs no
  * grpc_keep(), because it leaves the queue when it ends. The server's own timeout does not end the
  * call as long as the queue keeps serving others. */
 struct grpc_turn {
     struct fair_ticket ticket;
-    /* The function that continues the call. The service casts it to this type, and back. */
-    void (*then)(void);
+    void (*then)(struct grpc_call *call); /* continues the call when its turn has come */
     /* When the call's write was proposed. It is set only with is_heavy, which says that the call's
      * connection writes so much that it is throttled (write_shares.h). */
     uint64_t began_ns;
@@ -70,9 +71,12 @@ struct grpc_call {
     /* The function that sends the answer once the client has read enough of the earlier ones. It is
      * NULL if no answer waits for that. */
     void (*answer)(struct grpc_call *call);
-    /* A service that keeps the call may store its continuation here, cast to this type. The gRPC
-     * layer never calls it. */
-    void (*then)(void);
+    /* The continuation of a call that a service keeps. The gRPC layer never calls it. */
+    union {
+        void (*read)(struct grpc_call *call);
+        void (*applied)(struct grpc_call *call, const struct kv_result *outcome);
+        void (*completed)(struct grpc_call *call, int error, const struct kv_result *result);
+    } then;
     bool is_local;     /* the call comes from inside the process */
     bool own_deadline; /* the deadline is the server's own, not the client's */
     bool has_token;

@@ -83,14 +83,14 @@ static void kept_call_on_read(void *argument, int error, decree_slot slot, void 
     (void)slot;
     (void)result;
     if (kept_call_resume(call, error) && !kept_call_follows_store(call))
-        ((kept_call_then *)call->then)(call);
+        call->then.read(call);
 }
 
 int kept_call_read(struct grpc_call *call, kept_call_then *then)
 {
     struct backend *backend = call_backend(call);
 
-    call->then = (void (*)(void))then;
+    call->then.read = then;
     grpc_keep(call);
     return kept_call_offered(call, backend->ops->read(backend, kept_call_on_read, call));
 }

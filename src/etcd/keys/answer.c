@@ -722,8 +722,8 @@ static void serve_late_answer(struct task *task)
     fair_queue_charge(&answers->late, call->turn.ticket.share, 1);
     fair_ticket_close(&call->turn.ticket, &answers->late, tasks_now_ms(tasks));
     answers->is_serving = true;
-    if (!grpc_waits_for_reader(call, (void (*)(struct grpc_call *))call->turn.then))
-        ((void (*)(struct grpc_call *))call->turn.then)(call);
+    if (!grpc_waits_for_reader(call, call->turn.then))
+        call->turn.then(call);
     answers->is_serving = false;
     tasks_add(tasks, task);
 }
@@ -741,7 +741,7 @@ static void wait_for_room(struct grpc_call *call, void (*again)(struct grpc_call
         return;
     }
     grpc_lift_own_deadline(call);
-    call->turn.then = (void (*)(void))again;
+    call->turn.then = again;
     fair_ticket_open(&call->turn.ticket, share, 1);
     fair_ticket_wait(&call->turn.ticket, &answers->late);
     tasks_add(call_tasks(call), &answers->serving);

@@ -129,25 +129,17 @@ static int ask_for_user(struct grpc_call *call, const struct command *command, d
     return offer_for_call(call, command, value, done);
 }
 
-static void kv_on_asked(void *argument, int error, decree_slot slot, void *result)
-{
-    struct grpc_call *call = argument;
-
-    write_shares_done(call, error == 0);
-    ((decree_done *)call->turn.then)(call, error, slot, result);
-}
-
-int kv_ask(struct grpc_call *call, const struct command *command, decree_done *done)
+/* `done` must call write_shares_done(). */
+static int ask_in_turn(struct grpc_call *call, const struct command *command, decree_done *done)
 {
     int error;
 
     if (!write_shares_admit(call, command, takes_room(command)))
         return KEPT_CALL_NOT_OFFERED;
-    call->turn.then = (void (*)(void))done;
     if (kv_auth_is_enabled(call_kv(call)))
-        error = ask_for_user(call, command, kv_on_asked);
+        error = ask_for_user(call, command, done);
     else
-        error = offer_for_call(call, command, command_value(command), kv_on_asked);
+        error = offer_for_call(call, command, command_value(command), done);
     if (error == DECREE_FULL && write_shares_hold(call)) {
         (void)kept_call_settle(call, error);
         return KEPT_CALL_NOT_OFFERED;
@@ -156,22 +148,40 @@ int kv_ask(struct grpc_call *call, const struct command *command, decree_done *d
     return error;
 }
 
+static void kv_on_completed(void *argument, int error, decree_slot slot, void *result)
+{
+    struct grpc_call *call = argument;
+
+    (void)slot;
+    write_shares_done(call, error == 0);
+    call->then.completed(call, error, result);
+}
+
+int kv_ask(struct grpc_call *call, const struct command *command, kv_completed *then)
+{
+    call->then.completed = then;
+    return ask_in_turn(call, command, kv_on_completed);
+}
+
+/* log_core_complete() calls this with the result of apply_to_store() in kv_backend.c. */
 static void kv_on_applied(void *argument, int error, decree_slot slot, void *result)
 {
     struct grpc_call *call = argument;
-    const struct kv_result *outcome = kv_proposed(call, error, result);
+    const struct kv_result *outcome;
 
     (void)slot;
-    if (outcome != NULL && call->then != NULL)
-        ((kv_applied *)call->then)(call, outcome);
+    write_shares_done(call, error == 0);
+    outcome = kv_proposed(call, error, result);
+    if (outcome != NULL && call->then.applied != NULL)
+        call->then.applied(call, outcome);
     else if (outcome != NULL)
         kv_reply(call, outcome->revision);
 }
 
 int kv_propose(struct grpc_call *call, const struct command *command, kv_applied *then)
 {
-    call->then = (void (*)(void))then;
-    return kept_call_offered(call, kv_ask(call, command, kv_on_applied));
+    call->then.applied = then;
+    return kept_call_offered(call, ask_in_turn(call, command, kv_on_applied));
 }
 
 /* Adds up the deleted keys of all ops. result->op_count counts only the outermost ops, but
@@ -201,14 +211,13 @@ static void kv_on_deletion_applied(void *call, int error, decree_slot slot, void
 
 int kv_propose_deletion(struct grpc_call *call, const struct command *command, kv_applied *then)
 {
-    call->then = (void (*)(void))then;
-    return kept_call_offered(call, kv_ask(call, command, kv_on_deletion_applied));
+    call->then.applied = then;
+    return kept_call_offered(call, ask_in_turn(call, command, kv_on_deletion_applied));
 }
 
-const struct kv_result *kv_proposed(struct grpc_call *call, int error, void *result)
+const struct kv_result *kv_proposed(struct grpc_call *call, int error,
+                                    const struct kv_result *outcome)
 {
-    const struct kv_result *outcome = result;
-
     if (!kept_call_resume(call, error))
         return NULL;
     if (outcome->error == KV_OK)

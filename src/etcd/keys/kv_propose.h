@@ -20,9 +20,10 @@ int kv_offer(struct backend *backend, const struct command *command, decree_done
 
 /* Checks the user's rights, keeps the call, and proposes the command. The check comes first, so a
  * refused command reaches neither the journal nor the quota. A greedy client's call may first wait
- * for its turn (write_shares.h). The handler passes the result on to
- * kept_call_offered(). */
-int kv_ask(struct grpc_call *call, const struct command *command, decree_done *done);
+ * for its turn (write_shares.h). The handler passes the result on to kept_call_offered(). If that
+ * result is 0, `then` is called once, even after an error or if the client has gone. */
+typedef void kv_completed(struct grpc_call *call, int error, const struct kv_result *result);
+int kv_ask(struct grpc_call *call, const struct command *command, kv_completed *then);
 
 /* kv_propose() keeps the call and proposes the command. When that is applied, `then` answers the
  * call. It is not called after an error, or if the client has gone. If it is NULL, the answer is a
@@ -41,7 +42,8 @@ void kv_report_deletion(const struct grpc_call *call, int error, const struct kv
 /* Resumes the call in the completion of kv_ask(). Returns the command's outcome if the call is to
  * be answered with it now. Returns NULL if its client has gone, or if it was answered with the
  * error. */
-const struct kv_result *kv_proposed(struct grpc_call *call, int error, void *result);
+const struct kv_result *kv_proposed(struct grpc_call *call, int error,
+                                    const struct kv_result *outcome);
 
 /* These return the header of a response that shows the store at this revision, as decree's own
  * struct and as a message of protobuf-c. */

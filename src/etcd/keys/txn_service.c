@@ -202,13 +202,11 @@ static void txn_reply(struct grpc_call *call, const struct txn_request *txn,
     answer_end(&answer, again);
 }
 
-static void txn_done(void *argument, int error, decree_slot slot, void *result)
+static void txn_done(struct grpc_call *call, int error, const struct kv_result *result)
 {
-    struct grpc_call *call = argument;
     struct pending pending = *txn_pending_of(call); /* the call may be gone after kv_proposed() */
     const struct kv_result *outcome;
 
-    (void)slot;
     kv_report_deletion(call, error, result);
     outcome = kv_proposed(call, error, result);
     if (outcome != NULL)

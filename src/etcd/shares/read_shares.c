@@ -23,7 +23,7 @@ static uint64_t answer_read(struct read_shares *shares, struct grpc_call *call)
     const struct tasks *tasks = shares->services->tasks;
     uint64_t began_ns = tasks_now_ns(tasks), cost_ns;
 
-    ((void (*)(struct grpc_call *))call->turn.then)(call);
+    call->turn.then(call);
     cost_ns = tasks_now_ns(tasks) - began_ns + CALL_NS + call->out->size;
     shares->left_ns -= min_u64(shares->left_ns, cost_ns);
     return cost_ns;
@@ -57,7 +57,7 @@ void read_shares_answer(struct grpc_call *call, void (*answer)(struct grpc_call 
                                                                : call_share(call, &shares->queue);
 
     write_shares_note_neighbour(call);
-    call->turn.then = (void (*)(void))answer;
+    call->turn.then = answer;
     if (share == NULL) {
         (void)answer_read(shares, call);
         return;

@@ -334,11 +334,8 @@ int insight_judge_call(struct grpc_call *call, const uint8_t *message, size_t si
 
 /* Completes a call of Probe, which has proposed a test command. Any result of that command proves
  * that it was decided. */
-static void insight_on_probed(void *argument, int error, decree_slot slot, void *result)
+static void insight_on_probed(struct grpc_call *call, int error, const struct kv_result *result)
 {
-    struct grpc_call *call = argument;
-
-    (void)slot;
     (void)result;
     insight_of(call_services(call))->vitals.probe_ms = 0;
     if (!kept_call_resume(call, error))
