@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* engine.c -- runs the turns of an engine: it steps the cores, takes their effects, and carries
- * these out. engine.h has the picture.
+ * these out. engine.h has the picture. Begin to read at engine_take().
  *
  * A "take" fetches a batch of effects from the cores. The order in which they are carried out only affects
  * latency: the core itself holds back every message that needs a durable record.
@@ -17,26 +17,18 @@
  */
 #include "engine_inside.h"
 
-#include "ballot.h"
-#include "give_way.h"
-#include "numbers.h"
-#include "register_members.h"
 #include "registers_core.h"
-#include "repair.h"
 
 /* A turn takes the cores' effects at most this often, so that the loop can serve its sockets. */
 #define TAKES_PER_TURN_MAX 64u
-/* If a message has more commands than this, the leader sends it to all peers before it writes to
- * its own journal; see engine_early_messages(). */
-#define EARLY_COMMANDS_MAX 8u
 /* The registers' records go to the journal in batches of this size. */
 #define RECORDS_AT_ONCE 64u
 
-/* ---- carrying out the effects of the cores ---- */
+/* ---- records ---- */
 
 /* Appends the records of the register core. Returns true if they need a sync. */
-static bool engine_append_foreign(struct engine *engine,
-                                  const struct decree_register_effects *effects)
+static bool engine_append_registers(struct engine *engine,
+                                    const struct decree_register_effects *effects)
 {
     struct decree_record records[RECORDS_AT_ONCE];
     struct register_core *registers = &engine->registers;
@@ -94,134 +86,7 @@ static void engine_append(struct engine *engine, const struct decree_effects *ef
     engine->counters.records += effects->record_count;
 }
 
-/* Sends the messages of the register core, and returns true if the transport needs a flush. A
- * message without a receiver is the answer to a proposer outside the cluster. */
-static bool engine_send_foreign(struct engine *engine,
-                                const struct decree_register_effects *effects)
-{
-    uint32_t sent = 0;
-
-    for (uint32_t i = 0; i < effects->message_count; i++) {
-        struct peer_message message = {PEER_REGISTER, {.reg = &effects->messages[i]}};
-        struct decree_register_message vote;
-
-        if (message.u.reg->type == DECREE_REGISTER_ACCEPTED && engine->marks.gives_marks) {
-            vote = *message.u.reg;
-            stamp_pack_accepted(marks_stamp(&engine->marks), &vote);
-            message.u.reg = &vote;
-        }
-        sent += message.u.reg->to != 0 && engine_send(engine, &message);
-    }
-    return sent > 0;
-}
-
-/* Returns true if the engine takes no command now. is_own says that the command comes from this
- * member's program, and not from a peer. */
-static bool engine_refuses_commands(const struct engine *engine, bool is_own)
-{
-    return (engine->refuses_peers && !is_own) ||
-           (engine->applier != NULL && !applier_has_room(engine->applier, is_own));
-}
-
-/* Returns true if the vote need not be sent, because the leader has announced that its slots are
- * decided. The vote would only wake the leader. It is not enough that this node knows of the
- * decision from elsewhere, because a leader that does not know of it still needs the vote. */
-static bool engine_vote_is_late(const struct engine *engine, const struct decree_message *vote)
-{
-    return vote->count > 0 && ballot_equal(vote->ballot, engine->told.ballot) &&
-           vote->slot + vote->count - 1 <= engine->told.decided;
-}
-
-/* Returns true if this member should tell its peers that it cannot vote. Otherwise a peer might
- * count on this member's vote, and pause or delete its own state (shortage.h).
- *
- * The Paxos core cannot find this out by itself. It never sees the commands that the engine
- * drops, and it notices a stuck journal only while a vote waits.
- */
-static bool engine_cannot_vote(const struct engine *engine)
-{
-    return engine_refuses_commands(engine, false) || engine_is_paused(engine) ||
-           engine_is_left_behind(engine) || engine->shortage.room.is_stuck ||
-           engine_gets_state(engine) || engine->holder.bytes > HOLDER_BYTES_MAX;
-}
-
-/* Returns true if this member would stall the cluster by taking the lead. A leader decides nothing
- * before it has all earlier slots, and it needs disk space for new commands. */
-static bool engine_cannot_lead(const struct engine *engine)
-{
-    return engine_takes_state(engine) || transfer_is_moving(&engine->transfer) ||
-           engine_is_paused(engine) || engine_is_left_behind(engine);
-}
-
-static uint32_t engine_ack_flags(const struct engine *engine)
-{
-    return (engine_cannot_vote(engine) ? ACK_CANNOT_VOTE : 0u) |
-           (engine_cannot_lead(engine) ? ACK_DECLINES_LEAD : 0u);
-}
-
-static void engine_begin_round_trip(struct engine *engine, const struct decree_message *heartbeat)
-{
-    struct round_trips *trips = &engine->round_trips[roster_seat(heartbeat->to) - 1];
-
-    engine->round = heartbeat->round;
-    if (trips->peer != heartbeat->to)
-        *trips = (struct round_trips){.peer = heartbeat->to, .times = engine->no_round_trips};
-    if (trips->round == 0) {
-        trips->round = heartbeat->round;
-        trips->sent_ns = engine->view.now_ns;
-    }
-}
-
-/* Adds the round-trip time of the answered heartbeat to the peer's histogram.
- *
- * An answer is late if it arrives after the next round has begun. On a slow link all answers are
- * late, so these count too. But an isolated late answer, or one that takes an election timeout,
- * points to a paused process, and is not counted.
- */
-static void engine_end_round_trip(struct engine *engine, const struct decree_message *ack)
-{
-    struct round_trips *trips = &engine->round_trips[roster_seat(ack->from) - 1];
-    uint64_t ns = engine->view.now_ns - trips->sent_ns;
-    bool is_late = ack->round != engine->round;
-
-    if (trips->peer != ack->from || trips->round == 0 || ack->round < trips->round)
-        return;
-    if (ack->round == trips->round &&
-        (!is_late || (trips->was_late && ns < paxos_config(engine->log.paxos)->suspect_after_ns)))
-        histogram_add(&trips->times, ns);
-    trips->was_late = is_late;
-    trips->round = 0;
-}
-
-static void engine_send_own(struct engine *engine, struct decree_message own)
-{
-    struct peer_message message = {PEER_PAXOS, {.paxos = &own}};
-
-    if (own.type == DECREE_P2B && engine_vote_is_late(engine, &own))
-        return;
-    if (own.type == DECREE_CATCH_UP && engine_gets_state(engine))
-        return; /* The checkpoint that is being received includes these slots. */
-    if (own.type == DECREE_CATCH_UP &&
-        (engine_refuses_commands(engine, false) || engine_is_paused(engine)))
-        return;
-    if (own.type == DECREE_HEARTBEAT)
-        heartbeat_extra_pack((struct heartbeat_extra){engine->view.has_roster,
-                                                      engine->view.can_load,
-                                                      engine->saver.has_checkpoint},
-                             &own);
-    else if (own.type == DECREE_HEARTBEAT_ACK)
-        own.count |= engine_ack_flags(engine);
-    else if (own.type == DECREE_HAND_OVER)
-        hand_over_pack(engine->preference.is_requested && !paxos_is_giving_way(engine->log.paxos),
-                       &own);
-    else if (stamp_travels_with(own.type) && engine->marks.gives_marks)
-        stamp_pack(marks_stamp(&engine->marks), &own);
-    if (!engine_send(engine, &message))
-        return;
-    engine->counters.sent[own.type]++;
-    if (own.type == DECREE_HEARTBEAT && roster_seat(own.to) != 0)
-        engine_begin_round_trip(engine, &own);
-}
+/* ---- decisions, reads and fetches ---- */
 
 /* Applies the command to the machine. Returns false if the command must wait until the machine is
  * repaired (holder.h). */
@@ -244,6 +109,19 @@ static bool engine_offer_command(struct engine *engine, const struct decree_pval
     return false;
 }
 
+/* Applies a command to a machine in memory, and completes its proposal if that was made here. A
+ * command that waits for a repair has no result, so its proposal completes with LOST. */
+static void engine_apply_command(struct engine *engine, const struct decree_pvalue *decision)
+{
+    void *result;
+    bool is_lost = !engine_offer_command(engine, decision, &result);
+
+    if (view_has_proposed(&engine->view, &decision->command))
+        is_lost |= replay_check_serve(&engine->replay) != 0;
+    if (engine->log.proposals_open > 0)
+        log_core_complete(&engine->log, decision, is_lost ? DECREE_LOST : 0, result);
+}
+
 static void engine_apply_one(struct engine *engine, const struct decree_pvalue *decision)
 {
     const struct decree_command *command = &decision->command;
@@ -251,7 +129,6 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
     /* A state that was loaded may contain the decision already. */
     bool is_loaded = decision->slot <= engine->view.machine_slot;
     bool is_for_machine = !is_loaded && !configures && command->origin != 0;
-    void *result = NULL;
 
     assert(decision->slot == engine->view.applied + 1);
     assert(command->origin == 0 || command->value != NULL);
@@ -267,16 +144,12 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
     engine->view.applied = decision->slot;
     engine->counters.decisions += !is_loaded;
     engine->steward.has_commands |= is_for_machine;
-    if (is_for_machine && engine->applier != NULL)
-        applier_on_command(engine->applier, decision); /* the applier completes the proposal */
+    if (is_for_machine && engine->applier == NULL)
+        engine_apply_command(engine, decision);
     else if (is_for_machine)
-        /* The command may have to wait for a repair. Like a loaded one it then has no result, so
-         * its proposal completes with LOST. */
-        is_loaded = !engine_offer_command(engine, decision, &result);
-    if (is_for_machine && engine->applier == NULL && view_has_proposed(&engine->view, command))
-        is_loaded |= replay_check_serve(&engine->replay) != 0;
-    if (engine->log.proposals_open > 0 && (!is_for_machine || engine->applier == NULL))
-        log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, result);
+        applier_on_command(engine->applier, decision); /* the applier completes the proposal */
+    else
+        log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, NULL);
     if (engine->config.compares)
         compare_on_decision(&engine->compare, decision);
     if (replay_check_is_on(&engine->replay))
@@ -336,21 +209,6 @@ static void engine_fetch(struct engine *engine, const struct decree_effects *eff
         engine->journal->ops->fetch(engine->journal, &fetches[i]);
 }
 
-/* Returns how many messages to send before the journal is flushed, or 0 to send all of them first.
- * The leader can begin its own write as soon as it has sent a proposal to enough peers for a
- * majority. It does not do so for a proposal with many commands, which would then be encoded
- * twice. */
-static uint32_t engine_early_messages(const struct engine *engine,
-                                      const struct decree_effects *effects)
-{
-    if (effects->message_count < 2 || engine->peers_poll ||
-        !engine->transport->ops->flushes_early || engine->journal->ops->flush == NULL ||
-        effects->messages[0].type != DECREE_P2A ||
-        effects->messages[0].pvalue_count > EARLY_COMMANDS_MAX)
-        return 0;
-    return (effects->message_count + 1) / 2;
-}
-
 /* Returns true if these effects only pass work to peers or to the disk, and complete no request of
  * this node. */
 static bool engine_only_passes_on(const struct engine *engine, const struct decree_effects *effects)
@@ -372,44 +230,52 @@ static void engine_prefetch_proposal(struct engine *engine, const struct decree_
             engine_prefetch(engine, &effects->records[i].pvalue, 1);
 }
 
-/* Carries out one batch of effects of the log's core. `foreign` has the effects of the registers,
- * or is NULL. */
-static void engine_hand_out(struct engine *engine, const struct decree_effects *effects,
-                            const struct decree_register_effects *foreign)
+/* Uses the time in which the peers and the disk work on this batch. */
+static void engine_work_ahead(struct engine *engine, const struct decree_effects *effects,
+                              bool has_registers)
 {
-    bool flush;
-
-    if (engine->taker.taking.state != TAKER_NONE && effects->decision_count > 0)
-        engine_make_way(engine);
-    engine->view.is_busy = true;
-    engine_append(engine, effects, foreign != NULL && engine_append_foreign(engine, foreign));
-    flush = foreign != NULL && engine_send_foreign(engine, foreign);
-    for (uint32_t i = 0, early = engine_early_messages(engine, effects); i < effects->message_count;
-         i++) {
-        engine_send_own(engine, effects->messages[i]);
-        if (i + 1 == early) {
-            engine->transport->ops->flush(engine->transport);
-            journal_port_flush(engine->journal);
-        }
-    }
-    if (flush || effects->message_count > 0)
-        engine->transport->ops->flush(engine->transport);
-    /* The journal is flushed after the messages, because the peers' writes take longer. */
-    journal_port_flush(engine->journal);
-    if (engine->hooks.on_passed_on != NULL && foreign == NULL &&
+    if (engine->hooks.on_passed_on != NULL && !has_registers &&
         engine_only_passes_on(engine, effects))
         engine->hooks.on_passed_on(engine->hooks.context);
     engine_prefetch_proposal(engine, effects);
-    if (effects->decision_count > 0)
-        members_check_twin(engine);
-    engine_apply(engine, effects);
-    for (uint32_t i = 0; i < effects->read_count; i++)
-        engine_complete_read(engine, effects->reads[i]);
-    if (foreign != NULL)
-        register_core_answer(&engine->registers, foreign);
-    engine->view.is_busy = false;
-    if (effects->fetch_count > 0)
-        engine_fetch(engine, effects);
+}
+
+/* ---- the other parts, which are usually idle ---- */
+
+/* Advances a machine on disk, checkpoints, state transfers, repairs and changes of members. */
+static void engine_turn_parts(struct engine *engine)
+{
+    if (engine->applier != NULL)
+        engine_turn_applier(engine);
+    engine_turn_saver(engine);
+    if (engine->transfer.from != 0)
+        engine_turn_transfer(engine);
+    if (engine->view.can_exchange)
+        engine_turn_streams(engine);
+    if (engine->view.held_slot != 0)
+        engine_turn_holder(engine);
+    if (members_await(engine) || engine->view.now_ns >= members_wake_at(engine)) {
+        members_turn(engine);
+        engine_end_withholding(engine);
+    }
+    if (replay_check_is_on(&engine->replay))
+        engine_turn_replay(engine);
+}
+
+/* Returns when a checkpoint, a state transfer or a repair needs a turn, but at most wake_ns. */
+static uint64_t engine_parts_due(const struct engine *engine, uint64_t wake_ns)
+{
+    if (engine->saver.saving.state != SAVER_NONE)
+        wake_ns = min_u64(wake_ns, saver_wake_at(&engine->saver));
+    if (engine->transfer.from != 0)
+        wake_ns = min_u64(wake_ns, transfer_wake_at(&engine->transfer));
+    if (engine->taker.taking.state != TAKER_NONE)
+        wake_ns = min_u64(wake_ns, taker_wake_at(&engine->taker));
+    if (engine->giver.count > 0)
+        wake_ns = min_u64(wake_ns, giver_wake_at(&engine->giver));
+    if (engine->view.held_slot != 0)
+        wake_ns = min_u64(wake_ns, engine_holder_wake_at(engine));
+    return wake_ns;
 }
 
 /* ---- turns ---- */
@@ -437,55 +303,65 @@ static void engine_step_due(struct engine *engine)
         register_core_step_due(&engine->registers);
 }
 
-/* If an operator's request has just ended the objections, it may wait for peers that are too far
- * behind to vote. These ask only seldom by now, so they get an offer at once. */
-static void engine_end_withholding(struct engine *engine)
+static void engine_take_log(struct engine *engine, struct decree_effects *ret_effects)
 {
-    uint32_t window = paxos_config(engine->log.paxos)->log_slots_max / 2;
-    bool has_withheld = engine->was_contradicted;
-
-    engine->was_contradicted = compare_is_contradicted(&engine->compare);
-    if (!has_withheld || engine->was_contradicted || engine->compare.leaving == 0 ||
-        engine->view.fate != ENGINE_FATE_NONE)
-        return;
-    for (uint32_t i = 0; i < engine->peers.count; i++) {
-        struct engine_progress progress = peers_progress(&engine->peers, engine->peers.all[i].id);
-
-        if (progress.heard && progress.applied + window <= engine->view.applied)
-            engine_offer_checkpoint(engine, engine->peers.all[i].id);
-    }
+    engine->log.stepped = false;
+    decree_paxos_take(engine->log.paxos, ret_effects);
+    engine->counters.takes++;
+    engine->log.wake_at_ns = ret_effects->wake_at_ns;
 }
 
+/* Returns false if the registers have no effects. */
+static bool engine_take_registers(struct engine *engine,
+                                  struct decree_register_effects *ret_effects)
+{
+    if (!engine->registers.stepped || !register_core_take(&engine->registers, ret_effects))
+        return false;
+    if (engine->registers.core->catch_up.has_notes)
+        engine->out.wants |= WANT_TURN;
+    return true;
+}
+
+/* Takes one batch of effects from the cores, and carries it out. */
 static void engine_take(struct engine *engine)
 {
-    struct decree_register_effects foreign;
+    struct decree_register_effects of_registers;
     struct decree_effects effects;
-    bool has_foreign;
+    bool has_registers;
 
     engine_step_due(engine);
-    engine->log.stepped = false;
-    decree_paxos_take(engine->log.paxos, &effects);
-    engine->counters.takes++;
-    engine->log.wake_at_ns = effects.wake_at_ns;
-    has_foreign = engine->registers.stepped && register_core_take(&engine->registers, &foreign);
-    if (has_foreign && engine->registers.core->catch_up.has_notes)
-        engine->out.wants |= WANT_TURN;
-    engine_hand_out(engine, &effects, has_foreign ? &foreign : NULL);
-    if (engine->applier != NULL)
-        engine_turn_applier(engine);
-    engine_turn_saver(engine);
-    if (engine->transfer.from != 0)
-        engine_turn_transfer(engine);
-    if (engine->view.can_exchange)
-        engine_turn_streams(engine);
-    if (engine->view.held_slot != 0)
-        engine_turn_holder(engine);
-    if (members_await(engine) || engine->view.now_ns >= members_wake_at(engine)) {
-        members_turn(engine);
-        engine_end_withholding(engine);
-    }
-    if (replay_check_is_on(&engine->replay))
-        engine_turn_replay(engine);
+    engine_take_log(engine, &effects);
+    has_registers = engine_take_registers(engine, &of_registers);
+    if (effects.decision_count > 0)
+        engine_make_way(engine);
+    engine->view.is_busy = true;
+
+    /* 1. Records. */
+    engine_append(engine, &effects,
+                  has_registers && engine_append_registers(engine, &of_registers));
+
+    /* 2. Messages. The journal is flushed after them, because the peers' writes take longer. */
+    engine_send_messages(engine, &effects, has_registers ? &of_registers : NULL);
+    journal_port_flush(engine->journal);
+    engine_work_ahead(engine, &effects, has_registers);
+
+    /* 3. Decisions. */
+    if (effects.decision_count > 0)
+        members_check_twin(engine);
+    engine_apply(engine, &effects);
+
+    /* 4. Reads, and the answers of the registers. */
+    for (uint32_t i = 0; i < effects.read_count; i++)
+        engine_complete_read(engine, effects.reads[i]);
+    if (has_registers)
+        register_core_answer(&engine->registers, &of_registers);
+    engine->view.is_busy = false;
+
+    /* 5. Fetches. */
+    if (effects.fetch_count > 0)
+        engine_fetch(engine, &effects);
+
+    engine_turn_parts(engine);
 }
 
 static uint64_t engine_earliest_due(const struct engine *engine, uint64_t marks_ns)
@@ -498,17 +374,7 @@ static uint64_t engine_earliest_due(const struct engine *engine, uint64_t marks_
         return engine->view.now_ns;
     wake_ns = min_u64(wake_ns, members_due_at(engine, marks_ns));
     wake_ns = min_u64(wake_ns, register_core_wake_at(&engine->registers));
-    if (engine->saver.saving.state != SAVER_NONE)
-        wake_ns = min_u64(wake_ns, saver_wake_at(&engine->saver));
-    if (engine->transfer.from != 0)
-        wake_ns = min_u64(wake_ns, transfer_wake_at(&engine->transfer));
-    if (engine->taker.taking.state != TAKER_NONE)
-        wake_ns = min_u64(wake_ns, taker_wake_at(&engine->taker));
-    if (engine->giver.count > 0)
-        wake_ns = min_u64(wake_ns, giver_wake_at(&engine->giver));
-    if (engine->view.held_slot != 0)
-        wake_ns = min_u64(wake_ns, engine_holder_wake_at(engine));
-    return wake_ns;
+    return engine_parts_due(engine, wake_ns);
 }
 
 uint64_t engine_wake_at(const struct engine *engine)
@@ -531,232 +397,6 @@ bool engine_turn(struct engine *engine)
         engine_take(engine);
     engine->counters.turns += takes > 0;
     return takes > 0;
-}
-
-/* ---- messages ---- */
-
-static void engine_note_received(struct engine *engine, const struct decree_message *message)
-{
-    uint32_t seat = roster_seat(message->from);
-
-    if (message->type <= 0 || message->type >= DECREE_MESSAGE_TYPES)
-        return;
-    engine->counters.received[message->type]++;
-    if (message->type == DECREE_HEARTBEAT_ACK) {
-        peers_on_ack(&engine->peers, message->from, (message->count & ACK_DECLINES_LEAD) != 0);
-        engine->not_voting &= ~roster_seat_bit(message->from);
-        if ((message->count & ACK_CANNOT_VOTE) != 0)
-            engine->not_voting |= roster_seat_bit(message->from);
-        else if (seat != 0)
-            engine->voting_until_ns[seat - 1] = engine->view.now_ns + engine->view.election_ns;
-    }
-    if (message->type == DECREE_HEARTBEAT) {
-        abilities_on_heartbeat(
-            &engine->abilities, message,
-            engine->registers.core == NULL ? NULL : peers_find(&engine->peers, message->from));
-        engine_carry_out(engine);
-    } else if (message->type == DECREE_P2A && message->from == message->ballot.node) {
-        engine->told.ballot = message->ballot;
-        engine->told.decided = message->decided;
-    } else if (message->type == DECREE_HAND_OVER) {
-        preference_on_hand_over(&engine->preference, message->from,
-                                hand_over_is_requested(message));
-    } else if (message->type == DECREE_CATCH_UP) {
-        engine->asking_again &= ~roster_seat_bit(message->from);
-        if (slots_ask_unpack(message).is_repeated)
-            engine->asking_again |= roster_seat_bit(message->from);
-    } else if (message->type == DECREE_HEARTBEAT_ACK && seat != 0) {
-        engine_end_round_trip(engine, message);
-    }
-}
-
-void engine_on_message(struct engine *engine, const struct decree_message *message)
-{
-    struct decree_event event = {.type = DECREE_EVENT_MESSAGE, .u.message = *message};
-    struct log_core *log = &engine->log;
-    int error = log_core_has_room(log, message) ? log_core_step(log, &event) : DECREE_FULL;
-
-    assert(engine->view.is_started);
-    engine_note_received(engine, message);
-    if (error == DECREE_FULL) {
-        log->stepped = true; /* Taking the effects makes room in the core. */
-        engine_turn(engine);
-        error = log_core_has_room(log, message) ? log_core_step(log, &event) : DECREE_FULL;
-    }
-    if (error != 0)
-        engine->counters.messages_refused++;
-}
-
-static void engine_on_register_message(struct engine *engine,
-                                       const struct decree_register_message *message)
-{
-    struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_MESSAGE,
-                                          .u.message = *message};
-    int error = register_core_step(&engine->registers, &event);
-
-    if (error == DECREE_FULL) {
-        engine_turn(engine);
-        error = register_core_step(&engine->registers, &event);
-    }
-    if (error != 0)
-        engine->counters.messages_refused++;
-}
-
-static void engine_on_survey(struct engine *engine, const struct decree_message *message)
-{
-    struct survey_ask ask = survey_ask_unpack(message);
-    struct decree_pvalue votes[SURVEY_SLOTS];
-    struct survey_answer answer;
-
-    if (message->type == DECREE_SURVEY && engine->view.is_repairing) {
-        answer = survey_answer_unpack(message);
-        repair_on_answer(&engine->repair, message->from, &answer);
-    } else if (message->type == DECREE_SURVEY_ASK && ask.first <= INT64_MAX &&
-               ask.epoch == engine->view.standing.roster.epoch) {
-        answer = repair_answer(&engine->repair, ask, votes);
-        engine_send_now(engine, survey_answer_pack(message->from, &answer));
-    }
-}
-
-/* Filters an incoming message, in an engine whose members can change. Returns true if it is for the
- * core or for a state transfer. Otherwise it was handled here, or dropped. */
-static bool engine_admit(struct engine *engine, const struct decree_message *message)
-{
-    const struct peer *peer = peers_find(&engine->peers, message->from);
-    bool takes_part = view_takes_part(&engine->view);
-
-    if (message->type == DECREE_HEARTBEAT)
-        members_on_heartbeat(engine, message);
-    if (!engine_works_with(engine, peer))
-        return false;
-    if (engine->holder.bytes > HOLDER_BYTES_MAX &&
-        (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
-         message->type == DECREE_PROPOSE))
-        return false;
-    if (message->pvalue_count > 0 &&
-        (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
-         message->type == DECREE_PROPOSE) &&
-        (engine_refuses_commands(engine, false) || !engine_has_room_for(engine, message)))
-        return false;
-    if (message->type == DECREE_HAND_OVER && engine_cannot_lead(engine))
-        return false;
-    if (stamp_travels_with(message->type))
-        marks_on_stamp(&engine->marks, peer->id, stamp_unpack(message));
-    if (message->type == DECREE_SURVEY_ASK || message->type == DECREE_SURVEY)
-        engine_on_survey(engine, message);
-    else if (message->type == DECREE_CATCH_UP &&
-             (view_needs_base(&engine->view, peer->id, peer->greeting.lacks_base,
-                              slots_ask_unpack(message).first) ||
-              engine_skips_versions(engine, peer)))
-        engine_offer_base(engine, peer->id);
-    else if (message->type == DECREE_DECISION &&
-             (!takes_part || !membership_has(&engine->view.configured, peer->id)))
-        follow_on_decision(&engine->follow, message);
-    else
-        return (takes_part && !engine->abstention.is_on) || engine_is_about_the_past(message->type);
-    return false;
-}
-
-static void engine_on_paxos_message(struct engine *engine, const struct decree_message *message)
-{
-    if (engine->view.has_roster && !engine_admit(engine, message))
-        return;
-    if (message->type != DECREE_CHECKPOINT && message->type != DECREE_CHECKPOINT_ASK)
-        engine_on_message(engine, message);
-    else if (message->to == engine->view.self &&
-             (engine->view.seats & roster_seat_bit(message->from)) != 0)
-        engine_on_checkpoint_message(engine, message);
-}
-
-static void engine_on_other_message(struct engine *engine, const struct peer_message *message)
-{
-    decree_node_id from = peer_message_from(message);
-
-    if (engine->view.has_roster && !engine_works_with(engine, peers_find(&engine->peers, from)))
-        return;
-    if (engine->view.has_roster && message->protocol == PEER_REGISTER &&
-        message->u.reg->type == DECREE_REGISTER_ACCEPTED)
-        marks_on_stamp(&engine->marks, from, stamp_unpack_accepted(message->u.reg));
-    if (message->protocol == PEER_REGISTER && engine->registers.core != NULL)
-        engine_on_register_message(engine, message->u.reg);
-}
-
-static void engine_on_peer_message(void *context, const struct peer_message *message)
-{
-    struct engine *engine = context;
-
-    if (engine->view.has_roster &&
-        (engine_is_silent(engine) || peer_message_to(message) != engine->view.self))
-        return;
-    if (message->protocol != PEER_PAXOS)
-        engine_on_other_message(engine, message);
-    else if (peer_message_is_greeting(message) && engine->view.has_roster)
-        members_on_note(engine, message->u.paxos);
-    else
-        engine_on_paxos_message(engine, message->u.paxos);
-}
-
-static void engine_on_unreachable(void *context, decree_node_id peer)
-{
-    struct decree_event event = {.type = DECREE_EVENT_UNREACHABLE, .u.unreachable = peer};
-    struct engine *engine = context;
-
-    peers_on_unreachable(&engine->peers, peer);
-    log_core_step_surely(&engine->log, &event);
-}
-
-/* ---- the journal ---- */
-
-/* The journal calls this when its records up to `lsn` are durable. That may happen during append(),
- * so this only notes the lsn. The next turn reports it to the core. */
-static void engine_on_persisted(void *context, decree_lsn lsn)
-{
-    struct engine *engine = context;
-
-    assert(lsn >= engine->view.persisted);
-    engine->view.persisted = lsn;
-}
-
-/* Receives the slots that the journal has read for a peer. If the journal no longer has them,
- * the peer is offered a checkpoint. That happens only once the peer has repeated its request,
- * because a checkpoint is expensive, and another member may still have the slots. */
-static void engine_on_fetched(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
-                              uint32_t count)
-{
-    struct decree_event event = {.type = DECREE_EVENT_FETCHED,
-                                 .u.fetched = {.to = to, .pvalues = pvalues, .count = count}};
-    struct engine *engine = context;
-
-    if (count > 0)
-        (void)log_core_step(&engine->log, &event); /* if the core is full, the peer asks again */
-    else if ((engine->asking_again & roster_seat_bit(to)) != 0)
-        engine_offer_checkpoint(engine, to);
-}
-
-/* After the loss of a file, the member falls silent, so its peers count it as failed. It still has
- * its state, which may be the last copy. */
-static void engine_on_trouble(void *context, int system_errno, const char *what)
-{
-    struct engine *engine = context;
-
-    if (system_errno == JOURNAL_FILE_LOST) {
-        engine->has_lost_file = true;
-        paxos_set_passive(engine->log.paxos, true);
-    }
-    if (engine->hooks.on_trouble != NULL)
-        engine->hooks.on_trouble(engine->hooks.context, system_errno, what);
-}
-
-void engine_connect_sinks(struct engine *engine)
-{
-    engine->journal_sink = (struct journal_sink){engine,
-                                                 engine_on_persisted,
-                                                 engine_on_fetched,
-                                                 engine_on_trouble,
-                                                 engine_on_checkpointed,
-                                                 engine_on_checkpoint_read};
-    engine->transport_sink = (struct transport_sink){engine, engine_on_peer_message,
-                                                     engine_on_unreachable};
 }
 
 /* ---- requests ---- */

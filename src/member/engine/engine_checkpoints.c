@@ -7,6 +7,7 @@
 #include "engine_room.h"
 #include "numbers.h"
 #include "register_members.h"
+#include "repair.h"
 
 /* ---- checkpoints ---- */
 
@@ -169,6 +170,25 @@ void engine_offer_base(struct engine *engine, decree_node_id to)
         engine_offer_checkpoint(engine, to);
     else if (engine->view.applied > 0)
         engine->saver.is_needed = true;
+}
+
+/* If an operator's request has just ended the objections, it may wait for peers that are too far
+ * behind to vote. These ask only seldom by now, so they get an offer at once. */
+void engine_end_withholding(struct engine *engine)
+{
+    uint32_t window = paxos_config(engine->log.paxos)->log_slots_max / 2;
+    bool has_withheld = engine->was_contradicted;
+
+    engine->was_contradicted = compare_is_contradicted(&engine->compare);
+    if (!has_withheld || engine->was_contradicted || engine->compare.leaving == 0 ||
+        engine->view.fate != ENGINE_FATE_NONE)
+        return;
+    for (uint32_t i = 0; i < engine->peers.count; i++) {
+        struct engine_progress progress = peers_progress(&engine->peers, engine->peers.all[i].id);
+
+        if (progress.heard && progress.applied + window <= engine->view.applied)
+            engine_offer_checkpoint(engine, engine->peers.all[i].id);
+    }
 }
 
 static void engine_on_piece_ask(struct engine *engine, decree_node_id from, struct piece_ask ask)
@@ -345,6 +365,8 @@ static void engine_on_switched(struct engine *engine)
 
 void engine_make_way(struct engine *engine)
 {
+    if (engine->taker.taking.state == TAKER_NONE)
+        return;
     if (taker_make_way(&engine->taker))
         engine_on_switched(engine);
     engine_carry_out(engine);

@@ -3,7 +3,9 @@
  * out their effects. Each file in this list calls only the files below it:
  *
  *     engine_open.c      opens, restores, starts and closes; returns state
- *     engine.c           messages, requests and turns of the cores
+ *     engine_receive.c   what the transport and the journal report
+ *     engine.c           requests, and the turn
+ *     engine_send.c      the messages of the cores
  *     engine_machine.c   a machine on disk
  *     engine_checkpoints.c   checkpoints, and the state that goes between members
  *     engine_room.c      a disk that has no room for the peers' commands
@@ -189,13 +191,33 @@ static inline bool engine_has_state(const struct engine *engine)
     return engine->applier == NULL || applier_is_whole(engine->applier);
 }
 
-/* ---- engine.c ---- */
+/* Returns true if the engine takes no command now. is_own says that the command comes from this
+ * member's program, and not from a peer. */
+static inline bool engine_refuses_commands(const struct engine *engine, bool is_own)
+{
+    return (engine->refuses_peers && !is_own) ||
+           (engine->applier != NULL && !applier_has_room(engine->applier, is_own));
+}
+
+/* ---- engine_receive.c ---- */
 
 /* Fills in the sinks to which the journal and the transport report. */
 void engine_connect_sinks(struct engine *engine);
 
+/* ---- engine.c ---- */
+
 /* Applies the decisions, and completes the proposals that were made here. */
 void engine_apply(struct engine *engine, const struct decree_effects *effects);
+
+/* ---- engine_send.c ---- */
+
+/* Sends and flushes the messages of both cores. of_registers may be NULL. */
+void engine_send_messages(struct engine *engine, const struct decree_effects *effects,
+                          const struct decree_register_effects *of_registers);
+
+/* Returns true if this member would stall the cluster by taking the lead. A leader decides nothing
+ * before it has all earlier slots, and it needs disk space for new commands. */
+bool engine_cannot_lead(const struct engine *engine);
 
 /* ---- engine_machine.c ---- */
 
@@ -229,6 +251,9 @@ uint64_t engine_holder_wake_at(const struct engine *engine);
  * which the cluster began. */
 void engine_offer_checkpoint(struct engine *engine, decree_node_id to);
 void engine_offer_base(struct engine *engine, decree_node_id to);
+
+/* Offers this node's state to lagging peers, if no peer objects to it any more. */
+void engine_end_withholding(struct engine *engine);
 
 /* engine_on_checkpoint_message() handles a peer's CHECKPOINT or CHECKPOINT_ASK. The other two are
  * callbacks of the journal. */

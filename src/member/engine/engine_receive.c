@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_receive.c -- passes what the transport and the journal report to a core, or to the part of
+ * the member that it is for. A message of the log goes through engine_on_peer_message(),
+ * engine_admit() and engine_on_message(). The next turn (engine.c) carries out its effects. */
+#include "engine_inside.h"
+
+#include "give_way.h"
+#include "numbers.h"
+#include "repair.h"
+
+/* ---- messages ---- */
+
+/* Adds the round-trip time of the answered heartbeat to the peer's histogram.
+ *
+ * An answer is late if it arrives after the next round has begun. On a slow link all answers are
+ * late, so these count too. But an isolated late answer, or one that takes an election timeout,
+ * points to a paused process, and is not counted.
+ */
+static void engine_end_round_trip(struct engine *engine, const struct decree_message *ack)
+{
+    struct round_trips *trips = &engine->round_trips[roster_seat(ack->from) - 1];
+    uint64_t ns = engine->view.now_ns - trips->sent_ns;
+    bool is_late = ack->round != engine->round;
+
+    if (trips->peer != ack->from || trips->round == 0 || ack->round < trips->round)
+        return;
+    if (ack->round == trips->round &&
+        (!is_late || (trips->was_late && ns < paxos_config(engine->log.paxos)->suspect_after_ns)))
+        histogram_add(&trips->times, ns);
+    trips->was_late = is_late;
+    trips->round = 0;
+}
+
+static void engine_note_received(struct engine *engine, const struct decree_message *message)
+{
+    uint32_t seat = roster_seat(message->from);
+
+    if (message->type <= 0 || message->type >= DECREE_MESSAGE_TYPES)
+        return;
+    engine->counters.received[message->type]++;
+    if (message->type == DECREE_HEARTBEAT_ACK) {
+        peers_on_ack(&engine->peers, message->from, (message->count & ACK_DECLINES_LEAD) != 0);
+        engine->not_voting &= ~roster_seat_bit(message->from);
+        if ((message->count & ACK_CANNOT_VOTE) != 0)
+            engine->not_voting |= roster_seat_bit(message->from);
+        else if (seat != 0)
+            engine->voting_until_ns[seat - 1] = engine->view.now_ns + engine->view.election_ns;
+    }
+    if (message->type == DECREE_HEARTBEAT) {
+        abilities_on_heartbeat(
+            &engine->abilities, message,
+            engine->registers.core == NULL ? NULL : peers_find(&engine->peers, message->from));
+        engine_carry_out(engine);
+    } else if (message->type == DECREE_P2A && message->from == message->ballot.node) {
+        engine->told.ballot = message->ballot;
+        engine->told.decided = message->decided;
+    } else if (message->type == DECREE_HAND_OVER) {
+        preference_on_hand_over(&engine->preference, message->from,
+                                hand_over_is_requested(message));
+    } else if (message->type == DECREE_CATCH_UP) {
+        engine->asking_again &= ~roster_seat_bit(message->from);
+        if (slots_ask_unpack(message).is_repeated)
+            engine->asking_again |= roster_seat_bit(message->from);
+    } else if (message->type == DECREE_HEARTBEAT_ACK && seat != 0) {
+        engine_end_round_trip(engine, message);
+    }
+}
+
+void engine_on_message(struct engine *engine, const struct decree_message *message)
+{
+    struct decree_event event = {.type = DECREE_EVENT_MESSAGE, .u.message = *message};
+    struct log_core *log = &engine->log;
+    int error = log_core_has_room(log, message) ? log_core_step(log, &event) : DECREE_FULL;
+
+    assert(engine->view.is_started);
+    engine_note_received(engine, message);
+    if (error == DECREE_FULL) {
+        log->stepped = true; /* Taking the effects makes room in the core. */
+        engine_turn(engine);
+        error = log_core_has_room(log, message) ? log_core_step(log, &event) : DECREE_FULL;
+    }
+    if (error != 0)
+        engine->counters.messages_refused++;
+}
+
+static void engine_on_register_message(struct engine *engine,
+                                       const struct decree_register_message *message)
+{
+    struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_MESSAGE,
+                                          .u.message = *message};
+    int error = register_core_step(&engine->registers, &event);
+
+    if (error == DECREE_FULL) {
+        engine_turn(engine);
+        error = register_core_step(&engine->registers, &event);
+    }
+    if (error != 0)
+        engine->counters.messages_refused++;
+}
+
+static void engine_on_survey(struct engine *engine, const struct decree_message *message)
+{
+    struct survey_ask ask = survey_ask_unpack(message);
+    struct decree_pvalue votes[SURVEY_SLOTS];
+    struct survey_answer answer;
+
+    if (message->type == DECREE_SURVEY && engine->view.is_repairing) {
+        answer = survey_answer_unpack(message);
+        repair_on_answer(&engine->repair, message->from, &answer);
+    } else if (message->type == DECREE_SURVEY_ASK && ask.first <= INT64_MAX &&
+               ask.epoch == engine->view.standing.roster.epoch) {
+        answer = repair_answer(&engine->repair, ask, votes);
+        engine_send_now(engine, survey_answer_pack(message->from, &answer));
+    }
+}
+
+/* Filters an incoming message, in an engine whose members can change. Returns true if it is for the
+ * core or for a state transfer. Otherwise it was handled here, or dropped. */
+static bool engine_admit(struct engine *engine, const struct decree_message *message)
+{
+    const struct peer *peer = peers_find(&engine->peers, message->from);
+    bool takes_part = view_takes_part(&engine->view);
+
+    if (message->type == DECREE_HEARTBEAT)
+        members_on_heartbeat(engine, message);
+    if (!engine_works_with(engine, peer))
+        return false;
+    if (engine->holder.bytes > HOLDER_BYTES_MAX &&
+        (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
+         message->type == DECREE_PROPOSE))
+        return false;
+    if (message->pvalue_count > 0 &&
+        (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
+         message->type == DECREE_PROPOSE) &&
+        (engine_refuses_commands(engine, false) || !engine_has_room_for(engine, message)))
+        return false;
+    if (message->type == DECREE_HAND_OVER && engine_cannot_lead(engine))
+        return false;
+    if (stamp_travels_with(message->type))
+        marks_on_stamp(&engine->marks, peer->id, stamp_unpack(message));
+    if (message->type == DECREE_SURVEY_ASK || message->type == DECREE_SURVEY)
+        engine_on_survey(engine, message);
+    else if (message->type == DECREE_CATCH_UP &&
+             (view_needs_base(&engine->view, peer->id, peer->greeting.lacks_base,
+                              slots_ask_unpack(message).first) ||
+              engine_skips_versions(engine, peer)))
+        engine_offer_base(engine, peer->id);
+    else if (message->type == DECREE_DECISION &&
+             (!takes_part || !membership_has(&engine->view.configured, peer->id)))
+        follow_on_decision(&engine->follow, message);
+    else
+        return (takes_part && !engine->abstention.is_on) || engine_is_about_the_past(message->type);
+    return false;
+}
+
+static void engine_on_paxos_message(struct engine *engine, const struct decree_message *message)
+{
+    if (engine->view.has_roster && !engine_admit(engine, message))
+        return;
+    if (message->type != DECREE_CHECKPOINT && message->type != DECREE_CHECKPOINT_ASK)
+        engine_on_message(engine, message);
+    else if (message->to == engine->view.self &&
+             (engine->view.seats & roster_seat_bit(message->from)) != 0)
+        engine_on_checkpoint_message(engine, message);
+}
+
+static void engine_on_other_message(struct engine *engine, const struct peer_message *message)
+{
+    decree_node_id from = peer_message_from(message);
+
+    if (engine->view.has_roster && !engine_works_with(engine, peers_find(&engine->peers, from)))
+        return;
+    if (engine->view.has_roster && message->protocol == PEER_REGISTER &&
+        message->u.reg->type == DECREE_REGISTER_ACCEPTED)
+        marks_on_stamp(&engine->marks, from, stamp_unpack_accepted(message->u.reg));
+    if (message->protocol == PEER_REGISTER && engine->registers.core != NULL)
+        engine_on_register_message(engine, message->u.reg);
+}
+
+static void engine_on_peer_message(void *context, const struct peer_message *message)
+{
+    struct engine *engine = context;
+
+    if (engine->view.has_roster &&
+        (engine_is_silent(engine) || peer_message_to(message) != engine->view.self))
+        return;
+    if (message->protocol != PEER_PAXOS)
+        engine_on_other_message(engine, message);
+    else if (peer_message_is_greeting(message) && engine->view.has_roster)
+        members_on_note(engine, message->u.paxos);
+    else
+        engine_on_paxos_message(engine, message->u.paxos);
+}
+
+static void engine_on_unreachable(void *context, decree_node_id peer)
+{
+    struct decree_event event = {.type = DECREE_EVENT_UNREACHABLE, .u.unreachable = peer};
+    struct engine *engine = context;
+
+    peers_on_unreachable(&engine->peers, peer);
+    log_core_step_surely(&engine->log, &event);
+}
+
+/* ---- the journal ---- */
+
+/* The journal calls this when its records up to `lsn` are durable. That may happen during append(),
+ * so this only notes the lsn. The next turn reports it to the core. */
+static void engine_on_persisted(void *context, decree_lsn lsn)
+{
+    struct engine *engine = context;
+
+    assert(lsn >= engine->view.persisted);
+    engine->view.persisted = lsn;
+}
+
+/* Receives the slots that the journal has read for a peer. If the journal no longer has them,
+ * the peer is offered a checkpoint. That happens only once the peer has repeated its request,
+ * because a checkpoint is expensive, and another member may still have the slots. */
+static void engine_on_fetched(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
+                              uint32_t count)
+{
+    struct decree_event event = {.type = DECREE_EVENT_FETCHED,
+                                 .u.fetched = {.to = to, .pvalues = pvalues, .count = count}};
+    struct engine *engine = context;
+
+    if (count > 0)
+        (void)log_core_step(&engine->log, &event); /* if the core is full, the peer asks again */
+    else if ((engine->asking_again & roster_seat_bit(to)) != 0)
+        engine_offer_checkpoint(engine, to);
+}
+
+/* After the loss of a file, the member falls silent, so its peers count it as failed. It still has
+ * its state, which may be the last copy. */
+static void engine_on_trouble(void *context, int system_errno, const char *what)
+{
+    struct engine *engine = context;
+
+    if (system_errno == JOURNAL_FILE_LOST) {
+        engine->has_lost_file = true;
+        paxos_set_passive(engine->log.paxos, true);
+    }
+    if (engine->hooks.on_trouble != NULL)
+        engine->hooks.on_trouble(engine->hooks.context, system_errno, what);
+}
+
+void engine_connect_sinks(struct engine *engine)
+{
+    engine->journal_sink = (struct journal_sink){engine,
+                                                 engine_on_persisted,
+                                                 engine_on_fetched,
+                                                 engine_on_trouble,
+                                                 engine_on_checkpointed,
+                                                 engine_on_checkpoint_read};
+    engine->transport_sink = (struct transport_sink){engine, engine_on_peer_message,
+                                                     engine_on_unreachable};
+}
