@@ -10,7 +10,7 @@ etcd_sources = [
   'keys/answer.c', 'keys/kv_messages.c', 'keys/kv_propose.c', 'keys/kv_service.c', 'keys/page_counts.c',
   'keys/range_reader.c', 'keys/range_sort.c', 'keys/range_stream.c', 'keys/txn_duplicates.c', 'keys/txn_request.c',
   'keys/txn_service.c',
-  'lease/lease_list.c', 'lease/lease_service.c', 'lease/lease_table.c', 'lease/lessor.c', 'lease/lessor_deadlines.c',
+  'lease/lease_service.c', 'lease/lease_table.c', 'lease/lessor.c', 'lease/lessor_deadlines.c',
   'lease/lessor_requests.c',
   'lock/election_observe.c', 'lock/lock_contender.c', 'lock/lock_keys.c', 'lock/lock_service.c',
   'login/auth_service.c',

@@ -11,10 +11,10 @@ engine_sources = [
   'engine/engine.c', 'engine/engine_checkpoints.c', 'engine/engine_effects.c', 'engine/engine_machine.c',
   'engine/engine_members.c', 'engine/engine_open.c', 'engine/engine_receive.c', 'engine/engine_replay.c',
   'engine/engine_rest.c', 'engine/engine_room.c', 'engine/engine_send.c', 'engine/engine_versions.c',
-  'peers/abilities.c', 'peers/greet.c', 'peers/lineage.c', 'peers/marks.c', 'peers/peers.c', 'peers/preference.c',
+  'peers/abilities.c', 'peers/lineage.c', 'peers/marks.c', 'peers/peers.c', 'peers/preference.c',
   'peers/stall.c',
   'repair/abstention.c', 'repair/holder.c', 'repair/member_repair.c', 'repair/shortage.c',
-  'roster/cluster_spec.c', 'roster/roster.c', 'roster/roster_bytes.c', 'roster/roster_change.c', 'roster/standing.c',
+  'roster/cluster_spec.c', 'roster/roster.c', 'roster/roster_change.c', 'roster/standing.c',
   'transfer/follow.c', 'transfer/giver.c', 'transfer/taker.c', 'transfer/transfer.c',
 ]
 engine_lib = static_library('engine', run_command(units, ' '.join(engine_sources), check: true).stdout().split('\n'),

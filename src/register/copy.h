@@ -58,15 +58,9 @@ uint64_t copy_wake_at(const struct decree_registers *registers, const struct cop
 bool copy_is_under_way(const struct copy *copy);
 bool copy_is_durable(const struct decree_registers *registers, const struct copy *copy);
 
-/* Sends the requests for pages that are due, and lowers due_ns to the time of the next one. It is
- * in copy_pull.c. */
-void copy_pull_ask(struct decree_registers *registers, struct copy *copy);
 /* Handles a page of records from a member whose registers are being copied. Pages that belong to
  * another copy are ignored. */
 void copy_pull_on_page(struct decree_registers *registers, struct copy *copy,
                        const struct decree_register_message *page);
-/* Returns true if enough sources have sent their last page. */
-bool copy_pull_is_complete(const struct decree_registers *registers, const struct copy *copy);
-void copy_pull_release(struct copy *copy);
 
 #endif

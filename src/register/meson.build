@@ -1,5 +1,5 @@
 register_sources = [
-  'append.c', 'catch_up_fetch.c', 'catch_up_list.c', 'cell.c', 'changes.c', 'copy.c', 'copy_pull.c', 'copy_source.c',
+  'append.c', 'catch_up_fetch.c', 'catch_up_list.c', 'cell.c', 'changes.c', 'copy.c', 'copy_source.c',
   'copy_stream.c', 'floor.c', 'forget.c', 'lookup.c', 'operation.c', 'register_acceptor.c', 'register_members.c',
   'register_numbers.c', 'register_outbox.c', 'register_record.c', 'registers.c', 'registers_core.c', 'resolve.c', 'rewrite.c',
   'round.c', 'run.c', 'set_version.c', 'timer_heap.c',

@@ -20,7 +20,6 @@
  *     register_members.c    configurations and doubt
  *     register_numbers.c    no number or ballot is used twice
  *     copy.c                the copy of all keys, for a move or a repair, and why it is safe
- *       copy_pull.c         asks for pages and adopts them
  *       copy_source.c       serves pages
  *       copy_stream.c       the bytes of pages
  *     catch_up.h            members fetch the versions that they have missed

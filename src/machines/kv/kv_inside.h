@@ -8,7 +8,6 @@
  *       txn.c   kv_lease.c   kv_alarm.c      a txn; leases; alarms
  *         change.c                    puts and deletions of keys
  *           range.c   compaction.c    reads; removal of the past
- *             renumbering.c           lower numbers for slabs, after a compaction
  *             deletion.c              deletions of very many keys
  *               span.c                the keys of a range
  *                 index.h   store.h   lease.h   accounts.h
@@ -49,7 +48,7 @@ struct kv_scrub {
     int64_t summed_compacted;
 };
 
-struct kv_renumbering {    /* see renumbering.c */
+struct kv_renumbering {    /* see compaction.c */
     uint64_t records_left; /* The present compaction may renumber this many more records. */
     uint64_t warmed;       /* the position up to which the keys of the next slab are in the cache */
     /* These were the numbers of discarded records and of empty slabs after the last compaction. */
@@ -324,7 +323,7 @@ static inline struct kv_pair kv_pair_of(const struct record *record)
     };
 }
 
-/* ---- renumbering.c ---- */
+/* ---- compaction.c: renumbering ---- */
 
 /* kv_plan_renumbering() sets kv->renumbering.records_left, when a compaction has freed its records.
  * While that is not 0, kv_renumber_some() does a slice of the work. */

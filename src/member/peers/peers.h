@@ -106,11 +106,7 @@ static inline bool peers_is_partner(const struct peers *peers, const struct peer
             (peer->state == PEER_OLD_RELEASE && peers->view->standing.roster.identity == 0));
 }
 
-/* ---- peers.c: the table ---- */
-
-/* Returns the entry of a node. An unknown node is added as a stranger, which is a peer outside the
- * roster. Returns NULL if there are too many strangers. */
-struct peer *peers_meet(struct peers *peers, decree_node_id id);
+/* ---- the table ---- */
 
 /* Updates the table of peers from the latest roster. Returns the peers that are members, as a set
  * of roster_seat_bit(). */
@@ -143,7 +139,7 @@ enum feature_level peers_level(const struct peers *peers, decree_node_id *ret_me
 /* Works like peers_level(), but ignores members that have never started. */
 enum feature_level peers_started_level(const struct peers *peers);
 
-/* ---- greet.c: the greetings ---- */
+/* ---- the greetings ---- */
 
 /* Greets the peers that are due. `own` is what this node reports of itself to each. */
 void greet_turn(struct peers *peers, const struct greeting *own);

@@ -205,7 +205,7 @@ uint32_t roster_quorums_need(struct roster_quorums quorums, uint32_t voters);
 void roster_membership(const struct roster *roster, decree_node_id self,
                        struct membership *ret_membership);
 
-/* ---- roster_bytes.c ---- */
+/* ---- bytes ---- */
 
 #define ROSTER_CONTACT_BYTES_MAX (sizeof(struct roster_contact) + 16)
 

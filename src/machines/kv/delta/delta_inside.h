@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* delta_inside.h -- what the files of delta.h share.
  *
- *     delta_write.c   delta_take.c       the writer; the taker up to its check
- *       delta_sum.c   delta_switch.c     the sum of the records that can be read; the taker's last step
+ *     delta_write.c   delta_take.c       the writer; the loader
+ *       delta_sum.c                      the sum of the records that can be read
  */
 #ifndef DECREE_KV_DELTA_INSIDE_H
 #define DECREE_KV_DELTA_INSIDE_H
@@ -60,18 +60,5 @@ void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacte
 
 /* Adds a slice of the records to the sum. Returns true if there is more to do. */
 bool delta_sum_some(struct delta_sum *sum, const struct kv *kv);
-
-/* ---- delta_switch.c ---- */
-
-struct delta_switch {
-    /* The store that the delta leads to, without its records. After the switch to that state, this
-     * holds what is left of the old state. */
-    struct kv *rest;
-    struct delta_walk walk;
-    bool has_begun;
-};
-
-/* Does a slice of the switch to the new state. Returns true if there is more to do. */
-bool delta_switch_some(struct delta_switch *state, struct kv *kv);
 
 #endif

@@ -5,7 +5,7 @@
  * Each deleted key needs a tombstone, and writing five million of them takes seconds. So a large
  * deletion at first only marks its keys in the index as "doomed", which takes some nanoseconds for
  * each. From then on, reads of the current state neither see nor count these keys. The deletion also
- * reserves revisions for the tombstones, and a gap in the store (store_gap.c). kv_delete_some() then
+ * reserves revisions for the tombstones, and a gap in the store (store.c). kv_delete_some() then
  * fills the gap, a slice in each call, while other commands are applied.
  *
  *     slabs    ... records before | gap: tombstones of the deletion | records of later commands ...

@@ -318,7 +318,7 @@ static bool is_vacant(const struct store *store, uint32_t number)
     return number >= store->vacant_first && number < store->vacant_end;
 }
 
-/* Returns a slab's first revision. For a vacant entry (store_renumber.c), it returns that of the
+/* Returns a slab's first revision. For a vacant entry (see renumbering below), it returns that of the
  * next slab, so that the results stay sorted by slab number. */
 static int64_t first_revision_at(const struct store *store, uint32_t number)
 {
@@ -613,4 +613,181 @@ void store_load_end(struct store *store, uint32_t size, uint32_t record_count,
     store->mark_count = 0;
     store->record_count += record_count;
     store->record_bytes += size;
+}
+
+/* ---- gaps ----
+ *
+ * A gap is a run of reserved slabs that are filled after later slabs have been
+ * added.
+ *
+ * Positions must be in the order of revisions. So a deletion that writes its tombstones in
+ * slices first reserves all the slabs that they need, and later commands write after those
+ * slabs.
+ *
+ * A slab of a gap grows while it is filled, which moves its bytes in memory. That is safe,
+ * because the slab has only tombstones, whose bytes no reader has borrowed.
+ */
+
+#define GAP_BYTES_MIN (UINT32_C(16) << 10)
+
+uint64_t store_end(const struct store *store)
+{
+    uint32_t last = store->slab_count - 1;
+
+    if (store->slab_count == store->gap_end)
+        return (uint64_t)store->slab_count << 32;
+    return (uint64_t)last << 32 | store->slabs[last].used;
+}
+
+uint32_t store_add_gap(struct store *store, uint32_t slab_count, int64_t revision)
+{
+    uint32_t first = store->slab_count;
+    const struct slab slab = {.first_revision = revision};
+
+    assert(slab_count > 0);
+    for (uint32_t i = 0; i < slab_count; i++)
+        (void)store_push_slab(store, &slab);
+    store->gap_end = store->slab_count;
+    store->mark_count = 0; /* store->marks belongs to the slab before the gap */
+    return first;
+}
+
+static void resize_slab(struct store *store, struct slab *slab, uint64_t size)
+{
+    assert(size <= UINT32_MAX);
+    slab->bytes = allocator_resize(store->allocator, slab->bytes, slab->size, (size_t)size);
+    store->memory_bytes += size - slab->size;
+    slab->size = (uint32_t)size;
+}
+
+uint64_t store_fill_gap(struct store *store, uint32_t number, const struct record *record)
+{
+    struct slab *slab = &store->slabs[number];
+    uint64_t needed = (uint64_t)slab->used + RECORD_HEAD_BYTES_MAX + record->key.size;
+    uint64_t doubled = 2 * (uint64_t)slab->size;
+    uint32_t offset = slab->used;
+
+    assert(record->tombstone);
+    assert(record->revision.main == slab->first_revision);
+    if (needed > slab->size) {
+        doubled = doubled < UINT32_MAX ? doubled : UINT32_MAX;
+        doubled = doubled > GAP_BYTES_MIN ? doubled : GAP_BYTES_MIN;
+        resize_slab(store, slab, needed > doubled ? needed : doubled);
+    }
+    slab->used = (uint32_t)(kv_record_write(slab->bytes + offset, record) - slab->bytes);
+    store->total += slab_sum_record(slab, offset, record);
+    slab->record_count++;
+    store->record_count++;
+    store->record_bytes += slab->used - offset;
+    return (uint64_t)number << 32 | offset;
+}
+
+void store_close_gap(struct store *store, uint32_t number)
+{
+    struct slab *slab = &store->slabs[number];
+
+    if (slab->used > 0 && slab->used < slab->size)
+        resize_slab(store, slab, slab->used);
+    if (store->next_to_write > number)
+        store->next_to_write = number;
+}
+
+/* ---- renumbering ----
+ *
+ * Removes the entries of empty slabs from the store's table.
+ *
+ * A position has the number of its slab, so a slab keeps its entry when compaction has emptied it.
+ * To free such entries, each later slab takes the lowest number that keeps the slabs in order. That
+ * happens one slab at a time, so a run of vacant entries travels up the table. It collects the empty
+ * slabs on its way, and is cut off at the end.
+ *
+ *     a - b - - c d        a-d slabs with records    - empty    . vacant
+ *     a b . . . c d
+ *     a b c . . . d
+ *     a b c d
+ *
+ * A vacant entry is an empty slab whose first_revision means nothing.
+ */
+
+static bool slab_is_empty(const struct slab *slab)
+{
+    return slab->bytes == NULL && slab->filed == NULL;
+}
+
+uint32_t store_count_empty(const struct store *store)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i + 1 < store->slab_count; i++)
+        count += slab_is_empty(&store->slabs[i]);
+    return count;
+}
+
+uint32_t store_next_to_renumber(struct store *store)
+{
+    if (store->vacant_end == 0) {
+        while (!slab_is_empty(&store->slabs[store->vacant_first]))
+            store->vacant_first++;
+        store->vacant_end = store->vacant_first + 1;
+    }
+    assert(store->vacant_end < store->slab_count);
+    while (store->vacant_end + 1 < store->slab_count &&
+           slab_is_empty(&store->slabs[store->vacant_end]))
+        store->vacant_end++;
+    return store->vacant_end;
+}
+
+uint32_t store_renumbered_bound(const struct store *store, uint32_t bound)
+{
+    if (bound <= store->vacant_first)
+        return bound;
+    if (bound <= store->vacant_end)
+        return store->vacant_first;
+    return store->vacant_end + 1 == store->slab_count ? store->vacant_first + 1 : bound;
+}
+
+/* Updates the slab numbers in a job. That is safe while the job runs, because the worker thread
+ * never reads these numbers. */
+static void renumber_sources(const struct store *store, struct slab_job *job)
+{
+    for (size_t i = 0; job != NULL && i < job->source_count; i++) {
+        uint32_t *number = &job->sources[i].number;
+
+        if (*number >= store->vacant_first && *number <= store->vacant_end)
+            *number = *number == store->vacant_end ? store->vacant_first : STORE_NO_SLAB;
+    }
+}
+
+static void cut_table(struct store *store)
+{
+    uint32_t capacity = store->slab_capacity;
+
+    store->slab_count = store->vacant_first;
+    store->vacant_first = store->vacant_end = 0;
+    while (capacity / 2 > store->slab_count)
+        capacity /= 2;
+    store->slabs = allocator_resize(store->allocator, store->slabs,
+                                    store->slab_capacity * sizeof(struct slab),
+                                    capacity * sizeof(struct slab));
+    store->slab_capacity = capacity;
+}
+
+void store_renumber(struct store *store)
+{
+    struct slab *slab = &store->slabs[store->vacant_first];
+
+    assert(store->vacant_first < store->vacant_end && slab_is_empty(slab));
+    renumber_sources(store, store->flush);
+    renumber_sources(store, store->rewrite);
+    renumber_sources(store, store->check);
+    store->next_to_write = store_renumbered_bound(store, store->next_to_write);
+    store->needed_end = store_renumbered_bound(store, store->needed_end);
+    store->gap_end = store_renumbered_bound(store, store->gap_end);
+    *slab = store->slabs[store->vacant_end];
+    store->slabs[store->vacant_end] = (struct slab){.first_revision = slab->first_revision};
+    if (slab->filed != NULL)
+        slab->filed->number = store->vacant_first;
+    store->vacant_first++;
+    if (++store->vacant_end == store->slab_count)
+        cut_table(store);
 }

@@ -13,7 +13,7 @@
  * A record that is no longer needed at first stays in place, and counts as waste. A slab with much
  * waste is replaced by a copy without the waste, which keeps the slab's number. That changes the
  * positions in this slab, and invalidates the bytes borrowed from it. A slab may also get a lower
- * number (store_renumber.c). Nothing else changes positions.
+ * number (store.c). Nothing else changes positions.
  *
  * A full slab may move to a file (store_files.h). Its positions then stay valid, but bytes borrowed
  * from it do not.
@@ -98,7 +98,7 @@ struct store {
      * or reserved by store_add_gap(). */
     uint32_t gap_end;
     /* The entries of `slabs` from vacant_first to before vacant_end are vacant; see
-     * store_renumber.c. Both are 0 if there are none. */
+     * store.c. Both are 0 if there are none. */
     uint32_t vacant_first, vacant_end;
 };
 
@@ -135,7 +135,7 @@ void store_seal(struct store *store);
  * to the freed ones. This waits for the store's jobs. */
 void store_truncate(struct store *store, uint32_t first);
 
-/* ---- gaps: slabs that get their records later, see store_gap.c ---- */
+/* ---- gaps: slabs that get their records later, see store.c ---- */
 
 /* A slab that store_add_gap() has reserved grows to at most this size, because offsets have 32
  * bits. */
@@ -153,7 +153,7 @@ uint64_t store_fill_gap(struct store *store, uint32_t number, const struct recor
 /* Call this when store_fill_gap() has added the last record to a reserved slab. */
 void store_close_gap(struct store *store, uint32_t number);
 
-/* ---- lower numbers for slabs, see store_renumber.c; only while no gap waits for records ---- */
+/* ---- lower numbers for slabs, see store.c; only while no gap waits for records ---- */
 
 /* Returns the number of empty slabs before the newest one. */
 uint32_t store_count_empty(const struct store *store);

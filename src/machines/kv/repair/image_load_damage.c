@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "array.h"
-#include "image_load_inside.h"
+#include "image_load_damage.h"
 #include "kv_mend.h"
 #include "slab_sums.h"
 #include "spare_values.h"

@@ -417,7 +417,7 @@ struct sifting {
 };
 
 /* Returns true if the record's revision can follow that of the last kept one. Tombstones may share
- * a revision, as in image_load_list.c. */
+ * a revision, as in image_load.c. */
 static bool sifting_expects(const struct sifting *sifting, const struct record *record)
 {
     return revision_compare(sifting->last, record->revision) < (record->tombstone ? 1 : 0) &&

@@ -4,12 +4,418 @@
 
 #include <stdlib.h>
 
+#include "arithmetic.h"
+#include "array.h"
+#include "byte_buffer.h"
 #include "image.h"
+#include "image_format.h"
 #include "kv_build.h"
 #include "kv_extension.h"
 #include "kv_inside.h"
-#include "salvaged_records.h"
+#include "kv_record.h"
+#include "slab_file.h"
+#include "store.h"
 #include "store_files.h"
+
+enum salvaged_state {
+    SALVAGED_WHOLE = 1,
+    /* The record's head is intact, but its value is damaged or was punched out of the file. */
+    SALVAGED_WITHOUT_VALUE,
+    SALVAGED_UNSURE /* it parses, but no checksum confirms its bytes */
+};
+
+struct salvaged_record { /* the bytes are borrowed from the file or the image */
+    const uint8_t *head, *value;
+    struct revision revision;
+    enum salvaged_state state;
+};
+
+struct salvaged_records { /* all zero: none */
+    struct salvaged_record *all;
+    size_t count, capacity;
+    /* Records with unknown keys may be lost between these main revisions. last_lost is 0 if none
+     * are. */
+    int64_t first_lost, last_lost;
+    bool failed; /* out of memory */
+};
+
+static inline void salvaged_records_add(struct salvaged_records *records, const uint8_t *head,
+                                        const struct record *record, enum salvaged_state state)
+{
+    records->failed |= !ARRAY_RESERVE(records->all, records->capacity, records->count + 1, 64);
+    if (!records->failed)
+        records->all[records->count++] = (struct salvaged_record){head, record->value.data,
+                                                                  record->revision, state};
+}
+
+static inline void salvaged_records_note_loss(struct salvaged_records *records, int64_t first,
+                                              int64_t last)
+{
+    if (records->last_lost == 0 || first < records->first_lost)
+        records->first_lost = first;
+    if (last > records->last_lost)
+        records->last_lost = last;
+}
+
+struct salvaged_image { /* the contents of an image's chunks, whole or not */
+    struct byte_buffer rest, records;
+    /* This range of `records` has no valid checksum. damage_end is 0 if nothing is damaged. */
+    size_t damage_begin, damage_end;
+    bool has_slabs; /* the image has the slabs, and not just a list of files */
+    bool lacks_end; /* more records may have followed */
+};
+
+/* ---- slab files ----
+ *
+ * Reads a slab file (slab_file.h) without the list that says where its parts
+ * are.
+ *
+ * A table describes itself. Its entries end where its first item begins, which gives the number
+ * of records. Its last item gives the end of the table.
+ *
+ * There are two ways to find a table's values. One counts back from the end of the file, where
+ * the last table's values end. The other counts forward from the end of the tables. If the file
+ * is truncated or a table is damaged, only one way may work. A record's sum shows which one
+ * does.
+ */
+
+#define ITEM_APART_BYTES 12u
+#define BLOCK_BYTES_MAX (UINT64_C(1) << 24)
+
+struct found_table {
+    /* A table that was found. table.values points to the beginning of the file until the place of
+     * the values is known. */
+    struct slab_table table;
+    uint64_t value_bytes;
+};
+
+struct file_scan {
+    struct kv_bytes file;
+    struct found_table *tables;
+    size_t count, capacity;
+    uint64_t tables_end, value_bytes;
+    struct salvaged_records *records;
+};
+
+/* ---- tables ---- */
+
+/* Returns true if a table begins at this offset. To count as a table, it must have an intact
+ * first or last item. */
+static bool table_at(struct kv_bytes file, size_t at, struct slab_table *ret_table)
+{
+    size_t left = (size_t)min_u64(file.size - at, UINT32_MAX);
+    struct slab_table table = {file.data + at, file.data, (uint32_t)left,
+                               UINT32_MAX,     0,         UINT32_MAX};
+    uint32_t entry_bytes = left >= SLAB_ENTRY_BYTES ? image_get_u32(table.bytes + 4) : 0;
+    struct slab_item item;
+    uint64_t size;
+
+    table.count = entry_bytes / SLAB_ENTRY_BYTES;
+    if (entry_bytes % SLAB_ENTRY_BYTES != 0 || entry_bytes >= left || table.count == 0 ||
+        table.count > STORE_SLAB_RECORDS_MAX)
+        return false;
+    if (slab_table_peek(&table, table.count - 1, &item.record)) {
+        size = (uint64_t)(item.record.value.data - table.bytes) +
+               (slab_item_is_apart(&item) ? ITEM_APART_BYTES : item.record.value.size);
+        table.size = (uint32_t)min_u64(size, left);
+        *ret_table = table;
+        if (slab_table_read(&table, table.count - 1, &item))
+            return true;
+    }
+    table.size = (uint32_t)min_u64(image_get_u32(table.bytes + entry_bytes - 4), left);
+    *ret_table = table;
+    return slab_table_read(&table, 0, &item);
+}
+
+static uint64_t table_value_bytes(const struct slab_table *table)
+{
+    struct slab_item item;
+
+    for (uint32_t at = table->count; at-- > 0;)
+        if (slab_table_read(table, at, &item) && slab_item_is_apart(&item))
+            return (uint64_t)(item.record.value.data - table->values) + item.record.value.size;
+    return 0;
+}
+
+/* Returns true if only zeros lie between the tables that were found and their values. */
+static bool has_all_tables(const struct file_scan *scan)
+{
+    if (scan->count == 0 || scan->value_bytes > scan->file.size - scan->tables_end)
+        return false;
+    for (uint64_t at = scan->tables_end; at < scan->file.size - scan->value_bytes; at++)
+        if (scan->file.data[at] != 0)
+            return false;
+    return true;
+}
+
+static void find_tables(struct file_scan *scan)
+{
+    struct found_table found;
+
+    for (size_t at = SLAB_FILE_HEADER_BYTES; at < scan->file.size; at++) {
+        if (!table_at(scan->file, at, &found.table))
+            continue;
+        if (at != scan->tables_end)
+            salvaged_records_note_loss(scan->records, 1, INT64_MAX);
+        scan->records->failed |= !ARRAY_RESERVE(scan->tables, scan->capacity, scan->count + 1, 16);
+        if (scan->records->failed)
+            return;
+        found.value_bytes = table_value_bytes(&found.table);
+        scan->tables[scan->count++] = found;
+        scan->value_bytes += found.value_bytes;
+        scan->tables_end = at + found.table.size;
+        if (has_all_tables(scan))
+            return;
+        at = (size_t)scan->tables_end - 1;
+    }
+    salvaged_records_note_loss(scan->records, 1, INT64_MAX);
+}
+
+/* ---- records ---- */
+
+/* Tries values_at as the offset of the table's values. If the item's value is intact there, it
+ * points the item to it and returns true. */
+static bool place_value(struct kv_bytes file, uint64_t values_at, struct slab_item *item)
+{
+    uint64_t at = values_at + (uint64_t)(item->record.value.data - file.data);
+    struct slab_item placed = *item;
+
+    if (values_at > file.size || at > file.size || item->record.value.size > file.size - at)
+        return false;
+    placed.record.value.data = file.data + at;
+    if (!slab_item_is_whole(&placed))
+        return false;
+    *item = placed;
+    return true;
+}
+
+/* Finds the item's value in the file, and returns true if it is intact. bytes_before is the size
+ * of the values of all earlier tables. *values_at is the offset of this table's values. It is 0
+ * at first, and is set when the first intact value is found. */
+static bool find_value(const struct file_scan *scan, uint64_t bytes_before, uint64_t *values_at,
+                       struct slab_item *item)
+{
+    uint64_t guess = scan->file.size - (scan->value_bytes - bytes_before), tried = guess;
+
+    if (*values_at != 0)
+        return place_value(scan->file, *values_at, item);
+    for (uint64_t block = 1; !place_value(scan->file, guess, item); tried = guess) {
+        for (; guess == tried && block <= BLOCK_BYTES_MAX; block *= 2)
+            guess = (scan->tables_end + block - 1) / block * block + bytes_before;
+        if (guess == tried)
+            return false;
+    }
+    *values_at = guess;
+    return true;
+}
+
+static void read_table(const struct file_scan *scan, const struct slab_table *table,
+                       uint64_t bytes_before)
+{
+    uint64_t values_at = 0;
+    struct slab_item item;
+    int64_t last = 1;
+    bool has_gap = false;
+
+    for (uint32_t at = 0; at < table->count; at++) {
+        bool has_value;
+
+        if (!slab_table_read(table, at, &item)) {
+            has_gap = true;
+            continue;
+        }
+        if (has_gap)
+            salvaged_records_note_loss(scan->records, last, item.record.revision.main);
+        has_gap = false;
+        last = item.record.revision.main;
+        has_value = !slab_item_is_apart(&item) || find_value(scan, bytes_before, &values_at, &item);
+        salvaged_records_add(scan->records, item.head.data, &item.record,
+                             has_value ? SALVAGED_WHOLE : SALVAGED_WITHOUT_VALUE);
+    }
+    if (has_gap)
+        salvaged_records_note_loss(scan->records, last, INT64_MAX);
+}
+
+/* Adds the records that can be found in a slab file. The file is untrusted. Dead records are found
+ * too, because only the list of slab files shows which are dead. */
+static void salvage_slab_file(struct kv_bytes file, struct salvaged_records *records)
+{
+    struct file_scan scan = {
+        .file = file, .tables_end = SLAB_FILE_HEADER_BYTES, .records = records};
+    uint64_t bytes_before = 0;
+
+    find_tables(&scan);
+    for (size_t i = 0; i < scan.count; i++) {
+        read_table(&scan, &scan.tables[i].table, bytes_before);
+        bytes_before += scan.tables[i].value_bytes;
+    }
+    free(scan.tables);
+}
+
+/* ---- images ----
+ *
+ * Reads what is left of an image (image.h).
+ *
+ * The seed of a chunk's checksum is stored in the previous chunk. So a chunk can be checked even
+ * if earlier ones are damaged. A chunk has up to 64 KiB of records, and a single wrong bit makes
+ * its check fail. So the records of a damaged chunk are still returned, but are marked as
+ * unsure.
+ */
+
+/* ---- chunks ---- */
+
+/* Returns the end of the chunk whose head is at this offset, or 0 if the bytes there are not a
+ * valid head. */
+static size_t chunk_end(struct kv_bytes bytes, size_t at)
+{
+    uint32_t size, kind;
+
+    if (bytes.size - at <= IMAGE_CHUNK_HEAD_BYTES)
+        return 0;
+    size = image_get_u32(bytes.data + at);
+    kind = image_get_u32(bytes.data + at + 4);
+    if (kind < IMAGE_REST || kind > IMAGE_LIST || size == 0 ||
+        size > bytes.size - at - IMAGE_CHUNK_HEAD_BYTES)
+        return 0;
+    return at + IMAGE_CHUNK_HEAD_BYTES + size;
+}
+
+static uint64_t stored_sum(struct kv_bytes bytes, size_t at)
+{
+    return image_get_u64(bytes.data + at + IMAGE_CHUNK_SUMMED);
+}
+
+static bool chunk_is_whole(struct kv_bytes bytes, size_t at, uint64_t seed)
+{
+    size_t end = chunk_end(bytes, at), contents = at + IMAGE_CHUNK_HEAD_BYTES;
+
+    return end != 0 && image_chunk_checksum(bytes.data + at, bytes.data + contents, end - contents,
+                                            seed) == stored_sum(bytes, at);
+}
+
+/* Returns the end of a damaged chunk. Its stored size may be wrong, so this searches for the
+ * head of the next chunk. A candidate is accepted if it is intact itself, or if the chunk after
+ * it is. */
+static size_t end_of_damaged(struct kv_bytes bytes, size_t damaged)
+{
+    for (size_t at = damaged + IMAGE_CHUNK_HEAD_BYTES; at < bytes.size; at++) {
+        size_t end = chunk_end(bytes, at);
+
+        if (end != 0 && (chunk_is_whole(bytes, at, stored_sum(bytes, damaged)) ||
+                         chunk_is_whole(bytes, end, stored_sum(bytes, at))))
+            return at;
+    }
+    return bytes.size;
+}
+
+static void add_damaged_records(struct salvaged_image *image, struct kv_bytes contents)
+{
+    if (image->damage_end == 0)
+        image->damage_begin = image->records.size;
+    byte_buffer_append(&image->records, contents.data, contents.size);
+    image->damage_end = image->records.size + 1;
+}
+
+/* Collects the contents of an image's chunks. The bytes are untrusted. The caller zeroes *ret_image
+ * first, and releases its buffers afterwards.
+ *
+ * The stored kind of a damaged chunk may be wrong, so the kind of the last intact chunk is used
+ * to guess it. Damaged chunks of IMAGE_REST are collected like intact ones, because their
+ * contents have checksums of their own. */
+static void salvage_image_chunks(struct kv_bytes bytes, struct salvaged_image *ret_image)
+{
+    unsigned last_kind = IMAGE_REST; /* the kind of the last intact chunk */
+    uint64_t seed = bytes.size > IMAGE_HEADER_BYTES
+                        ? image_get_u64(bytes.data + IMAGE_HEADER_SUMMED)
+                        : 0;
+
+    for (size_t at = IMAGE_HEADER_BYTES, end; at + IMAGE_CHUNK_HEAD_BYTES < bytes.size; at = end) {
+        bool is_whole = chunk_is_whole(bytes, at, seed);
+        unsigned kind = bytes.data[at + 4];
+        struct kv_bytes contents = {bytes.data + at + IMAGE_CHUNK_HEAD_BYTES, 0};
+
+        end = is_whole ? chunk_end(bytes, at) : end_of_damaged(bytes, at);
+        contents.size = end - at - IMAGE_CHUNK_HEAD_BYTES;
+        seed = stored_sum(bytes, at);
+        last_kind = is_whole ? kind : last_kind;
+        ret_image->has_slabs |= last_kind >= IMAGE_SLAB && last_kind <= IMAGE_LEAVES;
+        if (last_kind == IMAGE_REST)
+            byte_buffer_append(&ret_image->rest, contents.data, contents.size);
+        if (is_whole && kind == IMAGE_RECORDS)
+            byte_buffer_append(&ret_image->records, contents.data, contents.size);
+        else if (!is_whole && contents.size > sizeof(uint32_t) &&
+                 (kind == IMAGE_RECORDS || last_kind == IMAGE_SLAB ||
+                  (last_kind == IMAGE_RECORDS && kind != IMAGE_LEAVES)))
+            add_damaged_records(ret_image, contents);
+    }
+    ret_image->lacks_end = last_kind != IMAGE_LEAVES && last_kind != IMAGE_END &&
+                           last_kind != IMAGE_LIST;
+}
+
+/* ---- records ---- */
+
+/* Returns the end of the record at this offset, or 0 if the bytes there are not a record. */
+static size_t record_end(const struct byte_buffer *bytes, size_t at, int64_t highest,
+                         struct record *ret_record)
+{
+    const uint8_t *next = kv_record_check(bytes->data + at, bytes->data + bytes->size, ret_record);
+
+    if (next == NULL || ret_record->revision.main <= 1 || ret_record->revision.main > highest ||
+        (!ret_record->tombstone && ret_record->create_revision <= 1))
+        return 0;
+    return (size_t)(next - bytes->data);
+}
+
+/* Finds the next offset that probably begins a record. Random bytes often parse as a record. So
+ * a candidate counts only if a record with a later revision follows it, or if it ends with the
+ * buffer. */
+static size_t next_likely_record(const struct byte_buffer *bytes, size_t at, int64_t highest)
+{
+    struct record one, next;
+
+    for (; at < bytes->size; at++) {
+        size_t end = record_end(bytes, at, highest, &one);
+
+        if (end == bytes->size || (end != 0 && record_end(bytes, end, highest, &next) != 0 &&
+                                   revision_compare(one.revision, next.revision) < 0))
+            break;
+    }
+    return at;
+}
+
+/* Adds the records that can be found in the image. Those above the revision `highest` count as
+ * damaged.
+ *
+ * Records in the damaged range are marked as unsure. So is the first record after damage,
+ * because a wrong size before it may have made the parser begin at a wrong offset. */
+static void salvage_image_records(const struct salvaged_image *image, int64_t highest,
+                                  struct salvaged_records *records)
+{
+    const struct byte_buffer *bytes = &image->records;
+    bool has_gap = false, follows_damage = false;
+    struct record record;
+    int64_t last = 1; /* the revision of the last whole record */
+
+    for (size_t at = 0; at < bytes->size;) {
+        size_t end = record_end(bytes, at, highest, &record);
+        bool is_damaged = end == 0 || (at < image->damage_end && end > image->damage_begin);
+        bool is_whole = !is_damaged && !follows_damage;
+
+        if (end != 0)
+            salvaged_records_add(records, bytes->data + at, &record,
+                                 is_whole ? SALVAGED_WHOLE : SALVAGED_UNSURE);
+        if (is_whole && has_gap)
+            salvaged_records_note_loss(records, last, record.revision.main);
+        last = is_whole ? record.revision.main : last;
+        has_gap = !is_whole;
+        follows_damage = is_damaged;
+        at = end != 0 ? end : next_likely_record(bytes, at + 1, highest);
+    }
+    if (has_gap || (image->has_slabs && image->lacks_end))
+        salvaged_records_note_loss(records, last, INT64_MAX);
+}
+
+/* ---- the new store ---- */
 
 /* No store reaches this revision, so a record with a higher one is damaged. */
 #define REVISION_MAX (INT64_C(1) << 60)
