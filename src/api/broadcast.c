@@ -39,7 +39,7 @@ struct waiting {
     uint32_t size; /* the size of the message */
 };
 
-struct reading { /* This holds a read that is under way. */
+struct broadcast_read { /* This holds a read that is under way. */
     const struct decree_broadcast *broadcast;
     decree_done *done;
     void *argument;
@@ -265,7 +265,7 @@ static void decided(void *argument, int error, decree_slot slot, void *result)
 
 static void broadcast_on_read(void *argument, int error, decree_slot slot, void *result)
 {
-    struct reading reading = *(struct reading *)argument;
+    struct broadcast_read reading = *(struct broadcast_read *)argument;
 
     free(argument);
     if (reading.broadcast->lacks_message)
@@ -327,13 +327,13 @@ int decree_broadcast_send(struct decree_broadcast *broadcast, const void *messag
 
 int decree_broadcast_read(struct decree_broadcast *broadcast, decree_done *done, void *argument)
 {
-    struct reading *reading = malloc(sizeof(*reading));
+    struct broadcast_read *reading = malloc(sizeof(*reading));
     int error;
 
     assert(done != NULL);
     if (reading == NULL)
         return DECREE_NOMEM;
-    *reading = (struct reading){.broadcast = broadcast, .done = done, .argument = argument};
+    *reading = (struct broadcast_read){.broadcast = broadcast, .done = done, .argument = argument};
     error = decree_node_read(broadcast->node, broadcast_on_read, reading);
     if (error != 0)
         free(reading);

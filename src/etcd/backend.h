@@ -79,7 +79,7 @@ struct backend {
     const struct annex_source *annex;
     /* Counts the reads that have met a damaged value (kv_mend.h). It is NULL if the store has no
      * files. */
-    const uint64_t *spoiled_reads;
+    const uint64_t *damaged_reads;
     struct member_memory *memory; /* The member's memory budget, or NULL if it has none. */
     /* Reads the node's metrics. Returns false if there is no node now. It is NULL for a backend
      * that never has a node. */

@@ -128,7 +128,7 @@ static bool finds_leader(struct grpc_call *call)
 /* Called if any read of the store has met a damaged value since this call began (kv_mend.h). If
  * the call's method returns values, its next message might contain the damaged one, so the call
  * is failed. */
-static void spoil(struct grpc_call *call)
+static void on_damaged_read(struct grpc_call *call)
 {
     if (call_method(call)->shows != SHOWS_VALUES)
         return;
@@ -252,8 +252,8 @@ static int make_calls(struct etcd *etcd)
         .routes = method_routes,
         .admit = admit,
         .only_reads = only_reads,
-        .spoils = etcd->options.backend->spoiled_reads,
-        .spoil = spoil,
+        .spoils = etcd->options.backend->damaged_reads,
+        .spoil = on_damaged_read,
         .dismiss = call_dismiss,
         .message_bytes_max = (uint32_t)(etcd->options.settings.request_bytes_max +
                                         MESSAGE_OVERHEAD_BYTES),

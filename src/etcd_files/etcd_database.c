@@ -40,13 +40,13 @@ struct key_set {
     const struct etcd_database_options *options;
 };
 
-struct reading {
+struct database_reader {
     struct bolt bolt;
     const struct etcd_database_options *options;
     struct etcd_database *database;
     struct kv *kv; /* NULL: the file is only checked */
     /* Handles an entry of the current bucket. May be NULL. */
-    int (*take)(struct reading *reading, struct kv_bytes key, struct kv_bytes value);
+    int (*take)(struct database_reader *reading, struct kv_bytes key, struct kv_bytes value);
     bool has_keys, has_meta, is_auth_enabled;
     uint64_t auth_revision;
     /* The store has built its index. Until then, changes are added to it in bulk. */
@@ -68,7 +68,7 @@ static bool is_text(struct kv_bytes bytes, const char *text)
     return bytes.size == strlen(text) && memcmp(bytes.data, text, bytes.size) == 0;
 }
 
-static int malformed(struct reading *reading, const char *reason)
+static int malformed(struct database_reader *reading, const char *reason)
 {
     reading->bolt.reason = reason;
     return DECREE_CORRUPT;
@@ -147,7 +147,7 @@ static struct kv_bytes place_of(const struct bolt *bolt, struct kv_bytes value,
     return (struct kv_bytes){place, ETCD_PLACE_BYTES};
 }
 
-static int end_bulk(struct reading *reading)
+static int end_bulk(struct database_reader *reading)
 {
     const char *reason;
 
@@ -160,7 +160,7 @@ static int end_bulk(struct reading *reading)
     return reason == NULL ? 0 : malformed(reading, reason);
 }
 
-static int build_change(struct reading *reading, const struct kv_change *change)
+static int build_change(struct database_reader *reading, const struct kv_change *change)
 {
     const char *reason;
     int error;
@@ -178,7 +178,7 @@ static int build_change(struct reading *reading, const struct kv_change *change)
     return reason == NULL ? 0 : malformed(reading, reason);
 }
 
-static int take_change(struct reading *reading, struct kv_bytes key, struct kv_bytes value)
+static int take_change(struct database_reader *reading, struct kv_bytes key, struct kv_bytes value)
 {
     static const struct wire_field fields[] = {
         {WIRE_BYTES, offsetof(struct kv_pair, key)},
@@ -220,7 +220,7 @@ static int take_change(struct reading *reading, struct kv_bytes key, struct kv_b
     else
         change.pair = pair;
     if (reading->options->take != NULL)
-        return reading->options->take(reading->options->taker, &change);
+        return reading->options->take(reading->options->take_context, &change);
     return build_change(reading, &change);
 }
 
@@ -238,7 +238,7 @@ static bool read_two_numbers(struct kv_bytes message, struct two_numbers *number
     return wire_read(message.data, message.size, fields, 2, numbers);
 }
 
-static int take_lease(struct reading *reading, struct kv_bytes key, struct kv_bytes value)
+static int take_lease(struct database_reader *reading, struct kv_bytes key, struct kv_bytes value)
 {
     struct two_numbers lease = {0};
 
@@ -252,7 +252,7 @@ static int take_lease(struct reading *reading, struct kv_bytes key, struct kv_by
     return 0;
 }
 
-static int take_alarm(struct reading *reading, struct kv_bytes key, struct kv_bytes value)
+static int take_alarm(struct database_reader *reading, struct kv_bytes key, struct kv_bytes value)
 {
     struct two_numbers alarm = {0};
 
@@ -270,7 +270,7 @@ static int take_alarm(struct reading *reading, struct kv_bytes key, struct kv_by
 /* Applies a change of users or roles to the store. Every user is recorded as created at the
  * file's auth revision, which is that of etcd's last change of users. Tokens from before that
  * revision are then refused, as they are in etcd. */
-static int change_auth(struct reading *reading, struct command_auth change)
+static int change_auth(struct database_reader *reading, struct command_auth change)
 {
     struct kv_bytes name = change.user.size > 0 ? change.user : change.role;
     char shown[NAME_SHOWN_BYTES + 1] = {0};
@@ -308,7 +308,8 @@ enum auth_access etcd_database_joined_access(const struct kv *kv, const struct c
     return wanted->access;
 }
 
-static int take_permission(struct reading *reading, struct kv_bytes role, struct kv_bytes message)
+static int take_permission(struct database_reader *reading, struct kv_bytes role,
+                           struct kv_bytes message)
 {
     struct permission {
         int64_t type;
@@ -329,7 +330,7 @@ static int take_permission(struct reading *reading, struct kv_bytes role, struct
     return change_auth(reading, change);
 }
 
-static int take_role(struct reading *reading, struct kv_bytes name, struct kv_bytes value)
+static int take_role(struct database_reader *reading, struct kv_bytes name, struct kv_bytes value)
 {
     struct reader reader;
     struct wire_item item;
@@ -342,7 +343,7 @@ static int take_role(struct reading *reading, struct kv_bytes name, struct kv_by
     return reader.failed ? malformed(reading, "a role makes no sense") : error;
 }
 
-static int take_user(struct reading *reading, struct kv_bytes name, struct kv_bytes value)
+static int take_user(struct database_reader *reading, struct kv_bytes name, struct kv_bytes value)
 {
     struct user {
         struct kv_bytes name, hash, role, options;
@@ -374,7 +375,8 @@ static int take_user(struct reading *reading, struct kv_bytes name, struct kv_by
 
 /* ---- the first walk ---- */
 
-static int take_auth_setting(struct reading *reading, struct kv_bytes key, struct kv_bytes value)
+static int take_auth_setting(struct database_reader *reading, struct kv_bytes key,
+                             struct kv_bytes value)
 {
     if (is_text(key, "authEnabled"))
         reading->is_auth_enabled = value.size == 1 && value.data[0] == 1;
@@ -386,7 +388,7 @@ static int take_auth_setting(struct reading *reading, struct kv_bytes key, struc
     return 0;
 }
 
-static int take_meta(struct reading *reading, struct kv_bytes key, struct kv_bytes value)
+static int take_meta(struct database_reader *reading, struct kv_bytes key, struct kv_bytes value)
 {
     struct etcd_database *database = reading->database;
     struct kv_change mark = {0};
@@ -409,7 +411,7 @@ static int take_meta(struct reading *reading, struct kv_bytes key, struct kv_byt
 
 static bool enters_settings(void *context, struct kv_bytes bucket)
 {
-    struct reading *reading = context;
+    struct database_reader *reading = context;
 
     reading->has_keys |= is_text(bucket, "key");
     reading->has_meta |= is_text(bucket, "meta");
@@ -421,7 +423,7 @@ static bool enters_settings(void *context, struct kv_bytes bucket)
 
 static int visit_setting(void *context, struct kv_bytes key, struct kv_bytes value)
 {
-    struct reading *reading = context;
+    struct database_reader *reading = context;
 
     return reading->take(reading, key, value);
 }
@@ -430,13 +432,13 @@ static int visit_setting(void *context, struct kv_bytes key, struct kv_bytes val
 
 static bool enters_leases(void *context, struct kv_bytes bucket)
 {
-    struct reading *reading = context;
+    struct database_reader *reading = context;
 
     reading->take = take_lease;
     return is_text(bucket, "lease");
 }
 
-static int prepare_skipping(struct reading *reading)
+static int prepare_skipping(struct database_reader *reading)
 {
     const struct etcd_database_options *options = reading->options;
 
@@ -451,7 +453,7 @@ static int prepare_skipping(struct reading *reading)
 
 static bool enters_contents(void *context, struct kv_bytes bucket)
 {
-    struct reading *reading = context;
+    struct database_reader *reading = context;
 
     reading->take = is_text(bucket, "alarm")       ? take_alarm
                     : is_text(bucket, "authRoles") ? take_role
@@ -467,7 +469,7 @@ static bool enters_contents(void *context, struct kv_bytes bucket)
 
 static int visit_contents(void *context, struct kv_bytes key, struct kv_bytes value)
 {
-    struct reading *reading = context;
+    struct database_reader *reading = context;
 
     if (reading->kv == NULL) {
         crc32c_add(&reading->crc, key.data, key.size);
@@ -487,7 +489,7 @@ static bool enters_changes(void *context, struct kv_bytes bucket)
 
 static int stop_at_contradiction(void *context, struct kv_bytes key, struct kv_bytes value)
 {
-    const struct reading *reading = context;
+    const struct database_reader *reading = context;
     struct kv_change change = {0};
 
     (void)value;
@@ -498,7 +500,7 @@ static int stop_at_contradiction(void *context, struct kv_bytes key, struct kv_b
 
 /* ---- the whole file ---- */
 
-static int read_buckets(struct reading *reading)
+static int read_buckets(struct database_reader *reading)
 {
     struct etcd_database *database = reading->database;
     int error = bolt_walk(&reading->bolt,
@@ -532,11 +534,11 @@ static int read_buckets(struct reading *reading)
 int etcd_database_read(struct bolt_file file, const struct etcd_database_options *options,
                        struct etcd_database *database, struct kv *kv)
 {
-    struct reading reading = {.options = options,
-                              .keys.options = options,
-                              .database = database,
-                              .kv = kv,
-                              .auth_revision = 1};
+    struct database_reader reading = {.options = options,
+                                      .keys.options = options,
+                                      .database = database,
+                                      .kv = kv,
+                                      .auth_revision = 1};
     int error = bolt_open(&reading.bolt, file);
 
     *database = (struct etcd_database){.compacted = -1,

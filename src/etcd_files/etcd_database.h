@@ -86,8 +86,8 @@ struct etcd_database_options { /* all may be zero */
      * everything else is. take() gets the changes in their order, until it returns an error. */
     bool skips_changes;
     bool skips_users; /* The store gets no users and roles, so its limits for them do not apply. */
-    int (*take)(void *taker, const struct kv_change *change);
-    void *taker;
+    int (*take)(void *context, const struct kv_change *change);
+    void *take_context;
 };
 
 /* Loads a database with these options, like etcd_database_load(). If kv is NULL, it only checks the

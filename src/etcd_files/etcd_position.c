@@ -5,7 +5,7 @@
 
 #include <decree/error.h>
 
-struct search {
+struct position_search {
     struct bolt *bolt;
     struct etcd_position position;
     bool has_term, is_old_cluster;
@@ -29,7 +29,7 @@ static bool enters_marks(void *context, struct kv_bytes bucket)
 
 static int visit_mark(void *context, struct kv_bytes key, struct kv_bytes value)
 {
-    struct search *search = context;
+    struct position_search *search = context;
 
     search->has_term |= is_exactly(key, "term");
     search->position.knows_members |= is_exactly(key, "storageVersion");
@@ -62,7 +62,7 @@ static int stop_at_entry(void *context, struct kv_bytes key, struct kv_bytes val
  * But that entry survives a downgrade to 3.4, so the version of the cluster is checked too. */
 int etcd_position_read(struct bolt *bolt, struct etcd_position *ret_position)
 {
-    struct search search = {.bolt = bolt};
+    struct position_search search = {.bolt = bolt};
     int error = bolt_walk(bolt, &(struct bolt_visitor){&search, enters_marks, visit_mark});
 
     if (error == 0 && search.position.index == 0) {

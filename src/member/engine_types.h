@@ -23,7 +23,7 @@ enum engine_difference {
     /* The peer needs this node's checkpoint. This node does not send it, because its state differs
      * from a voter's and may be wrong. */
     ENGINE_WITHHOLDS,
-    ENGINE_ABSTAINS, /* the peer needs this node's state, which is damaged; see abstention.h */
+    ENGINE_ABSTAINS, /* the peer needs this node's state, which is damaged; see vote_pause.h */
     /* A new cluster cannot begin, because this node and the peer support no common version of the
      * state machine. */
     ENGINE_NO_COMMON_VERSION

@@ -49,7 +49,7 @@
  *     bits 32 to 47           its oldest version
  *     bits 48 to 63           its newest version
  *
- * MESSAGES OF STREAMS (taker.h) go only to peers that greet with can_exchange. Numbers are little-endian, and struct
+ * MESSAGES OF STREAMS (state_receiver.h) go only to peers that greet with can_exchange. Numbers are little-endian, and struct
  * stream_message explains the fields.
  *
  *      0  8  XXH3 of all bytes after these, seed 0
@@ -252,7 +252,7 @@ struct packed piece_pack(decree_node_id to, const struct journal_piece *piece);
 /* Returns false if the piece is invalid. Its value is borrowed from the message. */
 bool piece_unpack(const struct decree_message *message, struct journal_piece *piece);
 
-/* ---- a state transfer as a stream; see taker.h ---- */
+/* ---- a state transfer as a stream; see state_receiver.h ---- */
 
 #define STREAM_HEAD_BYTES 42u
 /* A message of a state transfer has at most this many bytes in its body. */

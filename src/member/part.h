@@ -38,7 +38,7 @@ struct view {
     /* The machine was loaded with a state that has all slots up to this one. */
     decree_slot machine_slot;
     /* The machine lacks the commands from this slot on, because they wait for its repair
-     * (holder.h). It is 0 if the machine lacks none. */
+     * (backlog.h). It is 0 if the machine lacks none. */
     decree_slot held_slot;
     decree_lsn persisted; /* the last durable record, in the journal's numbers */
     decree_lsn awaited;   /* The journal was asked to sync up to this lsn. */

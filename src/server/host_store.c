@@ -339,7 +339,7 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
                                              use == HOST_STORE_IS_SCRATCH,
                                              show_key,
                                              holes_free_nothing(data_dir),
-                                             &store->folder.spoiled_reads};
+                                             &store->folder.damaged_reads};
     const struct slab_limits limits = store_limits(&memory->budget, data_dir, use);
     struct slab_disk disk;
     int error;
@@ -476,7 +476,7 @@ static bool votes_may_need_damage(const struct kv *kv, const struct engine *engi
         struct command command;
 
         if (value != NULL && command_decode(value->data, value->size, &command) &&
-            kv_files_spoil_decoded(kv, &command))
+            kv_files_decoded_meets_damage(kv, &command))
             return true;
     }
     return false;

@@ -496,22 +496,22 @@ class Damaged:
 
     def pass_damage(self, cluster):
         """Leaves n1 and n3 running, both with the damaged value."""
-        giver, sound, taker = cluster.started().nodes
-        giver.client.put(b"early", b"with the third")
-        wait_until(lambda: answer(lambda: taker.client.range(b"early")), TIMEOUT, "the third member has joined")
-        taker.kill()
-        wait_until(lambda: answer(lambda: giver.client.put(b"late", b"without the third")), TIMEOUT, "two members serve")
+        sender, sound, receiver = cluster.started().nodes
+        sender.client.put(b"early", b"with the third")
+        wait_until(lambda: answer(lambda: receiver.client.range(b"early")), TIMEOUT, "the third member has joined")
+        receiver.kill()
+        wait_until(lambda: answer(lambda: sender.client.put(b"late", b"without the third")), TIMEOUT, "two members serve")
         for key, value in self.pairs.items():
-            giver.client.put(key, value)
-        wait_until(lambda: fill_journal(giver) or re.search(r"journal_cut \S+ deleted_bytes=[1-9]", giver.text_of_log()),
+            sender.client.put(key, value)
+        wait_until(lambda: fill_journal(sender) or re.search(r"journal_cut \S+ deleted_bytes=[1-9]", sender.text_of_log()),
                    TIMEOUT, "the journal is cut")
         sound.client.range(b"late")
         sound.kill()
-        giver.kill()
-        self.spoil(giver)
-        cluster.start(giver, taker)
-        wait_until(lambda: answer(lambda: taker.client.put(b"together", b"with damage")), TIMEOUT, "both take a write")
-        self.assert_damaged(taker)
+        sender.kill()
+        self.spoil(sender)
+        cluster.start(sender, receiver)
+        wait_until(lambda: answer(lambda: receiver.client.put(b"together", b"with damage")), TIMEOUT, "both take a write")
+        self.assert_damaged(receiver)
 
     def assert_damaged(self, node):
         found = wait_until(lambda: answer(lambda: node.client.range(b"large/08", serializable=True)), TIMEOUT, "it answers")

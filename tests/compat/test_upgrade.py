@@ -266,13 +266,13 @@ def test_checkpoints_pass_between_releases(released, tmp_path):
 def test_a_state_with_a_damaged_value_passes_between_releases(released, tmp_path, old_member):
     scene = Damaged()
     cluster = Cluster(tmp_path, 3, scene.arguments)
-    giver, sound, taker = cluster.nodes
+    sender, sound, receiver = cluster.nodes
     cluster.nodes[old_member].program = released
     try:
         scene.pass_damage(cluster)
         cluster.start(sound)
-        scene.assert_mended(giver)
-        scene.assert_mended(taker)
+        scene.assert_mended(sender)
+        scene.assert_mended(receiver)
     except BaseException:
         cluster.print_logs()
         raise

@@ -332,9 +332,9 @@ static void test_files_and_hashes_read_each_value_once_and_only_if_they_have_it(
     damage_value(kv, 2); /* the compaction has discarded this revision */
     damage_value(kv, 3);
     file = written(kv, NULL, NULL);
-    assert_int_equal(kv_spoiled_reads(kv), 1);
+    assert_int_equal(kv_damaged_reads(kv), 1);
     (void)etcd_hash_of(kv, NULL);
-    assert_int_equal(kv_spoiled_reads(kv), 2);
+    assert_int_equal(kv_damaged_reads(kv), 2);
     kv_unpin(kv);
     byte_buffer_release(&file);
     kv_free(kv);

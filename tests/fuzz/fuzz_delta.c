@@ -12,23 +12,23 @@
 
 static int add_portion(void *context, const uint8_t *data, size_t size)
 {
-    for (size_t at = 0; at < size && delta_taker_fault(context) == NULL;)
-        at += delta_taker_add(context, data + at, size - at);
-    return delta_taker_fault(context) != NULL;
+    for (size_t at = 0; at < size && delta_loader_fault(context) == NULL;)
+        at += delta_loader_add(context, data + at, size - at);
+    return delta_loader_fault(context) != NULL;
 }
 
 bool fuzz_take(const uint8_t *data, size_t size)
 {
     struct kv *kv = sample_store(BASE), *before = sample_store(BASE);
-    struct delta_taker *taker = delta_taker_new(kv);
+    struct delta_loader *loader = delta_loader_new(kv);
     bool is_taken;
 
     if (size > 0)
-        (void)fuzz_in_portions(data + 1, size - 1, data[0], add_portion, taker);
-    while (delta_taker_check(taker)) {}
-    is_taken = delta_taker_fault(taker) == NULL;
-    while (is_taken && delta_taker_switch(taker)) {}
-    delta_taker_free(taker);
+        (void)fuzz_in_portions(data + 1, size - 1, data[0], add_portion, loader);
+    while (delta_loader_check(loader)) {}
+    is_taken = delta_loader_fault(loader) == NULL;
+    while (is_taken && delta_loader_switch(loader)) {}
+    delta_loader_free(loader);
     if (!is_taken)
         store_assert_equal(kv, before);
     assert(store_is_sound(kv));

@@ -370,7 +370,7 @@ void propose(unsigned count)
 static void on_difference(void *context, enum engine_difference difference, decree_node_id peer)
 {
     (void)peer;
-    ((struct node *)context)->abstentions += difference == ENGINE_ABSTAINS;
+    ((struct node *)context)->vote_pauses += difference == ENGINE_ABSTAINS;
 }
 
 void open_engine(struct node *node)

@@ -45,7 +45,7 @@ struct node {
     /* It sends its state only to a peer that has said that it accepts damage. */
     bool has_lost_value;
     bool accepts_damage, leads_first;
-    unsigned abstentions;
+    unsigned vote_pauses;
     bool has_order, has_finish, wants_checkpoint, has_local, saves_locally, is_failing;
     unsigned gives, open_gives, takes, whole_takes, checkpoints, pieces_read;
     unsigned spares; /* the calls of take_spare */

@@ -243,7 +243,7 @@ static void expect_service_beside_stuck_nodes(struct node *first)
     run(5 * SECOND_NS);
     assert_false(has_caught_up(first));
     for (struct node *node = nodes; node < nodes + NODES; node++)
-        assert_int_equal(node->abstentions, 0);
+        assert_int_equal(node->vote_pauses, 0);
     propose(1);
 }
 

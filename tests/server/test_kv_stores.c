@@ -254,11 +254,11 @@ static void a_file_that_is_cut_short_under_its_reader_is_damage(void **state)
     while (kv_scrub(kv, 1 << 20).left != 0) {}
     assert_true(kv_damage_next(kv, 0, &damage) && damage.file == file->number);
     assert_int_equal(damage.read_error, 0);
-    spoiled = kv_spoiled_reads(kv);
+    spoiled = kv_damaged_reads(kv);
     assert_true(spoiled > 0); /* another reader may be copying a page that has turned into zeros */
     assert_int_equal(truncate(path, (off_t)file->values_at), 0);
     assert_int_equal(kv_hash(kv, 0, &hash), KV_OK);
-    assert_true(kv_spoiled_reads(kv) > spoiled);
+    assert_true(kv_damaged_reads(kv) > spoiled);
 }
 
 /* ---- readers of the old store ---- */

@@ -46,7 +46,7 @@ enum exchange_step {
 
 /* A machine that implements mend_begin may return this from apply. It means that the machine is
  * damaged, and has not applied the command. The engine retries the command from time to time,
- * and queues the later commands meanwhile (holder.h). */
+ * and queues the later commands meanwhile (backlog.h). */
 #define EXCHANGE_HELD ((void *)1)
 
 /* A hint tells the sender what the receiver has already. Only the machine interprets it. A size of
@@ -133,7 +133,7 @@ struct machine_exchange {
     /* ---- a machine that has lost something; these are called once in a heartbeat, and may be NULL ---- */
 
     /* Returns true while the machine has damage, so that it may be unable to send its state to a
-     * peer (abstention.h). */
+     * peer (vote_pause.h). */
     bool (*is_damaged)(void *context);
     /* Returns true while the machine needs a whole state from a peer, although the log has no
      * gap. The engine then asks the peers in turn for a state at its own applied slot or later.

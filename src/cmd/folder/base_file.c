@@ -167,7 +167,7 @@ static int fail_in_store(struct base_file *file)
 
     if (error != 0)
         return error;
-    if (slab_folder_spoiled_reads(&file->store.store.folder) > 0)
+    if (slab_folder_damaged_reads(&file->store.store.folder) > 0)
         return fail_on_disk(file, "read a new slab file", EIO);
     return sentence_explain(file->sentence, DECREE_NOMEM);
 }
@@ -483,7 +483,7 @@ int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTE
     if (error != 0)
         return error;
     remove_slab_files((struct removal){file->folder, slabs->first_number, slabs->next_number});
-    if (slab_folder_spoiled_reads(slabs) > 0 ||
+    if (slab_folder_damaged_reads(slabs) > 0 ||
         (!image_should_be_list(file->kv) && !kv_build_skipped_index(file->kv)))
         return fail_in_store(file);
     finish_compaction(file->kv);

@@ -69,11 +69,11 @@ static enum snapshot_error pass_bytes(struct image_reading *reading)
 
 static int judge_outcome(const struct image_reading *reading, enum snapshot_error outcome)
 {
-    if (kv_spoiled_reads(reading->kv) > 0 && kv_is_unreadable(reading->kv))
+    if (kv_damaged_reads(reading->kv) > 0 && kv_is_unreadable(reading->kv))
         return sentence_fail(reading->sentence, DECREE_IO,
                              "cannot read a slab file in '%.400s', and '%.400s' needs it",
                              reading->folder, reading->path);
-    if (kv_spoiled_reads(reading->kv) > 0)
+    if (kv_damaged_reads(reading->kv) > 0)
         return sentence_fail(reading->sentence, DECREE_CORRUPT,
                              "a slab file in '%.400s' is damaged, and '%.400s' needs it",
                              reading->folder, reading->path);

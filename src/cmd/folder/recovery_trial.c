@@ -93,7 +93,7 @@ static void *trial_apply(void *context, decree_slot slot, const uint8_t *data, u
 {
     struct recovery_trial *trial = context;
     struct kv_backend *backend = &trial->store.backend;
-    const struct spoiled_read *spoiled = &trial->store.folder.spoiled;
+    const struct damaged_read *damaged = &trial->store.folder.last_damaged;
 
     if (trial->damage.file != 0 || trial->load_error != 0)
         return NULL;
@@ -105,8 +105,8 @@ static void *trial_apply(void *context, decree_slot slot, const uint8_t *data, u
         kv_losses_doubt_all(&backend->losses);
     }
     if (trial->server.apply(trial->server.context, slot, data, size) == EXCHANGE_HELD)
-        trial->damage = (struct kv_damage){.file = spoiled->slab->file->number,
-                                           .read_error = spoiled->read_error};
+        trial->damage = (struct kv_damage){.file = damaged->slab->file->number,
+                                           .read_error = damaged->read_error};
     return NULL;
 }
 

@@ -57,10 +57,11 @@ static bool would_meet_damage(struct backend *backend, const struct command *com
 {
     const struct roster *roster;
 
-    if (backend->spoiled_reads == NULL)
+    if (backend->damaged_reads == NULL)
         return false;
     roster = backend->ops->roster(backend);
-    return roster != NULL && kv_files_spoil(backend->ops->kv(backend), command, roster->count == 1);
+    return roster != NULL &&
+           kv_files_meets_damage(backend->ops->kv(backend), command, roster->count == 1);
 }
 
 /* Checks the limits, and proposes the encoded command. Takes over the reference to `value`, which

@@ -37,7 +37,7 @@ struct effects {
     struct key_set *puts, *deletes;
 };
 
-struct search {
+struct duplicate_search {
     struct arena *arena;
     /* The keys of all puts, sorted. If a key occurs twice, key_number() finds its first place. */
     struct kv_bytes *keys;
@@ -64,7 +64,7 @@ static size_t count_puts(const struct command *ops, size_t count)
     return puts;
 }
 
-static void gather_keys(struct search *search, const struct command *ops, size_t count)
+static void gather_keys(struct duplicate_search *search, const struct command *ops, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         const struct command_txn *txn = &ops[i].u.txn;
@@ -84,7 +84,7 @@ static int compare_keys(const void *a, const void *b)
 }
 
 /* Returns the index in search->keys of the first key that does not sort before `key`. */
-static size_t key_number(const struct search *search, struct kv_bytes key)
+static size_t key_number(const struct duplicate_search *search, struct kv_bytes key)
 {
     size_t low = 0, high = search->key_count;
 
@@ -101,13 +101,13 @@ static size_t key_number(const struct search *search, struct kv_bytes key)
 
 /* ---- sets of keys ---- */
 
-static size_t word_count(const struct search *search)
+static size_t word_count(const struct duplicate_search *search)
 {
     return (search->key_count + WORD_BITS - 1) / WORD_BITS;
 }
 
 /* Returns an empty set; NULL when the arena is exhausted. */
-static struct key_set *key_set_take(struct search *search)
+static struct key_set *key_set_take(struct duplicate_search *search)
 {
     struct key_set *set = search->free_sets;
     size_t size = word_count(search) * sizeof(set->words[0]);
@@ -121,7 +121,7 @@ static struct key_set *key_set_take(struct search *search)
     return set;
 }
 
-static void key_set_give(struct search *search, struct key_set *set)
+static void key_set_give(struct duplicate_search *search, struct key_set *set)
 {
     if (set == NULL)
         return;
@@ -154,13 +154,13 @@ static bool is_complete(const struct effects *effects)
     return effects->puts != NULL && effects->deletes != NULL;
 }
 
-static void effects_release(struct search *search, struct effects *effects)
+static void effects_release(struct duplicate_search *search, struct effects *effects)
 {
     key_set_give(search, effects->puts);
     key_set_give(search, effects->deletes);
 }
 
-static void effects_merge(const struct search *search, struct effects *effects,
+static void effects_merge(const struct duplicate_search *search, struct effects *effects,
                           const struct effects *other)
 {
     for (size_t i = 0; i < word_count(search); i++) {
@@ -170,7 +170,7 @@ static void effects_merge(const struct search *search, struct effects *effects,
 }
 
 /* Returns true if a key that the later ops put is put or deleted by the earlier ones. */
-static bool has_duplicate(const struct search *search, const struct effects *earlier,
+static bool has_duplicate(const struct duplicate_search *search, const struct effects *earlier,
                           const struct effects *later)
 {
     for (size_t i = 0; i < word_count(search); i++)
@@ -179,7 +179,7 @@ static bool has_duplicate(const struct search *search, const struct effects *ear
     return false;
 }
 
-static void add_deletion(const struct search *search, struct effects *effects,
+static void add_deletion(const struct duplicate_search *search, struct effects *effects,
                          const struct command_delete_range *range)
 {
     const struct kv_bytes *end = &range->range_end;
@@ -192,10 +192,10 @@ static void add_deletion(const struct search *search, struct effects *effects,
     key_set_add(effects->deletes, from, to);
 }
 
-static struct effects effects_of_ops(struct search *search, const struct command *ops,
+static struct effects effects_of_ops(struct duplicate_search *search, const struct command *ops,
                                      size_t count);
 
-static void add_nested_txn(struct search *search, struct effects *effects,
+static void add_nested_txn(struct duplicate_search *search, struct effects *effects,
                            const struct command_txn *txn)
 {
     struct effects either = effects_of_ops(search, txn->success, txn->success_count);
@@ -210,7 +210,8 @@ static void add_nested_txn(struct search *search, struct effects *effects,
     effects_release(search, &failure);
 }
 
-static void add_put_key(struct search *search, struct effects *effects, struct kv_bytes key)
+static void add_put_key(struct duplicate_search *search, struct effects *effects,
+                        struct kv_bytes key)
 {
     size_t number = key_number(search, key);
 
@@ -219,7 +220,8 @@ static void add_put_key(struct search *search, struct effects *effects, struct k
     key_set_add(effects->puts, number, number + 1);
 }
 
-static struct effects effects_of_ops(struct search *search, const struct command *ops, size_t count)
+static struct effects effects_of_ops(struct duplicate_search *search, const struct command *ops,
+                                     size_t count)
 {
     struct effects effects = {key_set_take(search), key_set_take(search)};
 
@@ -237,7 +239,7 @@ static struct effects effects_of_ops(struct search *search, const struct command
     return effects;
 }
 
-static void search_branch(struct search *search, const struct command *ops, size_t count)
+static void search_branch(struct duplicate_search *search, const struct command *ops, size_t count)
 {
     struct effects effects = effects_of_ops(search, ops, count);
 
@@ -246,7 +248,7 @@ static void search_branch(struct search *search, const struct command *ops, size
 
 bool txn_has_duplicates(struct arena *arena, const struct command_txn *txn)
 {
-    struct search search = {.arena = arena};
+    struct duplicate_search search = {.arena = arena};
     size_t puts = count_puts(txn->success, txn->success_count) +
                   count_puts(txn->failure, txn->failure_count);
 

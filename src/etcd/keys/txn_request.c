@@ -22,7 +22,7 @@ enum compare_field {
     COMPARE_FIELD_RANGE_END = 64
 };
 
-struct reading {
+struct txn_decoder {
     struct arena *arena;
     enum etcd_error error; /* the first error that was found */
     bool malformed;
@@ -30,18 +30,18 @@ struct reading {
     size_t depth;
 };
 
-static bool failed(const struct reading *reading)
+static bool failed(const struct txn_decoder *reading)
 {
     return reading->error != ETCD_OK || reading->malformed;
 }
 
-static void note(struct reading *reading, enum etcd_error error)
+static void note(struct txn_decoder *reading, enum etcd_error error)
 {
     if (!failed(reading))
         reading->error = error;
 }
 
-static void *allocate(struct reading *reading, size_t count, size_t size)
+static void *allocate(struct txn_decoder *reading, size_t count, size_t size)
 {
     void *memory = count == 0 ? NULL : arena_alloc(reading->arena, count * size);
 
@@ -95,7 +95,7 @@ static void read_compare_item(struct command_compare *compare, const struct wire
         *set = *item;
 }
 
-static void read_compare(struct reading *reading, struct kv_bytes message,
+static void read_compare(struct txn_decoder *reading, struct kv_bytes message,
                          struct command_compare *compare)
 {
     struct wire_item item, set = {0};
@@ -116,11 +116,11 @@ static void read_compare(struct reading *reading, struct kv_bytes message,
 
 /* ---- ops ---- */
 
-static struct txn_request *read_txn(struct reading *reading, struct kv_bytes message,
+static struct txn_request *read_txn(struct txn_decoder *reading, struct kv_bytes message,
                                     size_t ops_max);
 
-static void read_range(struct reading *reading, struct kv_bytes message, struct command *command,
-                       struct range_request *request)
+static void read_range(struct txn_decoder *reading, struct kv_bytes message,
+                       struct command *command, struct range_request *request)
 {
     if (!range_request_read(message.data, message.size, request))
         reading->malformed = true;
@@ -136,7 +136,7 @@ static void read_range(struct reading *reading, struct kv_bytes message, struct 
     };
 }
 
-static void read_put(struct reading *reading, struct kv_bytes message, struct command *command)
+static void read_put(struct txn_decoder *reading, struct kv_bytes message, struct command *command)
 {
     struct put_request request;
 
@@ -149,7 +149,7 @@ static void read_put(struct reading *reading, struct kv_bytes message, struct co
                                           request.ignore_value, request.ignore_lease};
 }
 
-static void read_delete_range(struct reading *reading, struct kv_bytes message,
+static void read_delete_range(struct txn_decoder *reading, struct kv_bytes message,
                               struct command *command)
 {
     struct delete_range_request request;
@@ -163,7 +163,7 @@ static void read_delete_range(struct reading *reading, struct kv_bytes message,
 }
 
 /* Returns the op of a RequestOp. If its oneof has several ops on the wire, the last one wins. */
-static struct wire_item find_op(struct reading *reading, struct kv_bytes message)
+static struct wire_item find_op(struct txn_decoder *reading, struct kv_bytes message)
 {
     struct wire_item item, op = {0};
     struct reader reader;
@@ -177,7 +177,7 @@ static struct wire_item find_op(struct reading *reading, struct kv_bytes message
     return op;
 }
 
-static void read_op(struct reading *reading, struct kv_bytes message, size_t ops_max,
+static void read_op(struct txn_decoder *reading, struct kv_bytes message, size_t ops_max,
                     struct command *command, struct txn_op *op)
 {
     struct wire_item item = find_op(reading, message);
@@ -208,7 +208,7 @@ struct counts {
     size_t compares, success, failure;
 };
 
-static struct counts count_items(struct reading *reading, struct kv_bytes message)
+static struct counts count_items(struct txn_decoder *reading, struct kv_bytes message)
 {
     struct counts counts = {0};
     struct wire_item item;
@@ -236,7 +236,7 @@ static size_t most(const struct counts *counts)
 
 /* Reads the txn's compares in their order. They are read before the ops, because etcd checks them
  * first. */
-static void read_compares(struct reading *reading, struct kv_bytes message,
+static void read_compares(struct txn_decoder *reading, struct kv_bytes message,
                           struct command_compare *compares)
 {
     struct wire_item item;
@@ -248,7 +248,7 @@ static void read_compares(struct reading *reading, struct kv_bytes message,
             read_compare(reading, item.bytes, compares++);
 }
 
-static void read_ops(struct reading *reading, struct kv_bytes message, enum txn_field branch,
+static void read_ops(struct txn_decoder *reading, struct kv_bytes message, enum txn_field branch,
                      size_t ops_max, struct command *commands, struct txn_op *ops)
 {
     struct wire_item item;
@@ -269,7 +269,7 @@ static void judge(struct txn_request *txn, const struct command *commands, const
     }
 }
 
-static struct txn_request *read_txn(struct reading *reading, struct kv_bytes message,
+static struct txn_request *read_txn(struct txn_decoder *reading, struct kv_bytes message,
                                     size_t ops_max)
 {
     struct counts counts = count_items(reading, message);
@@ -314,9 +314,9 @@ static struct txn_request *read_txn(struct reading *reading, struct kv_bytes mes
 enum etcd_error txn_request_read(struct arena *arena, size_t ops_max, const uint8_t *message,
                                  size_t size, struct txn_request **ret_txn)
 {
-    struct reading reading = {.arena = arena,
-                              .tree_ops_max = 2 * ops_max > TXN_TREE_OPS_MIN ? 2 * ops_max
-                                                                             : TXN_TREE_OPS_MIN};
+    struct txn_decoder reading = {
+        .arena = arena,
+        .tree_ops_max = 2 * ops_max > TXN_TREE_OPS_MIN ? 2 * ops_max : TXN_TREE_OPS_MIN};
     struct txn_request *txn = read_txn(&reading, (struct kv_bytes){message, size}, ops_max);
 
     *ret_txn = NULL;

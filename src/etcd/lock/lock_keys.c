@@ -43,7 +43,7 @@ size_t lock_lease_write(char *digits, int64_t lease)
 
 /* ---- looking ---- */
 
-struct search {
+struct lock_key_search {
     struct kv_pair best;
     int64_t before; /* only keys made before this revision; 0: any */
     bool found;
@@ -51,7 +51,7 @@ struct search {
 
 static void look_at(void *context, const struct kv_pair *pair)
 {
-    struct search *search = context;
+    struct lock_key_search *search = context;
     /* Keys come in ascending order, so of two equally old keys, the higher one counts as later. */
     bool later = pair->create_revision >= search->best.create_revision;
 
@@ -66,7 +66,7 @@ static void look_at(void *context, const struct kv_pair *pair)
 static bool find(const struct kv *kv, const struct lock_prefix *prefix, int64_t before,
                  struct kv_pair *ret_pair)
 {
-    struct search search = {.before = before};
+    struct lock_key_search search = {.before = before};
     struct kv_range_request request = {
         .key = {prefix->begin, prefix->size},
         .range_end = {prefix->end, prefix->size},
@@ -106,7 +106,7 @@ bool lock_is_alone(const struct kv *kv, const struct lock_prefix *prefix)
 
 bool lock_is_there(const struct kv *kv, struct kv_bytes key, int64_t revision)
 {
-    struct search search = {0};
+    struct lock_key_search search = {0};
     struct kv_range_request request = {.key = key, .keys_only = true};
     struct kv_range_result result;
 

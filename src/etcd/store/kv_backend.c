@@ -338,17 +338,17 @@ void kv_backend_stop_at_value(const struct kv_backend *backend)
 
     folder->disk.report(folder->disk.context,
                         &(struct slab_event){.kind = SLAB_VALUE_NEEDED,
-                                             .file = folder->spoiled.slab->file->number,
-                                             .error = folder->spoiled.read_error,
-                                             .key = folder->spoiled.key});
+                                             .file = folder->last_damaged.slab->file->number,
+                                             .error = folder->last_damaged.read_error,
+                                             .key = folder->last_damaged.key});
 }
 
 /* Handles a command that needs a damaged value, on a sole member. The member stops, unless it
  * was started with --accept-damaged-values. Only commands that were in the journal already get
- * here, because kv_files_spoil() checks new ones before they are proposed. */
+ * here, because kv_files_meets_damage() checks new ones before they are proposed. */
 static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
-    if (backend->losses.stores == NULL || backend->stores.port.folder->spoiled.read_error != 0)
+    if (backend->losses.stores == NULL || backend->stores.port.folder->last_damaged.read_error != 0)
         kv_backend_stop_at_value(backend);
     kv_losses_accept(&backend->losses, data, size, &backend->result);
 }
@@ -391,7 +391,7 @@ int kv_backend_init(struct kv_backend *backend, const struct kv_store_port *stor
                                    .undecided_bytes_max = UINT64_MAX};
     kv_backend_set_quota(backend, 0);
     if (stores->folder != NULL)
-        backend->base.spoiled_reads = &stores->folder->spoiled_reads;
+        backend->base.damaged_reads = &stores->folder->damaged_reads;
     return kv_stores_init(&backend->stores, stores, memory->logger);
 }
 

@@ -32,7 +32,7 @@ struct kv_giving {
 /* The state of the receiver. `image` and `delta` are both NULL before the first byte. */
 struct kv_taking {
     struct kv_loading *image;
-    struct delta_taker *delta;
+    struct delta_loader *delta;
     struct spare_values spares;
     bool has_base, takes_damage;
     bool mends; /* The bytes are records for the repair of a damaged slab. */
@@ -261,7 +261,7 @@ static int take_form(struct kv_stores *stores, struct kv_taking *taking, uint8_t
     if (form == FORM_IMAGE)
         taking->image = kv_stores_load_begin(stores, &taking->spares);
     else if (form == FORM_DELTA && taking->has_base)
-        taking->delta = delta_taker_new(stores->kv);
+        taking->delta = delta_loader_new(stores->kv);
     else
         return DECREE_VERSION;
     return taking->image != NULL || taking->delta != NULL ? 0 : DECREE_NOMEM;
@@ -269,7 +269,7 @@ static int take_form(struct kv_stores *stores, struct kv_taking *taking, uint8_t
 
 static int delta_step(const struct kv_stores *stores, const struct kv_taking *taking, bool has_more)
 {
-    const char *fault = delta_taker_fault(taking->delta);
+    const char *fault = delta_loader_fault(taking->delta);
 
     if (fault == NULL)
         return has_more ? EXCHANGE_MORE : EXCHANGE_DONE;
@@ -294,7 +294,7 @@ static int take_next(void *context, void *take, const uint8_t *data, size_t size
         *ret_taken = size;
         return kv_stores_load_next(stores, taking->image, data + head, size - head);
     }
-    *ret_taken = head + delta_taker_add(taking->delta, data + head, size - head);
+    *ret_taken = head + delta_loader_add(taking->delta, data + head, size - head);
     stores->taken_bytes += *ret_taken;
     return delta_step(stores, taking, true);
 }
@@ -311,7 +311,7 @@ static int take_finish(void *context, void *take)
         return EXCHANGE_DONE;
     }
     if (taking->delta != NULL)
-        return delta_step(&backend->stores, taking, delta_taker_check(taking->delta));
+        return delta_step(&backend->stores, taking, delta_loader_check(taking->delta));
     if (taking->image == NULL)
         return DECREE_CORRUPT;
     return EXCHANGE_DONE;
@@ -329,7 +329,7 @@ static int take_switch(void *context, void *take, decree_slot slot)
     taking->image = NULL;
     if (image != NULL)
         return kv_backend_machine(backend).load_end(backend, image, true);
-    if (delta_taker_switch(taking->delta))
+    if (delta_loader_switch(taking->delta))
         return EXCHANGE_MORE;
     backend->result = (struct kv_result){0};
     kv_mending_release(&backend->mending);
@@ -343,7 +343,7 @@ static void take_end(void *context, void *take)
 
     if (taking->image != NULL)
         (void)kv_stores_load_end(&((struct kv_backend *)context)->stores, taking->image, false);
-    delta_taker_free(taking->delta);
+    delta_loader_free(taking->delta);
     spare_values_release(&taking->spares);
     free(taking);
 }

@@ -90,7 +90,7 @@ void kv_losses_accept(struct kv_losses *losses, const uint8_t *data, uint32_t si
                       struct kv_result *ret_result)
 {
     struct slab_folder *folder = losses->stores->port.folder;
-    struct shown key = shown_bytes(folder->spoiled.key.data, folder->spoiled.key.size);
+    struct shown key = shown_bytes(folder->last_damaged.key.data, folder->last_damaged.key.size);
 
     kv_doubts_apply_despite_damage(&losses->doubts, losses->stores->kv, data, size, ret_result);
     log_warn(losses->stores->logger, "damage_accepted",

@@ -77,7 +77,7 @@ bool kv_mending_begin(struct kv_mending *mending, struct kv *kv, uint32_t peer_c
         return false;
     }
     if (mending->mender != NULL)
-        kv_mender_next_giver(mending->mender);
+        kv_mender_next_sender(mending->mender);
     else if (kv_damage_next(kv, mending->damage.slab, &mending->damage) ||
              kv_damage_next(kv, 0, &mending->damage))
         mending->mender = kv_mender_new(&mending->damage);

@@ -52,14 +52,14 @@ bool hub_has_large(const struct watch_hub *hub)
 
 /* ---- finding the affected watchers ---- */
 
-struct search {
+struct watcher_search {
     struct watch_hub *hub;
     const struct kv_change *change;
 };
 
 static void take_concerned(void *context, struct watch *watch)
 {
-    const struct search *search = context;
+    const struct watcher_search *search = context;
     struct watcher *watcher = list_owner(watch, struct watcher, watch);
 
     if (!watcher_wants(watcher, search->change))
@@ -72,7 +72,7 @@ static void take_concerned(void *context, struct watch *watch)
 static bool search_by_change(void *context, const struct kv_change *change)
 {
     struct watch_hub *hub = context;
-    struct search search = {hub, change};
+    struct watcher_search search = {hub, change};
 
     watch_visit(&hub->large.group->set, change->pair.key, take_concerned, &search);
     return true;

@@ -321,7 +321,7 @@ static int files_map(void *context, int file, uint64_t size, const uint8_t **ret
 {
     struct slab_files *files = context;
     int error = size == (size_t)size
-                    ? safe_map(file, (size_t)size, files->options.spoiled_reads, ret_mapped)
+                    ? safe_map(file, (size_t)size, files->options.damaged_reads, ret_mapped)
                     : ENOMEM;
 
     if (error == 0 && files->mapping_count++ == 0) {

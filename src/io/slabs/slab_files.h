@@ -42,7 +42,7 @@ struct slab_files_options {
      * blocks falls. */
     bool holes_free_nothing;
     /* The folder's counter of damaged reads (slab_folder.h). It is borrowed, and may be NULL. */
-    uint64_t *spoiled_reads;
+    uint64_t *damaged_reads;
 };
 
 /* Opens the slab files of a directory, and fills in *ret_disk. Errors: NOMEM. */

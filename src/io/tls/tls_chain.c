@@ -21,7 +21,7 @@
  * signature. */
 #define STEPS_MAX 200
 
-struct search {
+struct chain_search {
     X509_STORE_CTX *store;
     STACK_OF(X509) *chain; /* the chain so far, with the leaf first; it holds no references */
     uint32_t usage;
@@ -32,7 +32,7 @@ struct search {
 
 /* Records `error` as the verdict of the search for a chain, unless an earlier error is recorded.
  * Returns true unless `error` is X509_V_OK. */
-static bool search_refuses(struct search *search, X509 *certificate, int error)
+static bool search_refuses(struct chain_search *search, X509 *certificate, int error)
 {
     if (error != X509_V_OK && search->verdict.error == TLS_CHAIN_UNKNOWN_CA)
         search->verdict = (struct tls_chain_verdict){
@@ -41,7 +41,7 @@ static bool search_refuses(struct search *search, X509 *certificate, int error)
 }
 
 /* Works like search_refuses(), for a flaw that has no code in OpenSSL. `flaw` may be NULL. */
-static bool search_finds_flaw(struct search *search, X509 *certificate, const char *flaw)
+static bool search_finds_flaw(struct chain_search *search, X509 *certificate, const char *flaw)
 {
     bool is_first = search->verdict.error == TLS_CHAIN_UNKNOWN_CA;
 
@@ -50,7 +50,7 @@ static bool search_finds_flaw(struct search *search, X509 *certificate, const ch
     return flaw != NULL;
 }
 
-static int judge_alone(const struct search *search, X509 *certificate)
+static int judge_alone(const struct chain_search *search, X509 *certificate)
 {
     const EVP_PKEY *key = X509_get0_pubkey(certificate);
     uint32_t flags = X509_get_extension_flags(certificate);
@@ -74,7 +74,7 @@ static int judge_alone(const struct search *search, X509 *certificate)
                                                                  : X509_V_ERR_INVALID_PURPOSE;
 }
 
-static bool constraints_refuse(struct search *search, int depth)
+static bool constraints_refuse(struct chain_search *search, int depth)
 {
     const X509 *issuer = sk_X509_value(search->chain, depth);
 
@@ -92,7 +92,7 @@ static bool constraints_refuse(struct search *search, int depth)
 /* Returns true if the chain fails the check of certificate policies, for which Go and OpenSSL
  * both follow RFC 5280. No particular policy is required. But a CA may demand that some policy
  * holds for the whole chain. */
-static bool policies_refuse(struct search *search)
+static bool policies_refuse(struct chain_search *search)
 {
     STACK_OF(ASN1_OBJECT) *wanted = sk_ASN1_OBJECT_new_null();
     X509_POLICY_TREE *tree = NULL;
@@ -143,7 +143,7 @@ static bool is_same_holder(const X509 *certificate, const X509 *other)
 
 /* Checks that the certificate at this depth is a valid issuer of the certificate below it. Returns
  * true if it is not. */
-static bool link_refuses(struct search *search, int depth)
+static bool link_refuses(struct chain_search *search, int depth)
 {
     const X509 *issuer = sk_X509_value(search->chain, depth);
     X509 *below = sk_X509_value(search->chain, depth - 1);
@@ -163,7 +163,7 @@ static bool link_refuses(struct search *search, int depth)
     return search_finds_flaw(search, below, tls_form_foreign_signature(below));
 }
 
-static int judge_as_issuer(const struct search *search, int depth)
+static int judge_as_issuer(const struct chain_search *search, int depth)
 {
     X509 *issuer = sk_X509_value(search->chain, depth);
     bool is_old_root = depth == sk_X509_num(search->chain) - 1 &&
@@ -187,7 +187,7 @@ static bool list_has(const STACK_OF(X509) *list, const X509 *certificate)
 
 /* Appends `issuer` to the chain, if the chain's last certificate names it as its issuer. Returns
  * true if it was appended. No certificate is appended twice, and none after STEPS_MAX steps. */
-static bool search_add(struct search *search, X509 *issuer)
+static bool search_add(struct chain_search *search, X509 *issuer)
 {
     X509 *last = sk_X509_value(search->chain, sk_X509_num(search->chain) - 1);
 
@@ -198,7 +198,7 @@ static bool search_add(struct search *search, X509 *issuer)
 }
 
 /* Checks a chain that ends with a trusted certificate. */
-static bool search_approves(struct search *search)
+static bool search_approves(struct chain_search *search)
 {
     int top = sk_X509_num(search->chain) - 1;
 
@@ -219,7 +219,7 @@ static bool search_approves(struct search *search)
     return !policies_refuse(search);
 }
 
-static bool search_succeed(struct search *search)
+static bool search_succeed(struct chain_search *search)
 {
     STACK_OF(X509) *chain = X509_chain_up_ref(search->chain);
 
@@ -230,7 +230,7 @@ static bool search_succeed(struct search *search)
 
 /* Extends the chain until it ends with a trusted certificate. If no path leads to such a
  * certificate, it returns false, and leaves the chain as it was. */
-static bool search_on(struct search *search)
+static bool search_on(struct chain_search *search)
 {
     X509 *last = sk_X509_value(search->chain, sk_X509_num(search->chain) - 1);
     STACK_OF(X509) *trusted = X509_STORE_CTX_get1_certs(search->store, X509_get_issuer_name(last));
@@ -262,7 +262,7 @@ static bool is_trusted_itself(X509_STORE_CTX *store, const X509 *certificate)
 
 /* Checks the leaf, and the form of all certificates that were sent with it. These checks need no
  * issuer. */
-static bool search_may_begin(struct search *search, X509 *leaf)
+static bool search_may_begin(struct chain_search *search, X509 *leaf)
 {
     const STACK_OF(X509) *sent = X509_STORE_CTX_get0_untrusted(search->store);
 
@@ -279,14 +279,14 @@ static bool search_may_begin(struct search *search, X509 *leaf)
 struct tls_chain_verdict tls_chain_find(X509_STORE_CTX *store, uint32_t usage)
 {
     int level = X509_VERIFY_PARAM_get_auth_level(X509_STORE_CTX_get0_param(store));
-    struct search search = {.store = store,
-                            .chain = sk_X509_new_null(),
-                            .usage = usage,
-                            .security_bits = level <= 2   ? 112
-                                             : level == 3 ? 128
-                                             : level == 4 ? 192
-                                                          : 256,
-                            .verdict = {.error = TLS_CHAIN_UNKNOWN_CA}};
+    struct chain_search search = {.store = store,
+                                  .chain = sk_X509_new_null(),
+                                  .usage = usage,
+                                  .security_bits = level <= 2   ? 112
+                                                   : level == 3 ? 128
+                                                   : level == 4 ? 192
+                                                                : 256,
+                                  .verdict = {.error = TLS_CHAIN_UNKNOWN_CA}};
     X509 *leaf = X509_STORE_CTX_get0_cert(store);
     bool found;
 

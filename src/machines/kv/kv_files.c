@@ -116,7 +116,7 @@ static bool has_damaged_value(const struct kv *kv, struct kv_bytes key, struct k
     return false;
 }
 
-bool kv_files_spoil(const struct kv *kv, const struct command *command, bool counts_equality)
+bool kv_files_meets_damage(const struct kv *kv, const struct command *command, bool counts_equality)
 {
     const struct command_txn *txn = &command->u.txn;
 
@@ -133,34 +133,34 @@ bool kv_files_spoil(const struct kv *kv, const struct command *command, bool cou
             has_damaged_value(kv, txn->compares[i].key, txn->compares[i].range_end))
             return true;
     for (size_t i = 0; i < txn->success_count; i++)
-        if (kv_files_spoil(kv, &txn->success[i], counts_equality))
+        if (kv_files_meets_damage(kv, &txn->success[i], counts_equality))
             return true;
     for (size_t i = 0; i < txn->failure_count; i++)
-        if (kv_files_spoil(kv, &txn->failure[i], counts_equality))
+        if (kv_files_meets_damage(kv, &txn->failure[i], counts_equality))
             return true;
     return false;
 }
 
-bool kv_files_spoil_decoded(const struct kv *kv, const struct command *command)
+bool kv_files_decoded_meets_damage(const struct kv *kv, const struct command *command)
 {
     const struct command_txn_body *txn = &command->u.txn_body;
     struct reader reader;
 
     if (command->op != COMMAND_TXN)
-        return kv_files_spoil(kv, command, false);
+        return kv_files_meets_damage(kv, command, false);
     reader_init(&reader, txn->items.data, txn->items.size);
     for (size_t i = 0; i < txn->compare_count; i++) {
         const struct command_compare compare = command_read_compare(&reader);
         const struct command alone = {.op = COMMAND_TXN,
                                       .u.txn = {.compares = &compare, .compare_count = 1}};
 
-        if (kv_files_spoil(kv, &alone, false))
+        if (kv_files_meets_damage(kv, &alone, false))
             return true;
     }
     for (size_t i = 0; i < txn->success_count + txn->failure_count; i++) {
         const struct command op = command_read_op(&reader);
 
-        if (kv_files_spoil_decoded(kv, &op))
+        if (kv_files_decoded_meets_damage(kv, &op))
             return true;
     }
     return false;

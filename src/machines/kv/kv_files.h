@@ -40,11 +40,12 @@ void kv_files_abandon(struct kv *kv);
  * A comparison for equality reads a damaged value too, but the record's size and checksum can
  * decide it. So such a comparison counts only if counts_equality is set.
  */
-bool kv_files_spoil(const struct kv *kv, const struct command *command, bool counts_equality);
+bool kv_files_meets_damage(const struct kv *kv, const struct command *command,
+                           bool counts_equality);
 
-/* Works like kv_files_spoil(), for a command from command_decode(). Comparisons for equality are
+/* Works like kv_files_meets_damage(), for a command from command_decode(). Comparisons for equality are
  * ignored. */
-bool kv_files_spoil_decoded(const struct kv *kv, const struct command *command);
+bool kv_files_decoded_meets_damage(const struct kv *kv, const struct command *command);
 
 /* Returns the limit on the rate of writes, in bytes per second. It is UINT64_MAX, unless the disk
  * frees space more slowly than writes use it up. */

@@ -323,13 +323,6 @@ static inline struct kv_pair kv_pair_of(const struct record *record)
     };
 }
 
-/* ---- compaction.c: renumbering ---- */
-
-/* kv_plan_renumbering() sets kv->renumbering.records_left, when a compaction has freed its records.
- * While that is not 0, kv_renumber_some() does a slice of the work. */
-void kv_plan_renumbering(struct kv *kv);
-void kv_renumber_some(struct kv *kv);
-
 /* ---- compaction.c ---- */
 
 enum kv_error kv_compact(struct kv *kv, int64_t revision);

@@ -4,7 +4,7 @@ kv_rooms = [include_directories('.', 'compare', 'delta', 'image', 'index', 'keys
 kv_sources = [
   'command.c', 'command_decode.c', 'kv.c', 'kv_alarm.c', 'kv_extension.c', 'kv_files.c', 'member_list.c',
   'compare/hash.c', 'compare/kv_digest.c', 'compare/kv_scrub.c',
-  'delta/delta_sum.c', 'delta/delta_take.c', 'delta/delta_write.c',
+  'delta/delta_sum.c', 'delta/delta_load.c', 'delta/delta_write.c',
   'image/image_load.c',
   'image/image_out.c', 'image/image_slabs.c', 'image/image_write.c',
   'index/index.c', 'index/index_inner.c', 'index/index_leaf.c', 'index/key_index.c', 'index/key_merge.c', 'index/key_slice.c',

@@ -16,14 +16,14 @@ void lsn_map_begin(struct lsn_map *map, uint64_t lsn)
     map->appended = lsn;
 }
 
-void lsn_map_restored(struct lsn_map *map, bool foreign)
+void lsn_map_restored(struct lsn_map *map, bool is_of_registers)
 {
     assert(map->run_count == 0);
     map->appended++;
-    if (!foreign)
+    if (!is_of_registers)
         return;
-    map->foreign++;
-    map->foreign_persisted++;
+    map->registers_appended++;
+    map->registers_persisted++;
 }
 
 void lsn_map_append_own(struct lsn_map *map, uint32_t count)
@@ -31,7 +31,7 @@ void lsn_map_append_own(struct lsn_map *map, uint32_t count)
     map->appended += count;
 }
 
-void lsn_map_append_foreign(struct lsn_map *map, uint32_t count)
+void lsn_map_append_registers(struct lsn_map *map, uint32_t count)
 {
     struct lsn_run *last = map->run_count > 0 ? run_at(map, map->run_count - 1) : NULL;
 
@@ -42,7 +42,7 @@ void lsn_map_append_foreign(struct lsn_map *map, uint32_t count)
     else
         *run_at(map, map->run_count++) = (struct lsn_run){map->appended + 1, count};
     map->appended += count;
-    map->foreign += count;
+    map->registers_appended += count;
 }
 
 uint64_t lsn_map_persisted(struct lsn_map *map, uint64_t lsn)
@@ -55,13 +55,13 @@ uint64_t lsn_map_persisted(struct lsn_map *map, uint64_t lsn)
         if (durable < run->count) {
             run->first += durable;
             run->count -= durable;
-            map->foreign_persisted += durable;
+            map->registers_persisted += durable;
             break;
         }
-        map->foreign_persisted += run->count;
+        map->registers_persisted += run->count;
         map->run_first++;
         map->run_count--;
     }
-    assert(map->foreign_persisted <= lsn);
-    return lsn - map->foreign_persisted;
+    assert(map->registers_persisted <= lsn);
+    return lsn - map->registers_persisted;
 }

@@ -64,10 +64,10 @@ int register_core_restore(struct register_core *registers, struct decree_value *
         return 0;
     if (value == NULL)
         return DECREE_CORRUPT;
-    event.u.restore.number = registers->lsns->foreign;
+    event.u.restore.number = registers->lsns->registers_appended;
     event.u.restore.value = value;
-    registers->records = registers->lsns->foreign;
-    registers->persisted = registers->lsns->foreign_persisted;
+    registers->records = registers->lsns->registers_appended;
+    registers->persisted = registers->lsns->registers_persisted;
     return register_core_step(registers, &event);
 }
 
@@ -103,7 +103,7 @@ void register_core_step_due(struct register_core *registers)
         struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_PERSISTED};
         int error;
 
-        event.u.persisted = registers->persisted = registers->lsns->foreign_persisted;
+        event.u.persisted = registers->persisted = registers->lsns->registers_persisted;
         error = register_core_step(registers, &event);
         assert(error == 0);
         (void)error;

@@ -86,7 +86,7 @@ static inline uint64_t register_core_wake_at(const struct register_core *registe
 
 static inline bool register_core_has_persisted(const struct register_core *registers)
 {
-    return registers->lsns->foreign_persisted > registers->persisted && registers->core != NULL;
+    return registers->lsns->registers_persisted > registers->persisted && registers->core != NULL;
 }
 
 /* ---- these need registers ---- */

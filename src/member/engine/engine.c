@@ -35,7 +35,7 @@ static bool engine_append_registers(struct engine *engine,
     uint32_t filled = 0;
 
     if (effects->record_count > 0)
-        lsn_map_append_foreign(&engine->lsns, effects->record_count);
+        lsn_map_append_registers(&engine->lsns, effects->record_count);
     for (uint32_t i = 0; i < effects->record_count; i++) {
         const struct decree_register_record *record = &effects->records[i];
 
@@ -89,7 +89,7 @@ static void engine_append(struct engine *engine, const struct decree_effects *ef
 /* ---- decisions, reads and fetches ---- */
 
 /* Applies the command to the machine. Returns false if the command must wait until the machine is
- * repaired (holder.h). */
+ * repaired (backlog.h). */
 static bool engine_offer_command(struct engine *engine, const struct decree_pvalue *decision,
                                  void **ret_result)
 {
@@ -105,7 +105,7 @@ static bool engine_offer_command(struct engine *engine, const struct decree_pval
         engine->view.held_slot = decision->slot;
     }
     *ret_result = NULL;
-    holder_add(&engine->holder, decision->slot, value);
+    backlog_add(&engine->backlog, decision->slot, value);
     return false;
 }
 
@@ -253,7 +253,7 @@ static void engine_turn_parts(struct engine *engine)
     if (engine->view.can_exchange)
         engine_turn_streams(engine);
     if (engine->view.held_slot != 0)
-        engine_turn_holder(engine);
+        engine_turn_backlog(engine);
     if (members_await(engine) || engine->view.now_ns >= members_wake_at(engine)) {
         members_turn(engine);
         engine_end_withholding(engine);
@@ -269,12 +269,12 @@ static uint64_t engine_parts_due(const struct engine *engine, uint64_t wake_ns)
         wake_ns = min_u64(wake_ns, saver_wake_at(&engine->saver));
     if (engine->transfer.from != 0)
         wake_ns = min_u64(wake_ns, transfer_wake_at(&engine->transfer));
-    if (engine->taker.taking.state != TAKER_NONE)
-        wake_ns = min_u64(wake_ns, taker_wake_at(&engine->taker));
-    if (engine->giver.count > 0)
-        wake_ns = min_u64(wake_ns, giver_wake_at(&engine->giver));
+    if (engine->receiver.incoming.state != RECEIVER_NONE)
+        wake_ns = min_u64(wake_ns, state_receiver_wake_at(&engine->receiver));
+    if (engine->sender.count > 0)
+        wake_ns = min_u64(wake_ns, state_sender_wake_at(&engine->sender));
     if (engine->view.held_slot != 0)
-        wake_ns = min_u64(wake_ns, engine_holder_wake_at(engine));
+        wake_ns = min_u64(wake_ns, engine_backlog_wake_at(engine));
     return wake_ns;
 }
 

@@ -228,7 +228,7 @@ decree_slot engine_applied(const struct engine *engine);
 
 /* Returns the last slot that the machine's state contains. It may be ahead of engine_applied()
  * because the machine has loaded a later state, or behind because commands wait until the damaged
- * machine is repaired (holder.h). */
+ * machine is repaired (backlog.h). */
 decree_slot engine_machine_slot(const struct engine *engine);
 
 /* Returns the member from which this node is receiving a checkpoint, or 0. *ret_received gets the

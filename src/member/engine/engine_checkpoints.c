@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* engine_checkpoints.c -- writes checkpoints, and transfers the state between members, either as a
- * whole checkpoint (transfer.h) or as a stream (taker.h). */
+ * whole checkpoint (transfer.h) or as a stream (state_receiver.h). */
 #include "engine_inside.h"
 
 #include "applier_state.h"
@@ -112,8 +112,8 @@ void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char
     if (!saver_on_written(&engine->saver, error))
         return;
     engine_tell_machine_of_checkpoint(engine);
-    if (engine->taker.taking.state == TAKER_SAVING) {
-        taker_on_saved(&engine->taker);
+    if (engine->receiver.incoming.state == RECEIVER_SAVING) {
+        state_receiver_on_saved(&engine->receiver);
         return;
     }
     engine->counters.checkpoints++;
@@ -146,7 +146,7 @@ void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
                        engine->view.standing.diverged == 0;
 
     if (peer != NULL)
-        abstention_on_lack(&engine->abstention, to);
+        vote_pause_on_lack(&engine->vote_pause, to);
     if (!abilities_may_offer(&engine->abilities, to) || !engine_may_give_checkpoint(engine, to))
         return;
     if (!lacks_state && peer != NULL && peer->greeting.can_exchange &&
@@ -218,7 +218,8 @@ static bool engine_prepare_transfer(struct engine *engine, const struct decree_v
 static void engine_on_piece(struct engine *engine, decree_node_id from,
                             const struct journal_piece *piece)
 {
-    if (engine->taker.taking.state != TAKER_NONE && !taker_yields(&engine->taker, from))
+    if (engine->receiver.incoming.state != RECEIVER_NONE &&
+        !state_receiver_yields(&engine->receiver, from))
         return;
     engine_carry_out(engine);
     if (transfer_wants(&engine->transfer, piece) && engine_prepare_transfer(engine, piece->value)) {
@@ -294,7 +295,7 @@ void engine_turn_transfer(struct engine *engine)
     engine_carry_out(engine);
 }
 
-/* ---- the state as a stream; see taker.h ---- */
+/* ---- the state as a stream; see state_receiver.h ---- */
 
 /* Abandons the checkpoint that this member is writing, before it receives a peer's state. That
  * checkpoint is useless now. Besides, the running save holds on to the machine's state, which
@@ -316,14 +317,14 @@ static bool engine_may_take_state(const struct engine *engine)
 static void engine_on_offer(struct engine *engine, decree_node_id from, decree_slot slot)
 {
     if (slot <= engine->view.applied || !engine_may_take_state(engine) ||
-        !taker_yields(&engine->taker, from))
+        !state_receiver_yields(&engine->receiver, from))
         return;
     transfer_abandon(&engine->transfer);
     engine_clear_for_stream(engine);
-    taker_begin(&engine->taker, from, TAKER_NEEDS_SLOTS);
+    state_receiver_begin(&engine->receiver, from, RECEIVER_NEEDS_SLOTS);
 }
 
-/* Passes a message of a state transfer to the sender (giver.h) or the receiver (taker.h). A member
+/* Passes a message of a state transfer to the sender (state_sender.h) or the receiver (state_receiver.h). A member
  * whose state may be wrong refuses requests for its whole state. It still answers a request for a
  * part (is_part), because the receiver verifies a part with its own checksums. */
 static void engine_on_stream_message(struct engine *engine, decree_node_id from,
@@ -333,10 +334,10 @@ static void engine_on_stream_message(struct engine *engine, decree_node_id from,
     if (message->kind == STREAM_OFFER)
         engine_on_offer(engine, from, message->number);
     else if (message->kind > STREAM_OFFER)
-        taker_on_message(&engine->taker, from, message, bytes);
+        state_receiver_on_message(&engine->receiver, from, message, bytes);
     else if (message->kind == STREAM_STOP || message->is_part ||
              engine_may_give_checkpoint(engine, from))
-        giver_on_message(&engine->giver, from, message);
+        state_sender_on_message(&engine->sender, from, message);
     engine_carry_out(engine);
 }
 
@@ -365,9 +366,9 @@ static void engine_on_switched(struct engine *engine)
 
 void engine_make_way(struct engine *engine)
 {
-    if (engine->taker.taking.state == TAKER_NONE)
+    if (engine->receiver.incoming.state == RECEIVER_NONE)
         return;
-    if (taker_make_way(&engine->taker))
+    if (state_receiver_make_way(&engine->receiver))
         engine_on_switched(engine);
     engine_carry_out(engine);
 }
@@ -375,7 +376,7 @@ void engine_make_way(struct engine *engine)
 /* Writes a checkpoint of the state that a peer has sent. If the core has meanwhile applied later
  * slots than that state has, this only asks for an ordinary checkpoint, which will include the
  * new state. */
-static void engine_save_taken(struct engine *engine)
+static void engine_save_received(struct engine *engine)
 {
     struct saver *saver = &engine->saver;
 
@@ -383,57 +384,57 @@ static void engine_save_taken(struct engine *engine)
         return;
     if (engine->view.applied > engine->loader.slot || engine->view.fate != ENGINE_FATE_NONE) {
         saver->is_needed = true;
-        taker_on_followed(&engine->taker, 0);
+        state_receiver_on_followed(&engine->receiver, 0);
     } else if (engine->view.now_ns >= saver->saving.next_ns && saver_begin(saver, true)) {
         saver_copy_head(saver, &engine->loader);
     }
 }
 
-static void engine_turn_taker(struct engine *engine)
+static void engine_turn_receiver(struct engine *engine)
 {
-    struct taker *taker = &engine->taker;
+    struct state_receiver *receiver = &engine->receiver;
 
     engine_judge_stream(engine);
-    if (taker->taking.state != TAKER_NONE && taker_turn(taker))
+    if (receiver->incoming.state != RECEIVER_NONE && state_receiver_turn(receiver))
         engine_on_switched(engine);
     (void)engine_check_versions(engine);
-    if (taker->taking.state == TAKER_READY) {
+    if (receiver->incoming.state == RECEIVER_READY) {
         paxos_look_for_twin(engine->log.paxos, engine->loader.saved, engine->loader.saved_size);
         members_check_twin(engine);
         if (engine->view.fate == ENGINE_FATE_NONE)
-            taker_accept(taker);
+            state_receiver_accept(receiver);
         else
-            taker_abandon(taker);
+            state_receiver_abandon(receiver);
     }
-    if (taker->taking.state == TAKER_SAVING)
-        engine_save_taken(engine);
-    else if (taker->taking.state >= TAKER_DURABLE)
-        taker_on_followed(taker, engine_follow_peer(engine));
+    if (receiver->incoming.state == RECEIVER_SAVING)
+        engine_save_received(engine);
+    else if (receiver->incoming.state >= RECEIVER_DURABLE)
+        state_receiver_on_followed(receiver, engine_follow_peer(engine));
     engine_carry_out(engine);
 }
 
-static void engine_turn_giver(struct engine *engine)
+static void engine_turn_sender(struct engine *engine)
 {
     struct journal *journal = engine->journal;
-    struct giver_state state = {.paxos = engine->log.paxos,
-                                .sum = engine->config.compares ? &engine->compare.commands : NULL,
-                                .is_whole = view_is_in_step(&engine->view) &&
-                                            !engine_takes_state(engine)};
+    struct state_source state = {.paxos = engine->log.paxos,
+                                 .sum = engine->config.compares ? &engine->compare.commands : NULL,
+                                 .is_whole = view_is_in_step(&engine->view) &&
+                                             !engine_takes_state(engine)};
     uint64_t tail_bytes;
 
     for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
-        giver_turn(&engine->giver, i, &state);
+        state_sender_turn(&engine->sender, i, &state);
         engine_carry_out(engine);
     }
-    tail_bytes = giver_tail_bytes(&engine->giver);
+    tail_bytes = state_sender_tail_bytes(&engine->sender);
     if (tail_bytes != engine->tail_bytes && journal->ops->keep_tail != NULL)
         journal->ops->keep_tail(journal, tail_bytes);
     engine->tail_bytes = tail_bytes;
 }
 
-static void engine_turn_abstention(struct engine *engine)
+static void engine_turn_vote_pause(struct engine *engine)
 {
-    decree_node_id peer = abstention_turn(&engine->abstention,
+    decree_node_id peer = vote_pause_turn(&engine->vote_pause,
                                           engine->exchange.is_damaged(engine->exchange.context));
 
     if (peer != 0)
@@ -443,25 +444,26 @@ static void engine_turn_abstention(struct engine *engine)
 void engine_turn_streams(struct engine *engine)
 {
     if (engine->view.now_ns >= engine->tick_ns && engine->exchange.is_damaged != NULL)
-        engine_turn_abstention(engine);
+        engine_turn_vote_pause(engine);
     if (engine->view.now_ns >= engine->tick_ns && engine_shortage(engine).is_on)
         engine_leave_lead(engine);
-    if (engine->taker.taking.state != TAKER_NONE) {
-        engine_turn_taker(engine);
+    if (engine->receiver.incoming.state != RECEIVER_NONE) {
+        engine_turn_receiver(engine);
     } else if (engine->view.now_ns >= engine->tick_ns && engine->transfer.from == 0 &&
                !engine_is_silent(engine)) {
-        if (!engine->shortage.is_paused ||
-            (!engine_ask_for_smaller_state(engine) && engine->taker.taking.state == TAKER_NONE))
-            taker_look_for_losses(&engine->taker, engine->saver.saving.state == SAVER_NONE);
+        if (!engine->shortage.is_paused || (!engine_ask_for_smaller_state(engine) &&
+                                            engine->receiver.incoming.state == RECEIVER_NONE))
+            state_receiver_look_for_losses(&engine->receiver,
+                                           engine->saver.saving.state == SAVER_NONE);
         if (engine_takes_state(engine))
             engine_clear_for_stream(engine);
         engine_carry_out(engine);
     }
-    if (engine->giver.count > 0)
-        engine_turn_giver(engine);
+    if (engine->sender.count > 0)
+        engine_turn_sender(engine);
 }
 
-/* ---- commands that wait for a damaged machine; see holder.h ---- */
+/* ---- commands that wait for a damaged machine; see backlog.h ---- */
 
 void engine_leave_lead(struct engine *engine)
 {
@@ -480,11 +482,12 @@ void engine_leave_lead(struct engine *engine)
         preference_hand_over(&engine->preference, to, false);
 }
 
-uint64_t engine_holder_wake_at(const struct engine *engine)
+uint64_t engine_backlog_wake_at(const struct engine *engine)
 {
-    bool is_taking = engine_takes_state(engine) && engine->taker.taking.take != NULL;
+    bool is_receiving = engine_takes_state(engine) && engine->receiver.incoming.take != NULL;
 
-    return is_taking || engine->view.fate != ENGINE_FATE_NONE ? UINT64_MAX : engine->holder.next_ns;
+    return is_receiving || engine->view.fate != ENGINE_FATE_NONE ? UINT64_MAX
+                                                                 : engine->backlog.next_ns;
 }
 
 /* Returns true if this leader should hand over, because its commands wait for a damaged machine.
@@ -496,24 +499,24 @@ uint64_t engine_holder_wake_at(const struct engine *engine)
  */
 static bool engine_holds_too_long(struct engine *engine)
 {
-    struct holder *holder = &engine->holder;
+    struct backlog *backlog = &engine->backlog;
     uint64_t now_ns = engine->view.now_ns;
-    bool is_due = holder->leave_ns != 0 && now_ns >= holder->leave_ns;
+    bool is_due = backlog->leave_ns != 0 && now_ns >= backlog->leave_ns;
 
-    if (is_due || holder->leave_ns == 0)
-        holder->leave_ns = now_ns + 2 * engine->view.election_ns;
-    return is_due || (holder->bytes > HOLDER_BYTES_MAX && now_ns >= engine->tick_ns);
+    if (is_due || backlog->leave_ns == 0)
+        backlog->leave_ns = now_ns + 2 * engine->view.election_ns;
+    return is_due || (backlog->bytes > BACKLOG_BYTES_MAX && now_ns >= engine->tick_ns);
 }
 
-void engine_turn_holder(struct engine *engine)
+void engine_turn_backlog(struct engine *engine)
 {
-    if (engine->holder.has_failed)
+    if (engine->backlog.has_failed)
         engine_end(engine, (struct ending){.fate = ENGINE_FATE_FAILED});
     if (engine->view.fate == ENGINE_FATE_NONE && engine_holds_too_long(engine))
         engine_leave_lead(engine);
-    if (engine->view.now_ns < engine_holder_wake_at(engine))
+    if (engine->view.now_ns < engine_backlog_wake_at(engine))
         return;
     engine->view.is_busy = true;
-    engine->view.held_slot = holder_turn(&engine->holder);
+    engine->view.held_slot = backlog_turn(&engine->backlog);
     engine->view.is_busy = false;
 }

@@ -18,23 +18,23 @@
 #define DECREE_MEMBER_ENGINE_INSIDE_H
 
 #include "abilities.h"
-#include "abstention.h"
 #include "applier.h"
 #include "arithmetic.h"
+#include "backlog.h"
 #include "compare.h"
 #include "engine_members.h"
 #include "follow.h"
-#include "giver.h"
-#include "holder.h"
 #include "member_repair.h"
 #include "preference.h"
 #include "saver.h"
 #include "scrubber.h"
 #include "shortage.h"
 #include "stall.h"
+#include "state_receiver.h"
+#include "state_sender.h"
 #include "steward.h"
-#include "taker.h"
 #include "transfer.h"
+#include "vote_pause.h"
 
 /* The round trips to one peer. Only one heartbeat is timed at once. */
 struct round_trips {
@@ -136,10 +136,10 @@ struct engine {
     struct stall stall;
     bool has_lost_file; /* The journal has reported JOURNAL_FILE_LOST. */
     struct repair repair;
-    struct giver giver;
-    struct taker taker;
-    struct holder holder;
-    struct abstention abstention;
+    struct state_sender sender;
+    struct state_receiver receiver;
+    struct backlog backlog;
+    struct vote_pause vote_pause;
     struct shortage shortage;
     struct applier *applier; /* NULL: the machine is in memory */
     uint64_t room_ns;        /* the last time that the applier's queue had room */
@@ -174,14 +174,14 @@ static inline bool engine_is_about_the_past(enum decree_message_type type)
  * to that state's slot. */
 static inline bool engine_takes_state(const struct engine *engine)
 {
-    return engine->taker.taking.state != TAKER_NONE &&
-           engine->taker.taking.need != TAKER_NEEDS_PART;
+    return engine->receiver.incoming.state != RECEIVER_NONE &&
+           engine->receiver.incoming.need != RECEIVER_NEEDS_PART;
 }
 
 /* Returns true while a peer's state is on its way, so that this node need not ask for slots. */
 static inline bool engine_gets_state(const struct engine *engine)
 {
-    return transfer_is_moving(&engine->transfer) || taker_is_moving(&engine->taker);
+    return transfer_is_moving(&engine->transfer) || state_receiver_is_moving(&engine->receiver);
 }
 
 /* Returns false while a machine on disk has no state in its files that a restart could use. For a
@@ -239,12 +239,12 @@ void engine_turn_transfer(struct engine *engine);
 void engine_turn_streams(struct engine *engine);
 
 /* Finishes or abandons the receipt of a peer's state, if new commands would conflict with it; see
- * taker_make_way(). Call this before decisions are applied. */
+ * state_receiver_make_way(). Call this before decisions are applied. */
 void engine_make_way(struct engine *engine);
 
-/* These two are called while commands wait for a repair of the machine (holder.h). */
-void engine_turn_holder(struct engine *engine);
-uint64_t engine_holder_wake_at(const struct engine *engine);
+/* These two are called while commands wait for a repair of the machine (backlog.h). */
+void engine_turn_backlog(struct engine *engine);
+uint64_t engine_backlog_wake_at(const struct engine *engine);
 
 /* These offer this node's state to a peer. engine_offer_checkpoint() is for a peer that lacks slots
  * which the journal has dropped. engine_offer_base() is for one that lacks the restored state with

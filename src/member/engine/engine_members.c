@@ -36,7 +36,8 @@ static bool members_is_blank(const struct engine *engine)
 
     decree_paxos_status(engine->log.paxos, &status);
     return status.accepted == 0 && status.promised.round == 0 && engine->view.standing.fresh &&
-           engine->view.standing.doubt == 0 && engine->lsns.foreign <= status.incarnation;
+           engine->view.standing.doubt == 0 &&
+           engine->lsns.registers_appended <= status.incarnation;
 }
 
 /* ---- rosters ---- */

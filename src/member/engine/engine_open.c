@@ -21,7 +21,7 @@ static void engine_connect_parts(struct engine *engine)
 #define CONNECT(part) engine->part.view = &engine->view, engine->part.out = &engine->out
     CONNECT(marks), CONNECT(peers), CONNECT(abilities), CONNECT(saver), CONNECT(transfer);
     CONNECT(follow), CONNECT(compare), CONNECT(scrubber), CONNECT(steward), CONNECT(repair);
-    CONNECT(giver), CONNECT(taker);
+    CONNECT(sender), CONNECT(receiver);
     CONNECT(preference);
     CONNECT(stall);
 #undef CONNECT
@@ -41,12 +41,13 @@ static void engine_connect_parts(struct engine *engine)
         &engine->peers;
     engine->steward.prng = engine->repair.prng = &engine->prng;
     engine->saver.machine = engine->transfer.machine = &engine->machine;
-    engine->holder.view = engine->abstention.view = &engine->view;
-    engine->holder.machine = engine->taker.machine = &engine->machine;
-    engine->saver.exchange = engine->giver.exchange = engine->taker.exchange = &engine->exchange;
-    engine->giver.peers = engine->taker.peers = engine->abstention.peers = &engine->peers;
-    engine->taker.holder = &engine->holder;
-    engine->transfer.loader = engine->taker.loader = &engine->loader;
+    engine->backlog.view = engine->vote_pause.view = &engine->view;
+    engine->backlog.machine = engine->receiver.machine = &engine->machine;
+    engine->saver.exchange = engine->sender.exchange = engine->receiver.exchange =
+        &engine->exchange;
+    engine->sender.peers = engine->receiver.peers = engine->vote_pause.peers = &engine->peers;
+    engine->receiver.backlog = &engine->backlog;
+    engine->transfer.loader = engine->receiver.loader = &engine->loader;
     engine->scrubber.checks = &engine->compare.checks;
 }
 
@@ -92,7 +93,7 @@ static int engine_open_cores(struct engine *engine, const struct engine_config *
         engine->view.seats |= roster_seat_bit(core.members[i]);
     error = log_core_open(&engine->log, &core,
                           config->members != NULL && roster_added_in(core.self) != 0);
-    engine->transfer.paxos = engine->taker.paxos = engine->log.paxos;
+    engine->transfer.paxos = engine->receiver.paxos = engine->log.paxos;
     return error != 0 || config->registers == NULL ? error : engine_open_registers(engine, config);
 }
 
@@ -101,7 +102,7 @@ static void engine_free(struct engine *engine)
     if (engine->applier != NULL)
         applier_close(engine->applier);
     free(engine->applier);
-    holder_release(&engine->holder);
+    backlog_release(&engine->backlog);
     repair_release(&engine->repair);
     register_core_close(&engine->registers);
     log_core_close(&engine->log);
@@ -168,11 +169,11 @@ void engine_close(struct engine *engine)
         return;
     saver_abandon(&engine->saver);
     transfer_abandon(&engine->transfer);
-    giver_release(&engine->giver);
-    /* The transport is closed. Clearing the sender keeps taker_abandon() from sending
+    state_sender_release(&engine->sender);
+    /* The transport is closed. Clearing the sender keeps state_receiver_abandon() from sending
      * STREAM_STOP. */
-    engine->taker.taking.from = 0;
-    taker_abandon(&engine->taker);
+    engine->receiver.incoming.from = 0;
+    state_receiver_abandon(&engine->receiver);
     loader_drop(&engine->loader, &engine->machine);
     engine_abandon(engine);
     engine_free(engine);
@@ -267,7 +268,7 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
         return register_core_restore(&engine->registers, record->pvalue.command.value);
     if (record->type == DECREE_RECORD_BOOT && engine->view.has_roster)
         marks_restore(&engine->marks, record, false);
-    engine->log.persisted = engine->lsns.appended - engine->lsns.foreign;
+    engine->log.persisted = engine->lsns.appended - engine->lsns.registers_appended;
     event.u.restore.lsn = engine->log.persisted;
     do
         error = log_core_step(&engine->log, &event);
@@ -373,13 +374,14 @@ const struct histogram *engine_round_trips(const struct engine *engine, decree_n
 decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *ret_received,
                                         uint64_t *ret_bytes)
 {
-    const struct taking *taking = &engine->taker.taking;
+    const struct incoming_stream *incoming = &engine->receiver.incoming;
 
     if (engine_takes_state(engine)) {
-        *ret_received = taking->bytes;
-        *ret_bytes = taking->state > TAKER_TAKING ? taking->bytes
-                                                  : max_u64(taking->estimate, taking->bytes + 1);
-        return taking->from;
+        *ret_received = incoming->bytes;
+        *ret_bytes = incoming->state > RECEIVER_RECEIVING
+                         ? incoming->bytes
+                         : max_u64(incoming->estimate, incoming->bytes + 1);
+        return incoming->from;
     }
     *ret_received = engine->transfer.received;
     *ret_bytes = engine->transfer.bytes;

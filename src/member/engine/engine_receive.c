@@ -125,7 +125,7 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
         members_on_heartbeat(engine, message);
     if (!engine_works_with(engine, peer))
         return false;
-    if (engine->holder.bytes > HOLDER_BYTES_MAX &&
+    if (engine->backlog.bytes > BACKLOG_BYTES_MAX &&
         (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
          message->type == DECREE_PROPOSE))
         return false;
@@ -149,7 +149,7 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
              (!takes_part || !membership_has(&engine->view.configured, peer->id)))
         follow_on_decision(&engine->follow, message);
     else
-        return (takes_part && !engine->abstention.is_on) || engine_is_about_the_past(message->type);
+        return (takes_part && !engine->vote_pause.is_on) || engine_is_about_the_past(message->type);
     return false;
 }
 

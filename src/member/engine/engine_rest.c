@@ -11,7 +11,7 @@ uint64_t engine_activity(const struct engine *engine)
 {
     return engine->view.applied + engine->log.proposals_made + engine->log.reads_made +
            engine->counters.received[DECREE_READ] + engine->counters.register_requests +
-           engine->lsns.foreign;
+           engine->lsns.registers_appended;
 }
 
 static bool applier_is_idle(const struct applier *applier)
@@ -38,8 +38,8 @@ bool engine_is_idle(const struct engine *engine)
            engine_open_count(engine) == 0 && engine->steward.requests == NULL &&
            engine->view.persisted == engine->lsns.appended && !engine->view.is_writing &&
            engine->saver.saving.state == SAVER_NONE && !engine->saver.is_needed &&
-           engine->transfer.from == 0 && engine->taker.taking.state == TAKER_NONE &&
-           engine->giver.count == 0 && engine->view.held_slot == 0 && engine->out.wants == 0 &&
+           engine->transfer.from == 0 && engine->receiver.incoming.state == RECEIVER_NONE &&
+           engine->sender.count == 0 && engine->view.held_slot == 0 && engine->out.wants == 0 &&
            engine->marks.wake_ns == UINT64_MAX && engine_wake_at(engine) > engine->view.now_ns;
 }
 
@@ -94,7 +94,8 @@ bool engine_is_untouched(const struct engine *engine)
             return false;
     return status.accepted == 0 && status.promised.round == 0 &&
            engine->view.standing.roster.epoch == 0 && engine->view.standing.doubt == 0 &&
-           engine->marks.lineage.count == 0 && engine->lsns.foreign <= status.incarnation;
+           engine->marks.history.count == 0 &&
+           engine->lsns.registers_appended <= status.incarnation;
 }
 
 void engine_pause(struct engine *engine, uint64_t duration_ns)

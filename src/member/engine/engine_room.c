@@ -128,7 +128,7 @@ static bool engine_is_needed_for_long(const struct engine *engine)
 static bool engine_shuns_gaps(const struct engine *engine)
 {
     return shortage_shuns_gaps(&engine->shortage, paxos_ahead_bytes(engine->log.paxos),
-                               engine_takes_state(engine) ? engine->taker.taking.estimate : 0);
+                               engine_takes_state(engine) ? engine->receiver.incoming.estimate : 0);
 }
 
 bool engine_shuns_proposals(const struct engine *engine)
@@ -168,35 +168,37 @@ bool engine_has_room_for(struct engine *engine, const struct decree_message *mes
 
 void engine_judge_stream(struct engine *engine)
 {
-    const struct taking *taking = &engine->taker.taking;
+    const struct incoming_stream *incoming = &engine->receiver.incoming;
     struct shortage_peers peers;
 
-    if (taking->state != TAKER_ASKING || taking->received == 0 || !engine_takes_state(engine))
+    if (incoming->state != RECEIVER_ASKING || incoming->received == 0 ||
+        !engine_takes_state(engine))
         return;
     peers = engine_shortage_peers(engine);
-    if (shortage_judge(&engine->shortage, &peers, roster_seat(taking->from) - 1, taking->estimate,
-                       taking->request == engine->whole_request,
+    if (shortage_judge(&engine->shortage, &peers, roster_seat(incoming->from) - 1,
+                       incoming->estimate, incoming->request == engine->whole_request,
                        engine->view.now_ns) != SHORTAGE_TAKE)
-        taker_abandon(&engine->taker);
+        state_receiver_abandon(&engine->receiver);
 }
 
 bool engine_ask_for_smaller_state(struct engine *engine)
 {
     struct shortage *shortage = &engine->shortage;
     struct shortage_peers peers = engine_shortage_peers(engine);
-    struct taker *taker = &engine->taker;
+    struct state_receiver *receiver = &engine->receiver;
 
     if (engine->saver.saving.state == SAVER_NONE &&
         shortage_asks(shortage, &peers, engine->view.now_ns)) {
         for (uint32_t i = 0; i < engine->peers.count; i++) {
             decree_node_id id = engine->peers.all[i].id;
 
-            if (roster_seat(id) - 1 != shortage->asked_seat || taker->taking.state != TAKER_NONE)
+            if (roster_seat(id) - 1 != shortage->asked_seat ||
+                receiver->incoming.state != RECEIVER_NONE)
                 continue;
             if (shortage->asks_whole)
-                engine->whole_request = taker_begin_whole(taker, id);
+                engine->whole_request = state_receiver_begin_whole(receiver, id);
             else
-                taker_begin(taker, id, TAKER_NEEDS_SLOTS);
+                state_receiver_begin(receiver, id, RECEIVER_NEEDS_SLOTS);
         }
     }
     return peers.ahead != 0;

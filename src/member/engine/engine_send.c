@@ -50,7 +50,7 @@ static bool engine_cannot_vote(const struct engine *engine)
 {
     return engine_refuses_commands(engine, false) || engine_is_paused(engine) ||
            engine_is_left_behind(engine) || engine->shortage.room.is_stuck ||
-           engine_gets_state(engine) || engine->holder.bytes > HOLDER_BYTES_MAX;
+           engine_gets_state(engine) || engine->backlog.bytes > BACKLOG_BYTES_MAX;
 }
 
 bool engine_cannot_lead(const struct engine *engine)

@@ -31,7 +31,7 @@ static void marks_plan(struct marks *marks)
 {
     uint64_t late_ns = LATE_MEMOS * marks->view->heartbeat_ns / MEMOS_PER_HEARTBEAT;
 
-    marks->wake_ns = marks->latest_ns = marks->lineage_due ? 0 : marks_wait_ends_ns(marks);
+    marks->wake_ns = marks->latest_ns = marks->history_due ? 0 : marks_wait_ends_ns(marks);
     if (marks->peers_due) {
         marks->wake_ns = min_u64(marks->wake_ns, marks->peers_at_ns);
         marks->latest_ns = min_u64(marks->latest_ns, marks->peers_at_ns + late_ns);
@@ -64,21 +64,21 @@ static void marks_read_peers(struct marks *marks, struct reader *reader)
     }
 }
 
-/* Appends a record with the lineage or the peers' marks. Returns the record's lsn in the Paxos
+/* Appends a record with the history of starts or the peers' marks. Returns the record's lsn in the Paxos
  * core's numbering, or 0 if there is no room now. */
 static decree_lsn marks_append(struct marks *marks, enum memo_kind kind)
 {
     struct decree_status status;
     struct writer writer;
-    uint8_t bytes[1 + LINEAGE_BYTES_MAX + PEERS_BYTES_MAX];
+    uint8_t bytes[1 + START_HISTORY_BYTES_MAX + PEERS_BYTES_MAX];
     /* Allocate no more than the exact size, because the journal may keep the value for long. */
     struct decree_value *value;
     bool is_appended;
 
     writer_init(&writer, bytes, sizeof(bytes));
     write_varint(&writer, kind);
-    if (kind == MEMO_LINEAGE)
-        lineage_write(&marks->lineage, &writer);
+    if (kind == MEMO_START_HISTORY)
+        start_history_write(&marks->history, &writer);
     else
         marks_write_peers(marks, &writer);
     assert(!writer.failed);
@@ -91,11 +91,11 @@ static decree_lsn marks_append(struct marks *marks, enum memo_kind kind)
     return is_appended ? status.appended : 0;
 }
 
-static void marks_append_lineage(struct marks *marks)
+static void marks_append_history(struct marks *marks)
 {
-    decree_lsn lsn = marks_append(marks, MEMO_LINEAGE);
+    decree_lsn lsn = marks_append(marks, MEMO_START_HISTORY);
 
-    marks->lineage_due = lsn == 0;
+    marks->history_due = lsn == 0;
     if (lsn != 0 && marks->is_listed && marks->listed_lsn == 0)
         marks->listed_lsn = marks->log->sync_wanted = lsn;
 }
@@ -111,10 +111,10 @@ bool marks_rewrite(struct marks *marks)
 {
     if (!marks->view->has_roster || marks->view->is_volatile)
         return true;
-    marks_append_lineage(marks);
+    marks_append_history(marks);
     marks_append_peers(marks);
     marks_plan(marks);
-    return !marks->lineage_due && !marks->peers_due;
+    return !marks->history_due && !marks->peers_due;
 }
 
 /* ---- the start ---- */
@@ -126,30 +126,31 @@ void marks_restore(struct marks *marks, const struct decree_record *record, bool
     uint64_t kind;
 
     if (boot->origin == 0)
-        marks->has_lineage = false;
+        marks->has_history = false;
     if (boot->value == NULL)
         return;
     reader_init(&reader, boot->value->data, boot->value->size);
     kind = read_varint(&reader);
     if (kind == MEMO_PEERS)
         marks_read_peers(marks, &reader);
-    else if (kind == MEMO_LINEAGE && !is_salvaged)
-        marks->has_lineage = lineage_read(&reader, &marks->lineage);
+    else if (kind == MEMO_START_HISTORY && !is_salvaged)
+        marks->has_history = start_history_read(&reader, &marks->history);
 }
 
-/* Earlier releases kept no list of starts (lineage.h), and did not record the random id of a start.
+/* Earlier releases kept no list of starts (start_history.h), and did not record the random id of a start.
  * If such a release ran last, its start is listed with the id 0, which matches any id. */
 void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, decree_lsn lsn)
 {
     struct decree_status status;
 
     decree_paxos_status(marks->log->paxos, &status);
-    if (!marks->has_lineage && status.incarnation > 0) {
-        marks->lineage = (struct lineage){.floor = status.incarnation - 1};
-        lineage_add(&marks->lineage, (struct greeting_mark){0, status.incarnation, LINEAGE_OPEN});
+    if (!marks->has_history && status.incarnation > 0) {
+        marks->history = (struct start_history){.floor = status.incarnation - 1};
+        start_history_add(&marks->history,
+                          (struct greeting_mark){0, status.incarnation, START_HISTORY_OPEN});
     }
-    lineage_close(&marks->lineage, lsn);
-    lineage_forget(&marks->lineage, marks->view->standing.doubt);
+    start_history_close(&marks->history, lsn);
+    start_history_forget(&marks->history, marks->view->standing.doubt);
     paxos_skip_numbers(marks->log->paxos, numbers->sequences, numbers->rounds);
     if (marks->registers->core != NULL)
         registers_skip_numbers(marks->registers->core, numbers->sequences, numbers->requests);
@@ -198,7 +199,7 @@ void marks_start(struct marks *marks, const struct engine_numbers *numbers)
 bool marks_compare(struct marks *marks, decree_node_id witness, struct greeting_mark seen)
 {
     if (seen.run == marks->view->run ? seen.lsn <= marks->view->persisted
-                                     : lineage_has(&marks->lineage, seen))
+                                     : start_history_has(&marks->history, seen))
         return true;
     effects_add(
         marks->out,
@@ -255,9 +256,9 @@ void marks_hear(struct marks *marks, bool any, bool all)
     const struct view *view = marks->view;
 
     if (any && !marks->is_listed && !view->is_volatile) {
-        lineage_add(&marks->lineage,
-                    (struct greeting_mark){view->run, view->incarnation, LINEAGE_OPEN});
-        marks->is_listed = marks->lineage_due = true;
+        start_history_add(&marks->history,
+                          (struct greeting_mark){view->run, view->incarnation, START_HISTORY_OPEN});
+        marks->is_listed = marks->history_due = true;
     }
     if (any && marks->hearing_ends_ns == 0)
         marks->hearing_ends_ns = view->now_ns + view->election_ns / 2;
@@ -274,8 +275,8 @@ void marks_on_read(struct marks *marks)
 
 void marks_turn(struct marks *marks)
 {
-    if (marks->lineage_due)
-        marks_append_lineage(marks);
+    if (marks->history_due)
+        marks_append_history(marks);
     if (marks->peers_due && marks->view->now_ns >= marks->peers_at_ns)
         marks_append_peers(marks);
     if (!marks->gives_marks && marks->listed_lsn != 0 &&

@@ -6,8 +6,8 @@
  * not know of are called its twins. A witness is a member that has worked with a twin.
  *
  * WITNESSES. Greetings and votes carry a mark, which says how far their sender's journal has come
- * (lineage.h). Each member keeps the latest mark of every peer in its journal, and sends it back in its
- * greetings to that peer. The peer compares the mark with its lineage. If the lineage lacks the mark, the
+ * (start_history.h). Each member keeps the latest mark of every peer in its journal, and sends it back in its
+ * greetings to that peer. The peer compares the mark with its history of starts. If the history of starts lacks the mark, the
  * peer ends as OUTDATED, and its next start repairs it.
  *
  * Two members exchange nothing but greetings before that comparison, so a copy never works with a
@@ -41,11 +41,11 @@
  * until a member that was added later greets it. A witness that crashes forgets the marks of its last
  * 80 ms or so.
  *
- * BYTES, as commit 56c9e1cc first writes them. The lineage and the peers' marks are each stored as a "memo".
+ * BYTES, as commit 56c9e1cc first writes them. The history of starts and the peers' marks are each stored as a "memo".
  * That is the value of a BOOT record, which earlier releases ignore. A later memo replaces an earlier one of
  * its kind. Each start and each checkpoint appends both kinds.
  *
- *     1, the lineage
+ *     1, the history of starts
  *     2, then for each peer: its id as a varint, its mark, and the varint 1 if it runs 0.3.0 or later, else 0
  *
  * Votes carry a short form of the mark, the stamp of messages.h.
@@ -53,14 +53,14 @@
 #ifndef DECREE_MEMBER_MARKS_H
 #define DECREE_MEMBER_MARKS_H
 
-#include "lineage.h"
 #include "log_core.h"
 #include "register_core.h"
+#include "start_history.h"
 
 /* The id of the linearizable read that must complete before the first proposal of a start. */
 #define MARKS_READ UINT64_MAX
 
-enum memo_kind { MEMO_LINEAGE = 1, MEMO_PEERS, MEMO_DIGEST /* see replay_check.h */ };
+enum memo_kind { MEMO_START_HISTORY = 1, MEMO_PEERS, MEMO_DIGEST /* see replay_check.h */ };
 
 struct peer_mark {
     decree_node_id id; /* 0: the place is free */
@@ -79,19 +79,19 @@ struct marks {
     uint64_t wake_ns;
     uint64_t latest_ns; /* marks_turn() must run by this time. It is not before wake_ns. */
     bool is_waiting;    /* marks_turn() waits for the journal, or for room in the core. */
-    struct lineage lineage;
+    struct start_history history;
     struct peer_mark peers[ROSTER_SEATS]; /* indexed by seat */
     /* Used while the journal is restored. It is true if the latest start so far has written a
-     * record with `lineage`. */
-    bool has_lineage;
-    /* These say that `lineage` or `peers` must be written to the journal. */
-    bool lineage_due, peers_due;
+     * record with `history`. */
+    bool has_history;
+    /* These say that `history` or `peers` must be written to the journal. */
+    bool history_due, peers_due;
     /* The array `peers` is not written to the journal again before this time. */
     uint64_t peers_at_ns;
     decree_lsn peers_lsn; /* the core's lsn of the last record with `peers` */
-    bool is_listed;       /* `lineage` includes the present start. */
+    bool is_listed;       /* `history` includes the present start. */
     /* The lsn, in the Paxos core's numbering, of the record that adds the present start to
-     * `lineage`. It is 0 until that record is appended. */
+     * `history`. It is 0 until that record is appended. */
     decree_lsn listed_lsn;
     /* The record at listed_lsn is durable, so this node may tell its peers how far its journal has
      * come. */

@@ -115,18 +115,18 @@ static uint32_t shortage_proved(const struct shortage *shortage, uint64_t now_ns
  * it then also asks peers that have applied exactly as much. */
 bool shortage_asks(struct shortage *shortage, const struct shortage_peers *peers, uint64_t now_ns)
 {
-    uint32_t givers = peers->ahead | (shortage->room.is_stuck ? peers->level : 0);
+    uint32_t senders = peers->ahead | (shortage->room.is_stuck ? peers->level : 0);
 
-    if (givers == 0 || shortage->gives_up || now_ns < shortage->ask_ns ||
+    if (senders == 0 || shortage->gives_up || now_ns < shortage->ask_ns ||
         !shortage_is_on(shortage, peers, now_ns))
         return false;
     shortage->asks_whole = shortage->wants_whole || shortage->room.is_stuck;
     shortage->wants_whole = false;
-    if (shortage->asks_whole && (givers & ~shortage_proved(shortage, now_ns)) != 0)
-        givers &= ~shortage_proved(shortage, now_ns);
+    if (shortage->asks_whole && (senders & ~shortage_proved(shortage, now_ns)) != 0)
+        senders &= ~shortage_proved(shortage, now_ns);
     do
         shortage->asked_seat = (shortage->asked_seat + 1) % DECREE_MEMBERS_MAX;
-    while ((givers >> shortage->asked_seat & 1) == 0);
+    while ((senders >> shortage->asked_seat & 1) == 0);
     shortage->ask_ns = now_ns + SHORTAGE_WAIT_NS;
     return true;
 }

@@ -21,7 +21,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-struct search {
+struct linearization {
     const struct sim_operation *operations[LINEARIZABILITY_OPERATIONS_MAX];
     size_t count;
     uint64_t left; /* a bit for each operation that is not in the order yet */
@@ -37,7 +37,7 @@ static bool operation_has_seen(const struct sim_operation *operation)
     return operation->outcome == OUTCOME_DONE && operation->kind != OPERATION_PUT;
 }
 
-static bool search_may_take(const struct search *search, uint64_t left, size_t index)
+static bool search_may_take(const struct linearization *search, uint64_t left, size_t index)
 {
     for (size_t i = 0; i < search->count; i++)
         if ((left >> i & 1) != 0 &&
@@ -50,7 +50,8 @@ static bool search_may_take(const struct search *search, uint64_t left, size_t i
  * or search->count if there is none. All reads must come before a swap, because the swap overwrites
  * the value. Of several reads, the one that was called first is chosen, because the fewest other
  * operations must precede it. */
-static size_t search_next_in_chain(const struct search *search, uint64_t left, uint64_t value)
+static size_t search_next_in_chain(const struct linearization *search, uint64_t left,
+                                   uint64_t value)
 {
     size_t next = search->count;
     uint64_t next_rank = UINT64_MAX;
@@ -72,7 +73,7 @@ static size_t search_next_in_chain(const struct search *search, uint64_t left, u
  * that has seen `value`, the reads of that swap's value, and so on. If the times of the calls
  * forbid that, it adds none of them and returns false. `left` has a bit for each operation that is
  * not in the order yet. */
-static bool search_take_chain(struct search *search, uint64_t left, uint64_t value)
+static bool search_take_chain(struct linearization *search, uint64_t left, uint64_t value)
 {
     size_t next;
 
@@ -87,7 +88,7 @@ static bool search_take_chain(struct search *search, uint64_t left, uint64_t val
     return true;
 }
 
-static bool search_take_any_chain(struct search *search)
+static bool search_take_any_chain(struct linearization *search)
 {
     for (size_t i = 0; i < search->count; i++) {
         const struct sim_operation *first = search->operations[i];
@@ -119,7 +120,7 @@ static bool operation_matters(const struct sim_operation *operation,
 
 bool linearizable(const struct sim_operation *const *operations, size_t count)
 {
-    struct search search = {.count = 0};
+    struct linearization search = {.count = 0};
 
     assert(count <= LINEARIZABILITY_OPERATIONS_MAX);
     for (size_t i = 0; i < count; i++) {

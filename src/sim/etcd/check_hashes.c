@@ -102,7 +102,7 @@ static bool agrees(uint64_t *known, uint64_t shown)
 
 void check_store(struct etcd_checks *checks, unsigned node, size_t step, const struct kv *kv)
 {
-    uint64_t slot = checks->model.steps[step].slot, hash = 0, spoiled = kv_spoiled_reads(kv);
+    uint64_t slot = checks->model.steps[step].slot, hash = 0, spoiled = kv_damaged_reads(kv);
     const char *part;
 
     if (!kv_is_complete(kv))
@@ -111,7 +111,7 @@ void check_store(struct etcd_checks *checks, unsigned node, size_t step, const s
     (void)kv_hash(kv, 0, &hash);
     /* Skip the check if the reads above have met a damaged value. A member notices that too, and
      * never passes such a value to a client. */
-    if (kv_spoiled_reads(kv) != spoiled)
+    if (kv_damaged_reads(kv) != spoiled)
         return;
     if (part != NULL)
         etcd_checks_fail(checks, "hashes",

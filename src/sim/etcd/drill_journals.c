@@ -20,14 +20,14 @@
 
 #define ROUNDS 6u
 
-struct reading {
+struct read_outcome {
     int error, repair_error;
     uint64_t sum; /* a checksum of all that was read */
 };
 
 static int reading_add(void *context, const uint8_t *data, size_t size, uint64_t number)
 {
-    struct reading *reading = context;
+    struct read_outcome *reading = context;
 
     reading->sum = checksum(data, size, reading->sum + number);
     return 0;
@@ -63,7 +63,7 @@ static int journal_open(const struct drill *drill, struct fs *fs, struct disk_jo
         &failure);
 }
 
-static int journal_read(struct disk_journal *journal, struct reading *reading)
+static int journal_read(struct disk_journal *journal, struct read_outcome *reading)
 {
     struct salvage_summary summary;
     struct store_error failure;
@@ -78,12 +78,12 @@ static int journal_read(struct disk_journal *journal, struct reading *reading)
 }
 
 /* Reads the whole folder. If the journal is damaged, it sets the journal aside, and reads again. */
-static struct reading folder_repair(const struct drill *drill, struct fs *fs)
+static struct read_outcome folder_repair(const struct drill *drill, struct fs *fs)
 {
     struct decree_value *members;
     struct disk_journal *journal;
     struct store_error failure;
-    struct reading reading = {.error = members_file_read(fs, SIM_FOLDER, &members, &failure)};
+    struct read_outcome reading = {.error = members_file_read(fs, SIM_FOLDER, &members, &failure)};
 
     if (reading.error != 0)
         return reading;
@@ -123,7 +123,7 @@ static void journals_round(struct drill *drill, struct disk *disk, uint64_t whol
                                           IDENTITY_NAME, MEMBERS_NAME, END_MARK_NAME};
     const char *ending = endings[prng_below(&drill->prng, sizeof(endings) / sizeof(endings[0]))];
     struct fs *trial = fs_trial_new(disk_fs(disk));
-    struct reading tried, real;
+    struct read_outcome tried, real;
     uint64_t before;
 
     assert(trial != NULL);
@@ -151,7 +151,7 @@ static void journals_round(struct drill *drill, struct disk *disk, uint64_t whol
 void drill_journals(struct drill *drill)
 {
     struct sim_node *node = &drill->cluster->nodes[drill_node(drill, 0)];
-    struct reading whole;
+    struct read_outcome whole;
     struct disk *disk;
     int error = disk_new(&disk, 1);
 

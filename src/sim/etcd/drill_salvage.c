@@ -210,14 +210,14 @@ static void note_value(void *context, const struct kv_pair *pair)
 static bool store_has(const struct kv *kv, const char *key, const struct model_pair *expected)
 {
     const struct kv_range_request request = {.key = {(const uint8_t *)key, strlen(key)}};
-    uint64_t spoiled = kv_spoiled_reads(kv);
+    uint64_t spoiled = kv_damaged_reads(kv);
     struct kv_range_result result = {0};
     struct kv_bytes value = {NULL, 0};
 
     (void)kv_range(kv, &request, note_value, &value, &result);
     if (expected == NULL || result.count == 0)
         return expected == NULL && result.count == 0;
-    return kv_spoiled_reads(kv) != spoiled ||
+    return kv_damaged_reads(kv) != spoiled ||
            (value.size == expected->value.size &&
             (value.size == 0 || memcmp(value.data, expected->value.data, value.size) == 0));
 }

@@ -22,7 +22,7 @@ static bool others_are_a_quorum(const struct roster *roster)
  * repair is sure to be possible, in one of two ways. In the first, another member is undamaged, has
  * applied all commands, and has made its journal durable. It then has all records of the damaged
  * file, or a later state of the store. In the second, all other members are undamaged. They can
- * then get the last slots from this member's journal or from their own votes (abstention.h).
+ * then get the last slots from this member's journal or from their own votes (vote_pause.h).
  *
  * Runs with even seeds never damage the first node, so that all other nodes can often be damaged at
  * once. If there are other faults of the data, or a change of members, the damage counts as the

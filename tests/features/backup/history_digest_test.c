@@ -78,7 +78,7 @@ static void take_delta(struct kv *kv, const struct kv *sender, bool is_completed
 {
     struct byte_buffer delta = {0};
     struct delta_writer *writer;
-    struct delta_taker *taker;
+    struct delta_loader *loader;
     struct delta_base base;
     size_t size;
 
@@ -88,13 +88,13 @@ static void take_delta(struct kv *kv, const struct kv *sender, bool is_completed
         assert_true(delta_writer_read(writer, byte_buffer_reserve(&delta, PORTION_BYTES),
                                       PORTION_BYTES, &size));
     delta_writer_free(writer);
-    taker = delta_taker_new(kv);
+    loader = delta_loader_new(kv);
     for (size_t at = 0; at < delta.size;)
-        at += delta_taker_add(taker, delta.data + at, delta.size - at);
-    while (delta_taker_check(taker)) {}
-    assert_null(delta_taker_fault(taker));
-    while (is_completed && delta_taker_switch(taker)) {}
-    delta_taker_free(taker);
+        at += delta_loader_add(loader, delta.data + at, delta.size - at);
+    while (delta_loader_check(loader)) {}
+    assert_null(delta_loader_fault(loader));
+    while (is_completed && delta_loader_switch(loader)) {}
+    delta_loader_free(loader);
     byte_buffer_release(&delta);
 }
 

@@ -185,20 +185,20 @@ static void write_delta(struct kv *kv, const struct kv *receiver, bool is_busy,
  * set, it checks after each slice that readers still see the old state. */
 static const char *take_delta(struct kv *kv, const uint8_t *data, size_t size, bool watches)
 {
-    struct delta_taker *taker = delta_taker_new(kv);
+    struct delta_loader *loader = delta_loader_new(kv);
     uint64_t before = watches ? seen(kv) : 0;
     const char *fault;
 
-    for (size_t at = 0; at < size && delta_taker_fault(taker) == NULL; (void)kv_tidy(kv)) {
-        at += delta_taker_add(taker, data + at, 1 + draw(size - at));
+    for (size_t at = 0; at < size && delta_loader_fault(loader) == NULL; (void)kv_tidy(kv)) {
+        at += delta_loader_add(loader, data + at, 1 + draw(size - at));
         assert_true(!watches || draw(8) != 0 || seen(kv) == before);
     }
-    while (delta_taker_check(taker)) {}
+    while (delta_loader_check(loader)) {}
     assert_null(kv_scrub(kv, UINT32_MAX).rot);
-    fault = delta_taker_fault(taker);
-    while (fault == NULL && delta_taker_switch(taker))
+    fault = delta_loader_fault(loader);
+    while (fault == NULL && delta_loader_switch(loader))
         assert_true(!watches || seen(kv) == before);
-    delta_taker_free(taker);
+    delta_loader_free(loader);
     return fault;
 }
 
@@ -334,7 +334,7 @@ static void a_reader_in_slices_keeps_its_moment(void **state)
     struct kv_range_request request = {.key = text("k"), .range_end = text("l")};
     uint64_t expected = 0, sum = 0;
     struct byte_buffer delta = {0};
-    struct delta_taker *taker;
+    struct delta_loader *loader;
     struct kv_range_result range;
     struct kv_reader reader;
 
@@ -344,16 +344,16 @@ static void a_reader_in_slices_keeps_its_moment(void **state)
     put_many(sender, 12, 1);
     write_delta(sender, receiver, false, &delta);
     assert_int_equal(kv_range(receiver, &request, see_pair, &expected, &range), KV_OK);
-    taker = delta_taker_new(receiver);
+    loader = delta_loader_new(receiver);
     for (size_t at = 0; at < delta.size;)
-        at += delta_taker_add(taker, delta.data + at, delta.size - at);
-    while (delta_taker_check(taker)) {}
+        at += delta_loader_add(loader, delta.data + at, delta.size - at);
+    while (delta_loader_check(loader)) {}
     assert_int_equal(kv_reader_init(&reader, receiver, &request), KV_OK);
     assert_true(kv_reader_step(&reader, see_pair, &sum));
-    while (delta_taker_switch(taker)) {}
+    while (delta_loader_switch(loader)) {}
     while (kv_reader_step(&reader, see_pair, &sum)) {}
     assert_int_equal(sum, expected);
-    delta_taker_free(taker);
+    delta_loader_free(loader);
     byte_buffer_release(&delta);
     kv_free(sender);
     kv_free(receiver);

@@ -48,12 +48,12 @@ static void replace_store(struct member *receiver, struct member *sender,
     checkpoint(receiver);
 }
 
-static uint64_t spoiled_reads_of_all(struct member *member)
+static uint64_t damaged_reads_of_all(struct member *member)
 {
-    uint64_t before = kv_spoiled_reads(member->kv);
+    uint64_t before = kv_damaged_reads(member->kv);
 
     (void)hash_of(member->kv);
-    return kv_spoiled_reads(member->kv) - before;
+    return kv_damaged_reads(member->kv) - before;
 }
 
 static uint64_t digest_of(struct kv *kv)
@@ -62,7 +62,7 @@ static uint64_t digest_of(struct kv *kv)
     return kv_digest(kv);
 }
 
-static void mend_from(struct kv *kv, const struct kv *giver)
+static void mend_from(struct kv *kv, const struct kv *sender)
 {
     struct byte_buffer bytes = {0};
     struct kv_damage damage;
@@ -70,7 +70,7 @@ static void mend_from(struct kv *kv, const struct kv *giver)
 
     assert_true(kv_damage_next(kv, 0, &damage));
     mender = kv_mender_new(&damage);
-    assert_false(kv_mend_give(giver, &damage.range, SIZE_MAX, &bytes));
+    assert_false(kv_mend_give(sender, &damage.range, SIZE_MAX, &bytes));
     assert_true(kv_mender_add(mender, bytes.data, bytes.size));
     assert_int_equal(kv_mender_finish(mender, kv), KV_MENDED);
     kv_mender_free(mender);
@@ -104,13 +104,13 @@ static void check_empty_receiver(struct member *sender)
     replace_store(receiver, sender, NULL);
     assert_true(kv_damage_next(receiver->kv, 0, &damage));
     assert_true(digest_of(receiver->kv) == digest_of(sender->plain));
-    assert_int_equal(spoiled_reads_of_all(receiver), 1);
+    assert_int_equal(damaged_reads_of_all(receiver), 1);
     cut_power(receiver);
     start(receiver);
-    assert_int_equal(spoiled_reads_of_all(receiver), 1);
+    assert_int_equal(damaged_reads_of_all(receiver), 1);
     mend_from(receiver->kv, sender->plain);
     assert_true(hash_of(receiver->kv) == hash_of(sender->plain));
-    assert_int_equal(spoiled_reads_of_all(receiver), 0);
+    assert_int_equal(damaged_reads_of_all(receiver), 0);
     member_free(receiver);
 }
 

@@ -254,11 +254,11 @@ static unsigned assert_same_or_named(struct story *story)
     unsigned named = 0;
 
     for (unsigned i = 0; i < KEYS; i++) {
-        uint64_t spoiled = kv_spoiled_reads(story->kv);
+        uint64_t spoiled = kv_damaged_reads(story->kv);
         struct kv_pair pair = pair_of(story->kv, key_at(i));
 
         named += story->is_named[i];
-        if (!story->is_named[i] && kv_spoiled_reads(story->kv) == spoiled)
+        if (!story->is_named[i] && kv_damaged_reads(story->kv) == spoiled)
             assert_int_equal(key_compare(pair.value, pair_of(story->whole, key_at(i)).value), 0);
     }
     return named;

@@ -171,7 +171,7 @@ static void an_image_fails_if_a_page_has_turned_into_zeros_meanwhile(void **stat
     size_t size;
 
     (void)state;
-    member->bed.folder.spoiled_reads++;
+    member->bed.folder.damaged_reads++;
     assert_true(kv_is_unreadable(member->kv));
     while (image_writer_read(writer, data, sizeof(data), &size))
         assert_false(image_writer_is_done(writer));

@@ -508,7 +508,7 @@ static void a_failed_list_is_not_repeated_before_its_file_is_written(void **stat
 
 /* ---- damage ---- */
 
-static enum kv_mend_result mend(struct kv *kv, const struct kv *giver)
+static enum kv_mend_result mend(struct kv *kv, const struct kv *sender)
 {
     struct byte_buffer bytes = {0};
     struct kv_damage damage;
@@ -519,8 +519,8 @@ static enum kv_mend_result mend(struct kv *kv, const struct kv *giver)
     mender = kv_mender_new(&damage);
     assert_true(kv_mender_add(mender, (const uint8_t *)"\0\7ke",
                               4)); /* from a sender that has stopped early */
-    kv_mender_next_giver(mender);
-    for (size_t most = 1; kv_mend_give(giver, &damage.range, most, &bytes);)
+    kv_mender_next_sender(mender);
+    for (size_t most = 1; kv_mend_give(sender, &damage.range, most, &bytes);)
         most = bytes.size + 1;
     assert_true(kv_mender_add(mender, bytes.data, bytes.size));
     result = kv_mender_finish(mender, kv);
@@ -545,8 +545,8 @@ static void each_flipped_bit_is_harmless_or_found_and_mended(void **state)
         start(member);
         tables += !kv_is_complete(member->kv);
         if (kv_is_complete(member->kv) && hash_of(member->kv) != hash_of(member->plain))
-            assert_int_equal(kv_spoiled_reads(member->kv), 1);
-        values += kv_spoiled_reads(member->kv);
+            assert_int_equal(kv_damaged_reads(member->kv), 1);
+        values += kv_damaged_reads(member->kv);
         if (kv_damage_next(member->kv, 0, &damage))
             assert_int_equal(mend(member->kv, member->plain), KV_MENDED);
         member->bed.slabs.events[SLAB_VALUE_DAMAGED] = 0;

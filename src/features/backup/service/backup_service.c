@@ -209,18 +209,18 @@ static void backup_work(struct task *task)
 {
     struct backup_stream *stream = list_owner(task, struct backup_stream, work);
     enum feed_result result = FEED_MORE;
-    uint64_t spoiled;
+    uint64_t damaged;
     int error = 0;
 
     if (!backup_may_go_on(stream) || (stream->feed.kv == NULL && !stream->has_read))
         return;
-    spoiled = kv_spoiled_reads(call_kv(stream->call));
+    damaged = kv_damaged_reads(call_kv(stream->call));
     if (stream->feed.kv == NULL && kv_is_complete(call_kv(stream->call)))
         result = backup_open_feed(stream);
     /* End the stream if the store is incomplete, or has met a damaged value while the feed was
      * opened. The comparison of the histories may then be wrong, so `result` is ignored. */
     if (!kv_is_complete(call_kv(stream->call)) ||
-        spoiled != kv_spoiled_reads(call_kv(stream->call))) {
+        damaged != kv_damaged_reads(call_kv(stream->call))) {
         backup_end(stream, GRPC_UNAVAILABLE, etcd_error_text(etcd_error_of_damage(stream->call)));
         return;
     }

@@ -21,7 +21,7 @@ struct history_search {
     int64_t last_revision; /* the store's revision when the search began */
     /* the store's running total of record checksums at last_revision */
     uint64_t last_total;
-    uint64_t spoiled_reads;
+    uint64_t damaged_reads;
     bool needs_note;
     /* This sums the checksums of the records that survive the last compaction. last_total minus
      * this sum is the sum for the removed records, which the store keeps as its "note" of that
@@ -77,7 +77,7 @@ static bool search_begin(struct history_search *search)
         return false;
     search->last_revision = kv->revision;
     search->last_total = kv->store.total;
-    search->spoiled_reads = kv_spoiled_reads(kv);
+    search->damaged_reads = kv_damaged_reads(kv);
     search->needs_note = note == NULL || note->compacted != kv->compacted;
     if (search->needs_note)
         delta_sum_init(&search->kept, kv, kv->compacted);
@@ -94,7 +94,7 @@ static bool search_make_note(struct history_search *search)
 
     if (delta_sum_some(&search->kept, kv))
         return true;
-    if (kv_spoiled_reads(kv) == search->spoiled_reads)
+    if (kv_damaged_reads(kv) == search->damaged_reads)
         kv_add_note((struct kv *)(uintptr_t)kv, search->kept.compacted,
                     search->last_total - search->kept.sum);
     return false;

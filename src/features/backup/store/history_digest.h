@@ -35,7 +35,7 @@ void history_search_free(struct history_search *search); /* NULL is fine */
 /* Does a slice of the work that history_search_new() has begun. Returns true if there is more to
  * do. Otherwise it sets *ret_total to the running total of record checksums, and history_digest()
  * then works for the store's last compaction. The total is wrong if the search has met a damaged
- * value, which shows as a rise of kv_spoiled_reads(). */
+ * value, which shows as a rise of kv_damaged_reads(). */
 bool history_search_step(struct history_search *search, uint64_t *ret_total);
 
 /* Returns the checksum of the record at the walk's position. The store's running total is the sum

@@ -234,7 +234,7 @@ static bool walk(struct copy *copy, bool takes_changes, struct etcd_database *da
 {
     const struct bolt_file file = {copy, copy->file.size, read_counting};
     const struct etcd_database_options options = {
-        .skips_changes = !takes_changes, .take = take_change, .taker = copy};
+        .skips_changes = !takes_changes, .take = take_change, .take_context = copy};
     int error;
 
     kv_free(copy->rest);

@@ -141,7 +141,7 @@ static void portion_find_place(struct portion *portion)
 static void look_at_changes(void *argument, const struct member_view *view)
 {
     struct portion *portion = argument;
-    uint64_t spoiled = kv_spoiled_reads(view->kv);
+    uint64_t damaged = kv_damaged_reads(view->kv);
     struct kv_change change;
 
     if (!portion->is_pinned) {
@@ -162,7 +162,7 @@ static void look_at_changes(void *argument, const struct member_view *view)
         if (!portion->is_over)
             portion_take(portion, &change);
     }
-    portion->is_damaged |= kv_spoiled_reads(view->kv) != spoiled;
+    portion->is_damaged |= kv_damaged_reads(view->kv) != damaged;
     if (portion->is_over)
         kv_unpin(portion->walk.kv);
 }

@@ -61,10 +61,10 @@ static int read_noting(void *context, uint64_t at, uint8_t *data, size_t size)
 }
 
 static bool walk_snapshot(struct snapshot_hashing *hashing,
-                          int (*take)(void *taker, const struct kv_change *change))
+                          int (*take)(void *context, const struct kv_change *change))
 {
     const struct etcd_database_options options = {
-        .skips_users = true, .take = take, .taker = hashing};
+        .skips_users = true, .take = take, .take_context = hashing};
     struct kv *rest = kv_new(NULL);
     int error = DECREE_NOMEM;
 

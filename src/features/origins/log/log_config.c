@@ -112,7 +112,7 @@ static int json_text_load(const char *path, char *error_text, json_t **ret_root)
 #define PLACE_BYTES 64u
 #define NAMES_BYTES 256u
 
-struct reading {
+struct log_config_reader {
     const char *file;
     struct log_tls *tls;
     char *sentence;
@@ -120,8 +120,8 @@ struct reading {
     int64_t ids[DECREE_MEMBERS_MAX];
 };
 
-__attribute__((format(printf, 2, 3))) static int wrong(struct reading *reading, const char *format,
-                                                       ...)
+__attribute__((format(printf, 2, 3))) static int wrong(struct log_config_reader *reading,
+                                                       const char *format, ...)
 {
     va_list arguments;
     int size = snprintf(reading->sentence, SENTENCE_BYTES, "%.256s: ", reading->file);
@@ -208,8 +208,9 @@ static const char *log_config_text_advice(const char *text)
     return text_value_advice(text);
 }
 
-static int log_config_read_number(struct reading *reading, const json_t *object, const char *place,
-                                  const char *name, int64_t most, int64_t *ret_number)
+static int log_config_read_number(struct log_config_reader *reading, const json_t *object,
+                                  const char *place, const char *name, int64_t most,
+                                  int64_t *ret_number)
 {
     const json_t *value = log_config_get(object, name);
     char text[PLACE_BYTES];
@@ -223,7 +224,7 @@ static int log_config_read_number(struct reading *reading, const json_t *object,
     return 0;
 }
 
-static int read_string(struct reading *reading, const json_t *object, const char *place,
+static int read_string(struct log_config_reader *reading, const json_t *object, const char *place,
                        const char *name, size_t bytes_max, char *ret_text)
 {
     const json_t *value = log_config_get(object, name);
@@ -245,7 +246,7 @@ static int read_string(struct reading *reading, const json_t *object, const char
 
 /* Fails if the object has a key that is not in `names`, or has a key twice. `place` is the object's
  * path, for the error message. */
-static int check_keys(struct reading *reading, json_t *object, const char *place,
+static int check_keys(struct log_config_reader *reading, json_t *object, const char *place,
                       const char *const *names)
 {
     char all[NAMES_BYTES] = "";
@@ -271,8 +272,8 @@ static int check_keys(struct reading *reading, json_t *object, const char *place
 
 /* ---- members ---- */
 
-static int read_group(struct reading *reading, json_t *group, size_t index, int64_t *ret_id,
-                      struct cluster_member *ret_member)
+static int read_group(struct log_config_reader *reading, json_t *group, size_t index,
+                      int64_t *ret_id, struct cluster_member *ret_member)
 {
     static const char *const names[] = {"id", "ip", "port", NULL};
     char place[PLACE_BYTES], text[PLACE_BYTES];
@@ -300,7 +301,7 @@ static int read_group(struct reading *reading, json_t *group, size_t index, int6
 
 /* Inserts the member into the cluster, which is sorted by id. Fails if another member has the same
  * id or address. */
-static int add_member(struct reading *reading, struct cluster_spec *cluster, size_t index,
+static int add_member(struct log_config_reader *reading, struct cluster_spec *cluster, size_t index,
                       int64_t id, const struct cluster_member *member)
 {
     uint32_t at = cluster->count;
@@ -327,7 +328,8 @@ static int add_member(struct reading *reading, struct cluster_spec *cluster, siz
     return 0;
 }
 
-static int read_groups(struct reading *reading, const json_t *root, struct cluster_spec *cluster)
+static int read_groups(struct log_config_reader *reading, const json_t *root,
+                       struct cluster_spec *cluster)
 {
     const json_t *groups = log_config_get(root, "groups");
     char text[PLACE_BYTES];
@@ -352,7 +354,8 @@ static int read_groups(struct reading *reading, const json_t *root, struct clust
     return 0;
 }
 
-static int read_self(struct reading *reading, const json_t *root, struct log_config *config)
+static int read_self(struct log_config_reader *reading, const json_t *root,
+                     struct log_config *config)
 {
     int64_t self = 0;
     int error = log_config_read_number(reading, root, "", "selfid", INT64_MAX, &self);
@@ -369,7 +372,7 @@ static int read_self(struct reading *reading, const json_t *root, struct log_con
 
 /* ---- times ---- */
 
-static int log_config_read_times(struct reading *reading, const json_t *root,
+static int log_config_read_times(struct log_config_reader *reading, const json_t *root,
                                  struct log_config *config)
 {
     static const char *const names[] = {"heartbeat", "instimeoutbase", "instimeoutrange", NULL};
@@ -399,7 +402,7 @@ static int log_config_read_times(struct reading *reading, const json_t *root,
 
 /* ---- TLS ---- */
 
-static int log_config_read_tls(struct reading *reading, json_t *object)
+static int log_config_read_tls(struct log_config_reader *reading, json_t *object)
 {
     char text[PLACE_BYTES];
     const char *key;
@@ -423,7 +426,7 @@ static int log_config_read_tls(struct reading *reading, json_t *object)
 
 /* ---- all of it ---- */
 
-static int read_root(struct reading *reading, json_t *root, struct log_config *config)
+static int read_root(struct log_config_reader *reading, json_t *root, struct log_config *config)
 {
     static const char *const names[] = {"selfid", "groups", "path", "stimeout", "tls", NULL};
     char text[PLACE_BYTES];
@@ -449,7 +452,7 @@ static int read_root(struct reading *reading, json_t *root, struct log_config *c
 int log_config_read(struct log_config *ret_config, const char *file, struct log_tls *tls,
                     char *sentence)
 {
-    struct reading reading = {.file = file, .tls = tls, .sentence = sentence};
+    struct log_config_reader reading = {.file = file, .tls = tls, .sentence = sentence};
     struct log_config config = {0};
     json_t *root = NULL;
     int error = json_text_load(file, sentence, &root);

@@ -64,7 +64,7 @@ int etcd_key_sums(struct bolt_file file, struct etcd_database *database,
 {
     struct summing summing = {.sums = sums};
     const struct etcd_database_options options = {
-        .skips_users = true, .take = sum_change, .taker = &summing};
+        .skips_users = true, .take = sum_change, .take_context = &summing};
     struct kv *rest = kv_new(NULL);
     int error = rest != NULL ? etcd_database_read(file, &options, database, rest) : DECREE_NOMEM;
 

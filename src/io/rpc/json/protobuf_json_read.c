@@ -36,7 +36,7 @@ struct place { /* a position in the message, for the path in an error text */
     size_t index;
 };
 
-struct reading {
+struct json_decoder {
     struct arena *arena;
     char *sentence;
 };
@@ -60,7 +60,7 @@ static size_t print_path(const struct place *place, char *text, size_t size)
     return used < size ? used : size - 1;
 }
 
-static int refuse(struct reading *reading, const struct place *place, const char *what)
+static int refuse(struct json_decoder *reading, const struct place *place, const char *what)
 {
     size_t used = print_path(place, reading->sentence, PATH_BYTES_MAX);
 
@@ -69,7 +69,7 @@ static int refuse(struct reading *reading, const struct place *place, const char
     return DECREE_INVALID;
 }
 
-static void *take(struct reading *reading, size_t size)
+static void *take(struct json_decoder *reading, size_t size)
 {
     void *memory = arena_alloc(reading->arena, size > 0 ? size : 1);
 
@@ -81,8 +81,9 @@ static void *take(struct reading *reading, size_t size)
 
 /* ---- values ---- */
 
-static int read_enum(struct reading *reading, const struct place *place, struct json_cursor *json,
-                     const ProtobufCEnumDescriptor *descriptor, int *ret_number)
+static int read_enum(struct json_decoder *reading, const struct place *place,
+                     struct json_cursor *json, const ProtobufCEnumDescriptor *descriptor,
+                     int *ret_number)
 {
     const ProtobufCEnumValue *value = NULL;
     char name[NAME_BYTES_MAX];
@@ -96,8 +97,8 @@ static int read_enum(struct reading *reading, const struct place *place, struct 
     return 0;
 }
 
-static int read_string(struct reading *reading, const struct place *place, struct json_cursor *json,
-                       char **ret_string)
+static int read_string(struct json_decoder *reading, const struct place *place,
+                       struct json_cursor *json, char **ret_string)
 {
     size_t size = json->end - json->begin;
     char *string;
@@ -113,8 +114,8 @@ static int read_string(struct reading *reading, const struct place *place, struc
     return 0;
 }
 
-static int read_bytes(struct reading *reading, const struct place *place, struct json_cursor *json,
-                      ProtobufCBinaryData *ret_bytes)
+static int read_bytes(struct json_decoder *reading, const struct place *place,
+                      struct json_cursor *json, ProtobufCBinaryData *ret_bytes)
 {
     const char *text = json->text + json->begin + 1;
     bool has_escapes;
@@ -139,12 +140,13 @@ static int read_bytes(struct reading *reading, const struct place *place, struct
     return 0;
 }
 
-static int read_message(struct reading *reading, const struct place *place,
+static int read_message(struct json_decoder *reading, const struct place *place,
                         struct json_cursor *json, const ProtobufCMessageDescriptor *descriptor,
                         ProtobufCMessage **ret_message);
 
-static int read_value(struct reading *reading, const struct place *place, struct json_cursor *json,
-                      const ProtobufCFieldDescriptor *field, void *ret_value)
+static int read_value(struct json_decoder *reading, const struct place *place,
+                      struct json_cursor *json, const ProtobufCFieldDescriptor *field,
+                      void *ret_value)
 {
     const char *wrong;
 
@@ -182,7 +184,7 @@ static int read_value(struct reading *reading, const struct place *place, struct
 
 /* ---- fields ---- */
 
-static int read_repeated(struct reading *reading, const struct place *place,
+static int read_repeated(struct json_decoder *reading, const struct place *place,
                          struct json_cursor *json, const ProtobufCFieldDescriptor *field,
                          uint8_t *message)
 {
@@ -216,7 +218,7 @@ static int read_repeated(struct reading *reading, const struct place *place,
 
 /* Marks a oneof's field or an optional field as present. Refuses a second field of the same
  * oneof. */
-static int mark_set(struct reading *reading, const struct place *place,
+static int mark_set(struct json_decoder *reading, const struct place *place,
                     const ProtobufCFieldDescriptor *field, uint8_t *message)
 {
     void *quantifier = message + field->quantifier_offset;
@@ -232,8 +234,9 @@ static int mark_set(struct reading *reading, const struct place *place,
     return 0;
 }
 
-static int read_field(struct reading *reading, const struct place *place, struct json_cursor *json,
-                      const ProtobufCFieldDescriptor *field, uint8_t *message)
+static int read_field(struct json_decoder *reading, const struct place *place,
+                      struct json_cursor *json, const ProtobufCFieldDescriptor *field,
+                      uint8_t *message)
 {
     int error;
 
@@ -255,8 +258,8 @@ static bool is_camel_case_of(const char *text, const char *name)
 }
 
 /* Reads a name and its value. `seen` has the spelling of each field that has come so far. */
-static int read_member(struct reading *reading, const struct place *place, struct json_cursor *json,
-                       ProtobufCMessage *message, uint8_t *seen)
+static int read_member(struct json_decoder *reading, const struct place *place,
+                       struct json_cursor *json, ProtobufCMessage *message, uint8_t *seen)
 {
     char name[NAME_BYTES_MAX];
     bool is_name = json_copy_text(json, name, sizeof(name));
@@ -282,7 +285,7 @@ static int read_member(struct reading *reading, const struct place *place, struc
     return 0;
 }
 
-static int read_message(struct reading *reading, const struct place *place,
+static int read_message(struct json_decoder *reading, const struct place *place,
                         struct json_cursor *json, const ProtobufCMessageDescriptor *descriptor,
                         ProtobufCMessage **ret_message)
 {
@@ -349,7 +352,7 @@ int protobuf_json_message(ProtobufCMessage **ret_message, struct protobuf_json_d
                           size_t index, const ProtobufCMessageDescriptor *descriptor,
                           struct arena *arena, char *sentence)
 {
-    struct reading reading = {.arena = arena, .sentence = sentence};
+    struct json_decoder reading = {.arena = arena, .sentence = sentence};
     struct place list = {.name = ""}, element = {.up = &list, .index = index}, alone = {0};
     struct json_cursor json;
 

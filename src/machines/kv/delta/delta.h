@@ -3,7 +3,7 @@
  * place, while its readers continue.
  *
  *     writer:  new -> read ... read, until it is done -> free
- *     taker:   new -> add ... add -> check ... -> switch ... -> free
+ *     loader:   new -> add ... add -> check ... -> switch ... -> free
  *
  * A record never changes, but different members keep it in different slabs. So a delta identifies records by their
  * revisions. It contains the records after the receiver's revision.
@@ -11,14 +11,14 @@
  * If the sender has compacted beyond the receiver's revision, the tombstones of some deletions may be gone. The delta
  * then also has a "kept" list, which names the older records that the sender still has, in about one byte each.
  *
- * THE TAKER applies a delta at the receiver. It works in three steps, and readers see the old state until the end of the
+ * THE LOADER applies a delta at the receiver. It works in three steps, and readers see the old state until the end of the
  * last one.
  *
  *     add      Appends the delta's records behind the store's own, without entering them into the index. Before them, it
  *              appends a tombstone for each key whose last record is not in the kept list. All these tombstones have the
  *              receiver's next main revision, and sub 0. That revision is compacted, so no reader ever sees them.
  *     check    Compares the sum of the records that would remain (slab_sums.h) with the sender's sum. Up to here, the
- *              taker can be freed, and the store is then as before.
+ *              loader can be freed, and the store is then as before.
  *     switch   Enters the records into the index. Readers ignore them meanwhile, as a read of a past revision ignores
  *              later records. The last slice sets the revision, the leases and the users, in about 100 ns for each
  *              lease. kv_tidy() then frees the records that are no longer needed.
@@ -76,26 +76,26 @@ uint64_t delta_bytes(const struct kv *kv, int64_t revision);
 
 /* ---- taking ---- */
 
-/* Creates the taker, which applies a delta to the store. The store must get no command until the
- * taker is freed. Returns NULL when out of memory. */
-struct delta_taker;
-struct delta_taker *delta_taker_new(struct kv *kv);
+/* Creates the loader, which applies a delta to the store. The store must get no command until the
+ * loader is freed. Returns NULL when out of memory. */
+struct delta_loader;
+struct delta_loader *delta_loader_new(struct kv *kv);
 
-/* Frees the taker. NULL is allowed. If the switch to the new state has begun and is not done, it is
+/* Frees the loader. NULL is allowed. If the switch to the new state has begun and is not done, it is
  * completed first. */
-void delta_taker_free(struct delta_taker *taker);
+void delta_loader_free(struct delta_loader *loader);
 
 /* Takes the next untrusted bytes of the delta, or does a slice of work for earlier ones. Returns
  * how many bytes it took. */
-size_t delta_taker_add(struct delta_taker *taker, const uint8_t *data, size_t size);
+size_t delta_loader_add(struct delta_loader *loader, const uint8_t *data, size_t size);
 
-/* Call delta_taker_check() after the last byte, and delta_taker_switch() after a check without a
+/* Call delta_loader_check() after the last byte, and delta_loader_switch() after a check without a
  * fault. Each does a slice of work, and returns true if there is more to do. */
-bool delta_taker_check(struct delta_taker *taker);
-bool delta_taker_switch(struct delta_taker *taker);
+bool delta_loader_check(struct delta_loader *loader);
+bool delta_loader_switch(struct delta_loader *loader);
 
-/* Returns what is wrong with the delta, or NULL if nothing is. After a fault the taker can only be
+/* Returns what is wrong with the delta, or NULL if nothing is. After a fault the loader can only be
  * freed. */
-const char *delta_taker_fault(const struct delta_taker *taker);
+const char *delta_loader_fault(const struct delta_loader *loader);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* delta_inside.h -- what the files of delta.h share.
  *
- *     delta_write.c   delta_take.c       the writer; the loader
+ *     delta_write.c   delta_load.c       the writer; the loader
  *       delta_sum.c                      the sum of the records that can be read
  */
 #ifndef DECREE_KV_DELTA_INSIDE_H

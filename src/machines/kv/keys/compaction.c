@@ -45,7 +45,9 @@
  * allows another keys_per_step records. */
 #define RECORDS_PER_WASTE 2u
 
-void kv_plan_renumbering(struct kv *kv)
+/* Sets kv->renumbering.records_left, when a compaction has freed its records. While that is not 0,
+ * kv_renumber_some() does a slice of the work. */
+static void kv_plan_renumbering(struct kv *kv)
 {
     struct kv_renumbering *plan = &kv->renumbering;
     const struct store *store = &kv->store;
@@ -129,7 +131,7 @@ static void renumber_scrub(struct kv_scrub *scrub, const struct store *store)
     scrub->checked = store_renumbered_bound(store, scrub->checked);
 }
 
-void kv_renumber_some(struct kv *kv)
+static void kv_renumber_some(struct kv *kv)
 {
     struct kv_renumbering *plan = &kv->renumbering;
     struct store *store = &kv->store;

@@ -76,11 +76,11 @@ struct slab_file {
 
 /* Describes a read that has met a damaged value. The pointers are valid until the next kv_tidy() or
  * command. */
-struct spoiled_read {
+struct damaged_read {
     struct kv_bytes key;
     const struct filed_slab *slab;
     int read_error;  /* an errno; 0 if the value's checksum is wrong */
-    uint64_t number; /* the value of slab_folder.spoiled_reads after this read */
+    uint64_t number; /* the value of slab_folder.damaged_reads after this read */
 };
 
 /* A file that a start has failed to open or to map. That does not count as damage. */
@@ -140,9 +140,9 @@ struct slab_folder {
     /* Counts the reads that may have returned damaged bytes (kv_mend.h). The disk also adds 1
      * whenever a mapped page turns into zeros. That happens on any thread, so each access is
      * atomic. */
-    uint64_t spoiled_reads;
-    uint64_t failed_checks; /* the part of spoiled_reads that the store's own checks have added */
-    struct spoiled_read spoiled; /* the last damaged read that a check has found */
+    uint64_t damaged_reads;
+    uint64_t failed_checks; /* the part of damaged_reads that the store's own checks have added */
+    struct damaged_read last_damaged; /* the last damaged read that a check has found */
     struct unclaimed_file unclaimed;
 };
 
@@ -179,15 +179,15 @@ static inline bool slab_folder_is_busy(const struct slab_folder *folder)
 
 /* ---- for stores ---- */
 
-static inline uint64_t slab_folder_spoiled_reads(const struct slab_folder *folder)
+static inline uint64_t slab_folder_damaged_reads(const struct slab_folder *folder)
 {
-    return folder != NULL ? __atomic_load_n(&folder->spoiled_reads, __ATOMIC_SEQ_CST) : 0;
+    return folder != NULL ? __atomic_load_n(&folder->damaged_reads, __ATOMIC_SEQ_CST) : 0;
 }
 
 /* Returns how often the disk has failed to read a mapped page, which then shows zeros. */
 static inline uint64_t slab_folder_zeroed_pages(const struct slab_folder *folder)
 {
-    return folder != NULL ? slab_folder_spoiled_reads(folder) - folder->failed_checks : 0;
+    return folder != NULL ? slab_folder_damaged_reads(folder) - folder->failed_checks : 0;
 }
 
 static inline struct slab_origin slab_folder_origin(const struct slab_folder *folder,

@@ -225,9 +225,9 @@ bool store_check_value(const struct store *store, const struct slab *slab,
         return true;
     store_note_fault(store, slab, SLAB_BAD_VALUE, slab_errno(result));
     folder->failed_checks++;
-    folder->spoiled = (struct spoiled_read){
+    folder->last_damaged = (struct damaged_read){
         item->record.key, slab->filed, slab_errno(result),
-        __atomic_add_fetch(&folder->spoiled_reads, 1, __ATOMIC_SEQ_CST)};
+        __atomic_add_fetch(&folder->damaged_reads, 1, __ATOMIC_SEQ_CST)};
     return false;
 }
 

@@ -87,7 +87,7 @@ bool store_filed_next(const struct store *store, const struct slab *slab, uint32
 void store_filed_expect(const struct store *store, const struct slab *slab, uint32_t name);
 
 /* Checks the item's value, and returns true if it is intact. A damaged one is counted in
- * slab_folder.spoiled_reads. */
+ * slab_folder.damaged_reads. */
 bool store_check_value(const struct store *store, const struct slab *slab,
                        const struct slab_item *item);
 

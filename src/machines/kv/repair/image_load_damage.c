@@ -29,7 +29,7 @@ static bool find_sum(const struct byte_buffer *sums, size_t *at, struct revision
 }
 
 /* A search for an intact copy of a damaged value. */
-struct search {
+struct intact_copy_search {
     const struct slab_item *wanted;
     uint8_t *value; /* The copy is written here. */
     bool is_found;
@@ -37,7 +37,7 @@ struct search {
 
 /* Accepts the candidate as the value if its size and checksum match. So its source need not be
  * trusted. */
-static void search_try(struct search *search, struct kv_bytes candidate)
+static void search_try(struct intact_copy_search *search, struct kv_bytes candidate)
 {
     const struct slab_item *wanted = search->wanted;
 
@@ -48,7 +48,7 @@ static void search_try(struct search *search, struct kv_bytes candidate)
     search->is_found = true;
 }
 
-static void search_same_record(struct search *search, const struct kv *present)
+static void search_same_record(struct intact_copy_search *search, const struct kv *present)
 {
     struct revision_range range = {search->wanted->record.revision,
                                    search->wanted->record.revision};
@@ -70,7 +70,7 @@ static void search_on_pair(void *context, const struct kv_pair *pair)
 /* Tries the key's current value in the store that is being replaced. Even a record that is newer
  * than that store may have this value, because a put with ignore_value repeats the key's previous
  * value. */
-static void search_same_key(struct search *search, const struct kv *present)
+static void search_same_key(struct intact_copy_search *search, const struct kv *present)
 {
     const struct record *record = &search->wanted->record;
     struct kv_range_result ignored;
@@ -82,7 +82,7 @@ static void search_same_key(struct search *search, const struct kv *present)
 
 /* Looks for the value in the unapplied commands and in the store that is being replaced, because
  * the last intact copy may be there. Returns true if the value is repaired. */
-static bool search_all(struct search *search, const struct image_damage *damage)
+static bool search_all(struct intact_copy_search *search, const struct image_damage *damage)
 {
     const uint8_t *spare = damage->spares == NULL
                                ? NULL
@@ -108,7 +108,8 @@ bool image_damage_check(struct image_damage *damage, uint8_t *records, uint32_t 
         item.head = (struct kv_bytes){records + at, item.size - item.record.value.size};
         if (!find_sum(&damage->sums, &next_sum, item.record.revision, &item.sum) ||
             slab_item_is_whole(&item) ||
-            search_all(&(struct search){&item, records + at + item.head.size, false}, damage))
+            search_all(&(struct intact_copy_search){&item, records + at + item.head.size, false},
+                       damage))
             continue;
         if (!ARRAY_RESERVE(damage->lost, damage->lost_capacity, damage->lost_count + 1, 16))
             return false;

@@ -21,13 +21,13 @@
 /* A mender collects at most this many bytes from other stores. */
 #define OFFERED_BYTES_MAX ((size_t)1 << 30)
 
-uint64_t kv_spoiled_reads(const struct kv *kv)
+uint64_t kv_damaged_reads(const struct kv *kv)
 {
-    return slab_folder_spoiled_reads(kv->store.folder);
+    return slab_folder_damaged_reads(kv->store.folder);
 }
 
 /* The count of damaged reads also rises when the disk fails to read a mapped page.
- * folder->spoiled describes only the last failed check. So if the count has risen since that
+ * folder->last_damaged describes only the last failed check. So if the count has risen since that
  * check, the latest cause is a read error. */
 bool kv_is_unreadable(const struct kv *kv)
 {
@@ -36,8 +36,8 @@ bool kv_is_unreadable(const struct kv *kv)
 
     if (kv->is_incomplete && kv_damage_next(kv, 0, &damage))
         return damage.read_error != 0;
-    return folder != NULL &&
-           (folder->spoiled.number != kv_spoiled_reads(kv) || folder->spoiled.read_error != 0);
+    return folder != NULL && (folder->last_damaged.number != kv_damaged_reads(kv) ||
+                              folder->last_damaged.read_error != 0);
 }
 
 bool kv_is_complete(const struct kv *kv)
@@ -208,7 +208,7 @@ static size_t mender_read(const struct kv_mender *mender, struct choices *offers
     return at;
 }
 
-void kv_mender_next_giver(struct kv_mender *mender)
+void kv_mender_next_sender(struct kv_mender *mender)
 {
     mender->offered.size = mender_read(mender, NULL);
 }

@@ -8,7 +8,7 @@
  *
  * Each read checks its record (slab_file.h). The effect of damage depends on where it is:
  *
- *     in a value   A reader gets the damaged bytes, and kv_spoiled_reads() rises. So code that passes values
+ *     in a value   A reader gets the damaged bytes, and kv_damaged_reads() rises. So code that passes values
  *                  on must compare that number before and after it reads them. A command whose effect
  *                  depends on the value returns KV_DAMAGED. A comparison for equality still works, because
  *                  the record's size and sum decide it.
@@ -50,7 +50,7 @@ struct kv_damage {
 
 /* Returns how often a reader may have got a damaged value, from this store or from another one in
  * its folder. */
-uint64_t kv_spoiled_reads(const struct kv *kv);
+uint64_t kv_damaged_reads(const struct kv *kv);
 
 /* Returns true if the cause of the last damaged read, or of an incomplete store, is a read error
  * and not a wrong checksum. */
@@ -82,7 +82,7 @@ void kv_mender_free(struct kv_mender *mender); /* NULL is fine */
 
 /* Announces that the next bytes come from another store. Call it before each store but the
  * first. */
-void kv_mender_next_giver(struct kv_mender *mender);
+void kv_mender_next_sender(struct kv_mender *mender);
 
 /* Takes the bytes of kv_mend_give(), in portions of any size. They are untrusted. Returns false if
  * there is no room. */

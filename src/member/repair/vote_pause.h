@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* abstention.h -- lets the peers decide slots again that only a damaged member knows.
+/* vote_pause.h -- lets the peers decide slots again that only a damaged member knows.
  *
  * A member may have a checkpoint of slots whose decisions a power cut has taken from all peers. If its journal is cut and its
  * machine is damaged, it can give neither these slots nor its state. Each of its promises says that the slots are decided, so no
@@ -9,8 +9,8 @@
  * answers heartbeats. The quorum then elects a leader of its own, which finds the votes. That is safe, because the peers cannot
  * tell it from a loss of messages.
  */
-#ifndef DECREE_MEMBER_ABSTENTION_H
-#define DECREE_MEMBER_ABSTENTION_H
+#ifndef DECREE_MEMBER_VOTE_PAUSE_H
+#define DECREE_MEMBER_VOTE_PAUSE_H
 
 #include "peers.h"
 
@@ -21,17 +21,17 @@ struct lacking {
     uint64_t since_ns;
 };
 
-struct abstention {
+struct vote_pause {
     const struct view *view;
     const struct peers *peers;
     struct lacking lacking[DECREE_MEMBERS_MAX]; /* indexed by seat */
     bool is_on;
 };
 
-void abstention_on_lack(struct abstention *abstention, decree_node_id peer);
+void vote_pause_on_lack(struct vote_pause *vote_pause, decree_node_id peer);
 
 /* Decides whether this member must stop voting. Call it once in each heartbeat. Returns one of the
  * stuck peers if the member stops voting with this call, and otherwise 0. */
-decree_node_id abstention_turn(struct abstention *abstention, bool is_damaged);
+decree_node_id vote_pause_turn(struct vote_pause *vote_pause, bool is_damaged);
 
 #endif

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* lineage.h -- lists the latest starts of a member and how far its journal came in each, so that
- * an old copy of its data directory can be detected. This list is called the lineage.
+/* start_history.h -- lists the latest starts of a member and how far its journal came in each, so that
+ * an old copy of its data directory can be detected.
  *
  * A mark names a moment in the life of a member. It consists of a start, and of a record that
- * was durable at that moment. A data directory contains that moment if its lineage lists the
+ * was durable at that moment. A data directory contains that moment if its history of starts lists the
  * start, and its journal reached the record during that start. An old copy lacks the later
  * starts of the original. It cannot make up for them by starting again itself, because each
  * start has a random id.
@@ -14,44 +14,44 @@
  * BYTES. Varints: the floor, the number of starts, and their marks, oldest first. A mark is
  * three varints: run, incarnation, lsn.
  */
-#ifndef DECREE_NODE_LINEAGE_H
-#define DECREE_NODE_LINEAGE_H
+#ifndef DECREE_NODE_START_HISTORY_H
+#define DECREE_NODE_START_HISTORY_H
 
 #include "messages.h"
 
-#define LINEAGE_STARTS_MAX 32u
-#define LINEAGE_OPEN UINT64_MAX /* the lsn of a start that is still running */
+#define START_HISTORY_MAX 32u
+#define START_HISTORY_OPEN UINT64_MAX /* the lsn of a start that is still running */
 #define MARK_BYTES_MAX ((size_t)3 * VARINT_BYTES_MAX)
-#define LINEAGE_BYTES_MAX ((size_t)2 * VARINT_BYTES_MAX + LINEAGE_STARTS_MAX * MARK_BYTES_MAX)
+#define START_HISTORY_BYTES_MAX ((size_t)2 * VARINT_BYTES_MAX + START_HISTORY_MAX * MARK_BYTES_MAX)
 
-struct lineage {
+struct start_history {
     /* Starts up to this incarnation are not listed, because the list was full or the member was
      * repaired after them. */
     uint64_t floor;
     uint32_t count;
     /* An entry whose `run` is 0 stands for a start of a release that did not keep this list. */
-    struct greeting_mark starts[LINEAGE_STARTS_MAX];
+    struct greeting_mark starts[START_HISTORY_MAX];
 };
 
 /* Appends a start, whose incarnation must be higher than all others. */
-void lineage_add(struct lineage *lineage, struct greeting_mark start);
+void start_history_add(struct start_history *history, struct greeting_mark start);
 
 /* Notes that the member's previous start has ended with the record `lsn`, unless its end is known
  * already. Call this when the member starts again. */
-void lineage_close(struct lineage *lineage, decree_lsn lsn);
+void start_history_close(struct start_history *history, decree_lsn lsn);
 
-/* Raises lineage->floor to this incarnation, so that earlier starts are not checked any more. */
-void lineage_forget(struct lineage *lineage, uint64_t incarnation);
+/* Raises history->floor to this incarnation, so that earlier starts are not checked any more. */
+void start_history_forget(struct start_history *history, uint64_t incarnation);
 
 /* Returns true if the data directory contains the start and the record that `mark` names, or if the
  * mark is too old to tell. */
-bool lineage_has(const struct lineage *lineage, struct greeting_mark mark);
+bool start_history_has(const struct start_history *history, struct greeting_mark mark);
 
-void lineage_write(const struct lineage *lineage, struct writer *writer);
+void start_history_write(const struct start_history *history, struct writer *writer);
 void mark_write(struct greeting_mark mark, struct writer *writer);
 struct greeting_mark mark_read(struct reader *reader);
 
 /* Decodes a list of starts. Returns false if the bytes are invalid; the list is empty then. */
-bool lineage_read(struct reader *reader, struct lineage *lineage);
+bool start_history_read(struct reader *reader, struct start_history *history);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* delta_take.c -- receives a delta (delta.h). It assembles the bytes into chunks, and appends their
+/* delta_load.c -- receives a delta (delta.h). It assembles the bytes into chunks, and appends their
  * records to the store. */
 #include "byte_buffer.h"
 
@@ -161,20 +161,20 @@ static bool delta_switch_some(struct delta_switch *state, struct kv *kv)
 #define NO_MEMORY "out of memory"
 #define NO_SENSE "a chunk makes no sense"
 
-enum taker_phase {
-    TAKER_READS_REST = 1,
-    TAKER_SUMS, /* adds up the checksums of the store's own records */
-    TAKER_READS_KEPT,
-    TAKER_READS_RECORDS,
-    TAKER_HAS_END,
-    TAKER_HAS_SWITCHED
+enum loader_phase {
+    LOADER_READS_REST = 1,
+    LOADER_SUMS, /* adds up the checksums of the store's own records */
+    LOADER_READS_KEPT,
+    LOADER_READS_RECORDS,
+    LOADER_HAS_END,
+    LOADER_HAS_SWITCHED
 };
 
-struct delta_taker {
+struct delta_loader {
     struct kv *kv;
-    enum taker_phase phase;
+    enum loader_phase phase;
     const char *fault;
-    struct snapshot_loader *loader;
+    struct snapshot_loader *rest_loader;
     struct delta_switch next;
 
     struct byte_buffer chunk; /* the chunk that is being received, with its head */
@@ -193,129 +193,130 @@ struct delta_taker {
     uint64_t tombstones_sum;
 };
 
-struct delta_taker *delta_taker_new(struct kv *kv)
+struct delta_loader *delta_loader_new(struct kv *kv)
 {
-    struct delta_taker *taker = calloc(1, sizeof(*taker));
+    struct delta_loader *loader = calloc(1, sizeof(*loader));
     const struct kv_options options = {.context = kv->allocator.context,
                                        .resize = kv->allocator.resize,
                                        .out_of_memory = kv->allocator.out_of_memory,
                                        .seed = kv->leases.seed};
 
-    if (taker == NULL || (taker->loader = snapshot_loader_new(&options)) == NULL) {
-        free(taker);
+    if (loader == NULL || (loader->rest_loader = snapshot_loader_new(&options)) == NULL) {
+        free(loader);
         return NULL;
     }
-    taker->kv = kv;
-    taker->phase = TAKER_READS_REST;
+    loader->kv = kv;
+    loader->phase = LOADER_READS_REST;
     kv_pin(kv);
-    return taker;
+    return loader;
 }
 
-void delta_taker_free(struct delta_taker *taker)
+void delta_loader_free(struct delta_loader *loader)
 {
-    if (taker == NULL)
+    if (loader == NULL)
         return;
-    while (taker->next.has_begun && delta_taker_switch(taker)) {}
-    if (taker->kv->shown.end != 0)
-        store_truncate(&taker->kv->store, taker->first_slab);
-    taker->kv->shown = (struct kv_shown){.end = 0};
-    kv_unpin(taker->kv);
-    snapshot_loader_free(taker->loader);
-    kv_free(taker->next.rest);
-    byte_buffer_release(&taker->chunk);
-    free(taker);
+    while (loader->next.has_begun && delta_loader_switch(loader)) {}
+    if (loader->kv->shown.end != 0)
+        store_truncate(&loader->kv->store, loader->first_slab);
+    loader->kv->shown = (struct kv_shown){.end = 0};
+    kv_unpin(loader->kv);
+    snapshot_loader_free(loader->rest_loader);
+    kv_free(loader->next.rest);
+    byte_buffer_release(&loader->chunk);
+    free(loader);
 }
 
-const char *delta_taker_fault(const struct delta_taker *taker)
+const char *delta_loader_fault(const struct delta_loader *loader)
 {
-    return taker->fault;
+    return loader->fault;
 }
 
-static bool taker_has_list(const struct delta_taker *taker)
+static bool loader_has_list(const struct delta_loader *loader)
 {
-    return taker->next.rest->compacted > taker->kv->revision;
+    return loader->next.rest->compacted > loader->kv->revision;
 }
 
 /* Returns the sum of the checksums of all records that the delta has appended to the store. */
-static uint64_t taker_added_sum(const struct delta_taker *taker)
+static uint64_t loader_added_sum(const struct delta_loader *loader)
 {
-    const struct store *store = &taker->kv->store;
+    const struct store *store = &loader->kv->store;
     uint64_t sum = 0;
 
-    for (uint32_t i = taker->first_slab; i < store->slab_count; i++)
+    for (uint32_t i = loader->first_slab; i < store->slab_count; i++)
         sum += store->slabs[i].sum;
     return sum;
 }
 
 /* ---- the rest ---- */
 
-static void taker_add_rest(struct delta_taker *taker)
+static void loader_add_rest(struct delta_loader *loader)
 {
-    size_t size = reader_left(&taker->contents);
+    size_t size = reader_left(&loader->contents);
     uint64_t offset;
 
-    if (snapshot_loader_add(taker->loader, read_bytes(&taker->contents, size), size) != SNAPSHOT_OK)
-        taker->fault = snapshot_loader_reason(taker->loader, &offset);
+    if (snapshot_loader_add(loader->rest_loader, read_bytes(&loader->contents, size), size) !=
+        SNAPSHOT_OK)
+        loader->fault = snapshot_loader_reason(loader->rest_loader, &offset);
 }
 
-static void taker_end_rest(struct delta_taker *taker)
+static void loader_end_rest(struct delta_loader *loader)
 {
-    const struct kv *kv = taker->kv, *rest;
+    const struct kv *kv = loader->kv, *rest;
     uint64_t offset;
 
-    if (snapshot_loader_finish(taker->loader, &taker->next.rest) != SNAPSHOT_OK) {
-        taker->fault = snapshot_loader_reason(taker->loader, &offset);
+    if (snapshot_loader_finish(loader->rest_loader, &loader->next.rest) != SNAPSHOT_OK) {
+        loader->fault = snapshot_loader_reason(loader->rest_loader, &offset);
         return;
     }
-    rest = taker->next.rest;
+    rest = loader->next.rest;
     if (rest->store.slab_count > 0 || rest->revision < kv->revision ||
         rest->compacted < kv->compacted) {
-        taker->fault = "it is no later state of this store";
+        loader->fault = "it is no later state of this store";
         return;
     }
-    delta_sum_init(&taker->sum, kv, taker_has_list(taker) ? kv->compacted : rest->compacted);
-    taker->phase = TAKER_SUMS;
+    delta_sum_init(&loader->sum, kv, loader_has_list(loader) ? kv->compacted : rest->compacted);
+    loader->phase = LOADER_SUMS;
 }
 
 /* Seals the store's last slab, and hides all later records from readers. From now on only the
- * taker adds records. The store itself has none left to add, because it wrote the pending
+ * loader adds records. The store itself has none left to add, because it wrote the pending
  * tombstones of large deletions before its records were summed. */
-static void taker_begin_adding(struct delta_taker *taker)
+static void loader_begin_adding(struct delta_loader *loader)
 {
-    struct kv *kv = taker->kv;
+    struct kv *kv = loader->kv;
 
     store_seal(&kv->store);
-    taker->first_slab = kv->store.slab_count;
-    taker->next.walk.next = (uint64_t)taker->first_slab << 32;
-    kv->shown = (struct kv_shown){.end = taker->next.walk.next,
+    loader->first_slab = kv->store.slab_count;
+    loader->next.walk.next = (uint64_t)loader->first_slab << 32;
+    kv->shown = (struct kv_shown){.end = loader->next.walk.next,
                                   .keys = kv->index.alive,
                                   .changes = kv->store.record_count,
                                   .record_bytes = kv->store.record_bytes};
     assert(kv->shown.end != 0);
-    taker->phase = TAKER_READS_KEPT;
+    loader->phase = LOADER_READS_KEPT;
 }
 
 /* ---- the records that remain ---- */
 
-static void taker_read_run(struct delta_taker *taker)
+static void loader_read_run(struct delta_loader *loader)
 {
-    uint64_t step = read_varint(&taker->contents), sub = 0, count = 2;
-    uint64_t room = (uint64_t)(taker->kv->revision - taker->last.main);
+    uint64_t step = read_varint(&loader->contents), sub = 0, count = 2;
+    uint64_t room = (uint64_t)(loader->kv->revision - loader->last.main);
 
     if ((step & 1) != 0) {
-        sub = read_varint(&taker->contents);
-        count = read_varint(&taker->contents);
+        sub = read_varint(&loader->contents);
+        count = read_varint(&loader->contents);
     }
-    if (taker->contents.failed || step >> 1 > room || count < 2 ||
-        (sub | count) >= (uint64_t)SNAPSHOT_NUMBER_MAX || !taker_has_list(taker)) {
-        taker->fault = NO_SENSE;
+    if (loader->contents.failed || step >> 1 > room || count < 2 ||
+        (sub | count) >= (uint64_t)SNAPSHOT_NUMBER_MAX || !loader_has_list(loader)) {
+        loader->fault = NO_SENSE;
         return;
     }
-    taker->run = (struct delta_run){
-        {taker->last.main + (int64_t)(step >> 1), (int64_t)sub}, count >> 1, (count & 1) != 0};
-    taker->last = delta_run_last(&taker->run);
-    if (taker->last.main > taker->kv->revision)
-        taker->fault = NO_SENSE;
+    loader->run = (struct delta_run){
+        {loader->last.main + (int64_t)(step >> 1), (int64_t)sub}, count >> 1, (count & 1) != 0};
+    loader->last = delta_run_last(&loader->run);
+    if (loader->last.main > loader->kv->revision)
+        loader->fault = NO_SENSE;
 }
 
 /* Drops one of the store's records that the sender has removed by compaction. If the record is a
@@ -324,10 +325,10 @@ static void taker_read_run(struct delta_taker *taker)
  * No tombstone is added if the sender has compacted only up to this store's next revision. The
  * delta itself then still contains all tombstones.
  */
-static void taker_drop_record(struct delta_taker *taker)
+static void loader_drop_record(struct delta_loader *loader)
 {
-    struct kv *kv = taker->kv;
-    const struct delta_walk *walk = &taker->walk;
+    struct kv *kv = loader->kv;
+    const struct delta_walk *walk = &loader->walk;
     struct record tombstone = {
         .revision = {kv->revision + 1, 0}, .key = walk->record.key, .tombstone = true};
     struct index_cursor cursor;
@@ -336,9 +337,9 @@ static void taker_drop_record(struct delta_taker *taker)
         return;
     index_find(&kv->index, tombstone.key, &cursor);
     if (!walk->record.tombstone && key_index_last(*index_at(&kv->index, &cursor)) == walk->place &&
-        taker->next.rest->compacted > tombstone.revision.main)
+        loader->next.rest->compacted > tombstone.revision.main)
         (void)store_append(&kv->store, &tombstone);
-    taker->sum.sum -= store_record_sum(&kv->store, walk->place);
+    loader->sum.sum -= store_record_sum(&kv->store, walk->place);
 }
 
 static bool run_has(const struct delta_run *run, struct revision revision)
@@ -350,116 +351,117 @@ static bool run_has(const struct delta_run *run, struct revision revision)
 /* Compares the store's records with the sender's list of kept records, and drops those that are
  * not in it. Once the list has ended, all remaining records are dropped. Returns false if it
  * needs the next chunk, or has reached the last record. */
-static bool taker_walk_some(struct delta_taker *taker, bool has_list_ended)
+static bool loader_walk_some(struct delta_loader *loader, bool has_list_ended)
 {
-    struct delta_walk *walk = &taker->walk;
+    struct delta_walk *walk = &loader->walk;
 
-    for (uint32_t i = 0; i < taker->kv->keys_per_step && taker->fault == NULL; i++) {
+    for (uint32_t i = 0; i < loader->kv->keys_per_step && loader->fault == NULL; i++) {
         bool has_record;
         int order = -1;
 
-        if (taker->run.count == 0 && !has_list_ended && reader_left(&taker->contents) == 0)
+        if (loader->run.count == 0 && !has_list_ended && reader_left(&loader->contents) == 0)
             return false;
-        if (taker->run.count == 0 && !has_list_ended)
-            taker_read_run(taker);
-        has_record = taker->fault == NULL && delta_walk_next(walk, taker->kv, taker->kv->revision);
+        if (loader->run.count == 0 && !has_list_ended)
+            loader_read_run(loader);
+        has_record = loader->fault == NULL &&
+                     delta_walk_next(walk, loader->kv, loader->kv->revision);
         if (!has_record && has_list_ended)
             return false;
         if (!has_list_ended)
-            order = has_record ? revision_compare(walk->record.revision, taker->last) : 1;
-        if (order > 0 && taker->fault == NULL)
-            taker->fault = "this store lacks a record that it should have";
+            order = has_record ? revision_compare(walk->record.revision, loader->last) : 1;
+        if (order > 0 && loader->fault == NULL)
+            loader->fault = "this store lacks a record that it should have";
         else if (order <= 0 && (has_list_ended || walk->record.tombstone ||
-                                !run_has(&taker->run, walk->record.revision)))
-            taker_drop_record(taker);
+                                !run_has(&loader->run, walk->record.revision)))
+            loader_drop_record(loader);
         else if (order == 0)
-            taker->run.count = 0;
+            loader->run.count = 0;
     }
     return true;
 }
 
 /* ---- the new records ---- */
 
-static void taker_add_records(struct delta_taker *taker)
+static void loader_add_records(struct delta_loader *loader)
 {
-    struct reader *contents = &taker->contents;
+    struct reader *contents = &loader->contents;
     struct record record;
 
-    for (uint32_t i = 0; i < taker->kv->keys_per_step && reader_left(contents) > 0; i++) {
+    for (uint32_t i = 0; i < loader->kv->keys_per_step && reader_left(contents) > 0; i++) {
         const uint8_t *next = kv_record_check(contents->at, contents->end, &record);
 
-        if (next == NULL || revision_compare(record.revision, taker->last) <= 0 ||
-            record.revision.main > taker->next.rest->revision) {
-            taker->fault = "a record makes no sense";
+        if (next == NULL || revision_compare(record.revision, loader->last) <= 0 ||
+            record.revision.main > loader->next.rest->revision) {
+            loader->fault = "a record makes no sense";
             return;
         }
-        taker->last = record.revision;
-        (void)store_append(&taker->kv->store, &record);
+        loader->last = record.revision;
+        (void)store_append(&loader->kv->store, &record);
         contents->at = next;
     }
 }
 
-static void taker_take_end(struct delta_taker *taker)
+static void loader_take_end(struct delta_loader *loader)
 {
-    uint64_t sum = read_u64(&taker->contents);
+    uint64_t sum = read_u64(&loader->contents);
 
-    taker->phase = TAKER_HAS_END;
-    if (!reader_done(&taker->contents))
-        taker->fault = NO_SENSE;
-    else if (sum != taker->sum.sum + taker_added_sum(taker) - taker->tombstones_sum)
-        taker->fault = "the records would differ from the sender's";
+    loader->phase = LOADER_HAS_END;
+    if (!reader_done(&loader->contents))
+        loader->fault = NO_SENSE;
+    else if (sum != loader->sum.sum + loader_added_sum(loader) - loader->tombstones_sum)
+        loader->fault = "the records would differ from the sender's";
 }
 
 /* ---- chunks ---- */
 
-static void taker_work_on_list(struct delta_taker *taker)
+static void loader_work_on_list(struct delta_loader *loader)
 {
-    if (taker->kind == DELTA_KEPT) {
-        if (!taker_walk_some(taker, false))
-            taker->kind = 0;
-    } else if (!taker_has_list(taker) || !taker_walk_some(taker, true)) {
+    if (loader->kind == DELTA_KEPT) {
+        if (!loader_walk_some(loader, false))
+            loader->kind = 0;
+    } else if (!loader_has_list(loader) || !loader_walk_some(loader, true)) {
         /* The tombstones get slabs of their own, which can be freed as a whole. */
-        store_seal(&taker->kv->store);
-        taker->tombstones_sum = taker_added_sum(taker);
-        taker->last = (struct revision){taker->kv->revision, INT64_MAX};
-        taker->phase = TAKER_READS_RECORDS;
+        store_seal(&loader->kv->store);
+        loader->tombstones_sum = loader_added_sum(loader);
+        loader->last = (struct revision){loader->kv->revision, INT64_MAX};
+        loader->phase = LOADER_READS_RECORDS;
     }
 }
 
 /* Does a slice of work for a complete chunk. If the chunk begins a new phase, the earlier phases
  * are finished first. */
-static void taker_work(struct delta_taker *taker)
+static void loader_work(struct delta_loader *loader)
 {
-    enum delta_kind kind = taker->kind;
+    enum delta_kind kind = loader->kind;
 
-    if (taker->phase == TAKER_READS_REST && kind != DELTA_REST) {
-        taker_end_rest(taker);
-    } else if (taker->phase == TAKER_SUMS) {
-        if (!delta_sum_some(&taker->sum, taker->kv))
-            taker_begin_adding(taker);
-    } else if (taker->phase == TAKER_READS_KEPT && kind != DELTA_REST) {
-        taker_work_on_list(taker);
+    if (loader->phase == LOADER_READS_REST && kind != DELTA_REST) {
+        loader_end_rest(loader);
+    } else if (loader->phase == LOADER_SUMS) {
+        if (!delta_sum_some(&loader->sum, loader->kv))
+            loader_begin_adding(loader);
+    } else if (loader->phase == LOADER_READS_KEPT && kind != DELTA_REST) {
+        loader_work_on_list(loader);
     } else {
-        if (taker->phase == TAKER_READS_REST)
-            taker_add_rest(taker);
-        else if (taker->phase == TAKER_READS_RECORDS && kind == DELTA_RECORDS)
-            taker_add_records(taker);
-        else if (taker->phase == TAKER_READS_RECORDS && kind == DELTA_END)
-            taker_take_end(taker);
+        if (loader->phase == LOADER_READS_REST)
+            loader_add_rest(loader);
+        else if (loader->phase == LOADER_READS_RECORDS && kind == DELTA_RECORDS)
+            loader_add_records(loader);
+        else if (loader->phase == LOADER_READS_RECORDS && kind == DELTA_END)
+            loader_take_end(loader);
         else
-            taker->fault = NO_SENSE;
-        taker->kind = reader_left(&taker->contents) > 0 ? kind : 0;
+            loader->fault = NO_SENSE;
+        loader->kind = reader_left(&loader->contents) > 0 ? kind : 0;
     }
-    if (taker->kind == 0)
-        byte_buffer_reset(&taker->chunk, 4 * DELTA_CHUNK_BYTES);
-    kv_move_slab(taker->kv);
+    if (loader->kind == 0)
+        byte_buffer_reset(&loader->chunk, 4 * DELTA_CHUNK_BYTES);
+    kv_move_slab(loader->kv);
 }
 
 /* Adds bytes to the current chunk, and returns how many it took. The buffer grows only as bytes
  * arrive. */
-static size_t taker_gather(struct delta_taker *taker, const uint8_t *data, size_t size)
+static size_t loader_gather(struct delta_loader *loader, const uint8_t *data, size_t size)
 {
-    struct byte_buffer *chunk = &taker->chunk;
+    struct byte_buffer *chunk = &loader->chunk;
     size_t wanted = DELTA_HEAD_BYTES;
     uint8_t kind = 0;
 
@@ -471,7 +473,7 @@ static size_t taker_gather(struct delta_taker *taker, const uint8_t *data, size_
         kind = read_u8(&head);
         bytes = read_u32(&head);
         if (kind < DELTA_REST || kind > DELTA_END || bytes == 0 || bytes > CONTENTS_MAX) {
-            taker->fault = NO_SENSE;
+            loader->fault = NO_SENSE;
             return 0;
         }
         wanted += bytes;
@@ -479,45 +481,45 @@ static size_t taker_gather(struct delta_taker *taker, const uint8_t *data, size_
     size = size < wanted - chunk->size ? size : wanted - chunk->size;
     byte_buffer_append(chunk, data, size);
     if (chunk->failed) {
-        taker->fault = NO_MEMORY;
+        loader->fault = NO_MEMORY;
     } else if (chunk->size == wanted && kind != 0) {
-        taker->kind = (enum delta_kind)kind;
-        reader_init(&taker->contents, chunk->data + DELTA_HEAD_BYTES, wanted - DELTA_HEAD_BYTES);
+        loader->kind = (enum delta_kind)kind;
+        reader_init(&loader->contents, chunk->data + DELTA_HEAD_BYTES, wanted - DELTA_HEAD_BYTES);
     }
     return size;
 }
 
-size_t delta_taker_add(struct delta_taker *taker, const uint8_t *data, size_t size)
+size_t delta_loader_add(struct delta_loader *loader, const uint8_t *data, size_t size)
 {
     size_t taken = 0;
 
-    while (taker->fault == NULL && taken < size) {
-        if (taker->kind == 0) {
-            taken += taker_gather(taker, data + taken, size - taken);
+    while (loader->fault == NULL && taken < size) {
+        if (loader->kind == 0) {
+            taken += loader_gather(loader, data + taken, size - taken);
             continue;
         }
-        taker_work(taker);
-        if (taker->kind != 0)
+        loader_work(loader);
+        if (loader->kind != 0)
             break;
     }
     return taken;
 }
 
-bool delta_taker_check(struct delta_taker *taker)
+bool delta_loader_check(struct delta_loader *loader)
 {
-    if (taker->fault == NULL && taker->kind != 0)
-        taker_work(taker);
-    else if (taker->fault == NULL && (taker->phase != TAKER_HAS_END || taker->chunk.size > 0))
-        taker->fault = "it does not end with its end";
+    if (loader->fault == NULL && loader->kind != 0)
+        loader_work(loader);
+    else if (loader->fault == NULL && (loader->phase != LOADER_HAS_END || loader->chunk.size > 0))
+        loader->fault = "it does not end with its end";
     else
         return false;
-    return taker->fault == NULL;
+    return loader->fault == NULL;
 }
 
-bool delta_taker_switch(struct delta_taker *taker)
+bool delta_loader_switch(struct delta_loader *loader)
 {
-    assert(taker->fault == NULL && taker->phase >= TAKER_HAS_END);
-    if (taker->phase == TAKER_HAS_END && !delta_switch_some(&taker->next, taker->kv))
-        taker->phase = TAKER_HAS_SWITCHED;
-    return taker->phase == TAKER_HAS_END;
+    assert(loader->fault == NULL && loader->phase >= LOADER_HAS_END);
+    if (loader->phase == LOADER_HAS_END && !delta_switch_some(&loader->next, loader->kv))
+        loader->phase = LOADER_HAS_SWITCHED;
+    return loader->phase == LOADER_HAS_END;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* taker.h -- implements the receiver of a state transfer. It gets a peer's state as a stream, for
+/* state_receiver.h -- implements the receiver of a state transfer. It gets a peer's state as a stream, for
  * a machine with local checkpoints (machine_exchange.h).
  *
- *     this member                                  a peer; see giver.h
+ *     this member                                  a peer; see state_sender.h
  *     catch_up (slot) ---------------------------> its journal no longer has the slot
  *     <------------------------------------------- offer
  *     request (the machine's hint) --------------> saves its core, and begins the machine's stream
@@ -30,36 +30,36 @@
  * stream a number, called `making`, and the receiver never mixes pieces with different numbers. If
  * the machine refuses a stream, the next request asks for the whole state.
  */
-#ifndef DECREE_MEMBER_TAKER_H
-#define DECREE_MEMBER_TAKER_H
+#ifndef DECREE_MEMBER_STATE_RECEIVER_H
+#define DECREE_MEMBER_STATE_RECEIVER_H
 
-#include "holder.h"
+#include "backlog.h"
 #include "loader.h"
 #include "peers.h"
 
-enum taker_state {
-    TAKER_NONE = 0,
-    TAKER_ASKING, /* The request is sent, and the first piece has not come yet. */
-    TAKER_TAKING,
-    TAKER_FINISHING,
-    /* The state is complete. The engine calls taker_accept() or taker_abandon(). */
-    TAKER_READY,
-    TAKER_SWITCHING,
-    /* The engine now writes a checkpoint of the new state, and then calls taker_on_saved(). */
-    TAKER_SAVING,
+enum receiver_phase {
+    RECEIVER_NONE = 0,
+    RECEIVER_ASKING, /* The request is sent, and the first piece has not come yet. */
+    RECEIVER_RECEIVING,
+    RECEIVER_FINISHING,
+    /* The state is complete. The engine calls state_receiver_accept() or state_receiver_abandon(). */
+    RECEIVER_READY,
+    RECEIVER_SWITCHING,
+    /* The engine now writes a checkpoint of the new state, and then calls state_receiver_on_saved(). */
+    RECEIVER_SAVING,
     /* The checkpoint is durable. The engine moves the Paxos core to it, and calls
-     * taker_on_followed(). */
-    TAKER_DURABLE,
+     * state_receiver_on_followed(). */
+    RECEIVER_DURABLE,
     /* The checkpoint is durable, but the Paxos core cannot move to it until the journal has written
      * more. */
-    TAKER_WAITING
+    RECEIVER_WAITING
 };
 
-enum taker_need { TAKER_NEEDS_SLOTS = 1, TAKER_NEEDS_STATE, TAKER_NEEDS_PART };
+enum receiver_need { RECEIVER_NEEDS_SLOTS = 1, RECEIVER_NEEDS_STATE, RECEIVER_NEEDS_PART };
 
-struct taking { /* a state that is being received */
-    enum taker_state state;
-    enum taker_need need;
+struct incoming_stream { /* a state that is being received */
+    enum receiver_phase state;
+    enum receiver_need need;
     decree_node_id from;
     void *take; /* the result of take_begin(); NULL after take_end() */
     uint64_t request, making;
@@ -88,14 +88,14 @@ struct taking { /* a state that is being received */
     size_t spare_count, spare_room;
 };
 
-struct taker {
+struct state_receiver {
     const struct view *view;
     struct effects *out;
     const struct peers *peers;
     const struct decree_machine *machine;
     const struct machine_exchange *exchange;
     const struct decree_paxos *paxos;
-    const struct holder *holder;
+    const struct backlog *backlog;
     struct loader *loader;
 
     uint64_t requests;
@@ -103,47 +103,48 @@ struct taker {
     uint32_t turn;
     /* The last stream has failed, so the next request asks for the whole state. */
     bool wants_all;
-    struct taking taking;
+    struct incoming_stream incoming;
 };
 
 /* Returns true while a peer's state is arriving, so that this node need not ask for slots. */
-bool taker_is_moving(const struct taker *taker);
+bool state_receiver_is_moving(const struct state_receiver *receiver);
 
 /* Call this when a peer offers its state, as a stream or as a checkpoint. Returns true if the
  * offer may be accepted. That is so if no stream is under way, or if this call has abandoned a
  * stalled one. */
-bool taker_yields(struct taker *taker, decree_node_id from);
+bool state_receiver_yields(struct state_receiver *receiver, decree_node_id from);
 
-/* Call these two only while no state is being received. taker_begin() asks a peer for its state.
- * taker_look_for_losses() asks a peer for data that the machine has lost; call it once in each
+/* Call these two only while no state is being received. state_receiver_begin() asks a peer for its state.
+ * state_receiver_look_for_losses() asks a peer for data that the machine has lost; call it once in each
  * heartbeat. */
-void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need);
-void taker_look_for_losses(struct taker *taker, bool may_replace);
+void state_receiver_begin(struct state_receiver *receiver, decree_node_id from,
+                          enum receiver_need need);
+void state_receiver_look_for_losses(struct state_receiver *receiver, bool may_replace);
 
-/* Works like taker_begin(), but asks for a whole state that is at least as recent as this
+/* Works like state_receiver_begin(), but asks for a whole state that is at least as recent as this
  * member's. Returns the number of the request. */
-uint64_t taker_begin_whole(struct taker *taker, decree_node_id from);
+uint64_t state_receiver_begin_whole(struct state_receiver *receiver, decree_node_id from);
 
 /* Handles a piece or another message from the sender. `bytes` is the encoded message. */
-void taker_on_message(struct taker *taker, decree_node_id from,
-                      const struct stream_message *message, struct decree_value *bytes);
+void state_receiver_on_message(struct state_receiver *receiver, decree_node_id from,
+                               const struct stream_message *message, struct decree_value *bytes);
 
-/* taker_turn() advances the transfer, and returns true if the machine has just switched to the
- * received state. taker_wake_at() returns when the next turn is due. Call these functions only
+/* state_receiver_turn() advances the transfer, and returns true if the machine has just switched to the
+ * received state. state_receiver_wake_at() returns when the next turn is due. Call these functions only
  * during a transfer. */
-bool taker_turn(struct taker *taker);
-uint64_t taker_wake_at(const struct taker *taker);
-void taker_accept(struct taker *taker);
-void taker_on_saved(struct taker *taker);
-void taker_on_followed(struct taker *taker, int error);
+bool state_receiver_turn(struct state_receiver *receiver);
+uint64_t state_receiver_wake_at(const struct state_receiver *receiver);
+void state_receiver_accept(struct state_receiver *receiver);
+void state_receiver_on_saved(struct state_receiver *receiver);
+void state_receiver_on_followed(struct state_receiver *receiver, int error);
 
 /* Call this before decisions are applied. If the machine is switching to a received state, this
  * completes the switch, and returns true. If a stream is still arriving, this abandons it,
  * because new commands would make it useless. */
-bool taker_make_way(struct taker *taker);
+bool state_receiver_make_way(struct state_receiver *receiver);
 
 /* Abandons the stream, if there is one. While the machine is switching, this is allowed only when
  * the engine closes. */
-void taker_abandon(struct taker *taker);
+void state_receiver_abandon(struct state_receiver *receiver);
 
 #endif
