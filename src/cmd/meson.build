@@ -14,7 +14,7 @@ cmd_sources = [
   'demo/cmd_demo.c', 'demo/demo_cluster.c', 'demo/demo_load.c',
   'folder/base_file.c', 'folder/base_store.c', 'folder/etcd_file.c', 'folder/etcd_folder.c', 'folder/etcd_snapshot.c',
   'folder/file_store.c', 'folder/folder_layout.c', 'folder/folder_remains.c', 'folder/folder_salvage.c',
-  'folder/given_snapshot.c', 'folder/lost_commands.c', 'folder/recovery_trial.c', 'folder/snapshot_annex.c',
+  'folder/given_snapshot.c', 'folder/lost_commands.c', 'folder/recovery_trial.c', 'folder/snapshot_extras.c',
   'folder/snapshot_target.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c', 'keys/key_request.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_session.c',

@@ -33,7 +33,7 @@ enum backend_role {
     BACKEND_GONE      /* The member was removed from the cluster. */
 };
 
-struct annex_source;
+struct extras_source;
 struct host_metrics;
 struct member_memory;
 
@@ -76,7 +76,7 @@ struct backend {
     uint64_t leases_granted, leases_revoked, leases_expired;
     /* The source from which a snapshot reads the member's ordered log and registers. It is NULL
      * if the member has neither. */
-    const struct annex_source *annex;
+    const struct extras_source *extras;
     /* Counts the reads that have met a damaged value (kv_mend.h). It is NULL if the store has no
      * files. */
     const uint64_t *damaged_reads;

@@ -8,8 +8,8 @@
  */
 #include "etcd_small.h"
 
-#include "annex.h"
 #include "etcd_history.h"
+#include "extras.h"
 #include "kv_auth.h"
 #include "protobuf_wire.h"
 
@@ -122,7 +122,7 @@ static void copy_alarms(const struct kv *kv, struct byte_buffer *copy)
     const struct kv_alarm *alarms = kv_alarms(kv, &count);
 
     if (count > 0)
-        small_begin(copy, ANNEX_ALARMS_BUCKET);
+        small_begin(copy, EXTRAS_ALARMS_BUCKET);
     for (size_t i = 0; i < count; i++) {
         uint8_t key[8], value[9];
 

@@ -16,7 +16,7 @@ struct small_entry {
 };
 
 /* Appends the small buckets to `copy`. The buckets that can be large are left out: `key`,
- * `lease`, decreeLeases, decreeLog and decreeRegisters (annex.h). So is decreeCluster, which is no
+ * `lease`, decreeLeases, decreeLog and decreeRegisters (extras.h). So is decreeCluster, which is no
  * part of the store. The caller checks whether the buffer has run out of memory. */
 void etcd_small_copy(const struct kv *kv, struct byte_buffer *copy);
 

@@ -44,8 +44,8 @@ struct etcd_writer {
     struct copied_lease *leases;
     size_t lease_count;
     size_t unheaped, unsorted; /* the progress of the heapsort of the leases */
-    const struct annex_source *annex;
-    void *opened;      /* what the annex's open() has returned, or NULL */
+    const struct extras_source *extras;
+    void *opened;      /* what the extras' open() has returned, or NULL */
     uint64_t identity; /* 0 if the file does not name its cluster */
     bool is_measured;
     uint64_t left;
@@ -197,31 +197,31 @@ static void add_lease(struct etcd_writer *writer)
         add_chunk(writer, NULL, lease->id, (size_t)(to.at - value));
     } else if (lease->remaining > 0) {
         big_endian_write(value, (uint64_t)lease->remaining);
-        add_chunk(writer, ANNEX_LEASES_BUCKET, lease->id, NUMBER_BYTES);
+        add_chunk(writer, EXTRAS_LEASES_BUCKET, lease->id, NUMBER_BYTES);
     }
 }
 
 static void add_identity(struct etcd_writer *writer)
 {
     if (writer->identity != 0 && writer->count == 0)
-        add_chunk(writer, ANNEX_CLUSTER_BUCKET, writer->identity, 0);
+        add_chunk(writer, EXTRAS_CLUSTER_BUCKET, writer->identity, 0);
     else
         next_stage(writer);
 }
 
 /* Reads the next bytes of the ordered log or the registers into writer->chunk. The chunk becomes
  * an entry only when it is full or the stream ends. So both passes produce the same entries,
- * however many bytes each read returns. Returns 0, ANNEX_WAITS or an error. */
-static int add_of_stream(struct etcd_writer *writer, enum annex_stream stream, const char *bucket)
+ * however many bytes each read returns. Returns 0, EXTRAS_WAITS or an error. */
+static int add_of_stream(struct etcd_writer *writer, enum extras_stream stream, const char *bucket)
 {
     size_t size = 0;
     int state = writer->opened == NULL
                     ? 0
-                    : writer->annex->read(writer->opened, stream,
-                                          writer->chunk + NUMBER_BYTES + writer->chunk_filled,
-                                          CHUNK_BYTES - writer->chunk_filled, &size);
+                    : writer->extras->read(writer->opened, stream,
+                                           writer->chunk + NUMBER_BYTES + writer->chunk_filled,
+                                           CHUNK_BYTES - writer->chunk_filled, &size);
 
-    if (state < 0 || state == ANNEX_WAITS)
+    if (state < 0 || state == EXTRAS_WAITS)
         return state;
     writer->chunk_filled += size;
     if (writer->chunk_filled == CHUNK_BYTES || (state == 0 && writer->chunk_filled > 0)) {
@@ -252,7 +252,7 @@ static void end_pass(struct etcd_writer *writer)
     begin_pass(writer);
 }
 
-/* Takes the next step of the current stage. Returns 0, ANNEX_WAITS or an error. */
+/* Takes the next step of the current stage. Returns 0, EXTRAS_WAITS or an error. */
 static int add_next(struct etcd_writer *writer, unsigned *work)
 {
     *work += 1;
@@ -272,10 +272,10 @@ static int add_next(struct etcd_writer *writer, unsigned *work)
         break;
     case STAGE_LOG:
         *work += CHUNK_WORK;
-        return add_of_stream(writer, ANNEX_LOG, ANNEX_LOG_BUCKET);
+        return add_of_stream(writer, EXTRAS_LOG, EXTRAS_LOG_BUCKET);
     case STAGE_REGISTERS:
         *work += CHUNK_WORK;
-        return add_of_stream(writer, ANNEX_REGISTERS, ANNEX_REGISTERS_BUCKET);
+        return add_of_stream(writer, EXTRAS_REGISTERS, EXTRAS_REGISTERS_BUCKET);
     case STAGE_END:
         end_pass(writer);
         break;
@@ -287,7 +287,7 @@ static int add_next(struct etcd_writer *writer, unsigned *work)
 
 /* ---- the whole file ---- */
 
-struct etcd_writer *etcd_writer_new(const struct kv *kv, const struct annex_source *annex)
+struct etcd_writer *etcd_writer_new(const struct kv *kv, const struct extras_source *extras)
 {
     struct etcd_writer *writer = calloc(1, sizeof(*writer));
 
@@ -296,11 +296,11 @@ struct etcd_writer *etcd_writer_new(const struct kv *kv, const struct annex_sour
     (void)kv_walk_init(&writer->start, kv, 0);
     kv_pin(kv);
     writer->bolt = bolt_writer_new();
-    writer->annex = annex;
-    writer->opened = annex != NULL ? annex->open(annex->context) : NULL;
+    writer->extras = extras;
+    writer->opened = extras != NULL ? extras->open(extras->context) : NULL;
     etcd_small_copy(kv, &writer->small);
-    if (writer->bolt == NULL || (annex != NULL && writer->opened == NULL) || writer->small.failed ||
-        !copy_all_leases(writer, kv)) {
+    if (writer->bolt == NULL || (extras != NULL && writer->opened == NULL) ||
+        writer->small.failed || !copy_all_leases(writer, kv)) {
         etcd_writer_free(writer);
         return NULL;
     }
@@ -313,7 +313,7 @@ void etcd_writer_free(struct etcd_writer *writer)
     if (writer == NULL)
         return;
     if (writer->opened != NULL)
-        writer->annex->close(writer->opened);
+        writer->extras->close(writer->opened);
     kv_unpin(writer->start.kv);
     bolt_writer_free(writer->bolt);
     byte_buffer_release(&writer->small);
@@ -332,10 +332,10 @@ int etcd_writer_measure(struct etcd_writer *writer)
     int state = 0;
 
     if (!kv_walk_is_ready(&writer->start) || !sort_some_leases(writer))
-        return ANNEX_MORE;
+        return EXTRAS_MORE;
     for (unsigned work = 0; state == 0 && work < WORK_PER_CALL && !writer->is_measured;)
         state = add_next(writer, &work);
-    return state != 0 || writer->is_measured ? state : ANNEX_MORE;
+    return state != 0 || writer->is_measured ? state : EXTRAS_MORE;
 }
 
 uint64_t etcd_writer_left(const struct etcd_writer *writer)

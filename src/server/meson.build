@@ -4,8 +4,8 @@ zlib_dep = dependency('zlib')
 server_needs = [etcd_dep, base_dep, paxos_dep, kv_dep, log_dep, loop_dep, proto_dep, node_dep, rpc_dep, crypto_dep, crypt_dep, zlib_dep,
   replicas_dep, features_server_needs]
 server_sources = [
-  'base_annex.c', 'base_image.c', 'disk_watch.c', 'etcd_front.c', 'failed_journal.c', 'failpoint_port.c', 'host_store.c',
-  'member_annex.c', 'member_exchange.c', 'member_memory.c', 'notify.c', 'request_inflate.c', 'serve.c', 'serve_limit.c',
+  'base_extras.c', 'base_image.c', 'disk_watch.c', 'etcd_front.c', 'failed_journal.c', 'failpoint_port.c', 'host_store.c',
+  'member_extras.c', 'member_exchange.c', 'member_memory.c', 'notify.c', 'request_inflate.c', 'serve.c', 'serve_limit.c',
   'serve_listen.c', 'serve_ready.c', 'serve_stop.c', 'serve_tls.c', 'serve_warnings.c', 'server_feature.c', 'sha256.c',
   'snapshot_file.c', 'space_meter.c', 'start_report.c', 'store_checks.c', 'system_ports.c',
   '../io/slabs/late_syncs.c', '../io/slabs/safe_map.c', '../io/slabs/slab_files.c', '../io/slabs/sudden_end.c',

@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "auth_state.h"
-#include "base_annex.h"
+#include "base_extras.h"
 #include "base_image.h"
 #include "console.h"
 #include "data_files.h"
@@ -30,8 +30,8 @@
 #include "line_server.h"
 #include "log_service.h"
 #include "machines.h"
-#include "member_annex.h"
 #include "member_exchange.h"
+#include "member_extras.h"
 #include "publisher.h"
 #include "repair_limit.h"
 #include "replica_admit.h"
@@ -593,10 +593,10 @@ static int init_machines(struct member *member, bool restored, char *error_text)
     error = log_backend_init(&member->log_backend, &options->cluster, options->self,
                              &member->machines);
     member->log_backend.store = &member->store.backend.base;
-    member->annex = member_annex_source(&member->log_backend);
-    member->store.backend.base.annex = &member->annex;
+    member->extras = member_extras_source(&member->log_backend);
+    member->store.backend.base.extras = &member->extras;
     if (error == 0 && restored && !member->lacks_base)
-        return base_annex_load(options->data_dir, &member->log_backend.items, error_text);
+        return base_extras_load(options->data_dir, &member->log_backend.items, error_text);
     return sentence_explain(error_text, error);
 }
 

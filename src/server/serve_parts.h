@@ -15,8 +15,8 @@
 #include "host_store.h"
 #include "log_service.h"
 #include "machines.h"
-#include "member_annex.h"
 #include "member_exchange.h"
+#include "member_extras.h"
 #include "replica_admit.h"
 #include "serve_listen.h"
 #include "server_feature.h"
@@ -35,7 +35,7 @@ struct member {
     bool outgrows_limit;
     struct host_store store;
     struct log_backend log_backend;
-    struct annex_source annex;
+    struct extras_source extras;
     struct machines machines;
     struct member_exchange exchange;
     struct store_checks checks;

@@ -13,7 +13,7 @@
 #include <decree/error.h>
 #include <uv.h>
 
-#include "base_annex.h"
+#include "base_extras.h"
 #include "base_image.h"
 #include "data_files.h"
 
@@ -276,7 +276,7 @@ int snapshot_base_find(const char *data_dir, const char *token, char *ret_token,
     if (error != 0 && error != DECREE_NOT_FOUND)
         return error;
     *ret_found = error == 0;
-    if (*ret_found && base_annex_mix(data_dir, sum, sentence) != 0)
+    if (*ret_found && base_extras_mix(data_dir, sum, sentence) != 0)
         return DECREE_IO;
     return snapshot_base_token(token, *ret_found ? sum : NULL, ret_token, sentence);
 }
@@ -327,7 +327,7 @@ int snapshot_base_shrink(const char *data_dir)
         error = data_files_replace(data_dir, SNAPSHOT_BASE_NAME, sum, sizeof(sum));
     close_file(&file);
     if (error == 0)
-        base_annex_shrink(data_dir);
+        base_extras_shrink(data_dir);
     return error;
 }
 

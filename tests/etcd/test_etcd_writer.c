@@ -188,10 +188,10 @@ static void change_at_random(struct kv *kv, struct prng *prng)
 
 /* Returns the store as a database of etcd. If `prng` is not NULL, the store changes at random
  * between the writer's steps. */
-static struct byte_buffer written(struct kv *kv, const struct annex_source *annex,
+static struct byte_buffer written(struct kv *kv, const struct extras_source *extras,
                                   struct prng *prng)
 {
-    struct etcd_writer *writer = etcd_writer_new(kv, annex);
+    struct etcd_writer *writer = etcd_writer_new(kv, extras);
     struct byte_buffer file = {0};
     int state;
 
@@ -385,10 +385,10 @@ static void test_the_hash_covers_the_keyless_change_in_both_formats(void **state
     kv_free(kv);
 }
 
-/* ---- the annex: decree's own data in a database of etcd ---- */
+/* ---- the extras: decree's own data in a database of etcd ---- */
 
 struct streams {
-    size_t sizes[ANNEX_STREAMS], read[ANNEX_STREAMS], taken[ANNEX_STREAMS];
+    size_t sizes[EXTRAS_STREAMS], read[EXTRAS_STREAMS], taken[EXTRAS_STREAMS];
     bool has_waited;
 };
 
@@ -402,7 +402,7 @@ static void streams_close(void *opened)
     (void)opened;
 }
 
-static int streams_read(void *opened, enum annex_stream stream, uint8_t *data, size_t size,
+static int streams_read(void *opened, enum extras_stream stream, uint8_t *data, size_t size,
                         size_t *ret_size)
 {
     struct streams *streams = opened;
@@ -410,16 +410,16 @@ static int streams_read(void *opened, enum annex_stream stream, uint8_t *data, s
 
     if (!streams->has_waited) {
         streams->has_waited = true;
-        return ANNEX_WAITS;
+        return EXTRAS_WAITS;
     }
     size = size < 7000 ? size : 7000;
     *ret_size = size < left ? size : left;
     memcpy(data, noise + streams->read[stream], *ret_size);
     streams->read[stream] = left == 0 ? 0 : streams->read[stream] + *ret_size;
-    return left == 0 ? 0 : ANNEX_MORE;
+    return left == 0 ? 0 : EXTRAS_MORE;
 }
 
-static int streams_take(void *context, enum annex_stream stream, struct kv_bytes bytes)
+static int streams_take(void *context, enum extras_stream stream, struct kv_bytes bytes)
 {
     struct streams *streams = context;
 
@@ -428,7 +428,7 @@ static int streams_take(void *context, enum annex_stream stream, struct kv_bytes
     return 0;
 }
 
-static void test_the_annex_comes_back(void **state)
+static void test_the_extras_comes_back(void **state)
 {
     static const size_t sizes[] = {0, 1, 65495, 65496, 65497, 130992, 600000, 0};
     struct kv *kv = kv_new(NULL);
@@ -439,9 +439,9 @@ static void test_the_annex_comes_back(void **state)
     kv_build_remaining(kv, -5, 40);
     for (size_t i = 0; i < 7; i++) {
         struct streams streams = {.sizes = {sizes[i], sizes[i + 1]}};
-        struct annex_source source = {&streams, streams_open, streams_read, streams_close};
+        struct extras_source source = {&streams, streams_open, streams_read, streams_close};
         struct byte_buffer file = written(kv, &source, NULL);
-        struct annex_reader reader = {
+        struct extras_reader reader = {
             .kv = loaded(&file), .context = &streams, .take = streams_take};
         struct kv_lease lease;
         size_t count;
@@ -450,7 +450,7 @@ static void test_the_annex_comes_back(void **state)
         assert_true(kv_lease(reader.kv, -5, &lease) && lease.remaining == 0);
         (void)kv_alarms(reader.kv, &count);
         assert_int_equal(count, 0);
-        assert_int_equal(annex_read(&reader, file_of(&file)), 0);
+        assert_int_equal(extras_read(&reader, file_of(&file)), 0);
         assert_memory_equal(streams.taken, streams.sizes, sizeof(streams.sizes));
         assert_true(kv_lease(reader.kv, -5, &lease) && lease.remaining == 40);
         assert_true(kv_alarms(reader.kv, &count)->member == 77 && count == 1);
@@ -469,7 +469,7 @@ int main(void)
         cmocka_unit_test(test_random_stores_come_back_as_they_were_at_one_moment),
         cmocka_unit_test(test_files_and_hashes_read_each_value_once_and_only_if_they_have_it),
         cmocka_unit_test(test_the_hash_covers_the_keyless_change_in_both_formats),
-        cmocka_unit_test(test_the_annex_comes_back),
+        cmocka_unit_test(test_the_extras_comes_back),
     };
     struct prng prng;
 

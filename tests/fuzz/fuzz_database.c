@@ -45,7 +45,7 @@ static void write_meta(uint8_t *page, uint64_t page_count)
     write_u64(&writer, sum);
 }
 
-static int skip_stream(void *context, enum annex_stream stream, struct kv_bytes bytes)
+static int skip_stream(void *context, enum extras_stream stream, struct kv_bytes bytes)
 {
     (void)context, (void)stream, (void)bytes;
     return 0;
@@ -93,7 +93,7 @@ bool fuzz_take(const uint8_t *data, size_t size)
     is_loaded = etcd_database_load(file, &loaded, kv) == 0;
     if (is_loaded) {
         assert(is_whole && checked.revision == kv_revision(kv));
-        (void)annex_read(&(struct annex_reader){.kv = kv, .take = skip_stream}, file);
+        (void)extras_read(&(struct extras_reader){.kv = kv, .take = skip_stream}, file);
         assert_written_database_loads(kv);
         store_assert_round_trips(kv);
         store_use(kv);

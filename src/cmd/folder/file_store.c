@@ -44,7 +44,7 @@ static int file_store_load_etcd(struct file_store *store, const char *path, bool
     if (store->kv == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
     error = etcd_snapshot_read(&snapshot, store->kv, sentence);
-    return error != 0 ? error : snapshot_annex_read(path, store->kv, &store->annex, sentence);
+    return error != 0 ? error : snapshot_extras_read(path, store->kv, &store->extras, sentence);
 }
 
 static int file_store_load(struct file_store *store, const char *path, const char *near,

@@ -8,13 +8,13 @@
 #define DECREE_CMD_FILE_STORE_H
 
 #include "base_store.h"
-#include "snapshot_annex.h"
+#include "snapshot_extras.h"
 
 struct file_store {
     struct base_store base;
     char folder[4096]; /* The store keeps its values in unnamed files here. */
     struct kv *kv;
-    struct snapshot_annex annex;
+    struct snapshot_extras extras;
 };
 
 /*

@@ -11,7 +11,7 @@
 
 #include "array.h"
 #include "aside.h"
-#include "base_annex.h"
+#include "base_extras.h"
 #include "base_image.h"
 #include "checkpoint.h"
 #include "fs_util.h"
@@ -174,7 +174,7 @@ static int load_base(struct recovery_trial *trial)
     kv_free(stores->kv);
     stores->kv = kv;
     kv_begin_cluster(kv, 0);
-    return base_annex_load(data_dir, &trial->log.items, trial->base_text);
+    return base_extras_load(data_dir, &trial->log.items, trial->base_text);
 }
 
 static int open_machines(struct recovery_trial *trial)

@@ -109,7 +109,7 @@ static int convert_file(struct conversion *conversion, const struct convert_argu
     if (error == 0) {
         uint64_t bytes = convert_measure(conversion, store.kv, arguments->settings.names_native);
 
-        if (store.annex.has_registers || store.annex.has_log)
+        if (store.extras.has_registers || store.extras.has_log)
             fprintf(stderr, "warning: the new file lacks the registers and the ordered log\n");
         conversion->sha256 = sha256_new();
         status = bytes > 0 && conversion->sha256 != NULL ? convert_write(conversion, bytes)

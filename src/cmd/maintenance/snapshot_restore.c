@@ -47,8 +47,8 @@
 #include "serve_arguments.h"
 #include "serve_settings.h"
 #include "sha256.h"
-#include "snapshot_annex.h"
 #include "snapshot_commands.h"
+#include "snapshot_extras.h"
 
 #define REVISION_MAX ((int64_t)1 << 61)
 
@@ -326,8 +326,8 @@ static bool is_leftover(const char *name)
                                         END_MARK_NAME, END_MARK_NAME ".new", SEGMENT_NEW_NAME,
                                         FOUNDERS_NAME, FOUNDERS_NAME ".new", NULL};
 
-    for (size_t i = 0; i < ANNEX_STREAMS; i++)
-        if (strcmp(name, base_annex_names[i]) == 0)
+    for (size_t i = 0; i < EXTRAS_STREAMS; i++)
+        if (strcmp(name, base_extras_names[i]) == 0)
             return true;
     return is_one_of(name, names) || segment_number(name) == 1;
 }
@@ -485,9 +485,9 @@ static int make_data(struct restoring *restoring, const struct kv *kv,
     if (error == 0)
         error = write_base(restoring, kv, summary);
     if (error == 0 && restoring->is_of_etcd)
-        error = snapshot_annex_restore(restoring->file, data_dir(restoring), restoring->sentence);
+        error = snapshot_extras_restore(restoring->file, data_dir(restoring), restoring->sentence);
     if (error == 0)
-        error = base_annex_mix(data_dir(restoring), restoring->sum, restoring->sentence);
+        error = base_extras_mix(data_dir(restoring), restoring->sum, restoring->sentence);
     if (error == 0 && restoring->names_cluster)
         error = make_journal(restoring);
     if (error == 0)
@@ -591,19 +591,19 @@ static int load_etcd(struct restoring *restoring, const struct kv_options *optio
     struct kv *kv = kv_new(options);
     int error = kv != NULL ? etcd_snapshot_read(&restoring->etcd, kv, restoring->sentence)
                            : sentence_explain(restoring->sentence, DECREE_NOMEM);
-    struct snapshot_annex annex;
+    struct snapshot_extras extras;
     bool has_log = false;
 
     if (error == 0)
         error = check_log(restoring, kv, &has_log);
     if (error == 0)
-        error = snapshot_annex_read(restoring->file, kv, &annex, restoring->sentence);
+        error = snapshot_extras_read(restoring->file, kv, &extras, restoring->sentence);
     if (error != 0) {
         kv_free(kv);
         return error;
     }
     warn_of(&restoring->etcd, kv, has_log);
-    snapshot_annex_warn(&annex);
+    snapshot_extras_warn(&extras);
     restoring->is_of_etcd = true;
     restoring->sentence[0] = '\0';
     *ret_kv = kv;

@@ -18,8 +18,8 @@
 #include "sentence.h"
 #include "sha256.h"
 #include "short_text.h"
-#include "snapshot_annex.h"
 #include "snapshot_commands.h"
+#include "snapshot_extras.h"
 #include "table.h"
 
 static const char snapshot_status_doc[] =
@@ -74,7 +74,7 @@ struct status_row {
     uint64_t keys, bytes, leases, alarms;
     char sha256[2 * SHA256_BYTES + 1];         /* empty for a bare database */
     char version[ETCD_DATABASE_VERSION_BYTES]; /* Only files of etcd 3.6 and later have this. */
-    struct snapshot_annex annex;
+    struct snapshot_extras extras;
 };
 
 /* Copies the SHA-256 at this offset into the row. It has been checked already. */
@@ -109,8 +109,8 @@ static int check_etcd(const char *path, bool skips_sum, struct status_row *ret_r
     memcpy(ret_row->version, database->version, sizeof(database->version));
     if (snapshot.has_sum)
         read_sum(path, snapshot.sum_at, ret_row);
-    error = snapshot_annex_read(path, NULL, &ret_row->annex, sentence);
-    ret_row->alarms += ret_row->annex.alarms;
+    error = snapshot_extras_read(path, NULL, &ret_row->extras, sentence);
+    ret_row->alarms += ret_row->extras.alarms;
     return error;
 }
 
@@ -143,7 +143,7 @@ struct snapshot_origin snapshot_read_origin(const char *path, char *sentence)
 
     if (is_damaged && check_etcd(path, true, &row, unused) != 0)
         return (struct snapshot_origin){.is_damaged = true};
-    return (struct snapshot_origin){row.annex.identity, row.store_revision, is_damaged};
+    return (struct snapshot_origin){row.extras.identity, row.store_revision, is_damaged};
 }
 
 static void snapshot_status_print_json(const struct status_row *row, bool native)
@@ -156,11 +156,11 @@ static void snapshot_status_print_json(const struct status_row *row, bool native
     if (native)
         printf(",\"compactRevision\":%" PRId64 ",\"leases\":%" PRIu64 ",\"alarms\":%" PRIu64,
                row->compacted, row->leases, row->alarms);
-    if (native && row->annex.has_registers)
-        printf(",\"registers\":%" PRIu64 ",\"registersConfirmed\":%s", row->annex.registers.keys,
-               row->annex.registers.is_confirmed ? "true" : "false");
-    if (native && row->annex.has_log)
-        printf(",\"logItems\":%" PRIu64, row->annex.log_items);
+    if (native && row->extras.has_registers)
+        printf(",\"registers\":%" PRIu64 ",\"registersConfirmed\":%s", row->extras.registers.keys,
+               row->extras.registers.is_confirmed ? "true" : "false");
+    if (native && row->extras.has_log)
+        printf(",\"logItems\":%" PRIu64, row->extras.log_items);
     if (native && row->sha256[0] != '\0')
         printf(",\"sha256\":\"%s\"", row->sha256);
     puts("}");
@@ -176,17 +176,17 @@ static void snapshot_status_print_fields(const struct status_row *row, bool nati
     if (native)
         printf("\"Compacted\" : %" PRId64 "\n\"Leases\" : %" PRIu64 "\n", row->compacted,
                row->leases);
-    if (native && (row->annex.has_registers || row->annex.has_log))
+    if (native && (row->extras.has_registers || row->extras.has_log))
         printf("\"Registers\" : %" PRIu64 "\n\"LogItems\" : %" PRIu64 "\n",
-               row->annex.registers.keys, row->annex.log_items);
+               row->extras.registers.keys, row->extras.log_items);
 }
 
 static int print_row(const struct status_row *row, enum output_format format, bool native)
 {
     const char *heads[9] = {"HASH",      "REVISION", "TOTAL KEYS", "TOTAL SIZE",
                             "COMPACTED", "LEASES",   "REGISTERS",  "LOG ITEMS"};
-    bool shows_annex = native && (row->annex.has_registers || row->annex.has_log);
-    unsigned count = shows_annex ? 8 : native ? 6 : 4;
+    bool shows_extras = native && (row->extras.has_registers || row->extras.has_log);
+    unsigned count = shows_extras ? 8 : native ? 6 : 4;
     struct table table;
     char size[SHORT_TEXT_SIZE_BYTES];
 
@@ -202,9 +202,9 @@ static int print_row(const struct status_row *row, enum output_format format, bo
         table_add(&table, "%" PRId64, row->compacted);
         table_add(&table, "%" PRIu64, row->leases);
     }
-    if (shows_annex) {
-        table_add(&table, "%" PRIu64, row->annex.registers.keys);
-        table_add(&table, "%" PRIu64, row->annex.log_items);
+    if (shows_extras) {
+        table_add(&table, "%" PRIu64, row->extras.registers.keys);
+        table_add(&table, "%" PRIu64, row->extras.log_items);
     }
     if (row->version[0] != '\0')
         table_add(&table, "%s", row->version);
@@ -243,6 +243,6 @@ int snapshot_status(int argc, char **argv)
         command_error("decree snapshot status: %s\n", sentence);
         return etcdctl_status(exit_status(error), EXIT_FAILED);
     }
-    snapshot_annex_warn(&row.annex);
+    snapshot_extras_warn(&row.extras);
     return snapshot_status_print(&row, arguments.settings.format, arguments.settings.native);
 }

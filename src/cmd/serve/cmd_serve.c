@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base_annex.h"
+#include "base_extras.h"
 #include "base_image.h"
 #include "busy_port.h"
 #include "command_feature.h"

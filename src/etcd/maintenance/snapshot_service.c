@@ -197,13 +197,13 @@ static int stream_open_writer(struct snapshot_stream *stream)
 
     if (!lessor_has_checkpointed_all(services->lessor) &&
         tasks_now_ms(services->tasks) - stream->begun_ms < LEASES_MS_MAX)
-        return ANNEX_WAITS;
-    stream->writer = etcd_writer_new(backend->ops->kv(backend), backend->annex);
+        return EXTRAS_WAITS;
+    stream->writer = etcd_writer_new(backend->ops->kv(backend), backend->extras);
     if (stream->writer == NULL)
         return DECREE_NOMEM;
     if (stream->names_cluster && roster != NULL)
         etcd_writer_name_cluster(stream->writer, roster->identity);
-    return ANNEX_MORE;
+    return EXTRAS_MORE;
 }
 
 static void stream_measure(struct snapshot_stream *stream)
@@ -212,7 +212,7 @@ static void stream_measure(struct snapshot_stream *stream)
     int state;
 
     if (stream->native != NULL)
-        state = snapshot_writer_measure(stream->native) ? ANNEX_MORE : 0;
+        state = snapshot_writer_measure(stream->native) ? EXTRAS_MORE : 0;
     else if (stream->writer != NULL)
         state = etcd_writer_measure(stream->writer);
     else
@@ -220,7 +220,7 @@ static void stream_measure(struct snapshot_stream *stream)
     stream->measured = state == 0;
     if (state < 0)
         stream_fail(stream, state);
-    else if (state == ANNEX_WAITS)
+    else if (state == EXTRAS_WAITS)
         stream_pause(stream);
     else if (stream->measured)
         stream->time_ms = timeout_ms + stream_left(stream) * timeout_ms / BYTES_PER_TIMEOUT;

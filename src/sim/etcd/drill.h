@@ -11,8 +11,8 @@
 #ifndef DECREE_SIM_DRILL_H
 #define DECREE_SIM_DRILL_H
 
-#include "annex.h"
 #include "etcd_run.h"
+#include "extras.h"
 
 /* After drill_upgrade(), each member accepts a command with values of this total size. */
 #define DRILL_VALUE_BYTES 30000u
@@ -133,11 +133,11 @@ struct kv_bytes drill_command(const struct drill *drill, size_t step);
 /* Applies to `kv` the commands that the model has recorded as its steps from + 1 to `to`. */
 void drill_replay(struct drill *drill, struct kv *kv, size_t from, size_t to);
 
-/* These save a store as a snapshot: the first in decree's format, the second in etcd's. `annex`
+/* These save a store as a snapshot: the first in decree's format, the second in etcd's. `extras`
  * supplies the ordered log and the registers, and may be NULL. */
 struct kv_bytes drill_save_native(struct drill *drill, const struct kv *kv);
 struct kv_bytes drill_save_database(struct drill *drill, const struct kv *kv,
-                                    const struct annex_source *annex);
+                                    const struct extras_source *extras);
 
 /* Returns a damaged copy of the bytes: one bit is flipped, or the end is cut off. The bytes must
  * not be empty. */

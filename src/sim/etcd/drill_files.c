@@ -49,15 +49,15 @@ struct kv_bytes drill_save_native(struct drill *drill, const struct kv *kv)
 }
 
 struct kv_bytes drill_save_database(struct drill *drill, const struct kv *kv,
-                                    const struct annex_source *annex)
+                                    const struct extras_source *extras)
 {
-    struct etcd_writer *writer = etcd_writer_new(kv, annex);
-    int state = ANNEX_MORE;
+    struct etcd_writer *writer = etcd_writer_new(kv, extras);
+    int state = EXTRAS_MORE;
     uint8_t *file;
     size_t size;
 
     assert(writer != NULL);
-    while (state == ANNEX_MORE)
+    while (state == EXTRAS_MORE)
         state = etcd_writer_measure(writer);
     size = (size_t)etcd_writer_left(writer);
     file = model_new(&drill->heap, size);

@@ -61,25 +61,26 @@ static void snapshots_load_database(struct drill *drill, unsigned node, struct k
 {
     const struct etcd_database_options options = {
         .resize = snapshots_resize, .skipping_bytes = drill_one_in(drill, 4) ? 1 : 1u << 20};
-    struct annex_reader annex = {.kv = kv_new(&(struct kv_options){.seed = 1})};
+    struct extras_reader extras = {.kv = kv_new(&(struct kv_options){.seed = 1})};
     struct etcd_database database = {.reason = ""}, status = {.reason = ""};
     struct kv_stats stats;
 
-    assert(annex.kv != NULL);
+    assert(extras.kv != NULL);
     if (drill_expect(
             drill,
             etcd_database_check(etcd_fake_file(&saved), &status) == 0 &&
-                etcd_database_read(etcd_fake_file(&saved), &options, &database, annex.kv) == 0 &&
-                annex_read(&annex, etcd_fake_file(&saved)) == 0 && kv_build_skipped_index(annex.kv),
+                etcd_database_read(etcd_fake_file(&saved), &options, &database, extras.kv) == 0 &&
+                extras_read(&extras, etcd_fake_file(&saved)) == 0 &&
+                kv_build_skipped_index(extras.kv),
             "a snapshot is refused: %s%s; expected that it can be restored", status.reason,
             database.reason))
-        snapshots_check_store(drill, node, annex.kv);
-    kv_stats(annex.kv, &stats);
+        snapshots_check_store(drill, node, extras.kv);
+    kv_stats(extras.kv, &stats);
     drill_expect(drill,
-                 status.revision == kv_revision(annex.kv) && status.lease_count == stats.leases &&
+                 status.revision == kv_revision(extras.kv) && status.lease_count == stats.leases &&
                      (status.version[0] == '\0' || status.key_count == stats.keys),
                  "the status of a snapshot has other numbers; expected those of its store");
-    kv_free(annex.kv);
+    kv_free(extras.kv);
     saved.size = (size_t)prng_below(&drill->prng, saved.size / 2);
     drill_expect(drill, etcd_database_check(etcd_fake_file(&saved), &status) != 0,
                  "the first %zu bytes of a snapshot pass its check; expected a refusal",
@@ -135,26 +136,26 @@ static bool register_change(struct drill *drill, struct known_register *known, c
     return answer != NULL;
 }
 
-static void *annex_open(void *backup)
+static void *extras_open(void *backup)
 {
     return backup;
 }
 
-static int annex_give(void *backup, enum annex_stream stream, uint8_t *data, size_t size,
-                      size_t *ret_size)
+static int extras_give(void *backup, enum extras_stream stream, uint8_t *data, size_t size,
+                       size_t *ret_size)
 {
     *ret_size = 0;
-    return stream == ANNEX_REGISTERS ? register_backup_read(backup, data, size, ret_size) : 0;
+    return stream == EXTRAS_REGISTERS ? register_backup_read(backup, data, size, ret_size) : 0;
 }
 
-static void annex_close(void *backup)
+static void extras_close(void *backup)
 {
     register_backup_free(backup);
 }
 
-static int annex_take(void *seeding, enum annex_stream stream, struct kv_bytes bytes)
+static int extras_take(void *seeding, enum extras_stream stream, struct kv_bytes bytes)
 {
-    assert(stream == ANNEX_REGISTERS);
+    assert(stream == EXTRAS_REGISTERS);
     return register_seeding_add(seeding, bytes.data, bytes.size);
 }
 
@@ -185,8 +186,8 @@ static struct kv_bytes registers_save(struct drill *drill, struct sim_node *node
     }
     while (register_backup_copy(backup, engine_register_core(node->engine)) > 0)
         continue;
-    return drill_save_database(drill, empty,
-                               &(struct annex_source){backup, annex_open, annex_give, annex_close});
+    return drill_save_database(
+        drill, empty, &(struct extras_source){backup, extras_open, extras_give, extras_close});
 }
 
 /* Passes an event to the register core of a one-member cluster, and reports the resulting records
@@ -226,19 +227,19 @@ static void registers_restore(struct drill *drill, struct kv_bytes saved,
 {
     const struct decree_registers_config config = {
         .self = 1, .members = &(decree_node_id){1}, .member_count = 1, .requests_max = 16};
-    struct annex_reader annex = {.take = annex_take};
+    struct extras_reader extras = {.take = extras_take};
     struct decree_registers *core;
     struct register_totals totals;
     int error = decree_registers_open(&core, &config);
 
     assert(error == 0);
-    annex.context = register_seeding_new(core);
-    assert(annex.context != NULL);
+    extras.context = register_seeding_new(core);
+    assert(extras.context != NULL);
     drill_expect(drill,
-                 annex_read(&annex, etcd_fake_file(&saved)) == 0 &&
-                     register_seeding_end(annex.context, &totals) && totals.is_confirmed,
+                 extras_read(&extras, etcd_fake_file(&saved)) == 0 &&
+                     register_seeding_end(extras.context, &totals) && totals.is_confirmed,
                  "the registers of a snapshot are refused; expected that they can be restored");
-    register_seeding_free(annex.context);
+    register_seeding_free(extras.context);
     (void)core_step(core, (struct decree_register_event){.type = DECREE_REGISTER_EVENT_START});
     for (unsigned i = 0; i < REGISTERS; i++)
         drill_expect(drill, core_has(core, &known[i]),

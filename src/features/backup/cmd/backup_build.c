@@ -27,41 +27,41 @@ struct building {
     /* Besides the store, a snapshot holds the data of two other services: the ordered log and the
      * registers. These buffers keep that data from the full snapshot on which the restore is
      * based. */
-    struct byte_buffer annex[ANNEX_STREAMS];
-    size_t annex_given[ANNEX_STREAMS];
+    struct byte_buffer extras[EXTRAS_STREAMS];
+    size_t extras_given[EXTRAS_STREAMS];
     uint8_t portion[PORTION_BYTES];
 };
 
 /* ---- the snapshot ---- */
 
-static int annex_keep(void *context, enum annex_stream stream, struct kv_bytes bytes)
+static int extras_keep(void *context, enum extras_stream stream, struct kv_bytes bytes)
 {
     struct building *building = context;
 
-    byte_buffer_append(&building->annex[stream], bytes.data, bytes.size);
-    return building->annex[stream].failed ? DECREE_NOMEM : 0;
+    byte_buffer_append(&building->extras[stream], bytes.data, bytes.size);
+    return building->extras[stream].failed ? DECREE_NOMEM : 0;
 }
 
-static void *annex_open(void *context)
+static void *extras_open(void *context)
 {
     return context;
 }
 
-static int annex_give(void *opened, enum annex_stream stream, uint8_t *data, size_t size,
-                      size_t *ret_size)
+static int extras_give(void *opened, enum extras_stream stream, uint8_t *data, size_t size,
+                       size_t *ret_size)
 {
     struct building *building = opened;
-    const struct byte_buffer *kept = &building->annex[stream];
-    size_t *given = &building->annex_given[stream];
+    const struct byte_buffer *kept = &building->extras[stream];
+    size_t *given = &building->extras_given[stream];
 
     *ret_size = kept->size - *given < size ? kept->size - *given : size;
     if (*ret_size > 0)
         memcpy(data, kept->data + *given, *ret_size);
     *given = *given + *ret_size < kept->size ? *given + *ret_size : 0;
-    return *given > 0 || (size == 0 && kept->size > 0) ? ANNEX_MORE : 0;
+    return *given > 0 || (size == 0 && kept->size > 0) ? EXTRAS_MORE : 0;
 }
 
-static void annex_close(void *opened)
+static void extras_close(void *opened)
 {
     (void)opened;
 }
@@ -94,18 +94,18 @@ static int build_write_bytes(struct building *building, struct etcd_writer *writ
 
 static int build_write(struct building *building, struct snapshot_target *target)
 {
-    const struct annex_source annex = {building, annex_open, annex_give, annex_close};
-    struct annex_reader reader = {.context = building, .take = annex_keep};
+    const struct extras_source extras = {building, extras_open, extras_give, extras_close};
+    struct extras_reader reader = {.context = building, .take = extras_keep};
     struct backup_folder *folder = &building->folder;
     struct etcd_writer *writer;
     struct sha256 *sha256;
-    int error = snapshot_annex_walk(
+    int error = snapshot_extras_walk(
         backup_path(folder->path, building->moment.base.file, BACKUP_SNAPSHOT).text, &reader,
         folder->sentence);
 
     if (error != 0)
         return error;
-    writer = etcd_writer_new(building->store.file.kv, &annex);
+    writer = etcd_writer_new(building->store.file.kv, &extras);
     sha256 = sha256_new();
     error = writer != NULL && sha256 != NULL ? build_write_bytes(building, writer, sha256, target)
                                              : DECREE_NOMEM;
@@ -133,7 +133,7 @@ static void build_describe(const struct building *building)
                 "warning: %" PRIu64
                 " leases began and ended while nobody followed; each gets %d s\n",
                 building->store.stand_ins, REPLAY_STAND_IN_SECONDS);
-    if (building->store.file.annex.has_registers || building->store.file.annex.has_log)
+    if (building->store.file.extras.has_registers || building->store.file.extras.has_log)
         fprintf(stderr,
                 "warning: the registers and the ordered log are those of the full snapshot of %s\n",
                 backup_time_text(moment->base.time_ms).text);
@@ -152,8 +152,8 @@ static int build_snapshot(struct building *building, const char *to, struct snap
             build_describe(building);
         backup_store_close(&building->store);
     }
-    for (size_t i = 0; i < ANNEX_STREAMS; i++)
-        byte_buffer_release(&building->annex[i]);
+    for (size_t i = 0; i < EXTRAS_STREAMS; i++)
+        byte_buffer_release(&building->extras[i]);
     backup_folder_release(&building->folder);
     return error;
 }

@@ -43,7 +43,7 @@
 #include "exit_status.h"
 #include "fs_util.h"
 #include "os.h"
-#include "snapshot_annex.h"
+#include "snapshot_extras.h"
 #include "snapshot_target.h"
 
 /* The follower ends a stream that has been silent for too long. This is the lower bound of that
@@ -124,10 +124,10 @@ static const char *full_check_file(struct full_saving *saving)
 {
     struct etcd_snapshot snapshot = {.path = saving->target.part};
     struct full_job *job = saving->job;
-    struct snapshot_annex annex;
+    struct snapshot_extras extras;
 
     if (etcd_snapshot_read(&snapshot, NULL, saving->sentence) != 0 ||
-        snapshot_annex_read(snapshot.path, NULL, &annex, saving->sentence) != 0)
+        snapshot_extras_read(snapshot.path, NULL, &extras, saving->sentence) != 0)
         return saving->sentence;
     if (!snapshot.has_sum || backup_snapshot_identify(snapshot.path, &job->full) != 0)
         return "its end is missing";

@@ -11,13 +11,13 @@
 #include <unistd.h>
 
 #include "arithmetic.h"
-#include "base_annex.h"
+#include "base_extras.h"
 #include "directory.h"
 #include "etcd_key_sums.h"
 #include "etcd_view.h"
 #include "listen_address.h"
 #include "notify.h"
-#include "snapshot_annex.h"
+#include "snapshot_extras.h"
 #include "start_report.h"
 #include "takeover_peers.h"
 #include "time_units.h"
@@ -177,10 +177,10 @@ static void takeover_remove(const struct takeover *takeover, const char *name)
     (void)unlink(path);
 }
 
-static void takeover_remove_annex(const struct takeover *takeover)
+static void takeover_remove_extras(const struct takeover *takeover)
 {
-    for (size_t i = 0; i < ANNEX_STREAMS; i++)
-        takeover_remove(takeover, base_annex_names[i]);
+    for (size_t i = 0; i < EXTRAS_STREAMS; i++)
+        takeover_remove(takeover, base_extras_names[i]);
 }
 
 /* Writes the store that was converted from this member's etcd database to the disk. Before that,
@@ -210,11 +210,11 @@ static int write_own_base(struct takeover *takeover, struct base_file *file, str
     error = base_file_sum(file, own->sum, &own->base_bytes);
     if (error == 0)
         error = base_file_write(file, own->sum);
-    takeover_remove_annex(takeover);
+    takeover_remove_extras(takeover);
     /* The database may have decree's own buckets for the ordered log and the registers. etcd never
      * changes these, so each member restores them from its own copy. */
     if (error == 0)
-        error = snapshot_annex_restore(snapshot->path, takeover->layout->home, takeover->sentence);
+        error = snapshot_extras_restore(snapshot->path, takeover->layout->home, takeover->sentence);
     return error != 0 ? error : base_file_name(takeover->layout->home, takeover->sentence);
 }
 
@@ -223,7 +223,7 @@ static int convert(struct takeover *takeover)
     struct etcd_snapshot snapshot = {.path = takeover->folder.database.path,
                                      .skips_sum = true,
                                      .logger = takeover->options->logger};
-    struct snapshot_annex annex;
+    struct snapshot_extras extras;
     struct start_report report;
     struct base_file *file;
     struct kv *kv = NULL;
@@ -241,7 +241,7 @@ static int convert(struct takeover *takeover)
         error = etcd_snapshot_read(&snapshot, kv, takeover->sentence);
     }
     if (error == 0)
-        error = snapshot_annex_read(snapshot.path, kv, &annex, takeover->sentence);
+        error = snapshot_extras_read(snapshot.path, kv, &extras, takeover->sentence);
     if (error == 0)
         error = write_own_base(takeover, file, kv, &snapshot);
     base_file_close(file);
@@ -481,7 +481,7 @@ static bool founds(const struct takeover *takeover, const struct takeover_view *
     takeover_founders(view, &cluster, ids);
     takeover_token(takeover->record.claim.cluster_id, token);
     memcpy(mixed, sum, SHA256_BYTES);
-    return base_annex_mix(takeover->layout->home, mixed, ignored) == 0 &&
+    return base_extras_mix(takeover->layout->home, mixed, ignored) == 0 &&
            snapshot_base_token(token, mixed, whole, ignored) == 0 &&
            cluster_spec_identity(&cluster, whole, settings->prepare_quorum, settings->vote_quorum,
                                  ignored) == roster->wire_id;
@@ -535,7 +535,7 @@ static int become_newcomer(struct takeover *takeover, const struct roster *roste
     record->claim.ready = 0;
     end_fetch(takeover);
     base_file_remove(takeover->layout->home);
-    takeover_remove_annex(takeover);
+    takeover_remove_extras(takeover);
     takeover->is_done = true;
     return takeover_record_write(record, takeover->layout->home, takeover->sentence);
 }
@@ -753,7 +753,7 @@ static void leave_home(const struct takeover *takeover, int error)
         base_file_remove(takeover->layout->home);
         for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
             takeover_remove(takeover, names[i]);
-        takeover_remove_annex(takeover);
+        takeover_remove_extras(takeover);
         (void)rmdir(takeover->layout->home);
     }
     fs_system()->ops->close(fs_system(), takeover->lock);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* annex.c -- reads decree's extra buckets of a snapshot (annex.h). The file is walked twice,
+/* extras.c -- reads decree's extra buckets of a snapshot (extras.h). The file is walked twice,
  * because the bucket `meta` is needed first but is stored after the extra buckets. */
-#include "annex.h"
+#include "extras.h"
 
 #include <decree/error.h>
 
@@ -10,13 +10,13 @@
 
 /* The most alarms that a file may have. It is twice the number that clients may raise, because
  * members raise alarms too. */
-#define ANNEX_ALARMS_MAX 2048u
+#define EXTRAS_ALARMS_MAX 2048u
 
-struct annex_walk {
-    struct annex_reader *reader;
+struct extras_walk {
+    struct extras_reader *reader;
     struct bolt bolt;
-    int (*take)(struct annex_walk *walk, uint64_t key, struct kv_bytes value);
-    enum annex_stream stream;
+    int (*take)(struct extras_walk *walk, uint64_t key, struct kv_bytes value);
+    enum extras_stream stream;
     uint64_t count; /* the number of the bucket's entries so far */
 };
 
@@ -25,17 +25,17 @@ static bool is_named(struct kv_bytes bytes, const char *name)
     return bytes.size == strlen(name) && memcmp(bytes.data, name, bytes.size) == 0;
 }
 
-static int annex_damaged(struct annex_walk *walk, const char *reason)
+static int extras_damaged(struct extras_walk *walk, const char *reason)
 {
     walk->bolt.reason = reason;
     return DECREE_CORRUPT;
 }
 
-static int take_own_alarm(struct annex_walk *walk, uint64_t number, struct kv_bytes value)
+static int take_own_alarm(struct extras_walk *walk, uint64_t number, struct kv_bytes value)
 {
-    if (number != walk->count || number >= ANNEX_ALARMS_MAX || value.size != 9 ||
+    if (number != walk->count || number >= EXTRAS_ALARMS_MAX || value.size != 9 ||
         (value.data[8] != ALARM_NOSPACE && value.data[8] != ALARM_CORRUPT))
-        return annex_damaged(walk, "an alarm makes no sense");
+        return extras_damaged(walk, "an alarm makes no sense");
     walk->reader->alarm_count++;
     if (walk->reader->kv != NULL)
         (void)kv_build_alarm(walk->reader->kv, &(struct kv_alarm){big_endian_read(value.data),
@@ -43,43 +43,43 @@ static int take_own_alarm(struct annex_walk *walk, uint64_t number, struct kv_by
     return 0;
 }
 
-static int take_identity(struct annex_walk *walk, uint64_t identity, struct kv_bytes value)
+static int take_identity(struct extras_walk *walk, uint64_t identity, struct kv_bytes value)
 {
     if (walk->count != 0 || identity == 0 || value.size != 0)
-        return annex_damaged(walk, "the identity of the cluster makes no sense");
+        return extras_damaged(walk, "the identity of the cluster makes no sense");
     walk->reader->identity = identity;
     return 0;
 }
 
-static int take_remaining(struct annex_walk *walk, uint64_t id, struct kv_bytes value)
+static int take_remaining(struct extras_walk *walk, uint64_t id, struct kv_bytes value)
 {
     if (value.size != 8 || (int64_t)big_endian_read(value.data) < 1)
-        return annex_damaged(walk, "the remaining time of a lease makes no sense");
+        return extras_damaged(walk, "the remaining time of a lease makes no sense");
     if (walk->reader->kv != NULL)
         kv_build_remaining(walk->reader->kv, (int64_t)id, (int64_t)big_endian_read(value.data));
     return 0;
 }
 
-static int take_stream(struct annex_walk *walk, uint64_t number, struct kv_bytes value)
+static int take_stream(struct extras_walk *walk, uint64_t number, struct kv_bytes value)
 {
     if (number != walk->count)
-        return annex_damaged(walk, "a part of the registers or of the ordered log is missing");
+        return extras_damaged(walk, "a part of the registers or of the ordered log is missing");
     return walk->reader->take(walk->reader->context, walk->stream, value);
 }
 
 static bool enters_own(void *context, struct kv_bytes bucket)
 {
-    struct annex_walk *walk = context;
+    struct extras_walk *walk = context;
 
     walk->count = 0;
-    walk->stream = is_named(bucket, ANNEX_LOG_BUCKET) ? ANNEX_LOG : ANNEX_REGISTERS;
-    if (is_named(bucket, ANNEX_LOG_BUCKET) || is_named(bucket, ANNEX_REGISTERS_BUCKET))
+    walk->stream = is_named(bucket, EXTRAS_LOG_BUCKET) ? EXTRAS_LOG : EXTRAS_REGISTERS;
+    if (is_named(bucket, EXTRAS_LOG_BUCKET) || is_named(bucket, EXTRAS_REGISTERS_BUCKET))
         walk->take = take_stream;
-    else if (is_named(bucket, ANNEX_ALARMS_BUCKET))
+    else if (is_named(bucket, EXTRAS_ALARMS_BUCKET))
         walk->take = take_own_alarm;
-    else if (is_named(bucket, ANNEX_CLUSTER_BUCKET))
+    else if (is_named(bucket, EXTRAS_CLUSTER_BUCKET))
         walk->take = take_identity;
-    else if (is_named(bucket, ANNEX_LEASES_BUCKET))
+    else if (is_named(bucket, EXTRAS_LEASES_BUCKET))
         walk->take = take_remaining;
     else
         return false;
@@ -88,9 +88,9 @@ static bool enters_own(void *context, struct kv_bytes bucket)
 
 static int visit_own(void *context, struct kv_bytes key, struct kv_bytes value)
 {
-    struct annex_walk *walk = context;
+    struct extras_walk *walk = context;
     int error = key.size == 8 ? walk->take(walk, big_endian_read(key.data), value)
-                              : annex_damaged(walk, "a key in a bucket of decree makes no sense");
+                              : extras_damaged(walk, "a key in a bucket of decree makes no sense");
 
     walk->count++;
     return error;
@@ -104,16 +104,16 @@ static bool enters_meta(void *context, struct kv_bytes bucket)
 
 static int visit_meta(void *context, struct kv_bytes key, struct kv_bytes value)
 {
-    struct annex_walk *walk = context;
+    struct extras_walk *walk = context;
 
     (void)value;
     walk->reader->has_run_in_etcd |= is_named(key, "consistent_index");
     return 0;
 }
 
-int annex_read(struct annex_reader *reader, struct bolt_file file)
+int extras_read(struct extras_reader *reader, struct bolt_file file)
 {
-    struct annex_walk walk = {.reader = reader};
+    struct extras_walk walk = {.reader = reader};
     int error = bolt_open(&walk.bolt, file);
 
     if (error == 0)

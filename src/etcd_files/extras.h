@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* annex.h -- defines the "annex" of a snapshot: extra buckets for the state that etcd does not have.
+/* extras.h -- defines the extras of a snapshot: further buckets for the state that etcd does not have.
  * etcd keeps such buckets and ignores them.
  *
  * Numbers are big-endian. A bucket without entries is left out. If the format of a bucket ever
@@ -28,48 +28,48 @@
  *
  * Commit 590f6b0d is the first that writes decreeCluster, and 86f3e2fc the first for the others.
  */
-#ifndef DECREE_ETCD_ANNEX_H
-#define DECREE_ETCD_ANNEX_H
+#ifndef DECREE_ETCD_EXTRAS_H
+#define DECREE_ETCD_EXTRAS_H
 
 #include "bolt.h"
 #include "kv.h"
 
-#define ANNEX_ALARMS_BUCKET "decreeAlarms"
-#define ANNEX_CLUSTER_BUCKET "decreeCluster"
-#define ANNEX_LEASES_BUCKET "decreeLeases"
-#define ANNEX_LOG_BUCKET "decreeLog"
-#define ANNEX_REGISTERS_BUCKET "decreeRegisters"
+#define EXTRAS_ALARMS_BUCKET "decreeAlarms"
+#define EXTRAS_CLUSTER_BUCKET "decreeCluster"
+#define EXTRAS_LEASES_BUCKET "decreeLeases"
+#define EXTRAS_LOG_BUCKET "decreeLog"
+#define EXTRAS_REGISTERS_BUCKET "decreeRegisters"
 
 /* The two kinds of state that a snapshot stores as streams of bytes. The values index arrays. */
-enum annex_stream { ANNEX_LOG = 0, ANNEX_REGISTERS, ANNEX_STREAMS };
+enum extras_stream { EXTRAS_LOG = 0, EXTRAS_REGISTERS, EXTRAS_STREAMS };
 
 /* ---- for writing a snapshot: the source of a member's ordered log and registers ---- */
 
-#define ANNEX_MORE 1
+#define EXTRAS_MORE 1
 /* The bytes are not ready, because they depend on other members. Ask again in some milliseconds. */
-#define ANNEX_WAITS 2
+#define EXTRAS_WAITS 2
 
-struct annex_source {
+struct extras_source {
     void *context;
     void *(*open)(void *context); /* begins to read both streams; NULL when out of memory */
     /* Does a slice of work, and copies the stream's next bytes to `data`. There may be none in
-     * this call. Returns ANNEX_MORE, ANNEX_WAITS, or 0 after the last bytes. The caller reads
+     * this call. Returns EXTRAS_MORE, EXTRAS_WAITS, or 0 after the last bytes. The caller reads
      * each stream twice, and must get the same bytes both times. Errors: NOMEM; CORRUPT: the
      * state in memory is damaged; LOST: the member has dropped the state that was opened. */
-    int (*read)(void *opened, enum annex_stream stream, uint8_t *data, size_t size,
+    int (*read)(void *opened, enum extras_stream stream, uint8_t *data, size_t size,
                 size_t *ret_size);
     void (*close)(void *opened);
 };
 
 /* ---- reading; the bytes are untrusted ---- */
 
-struct annex_reader {
+struct extras_reader {
     /* The store that the same file was loaded into. It receives the remaining times of its leases,
      * and the alarms. May be NULL. */
     struct kv *kv;
     void *context;
     /* Gets the next bytes of a stream. An error ends the reading. */
-    int (*take)(void *context, enum annex_stream stream, struct kv_bytes bytes);
+    int (*take)(void *context, enum extras_stream stream, struct kv_bytes bytes);
 
     /* These fields are the results. */
     bool has_run_in_etcd;
@@ -80,6 +80,6 @@ struct annex_reader {
 };
 
 /* Reads decree's extra buckets from a database file. Errors: as bolt_open() and bolt_walk(). */
-int annex_read(struct annex_reader *reader, struct bolt_file file);
+int extras_read(struct extras_reader *reader, struct bolt_file file);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* base_annex.h -- reads the files in which a restored data directory keeps the snapshot's ordered
- * log and registers. These two are called the annex of the snapshot.
+/* base_extras.h -- reads the files in which a restored data directory keeps the snapshot's ordered
+ * log and registers. These two are called the extras of the snapshot.
  *
  *     base.log         the bytes of machines/log/log_state.h
  *     base.registers   the bytes of member/cores/register_backup.h; the host reads them
@@ -12,54 +12,55 @@
  *
  * Commit 86f3e2fc is the first that writes these files.
  */
-#ifndef DECREE_SERVER_BASE_ANNEX_H
-#define DECREE_SERVER_BASE_ANNEX_H
+#ifndef DECREE_SERVER_BASE_EXTRAS_H
+#define DECREE_SERVER_BASE_EXTRAS_H
 
-#include "annex.h"
 #include "etcd_ports.h"
+#include "extras.h"
 #include "log_state.h"
 #include "register_backup.h"
 
 #define BASE_LOG_NAME "base.log"
 
-extern const char *const base_annex_names[ANNEX_STREAMS];
+extern const char *const base_extras_names[EXTRAS_STREAMS];
 
 /* ---- loading and checking a snapshot's ordered log and registers, from any source ---- */
 
-struct annex_load { /* all zero at first */
+struct extras_load { /* all zero at first */
     struct log_load *log_load;
     struct register_seeding *seeding;
-    /* annex_load_end() sets the following fields. */
+    /* extras_load_end() sets the following fields. */
     /* The loaded ordered log, or NULL if the snapshot has none. The owner may take it over. */
     struct ordered_log *log;
     struct register_totals registers;
-    enum annex_stream stream; /* after an error, the stream that caused it */
+    enum extras_stream stream; /* after an error, the stream that caused it */
 };
 
-/* annex_load_add() loads the next bytes of the ordered log or the registers. It can be used as
- * the callback `take` of struct annex_reader, with a struct annex_load as the context.
- * annex_load_end() checks that the log and the registers are complete. Errors: CORRUPT, VERSION,
+/* extras_load_add() loads the next bytes of the ordered log or the registers. It can be used as
+ * the callback `take` of struct extras_reader, with a struct extras_load as the context.
+ * extras_load_end() checks that the log and the registers are complete. Errors: CORRUPT, VERSION,
  * NOMEM. */
-int annex_load_add(void *context, enum annex_stream stream, struct kv_bytes bytes);
-int annex_load_end(struct annex_load *load);
-void annex_load_release(struct annex_load *load);
+int extras_load_add(void *context, enum extras_stream stream, struct kv_bytes bytes);
+int extras_load_end(struct extras_load *load);
+void extras_load_release(struct extras_load *load);
 
-/* Explains an error of annex_load_add() or annex_load_end() in the buffer `sentence`, and returns
+/* Explains an error of extras_load_add() or extras_load_end() in the buffer `sentence`, and returns
  * the error. `path` names the file that was being loaded. */
-int annex_load_explain(const struct annex_load *load, int error, const char *path, char *sentence);
+int extras_load_explain(const struct extras_load *load, int error, const char *path,
+                        char *sentence);
 
 /* ---- the files; errors come with a sentence of SENTENCE_BYTES ---- */
 
 /* Mixes the checksums of base.log and base.registers into `sum`, which is that of base.snapshot.
  * Errors: IO. */
-int base_annex_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence);
+int base_extras_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence);
 
 /* Checks base.log and base.registers. If base.log exists, its contents replace *log. Errors: IO,
  * CORRUPT, VERSION, NOMEM. */
-int base_annex_load(const char *data_dir, struct ordered_log **log, char *sentence);
+int base_extras_load(const char *data_dir, struct ordered_log **log, char *sentence);
 
 /* Shrinks base.log and base.registers to their checksums. A file that cannot be shrunk stays as it
  * is. */
-void base_annex_shrink(const char *data_dir);
+void base_extras_shrink(const char *data_dir);
 
 #endif

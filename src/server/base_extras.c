@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* base_annex.c -- reads the ordered log and the registers of a restored data directory; see
- * base_annex.h. */
-#include "base_annex.h"
+/* base_extras.c -- reads the ordered log and the registers of a restored data directory; see
+ * base_extras.h. */
+#include "base_extras.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -11,20 +11,20 @@
 #include "sentence.h"
 #include "state_stream.h"
 
-#define ANNEX_PATH_BYTES 4200u
-#define ANNEX_PORTION_BYTES ((size_t)32 << 10)
+#define EXTRAS_PATH_BYTES 4200u
+#define EXTRAS_PORTION_BYTES ((size_t)32 << 10)
 
-const char *const base_annex_names[ANNEX_STREAMS] = {
-    [ANNEX_LOG] = BASE_LOG_NAME, [ANNEX_REGISTERS] = REGISTER_BACKUP_NAME};
+const char *const base_extras_names[EXTRAS_STREAMS] = {
+    [EXTRAS_LOG] = BASE_LOG_NAME, [EXTRAS_REGISTERS] = REGISTER_BACKUP_NAME};
 
 /* ---- the streams ---- */
 
-int annex_load_add(void *context, enum annex_stream stream, struct kv_bytes bytes)
+int extras_load_add(void *context, enum extras_stream stream, struct kv_bytes bytes)
 {
-    struct annex_load *load = context;
+    struct extras_load *load = context;
 
     load->stream = stream;
-    if (stream == ANNEX_LOG) {
+    if (stream == EXTRAS_LOG) {
         load->log_load = load->log_load != NULL ? load->log_load : log_load_new();
         return load->log_load == NULL ? DECREE_NOMEM
                                       : log_load_next(load->log_load, bytes.data, bytes.size);
@@ -34,18 +34,18 @@ int annex_load_add(void *context, enum annex_stream stream, struct kv_bytes byte
                                  : register_seeding_add(load->seeding, bytes.data, bytes.size);
 }
 
-int annex_load_end(struct annex_load *load)
+int extras_load_end(struct extras_load *load)
 {
-    load->stream = ANNEX_LOG;
+    load->stream = EXTRAS_LOG;
     if (load->log_load != NULL && (load->log = log_load_take(load->log_load)) == NULL)
         return DECREE_CORRUPT;
-    load->stream = ANNEX_REGISTERS;
+    load->stream = EXTRAS_REGISTERS;
     return load->seeding == NULL || register_seeding_end(load->seeding, &load->registers)
                ? 0
                : DECREE_CORRUPT;
 }
 
-void annex_load_release(struct annex_load *load)
+void extras_load_release(struct extras_load *load)
 {
     if (load->log_load != NULL)
         log_load_free(load->log_load);
@@ -53,9 +53,9 @@ void annex_load_release(struct annex_load *load)
     ordered_log_free(load->log);
 }
 
-int annex_load_explain(const struct annex_load *load, int error, const char *path, char *sentence)
+int extras_load_explain(const struct extras_load *load, int error, const char *path, char *sentence)
 {
-    const char *part = load->stream == ANNEX_LOG ? "the ordered log" : "the registers";
+    const char *part = load->stream == EXTRAS_LOG ? "the ordered log" : "the registers";
 
     if (error == DECREE_CORRUPT)
         return sentence_fail(
@@ -71,31 +71,31 @@ int annex_load_explain(const struct annex_load *load, int error, const char *pat
 
 /* ---- the files ---- */
 
-struct annex_file {
-    char path[ANNEX_PATH_BYTES];
+struct extras_file {
+    char path[EXTRAS_PATH_BYTES];
     FILE *file; /* NULL if the file does not exist */
 };
 
-static int annex_file_fail(const struct annex_file *file, char *sentence)
+static int extras_file_fail(const struct extras_file *file, char *sentence)
 {
     return sentence_fail(sentence, DECREE_IO, "cannot read '%.500s': %s", file->path,
                          strerror(errno));
 }
 
-static int annex_file_open(struct annex_file *file, const char *data_dir, enum annex_stream stream,
-                           char *sentence)
+static int extras_file_open(struct extras_file *file, const char *data_dir,
+                            enum extras_stream stream, char *sentence)
 {
-    (void)snprintf(file->path, sizeof(file->path), "%s/%s", data_dir, base_annex_names[stream]);
+    (void)snprintf(file->path, sizeof(file->path), "%s/%s", data_dir, base_extras_names[stream]);
     file->file = fopen(file->path, "rbe");
-    return file->file != NULL || errno == ENOENT ? 0 : annex_file_fail(file, sentence);
+    return file->file != NULL || errno == ENOENT ? 0 : extras_file_fail(file, sentence);
 }
 
 /* Reads the checksum at the end of a file, and the file's size. Both are zero if it is missing. */
-static int annex_file_sum(const char *data_dir, enum annex_stream stream,
-                          uint8_t ret_sum[STATE_SUM_BYTES], off_t *ret_size, char *sentence)
+static int extras_file_sum(const char *data_dir, enum extras_stream stream,
+                           uint8_t ret_sum[STATE_SUM_BYTES], off_t *ret_size, char *sentence)
 {
-    struct annex_file file;
-    int error = annex_file_open(&file, data_dir, stream, sentence);
+    struct extras_file file;
+    int error = extras_file_open(&file, data_dir, stream, sentence);
 
     memset(ret_sum, 0, STATE_SUM_BYTES);
     *ret_size = 0;
@@ -103,75 +103,75 @@ static int annex_file_sum(const char *data_dir, enum annex_stream stream,
         return error;
     if (fseeko(file.file, -(off_t)STATE_SUM_BYTES, SEEK_END) != 0 ||
         fread(ret_sum, 1, STATE_SUM_BYTES, file.file) != STATE_SUM_BYTES)
-        error = annex_file_fail(&file, sentence);
+        error = extras_file_fail(&file, sentence);
     *ret_size = ftello(file.file);
     (void)fclose(file.file);
     return error;
 }
 
-int base_annex_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence)
+int base_extras_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence)
 {
     int error = 0;
 
-    for (enum annex_stream stream = ANNEX_LOG; stream < ANNEX_STREAMS && error == 0; stream++) {
+    for (enum extras_stream stream = EXTRAS_LOG; stream < EXTRAS_STREAMS && error == 0; stream++) {
         uint8_t own[STATE_SUM_BYTES];
         off_t size;
 
-        error = annex_file_sum(data_dir, stream, own, &size, sentence);
+        error = extras_file_sum(data_dir, stream, own, &size, sentence);
         for (size_t i = 0; i < STATE_SUM_BYTES; i++)
             sum[(size_t)stream * STATE_SUM_BYTES + i] ^= own[i];
     }
     return error;
 }
 
-void base_annex_shrink(const char *data_dir)
+void base_extras_shrink(const char *data_dir)
 {
-    for (enum annex_stream stream = ANNEX_LOG; stream < ANNEX_STREAMS; stream++) {
+    for (enum extras_stream stream = EXTRAS_LOG; stream < EXTRAS_STREAMS; stream++) {
         char sentence[SENTENCE_BYTES];
         uint8_t sum[STATE_SUM_BYTES];
         off_t size;
 
-        if (annex_file_sum(data_dir, stream, sum, &size, sentence) == 0 &&
+        if (extras_file_sum(data_dir, stream, sum, &size, sentence) == 0 &&
             size > (off_t)sizeof(sum))
-            (void)data_files_replace(data_dir, base_annex_names[stream], sum, sizeof(sum));
+            (void)data_files_replace(data_dir, base_extras_names[stream], sum, sizeof(sum));
     }
 }
 
-static int annex_file_load(const char *data_dir, enum annex_stream stream, struct annex_load *load,
-                           char *sentence)
+static int extras_file_load(const char *data_dir, enum extras_stream stream,
+                            struct extras_load *load, char *sentence)
 {
-    uint8_t portion[ANNEX_PORTION_BYTES];
-    struct annex_file file;
-    int error = annex_file_open(&file, data_dir, stream, sentence);
+    uint8_t portion[EXTRAS_PORTION_BYTES];
+    struct extras_file file;
+    int error = extras_file_open(&file, data_dir, stream, sentence);
 
     if (file.file == NULL)
         return error;
     while (error == 0 && !feof(file.file) && !ferror(file.file))
-        error = annex_load_add(
+        error = extras_load_add(
             load, stream,
             (struct kv_bytes){portion, fread(portion, 1, sizeof(portion), file.file)});
     if (error == 0)
-        error = annex_load_end(load);
-    error = ferror(file.file) ? annex_file_fail(&file, sentence)
-                              : annex_load_explain(load, error, file.path, sentence);
+        error = extras_load_end(load);
+    error = ferror(file.file) ? extras_file_fail(&file, sentence)
+                              : extras_load_explain(load, error, file.path, sentence);
     (void)fclose(file.file);
     return error;
 }
 
-int base_annex_load(const char *data_dir, struct ordered_log **log, char *sentence)
+int base_extras_load(const char *data_dir, struct ordered_log **log, char *sentence)
 {
     int error = 0;
 
-    for (enum annex_stream stream = ANNEX_LOG; stream < ANNEX_STREAMS && error == 0; stream++) {
-        struct annex_load load = {0};
+    for (enum extras_stream stream = EXTRAS_LOG; stream < EXTRAS_STREAMS && error == 0; stream++) {
+        struct extras_load load = {0};
 
-        error = annex_file_load(data_dir, stream, &load, sentence);
+        error = extras_file_load(data_dir, stream, &load, sentence);
         if (error == 0 && load.log != NULL) {
             ordered_log_free(*log);
             *log = load.log;
             load.log = NULL;
         }
-        annex_load_release(&load);
+        extras_load_release(&load);
     }
     return error;
 }
