@@ -188,20 +188,6 @@ struct backend_ops {
     const struct roster *(*roster)(struct backend *backend);
     struct engine_progress (*progress)(struct backend *backend, decree_node_id member);
 
-    /* Returns true if all members support users and roles. An older release would skip the commands
-     * about users. If a member may run one, this returns false and sets *ret_name to its name.
-     *
-     * It also returns false, with *ret_name NULL, if the cluster has no identity yet, because older
-     * releases are not locked out until then. */
-    bool (*all_know_users)(struct backend *backend, const char **ret_name);
-
-    /* Returns true if all members are known to run a release whose HashKV computes the same hash as
-     * etcd. */
-    bool (*all_hash_as_etcd)(struct backend *backend);
-
-    /* Returns true if all members certainly run a release after 0.3.0. */
-    bool (*all_are_after_0_3)(struct backend *backend);
-
     /* Asks for a change of members, as engine_change() does. It sets change->strict and
      * change->learners_max from the server's settings. Errors, without a call of done: FULL, NOMEM,
      * CLOSED. */

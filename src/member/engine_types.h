@@ -175,6 +175,7 @@ struct engine_progress {
     bool in_doubt; /* The member has lost records, and does not vote until it is repaired. */
     /* The member has come back with another data directory, and must be replaced. */
     bool emptied;
+    bool is_old_release; /* The member was last heard with a release before 0.4.0. */
     /* This voter's state has differed from this node's, and no majority has settled that; see
      * OBJECTIONS in engine_compare.h. */
     bool differs;

@@ -44,6 +44,7 @@
     X(your_mark.incarnation) \
     X(your_mark.lsn)
 
+#define RELEASE_FLAGS (64u | 256u | 512u | 1u << 17)
 #define OLDEST_SHIFT 32u
 #define NEWEST_SHIFT 48u
 #define GREETING_BYTES_MAX ((size_t)18 * VARINT_BYTES_MAX + ROSTER_CONTACT_BYTES_MAX)
@@ -53,9 +54,6 @@
 enum note_kind { NOTE_GREETING = 1, NOTE_SAMPLES = 3, NOTE_REGISTERS = CATCH_UP_NOTE };
 
 enum { HEARTBEAT_LOADS = 1, HEARTBEAT_HAS_CHECKPOINT };
-
-static const uint32_t level_flags[FEATURES_OWN + 1] = {
-    [FEATURES_USERS] = 64, [FEATURES_0_2] = 256, [FEATURES_0_3] = 512, [FEATURES_0_4] = 131072};
 
 const struct decree_message *packed_seal(struct packed *packed, decree_node_id from)
 {
@@ -79,14 +77,11 @@ void packed_release(struct packed *packed)
 
 static uint64_t greeting_flags(const struct greeting *greeting)
 {
-    uint64_t flags = 0;
+    uint64_t flags = greeting->is_old_release ? 0 : RELEASE_FLAGS;
 
-    assert(greeting->level <= FEATURES_OWN);
 #define GREETING_SET(field, bit) flags |= greeting->field ? (bit) : 0u;
     GREETING_FLAGS(GREETING_SET)
 #undef GREETING_SET
-    for (enum feature_level level = FEATURES_USERS; level <= greeting->level; level++)
-        flags |= level_flags[level];
     if (greeting->versions.newest > 1)
         flags |= (uint64_t)greeting->versions.oldest << OLDEST_SHIFT |
                  (uint64_t)greeting->versions.newest << NEWEST_SHIFT;
@@ -101,9 +96,7 @@ static void greeting_set_flags(struct greeting *greeting, uint64_t flags)
     greeting->versions.oldest = (uint32_t)max_u64(1, flags >> OLDEST_SHIFT &
                                                          DECREE_MACHINE_VERSION_MAX);
     greeting->versions.newest = (uint32_t)max_u64(1, flags >> NEWEST_SHIFT);
-    greeting->level = FEATURES_0_1;
-    while (greeting->level < FEATURES_OWN && (flags & level_flags[greeting->level + 1]) != 0)
-        greeting->level++;
+    greeting->is_old_release = (flags & RELEASE_FLAGS) != RELEASE_FLAGS;
 }
 
 struct decree_value *greeting_encode(const struct greeting *greeting, const struct roster *roster)

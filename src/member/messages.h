@@ -40,7 +40,7 @@
  *     8    is_fresh           2048   can_exchange
  *     16   wants_renewal
  *
- *     64, 256, 512, 2^17      one for each feature level, from FEATURES_USERS up to the sender's
+ *     64, 256, 512, 2^17      all four are set from release 0.4.0 on; else is_old_release
  *
  * If the sender's machine has versions, the flags also have (from commit f5ac819d):
  *
@@ -99,7 +99,7 @@ struct greeting_mark { /* how far a node's journal has come */
 };
 
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
-    enum feature_level level;
+    bool is_old_release; /* The sender runs a release before 0.4.0, and is refused. */
     bool can_load, has_registers;
     /* The sender's machine implements machine_exchange.h. */
     bool can_exchange;

@@ -44,7 +44,6 @@ struct view {
     decree_lsn awaited;   /* The journal was asked to sync up to this lsn. */
     /* This member and the members that it sends to, as a set of roster_seat_bit(). */
     uint32_t seats;
-    enum feature_level level;      /* the feature level that all members have */
     struct version_range versions; /* the versions that this program's machine can run */
     /* This version of the machine is in force at the applied slot, or at machine_slot if that is
      * later. */

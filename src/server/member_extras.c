@@ -85,8 +85,7 @@ static int extras_read_log(struct opened_extras *extras, uint8_t *data, size_t s
 
 static bool extras_waits(const struct opened_extras *extras, const struct engine *engine)
 {
-    bool has_hope = host_latest_status(extras->backend->host)->leader != 0 &&
-                    engine_started_level(engine) >= FEATURES_0_3;
+    bool has_hope = host_latest_status(extras->backend->host)->leader != 0;
 
     return !extras->has_waited &&
            !register_backup_is_confirmed(extras->registers, engine_register_core(engine)) &&

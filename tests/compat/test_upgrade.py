@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_upgrade.py -- a rolling upgrade: three members of each release, replaced one by one by today's program, while clients
+"""test_upgrade.py -- a rolling upgrade: three members of the last release, replaced one by one by today's program, while clients
 write, read, watch, renew a lease and set registers.
 
 DECREE_RELEASED names a folder with the programs, such as 0.4.0/decree. Without it, they are built from git's history into the
@@ -151,6 +151,27 @@ def upgrade(cluster, node, load, program=DECREE):
     brought_up_to_date(node)
 
 
+@pytest.mark.parametrize("released", [*BEFORE_0_3, "0.3.0"], indirect=True)
+def test_an_older_peer_is_refused_until_it_is_upgraded(released, tmp_path):
+    cluster = Cluster(tmp_path)
+    first = cluster.nodes[0]
+    try:
+        for node in cluster.nodes:
+            node.program = released
+        cluster.started()
+        first.client.put(b"a", b"1")
+        for node in cluster.nodes:
+            assert node.terminate() == 0
+            node.program = DECREE
+            cluster.start(node)
+            wait_until(lambda: "upgrade all members to 0.4.0 first" in first.text_of_log(), 60, "the peers are refused")
+        cluster.wait_for_leader()
+        assert [node.client.range(b"a").kvs[0].value for node in cluster.nodes] == [b"1"] * 3
+    finally:
+        cluster.close()
+
+
+@pytest.mark.parametrize("released", ["0.4.0"], indirect=True)
 @pytest.mark.parametrize("transport", ["tcp", "grpc"])
 def test_rolling_upgrade(released, tmp_path, transport):
     cluster = Cluster(tmp_path, 3, [*STEADY, "--transport", transport])
@@ -184,7 +205,7 @@ def test_rolling_upgrade(released, tmp_path, transport):
         cluster.close()
 
 
-@pytest.mark.parametrize("released", ["0.4.0", "0.3.0"], indirect=True)
+@pytest.mark.parametrize("released", ["0.4.0"], indirect=True)
 def test_the_way_back_after_all_members_were_upgraded(released, tmp_path):
     cluster = Cluster(tmp_path, 3, [*STEADY, "--journal-bytes", str(1 << 20)])
     for node in cluster.nodes:
@@ -235,9 +256,8 @@ def fall_behind_and_catch_up(cluster, away, program):
     assert "checkpoint_received" in away.text_of_log()[log_begin:]
 
 
+@pytest.mark.parametrize("released", ["0.4.0"], indirect=True)
 def test_checkpoints_pass_between_releases(released, tmp_path):
-    if not has_checkpoints(released):
-        pytest.skip("this release has no checkpoints")
     cluster = Cluster(tmp_path, 3, [*STEADY, "--journal-bytes", str(4 << 20)])
     first, second, third = cluster.nodes
     for node in cluster.nodes:
@@ -294,7 +314,7 @@ def test_hashes_and_snapshots_across_releases(released, tmp_path, request):
             run(program, "snapshot", "save", tmp_path / "backup", "--endpoints", node.endpoint, *options)
             run(reader, "snapshot", "status", tmp_path / "backup")
 
-    cluster = Cluster(tmp_path)
+    cluster = Cluster(tmp_path, 3 if request.node.callspec.params["released"] == "0.4.0" else 1)
     try:
         for node in cluster.nodes:
             node.program = released

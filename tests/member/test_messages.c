@@ -66,11 +66,10 @@ static void expect_note(struct decree_value *note, const uint8_t *bytes, size_t 
 static void a_greeting_has_its_numbers_in_order(void **state)
 {
     static const uint8_t bytes[] =
-        "\x01\xc5\x06\x0b\x0c\x0d\x0e\x0f\x10\x11\x12\x13\x14\x15\x16\x17\x18\x19\x1a\x01n\x01h\x07";
+        "\x01\xc5\x86\x08\x0b\x0c\x0d\x0e\x0f\x10\x11\x12\x13\x14\x15\x16\x17\x18\x19\x1a\x01n\x01h\x07";
     static struct roster roster;
     struct decree_value value = {.data = bytes, .size = sizeof(bytes)};
-    struct greeting greeting = {.level = FEATURES_0_3,
-                                .asks = true,
+    struct greeting greeting = {.asks = true,
                                 .has_registers = true,
                                 .identity = 11,
                                 .former = 12,
@@ -123,36 +122,26 @@ static struct greeting greeting_with(uint64_t flags)
     return greeting;
 }
 
-static void flags_and_levels_keep_their_bits(void **state)
+static void flags_keep_their_bits(void **state)
 {
     static const struct {
         uint64_t flags;
         struct greeting greeting;
-    } cases[] = {{1, {.asks = true}},
-                 {2, {.can_load = true}},
-                 {4, {.has_registers = true}},
-                 {8, {.is_fresh = true}},
-                 {16, {.wants_renewal = true}},
-                 {32, {.lacks_base = true}},
-                 {128, {.is_volatile = true}},
-                 {1024, {.recognises = true}},
-                 {0, {.level = FEATURES_0_1}},
-                 {64, {.level = FEATURES_USERS}},
-                 {64 + 256, {.level = FEATURES_0_2}},
-                 {64 + 256 + 512, {.level = FEATURES_0_3}},
-                 {64 + 256 + 512 + 131072, {.level = FEATURES_0_4}}};
+    } cases[] = {{1, {.asks = true}},           {2, {.can_load = true}},
+                 {4, {.has_registers = true}},  {8, {.is_fresh = true}},
+                 {16, {.wants_renewal = true}}, {32, {.lacks_base = true}},
+                 {128, {.is_volatile = true}},  {1024, {.recognises = true}}};
+    const uint64_t of_0_3 = 64 + 256 + 512, of_0_4 = of_0_3 + 131072;
 
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct greeting decoded = greeting_with(cases[i].flags);
+        struct greeting decoded = greeting_with(of_0_4 + cases[i].flags);
 
-        assert_int_equal(flags_of(&cases[i].greeting), cases[i].flags);
-        assert_int_equal(flags_of(&decoded), cases[i].flags);
+        assert_int_equal(flags_of(&cases[i].greeting), of_0_4 + cases[i].flags);
+        assert_int_equal(flags_of(&decoded), of_0_4 + cases[i].flags);
     }
-    /* a level counts only with all levels before it */
-    assert_int_equal(greeting_with(64 + 512).level, FEATURES_USERS);
-    assert_int_equal(greeting_with(UINT64_MAX).level,
-                     FEATURES_OWN); /* a later release has more levels */
+    assert_true(greeting_with(of_0_3).is_old_release);
+    assert_false(greeting_with(UINT64_MAX).is_old_release); /* a later release has more flags */
 }
 
 static void samples_have_varints_and_whole_digests(void **state)
@@ -289,7 +278,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_greeting_has_its_numbers_in_order),
-        cmocka_unit_test(flags_and_levels_keep_their_bits),
+        cmocka_unit_test(flags_keep_their_bits),
         cmocka_unit_test(samples_have_varints_and_whole_digests),
         cmocka_unit_test(extras_and_stamps_use_free_fields),
         cmocka_unit_test(requests_for_slots_and_pieces),

@@ -216,17 +216,6 @@ static void init_roster(struct memory_backend *backend)
     }
 }
 
-static bool all_know_users(struct backend *backend, const char **ret_name)
-{
-    *ret_name = memory_of(backend)->old_member;
-    return *ret_name == NULL;
-}
-
-static bool all_hash_as_etcd(struct backend *backend)
-{
-    return memory_of(backend)->old_member == NULL;
-}
-
 static bool room(struct backend *backend, size_t size)
 {
     return kv_quota_room(&memory_of(backend)->quota, size);
@@ -248,9 +237,6 @@ static const struct backend_ops OPS = {.propose = propose,
                                        .roster = get_roster,
                                        .progress = get_progress,
                                        .change_members = change_members,
-                                       .all_know_users = all_know_users,
-                                       .all_hash_as_etcd = all_hash_as_etcd,
-                                       .all_are_after_0_3 = all_hash_as_etcd,
                                        .room = room,
                                        .hand_over = hand_over};
 

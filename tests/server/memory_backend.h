@@ -37,7 +37,6 @@ struct memory_backend {
     uint64_t leader_id;   /* 0: this member */
     struct roster roster; /* n1, which is this member, n2 and n3 at first */
     struct prng prng;
-    const char *old_member; /* it does not know users; NULL: all do */
     struct kv_quota quota;
     uint64_t applied;
     struct kv_result result; /* of the last query */

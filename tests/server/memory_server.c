@@ -11,8 +11,8 @@
  * that is asked of the backend is ever done. fail: of what the front allocates while it serves, the
  * Nth allocation finds no memory; the store is spared, for it may not go on without. step: so many
  * keys are read or deleted in a slice of long work. receiving: the member gets another one's
- * checkpoint. token, token_seconds, cost, audit, user_requests: see setting_table.h. old_member: the
- * name of a member that does not know users. cut_off: the member hears no other one. repairing,
+ * checkpoint. token, token_seconds, cost, audit, user_requests: see setting_table.h.
+ * cut_off: the member hears no other one. repairing,
  * joining: it has lost its records, or is new and has not applied its own entry (2: as a voter).
  *
  * budget: bytes of incoming requests. pause: the milliseconds between two turns of the backend.
@@ -243,7 +243,6 @@ int main(int argc, char **argv)
     if (option(argv, "room") != 0)
         program->backend.room = (uint32_t)option(argv, "room");
     kv_quota_init(&program->backend.quota, &program->backend.base, (int64_t)option(argv, "quota"));
-    program->backend.old_member = text_option(argv, "old_member");
     program->backend.pause_ms = (uint32_t)option(argv, "pause");
     program->backend.held = option(argv, "held") != 0;
     program->backend.leaderless = option(argv, "leaderless") != 0;

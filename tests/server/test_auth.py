@@ -187,11 +187,6 @@ def test_open_requests_are_limited_for_each_user(serve):
     wait_until(lambda: root.read() == OK, 60, "the ended watch does not count")
 
 
-def test_changes_need_all_members_to_know_users(serve):
-    code, details = serve("old_member=n3", "timeout=3000").attempt("Auth/RoleAdd", name="r")
-    assert code == "FAILED_PRECONDITION" and details.startswith("decree: n3 may run a release without users")
-
-
 def test_the_audit_log(serve, tmp_path):
     path, odd = tmp_path / "audit", 'é"\\\n\x1b\x9b'
     nobody = serve(f"audit={path}").enable().with_token(None)

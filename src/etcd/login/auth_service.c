@@ -62,7 +62,6 @@ struct auth_task {
     auth_step *next;
     struct auth_request request; /* points into the field `message` below */
     char client[CHANNEL_ADDRESS_BYTES];
-    uint64_t began_ms;
     struct password_work password;
     struct {
         /* The auth revision at which the user's password was set (kv_user.since). If it is 0,
@@ -251,7 +250,6 @@ static struct auth_task *auth_task_new(struct grpc_call *call, const struct auth
     task->auth = call_services(call)->auth;
     task->method = method;
     task->event = call_method(call)->audit;
-    task->began_ms = tasks_now_ms(task->auth->tasks);
     task->message_size = size;
     memcpy(task->client, grpc_call_peer(call)->address, sizeof(task->client));
     grpc_keep(call);
@@ -526,27 +524,11 @@ static void change_on_applied(void *argument, int error, decree_slot slot, void 
         (void)auth_task_reply(task, NULL);
 }
 
-/* Delays a change of users while not all members are known to support users. The members of a
- * new cluster need a short time to learn each other's releases. After half of the request
- * timeout, the change is refused. */
-static enum deferred_state change_wait_for_members(struct auth_task *task, const char *old_member)
-{
-    uint64_t waited_ms = tasks_now_ms(task->auth->tasks) - task->began_ms;
-    char text[256];
-
-    if (waited_ms < call_services(task->deferred.call)->request_timeout_ms / 2)
-        return DEFERRED_WAITS;
-    (void)snprintf(text, sizeof(text),
-                   "decree: %s may run a release without users; start or upgrade all members first",
-                   old_member != NULL ? old_member : "a member");
-    return auth_task_fail_as(task, AUDIT_REFUSED, GRPC_FAILED_PRECONDITION, text);
-}
-
 static enum deferred_state change_propose(struct auth_task *task)
 {
     const struct auth_request *request = &task->request;
     struct backend *backend = task->auth->backend;
-    const char *hash = task->password.hash, *old_member = NULL;
+    const char *hash = task->password.hash;
     struct command command = {.op = COMMAND_AUTH,
                               .caller = caller_for_command(call_caller(task->deferred.call)),
                               .u.auth = {.action = task->method->action,
@@ -556,8 +538,6 @@ static enum deferred_state change_propose(struct auth_task *task)
                                          .no_password = request->no_password,
                                          .permission = request->permission}};
 
-    if (!backend->ops->all_know_users(backend, &old_member))
-        return change_wait_for_members(task, old_member);
     return auth_task_offered(task, kv_offer(backend, &command, change_on_applied, task));
 }
 

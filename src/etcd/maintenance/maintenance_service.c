@@ -214,9 +214,8 @@ int maintenance_defragment_call(struct grpc_call *call, const uint8_t *message, 
  *
  * Both hash this member's own store as it is at one moment. They work in slices, while the store keeps changing.
  *
- * HashKV gives etcd's number. Releases before 0.3.0 give the native hash, which is decree's own function cut to 32 bits. Tools
- * compare the members' answers, so HashKV gives that too while a member may run such a release. Hash is always native, because
- * etcd's covers the layout of its file.
+ * HashKV gives etcd's number, or on request the native hash, which is decree's own function cut to 32 bits. Hash is always
+ * native, because etcd's covers the layout of its file.
  */
 
 struct hashing {
@@ -293,13 +292,11 @@ int maintenance_hash_call(struct grpc_call *call, const uint8_t *message, size_t
  * compact_revision are equal, because compacted revisions are not hashed. */
 int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
-    struct backend *backend = call_backend(call);
     const Etcdserverpb__HashKVRequest *request = grpc_decode(
         call, &etcdserverpb__hash_kvrequest__descriptor, message, size);
 
     if (request != NULL)
-        hash_begin(call, request->revision, false,
-                   request->native || !backend->ops->all_hash_as_etcd(backend));
+        hash_begin(call, request->revision, false, request->native);
     return 0;
 }
 

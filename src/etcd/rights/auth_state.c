@@ -60,11 +60,9 @@ static void root_reset_try(struct auth_state *auth)
 {
     struct backend *backend = auth->backend;
     struct backend_status status;
-    const char *old_member;
 
     backend->ops->status(backend, &status);
-    if (status.leader_id != 0 && status.catching_up == NULL &&
-        backend->ops->all_know_users(backend, &old_member) && root_reset_propose(auth) == 0)
+    if (status.leader_id != 0 && status.catching_up == NULL && root_reset_propose(auth) == 0)
         auth->root_hash = NULL;
 }
 

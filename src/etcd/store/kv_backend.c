@@ -196,29 +196,6 @@ static int change_members(struct backend *backend, struct roster_change *change,
     return note_full(backend, engine_change(engine, change, timeout_ns, done, argument));
 }
 
-static bool backend_all_know_users(struct backend *backend, const char **ret_name)
-{
-    const struct engine *engine = backend_engine(backend);
-
-    *ret_name = NULL;
-    return engine != NULL && engine_level(engine, ret_name) >= FEATURES_USERS &&
-           engine_roster(engine)->identity != 0;
-}
-
-static bool backend_all_are_after_0_3(struct backend *backend)
-{
-    const struct engine *engine = backend_engine(backend);
-
-    return engine != NULL && engine_started_level(engine) >= FEATURES_0_4;
-}
-
-static bool backend_all_hash_as_etcd(struct backend *backend)
-{
-    const struct engine *engine = backend_engine(backend);
-
-    return engine != NULL && engine_started_level(engine) >= FEATURES_0_3;
-}
-
 static bool room(struct backend *backend, size_t size)
 {
     return kv_quota_room(&kv_backend_of(backend)->quota, size);
@@ -269,9 +246,6 @@ static const struct backend_ops ops = {.propose = propose,
                                        .change_members = change_members,
                                        .ask_register = ask_register,
                                        .call_acceptor = call_acceptor,
-                                       .all_know_users = backend_all_know_users,
-                                       .all_hash_as_etcd = backend_all_hash_as_etcd,
-                                       .all_are_after_0_3 = backend_all_are_after_0_3,
                                        .room = room,
                                        .is_in_pace = is_in_pace,
                                        .has_disk_room = has_disk_room,
@@ -430,8 +404,8 @@ static uint64_t tend_folder(struct kv_backend *backend)
     return 0;
 }
 
-/* Returns true if peers can repair the store, so that a command may wait for that. Peers of
- * earlier releases cannot. In a cluster with such peers the member stops instead. Its
+/* Returns true if peers can repair the store, so that a command may wait for that. Peers
+ * without streams cannot. In a cluster with such peers the member stops instead. Its
  * checkpoints then hold the whole store, so the restart writes the slab files again. */
 static bool can_be_mended(struct kv_backend *backend)
 {

@@ -112,7 +112,7 @@ static bool steward_may_found(const struct steward *steward)
     for (uint32_t i = 0; i < steward->peers->count; i++) {
         const struct peer *peer = &steward->peers->all[i];
 
-        if (peer->is_member && (peer->state == PEER_UNKNOWN || peer->state == PEER_OLD_RELEASE))
+        if (peer->is_member && peer_is_unheard(peer))
             all = false;
     }
     return !steward->view->is_volatile &&
@@ -147,7 +147,7 @@ static bool steward_may_be_first(const struct steward *steward)
 }
 
 /* If the program's machine has only one version, commands do not wait to learn which versions
- * the peers can run. The peers may run a release that sends no greetings. */
+ * the peers can run. */
 bool steward_holds_commands(struct steward *steward)
 {
     const struct view *view = steward->view;
@@ -317,15 +317,6 @@ static bool change_propose(struct steward *steward)
     return steward->proposing;
 }
 
-static bool change_hears_old_release(const struct steward *steward)
-{
-    for (uint32_t i = 0; i < steward->peers->count; i++)
-        if (steward->peers->all[i].state == PEER_OLD_RELEASE &&
-            peers_progress(steward->peers, steward->peers->all[i].id).heard)
-            return true;
-    return false;
-}
-
 /* Handles a request that the checks against the roster have refused. This node's roster may be
  * out of date, so a refusal is normally final only after a linearizable read. A refusal for too
  * few healthy members skips that read, because such a cluster may be unable to answer it. */
@@ -365,11 +356,8 @@ static void change_try(struct steward *steward, struct change_request *request, 
 
     request->was_first = true;
     (void)steward_draft(steward);
-    accepted = change_hears_old_release(steward)
-                   ? roster_refuse(&request->outcome, ROSTER_REFUSED_OLD_RELEASE)
-                   : roster_change_apply(&steward->next, &request->change,
-                                         peers_health(steward->peers), steward->prng,
-                                         &request->outcome);
+    accepted = roster_change_apply(&steward->next, &request->change, peers_health(steward->peers),
+                                   steward->prng, &request->outcome);
     steward->leaving = accepted ? change_leaving_seats(&steward->next) : 0;
     if (!accepted)
         change_on_refused(steward, request);

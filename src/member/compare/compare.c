@@ -489,10 +489,8 @@ static bool verdict_awaits_voter(const struct compare *compare, uint32_t set)
 {
     for (uint32_t rest = verdict_voters(compare) & ~set; rest != 0; rest &= rest - 1) {
         decree_node_id id = verdict_member(compare, rest)->id;
-        const struct peer *peer = peers_find(compare->peers, id);
 
-        if (peer != NULL && peers_progress(compare->peers, id).heard &&
-            peer->greeting.level >= FEATURES_0_3)
+        if (id != compare->view->self && peers_progress(compare->peers, id).heard)
             return true;
     }
     return false;
@@ -721,7 +719,7 @@ void compare_send_all(struct compare *compare)
     for (uint32_t i = 0; i < compare->peers->count; i++) {
         const struct peer *peer = &compare->peers->all[i];
 
-        if (peers_is_partner(compare->peers, peer) && peer->greeting.level >= FEATURES_0_3)
+        if (peers_is_partner(compare->peers, peer))
             compare_send(compare, peer);
     }
 }

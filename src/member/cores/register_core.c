@@ -36,8 +36,6 @@ int register_core_step(struct register_core *registers, struct decree_register_e
 
     assert(!registers->view->is_busy);
     event->now_ns = registers->view->now_ns;
-    registers_allow_runs(registers->core, registers->view->level >= FEATURES_0_2);
-    registers_set_upgraded(registers->core, registers->view->level >= FEATURES_0_3);
     error = decree_registers_step(registers->core, event);
     /* The next turn must take the core's effects after a successful step. It must also do so after
      * the first FULL error in a row, because taking the effects makes room in the core. */
@@ -192,8 +190,6 @@ int register_core_request(struct register_core *registers,
 
     assert(registers->view->is_started);
     assert(done != NULL);
-    if (request->operation == DECREE_REGISTER_DELETE && registers->view->level < FEATURES_0_3)
-        return DECREE_VERSION;
     if (!register_core_find_place(registers))
         return registers->waiters == NULL ? DECREE_NOMEM : DECREE_FULL;
     event.u.request.name = registers->waiters_free;
@@ -247,12 +243,18 @@ int register_core_open(struct register_core *registers,
                        const struct decree_registers_config *config)
 {
     struct decree_registers_config core = *config;
+    int error;
 
     if (core.requests_max == 0)
         core.requests_max = REQUESTS_MAX_DEFAULT;
     registers->waiters_max = core.requests_max;
     registers->waiters_free = NO_WAITER;
-    return decree_registers_open(&registers->core, &core);
+    error = decree_registers_open(&registers->core, &core);
+    if (error != 0)
+        return error;
+    registers_allow_runs(registers->core, true);
+    registers_set_upgraded(registers->core, true);
+    return 0;
 }
 
 void register_core_rest(struct register_core *registers)

@@ -29,7 +29,7 @@ static bool engine_saves_locally(struct engine *engine)
         if (peers_is_partner(&engine->peers, peer) && !peer->greeting.can_exchange)
             return false;
     }
-    return members_know_sums(engine) || peers_started_level(&engine->peers) >= FEATURES_0_3;
+    return members_have_met(engine) || peers_have_greeted(&engine->peers, true);
 }
 
 /* Returns true if a checkpoint should begin. A checkpoint lets the journal delete old records,
@@ -71,7 +71,7 @@ static void engine_begin_checkpoint(struct engine *engine)
     else
         saver_write_head(
             &engine->saver, engine->log.paxos,
-            engine->config.compares && members_know_sums(engine) ? &engine->compare.commands : NULL,
+            engine->config.compares && members_have_met(engine) ? &engine->compare.commands : NULL,
             engine->lsns.appended + 1);
 }
 

@@ -305,15 +305,14 @@ void members_on_configuration(struct engine *engine, const struct decree_value *
 void members_on_load(struct engine *engine);
 
 void members_on_note(struct engine *engine, const struct decree_message *message);
-void members_on_heartbeat(struct engine *engine, const struct decree_message *heartbeat);
 
 /* Ends the node if its data directory is an old copy. That shows when the log has commands from a
  * start of this node that its journal does not know (marks.h). */
 void members_check_twin(struct engine *engine);
 
-/* Returns true if all members run a release that can read the checksum over all commands in a
- * checkpoint (loader.h). */
-bool members_know_sums(struct engine *engine);
+/* Returns true if all members have greeted this one at some time. Until then its checkpoints have
+ * their first form (loader.h), because it may be alone among peers whose release it refuses. */
+bool members_have_met(struct engine *engine);
 
 /* Advances the parts that depend on the roster, after the cores' effects are carried out. It has
  * nothing to do before members_wake_at(), unless one of them waits for something. */

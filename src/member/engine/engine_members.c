@@ -129,15 +129,6 @@ static void members_update_registers(struct engine *engine)
     register_core_set_members(&engine->registers, engine->registers_wait ? NULL : roster);
 }
 
-/* Recomputes the feature level that all members certainly have. Call this when the set of peers has
- * changed, or when a peer has reported what its release can do. */
-static void members_update_level(struct engine *engine)
-{
-    decree_node_id member;
-
-    engine->view.level = peers_level(&engine->peers, &member);
-}
-
 /* Passes the latest roster to the parts of the member that depend on it. */
 static void members_spread_roster(struct engine *engine)
 {
@@ -148,7 +139,6 @@ static void members_spread_roster(struct engine *engine)
     members_update_registers(engine);
     engine->view.seats = roster_seat_bit(engine->view.self) | peers_follow_roster(&engine->peers);
     engine->abilities.loading &= engine->view.seats;
-    members_update_level(engine);
     engine_report(engine, ENGINE_EVENT_ROSTER, 0, 0);
     if (!roster_has_dismissed(roster, engine->view.self))
         engine_follow_versions(engine);
@@ -195,23 +185,13 @@ void members_check_twin(struct engine *engine)
                                        .twin = twin < GREETING_INCARNATION_MAX ? twin : 0});
 }
 
-/* Returns true if all members can read the checksum over commands (loader.h) in a checkpoint. The
- * result is stored on disk (standing.h), so that it stays true while a member is down and cannot
- * report its release. */
-bool members_know_sums(struct engine *engine)
+bool members_have_met(struct engine *engine)
 {
-    bool know = engine->view.standing.saves_sums || engine->view.level >= FEATURES_0_3;
-
-    for (uint32_t i = 0; i < engine->peers.count; i++) {
-        const struct peer *peer = &engine->peers.all[i];
-
-        if (peers_is_partner(&engine->peers, peer) && peer->greeting.level < FEATURES_0_3)
-            know = false;
-    }
-    if (know != engine->view.standing.saves_sums)
+    if (!engine->view.standing.has_met_all && peers_have_greeted(&engine->peers, false)) {
+        engine->view.standing.has_met_all = true;
         engine->out.wants |= WANT_SAVE;
-    engine->view.standing.saves_sums = know;
-    return know;
+    }
+    return engine->view.standing.has_met_all;
 }
 
 /* ---- lists of register versions for peers; see register/catch_up.h ---- */
@@ -219,8 +199,7 @@ bool members_know_sums(struct engine *engine)
 static bool members_list_for(const struct engine *engine, const struct peer *peer)
 {
     return engine->registers.core != NULL && !engine->config.without_catch_up &&
-           peers_is_partner(&engine->peers, peer) && peer->state == PEER_RECOGNISED &&
-           peer->greeting.level >= FEATURES_0_3 && peer->greeting.has_registers;
+           peers_is_partner(&engine->peers, peer) && peer->greeting.has_registers;
 }
 
 static void members_send_lists(struct engine *engine, struct decree_registers *core)
@@ -287,7 +266,6 @@ static void members_on_greeting(struct engine *engine, decree_node_id from,
         engine->compare.sample_ns = 0;
         engine->out.wants |= WANT_TURN;
     }
-    members_update_level(engine);
 }
 
 void members_on_note(struct engine *engine, const struct decree_message *message)
@@ -355,19 +333,6 @@ bool engine_lead_is_chosen(const struct engine *engine)
 bool engine_choose_own_lead(struct engine *engine)
 {
     return preference_choose_own_lead(&engine->preference);
-}
-
-void members_on_heartbeat(struct engine *engine, const struct decree_message *heartbeat)
-{
-    if (!peers_on_heartbeat(&engine->peers, heartbeat))
-        return;
-    members_update_level(engine);
-    if (engine->view.standing.roster.identity != 0) {
-        engine_report(engine, ENGINE_EVENT_PEER_OLD_RELEASE, heartbeat->from, 0);
-    } else if (engine->view.standing.fresh) {
-        engine->view.standing.fresh = false;
-        engine->out.wants |= WANT_TURN | WANT_SAVE;
-    }
 }
 
 /* ---- turns ---- */
@@ -445,8 +410,7 @@ static struct greeting members_describe(const struct engine *engine)
 {
     const struct view *view = &engine->view;
 
-    return (struct greeting){.level = FEATURES_OWN,
-                             .can_load = view->can_load,
+    return (struct greeting){.can_load = view->can_load,
                              .can_exchange = view->can_exchange,
                              .has_registers = engine->registers.core != NULL,
                              .is_fresh = view->standing.fresh,
@@ -479,7 +443,7 @@ static void members_compare(struct engine *engine)
     if (engine->view.now_ns < engine->compare.sample_ns || engine->view.fate != ENGINE_FATE_NONE)
         return;
     if (engine->view.standing.roster.identity != 0)
-        (void)members_know_sums(engine);
+        (void)members_have_met(engine);
     compare_turn(&engine->compare);
     engine_carry_out(engine);
 }

@@ -101,15 +101,6 @@ struct engine_witness { /* the latest point in a member's journal that this node
 
 struct engine_witness engine_witness(const struct engine *engine, decree_node_id member);
 
-/* Returns the feature level that all members certainly have. A member that is down has the level
- * at which this node last saw it. *ret_name is the name of a member that is known to keep the
- * level this low, or NULL if none is known. */
-enum feature_level engine_level(const struct engine *engine, const char **ret_name);
-
-/* Works like engine_level(), but ignores members that were added and have never started. Use it
- * only for answers that may change when such a member starts. */
-enum feature_level engine_started_level(const struct engine *engine);
-
 struct engine_recovery engine_recovery(const struct engine *engine);
 
 /* ---- for an owner of many engines ---- */

@@ -127,7 +127,6 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     engine->hooks = config->hooks;
     engine->peers_poll = config->peers_poll;
     engine->log.vote_bytes_max = config->vote_bytes_max;
-    engine->view.level = FEATURES_OWN;
     engine->tick_ns = engine->registers.wake_at_ns = UINT64_MAX;
     engine->marks.wake_ns = engine->marks.latest_ns = UINT64_MAX;
     histogram_init(&engine->no_round_trips, ROUND_TRIP_FIRST_NS, 2, ROUND_TRIP_BOUNDS);
@@ -465,21 +464,6 @@ decree_node_id engine_peer(const struct engine *engine, uint32_t index,
     member = roster_find(engine_roster(engine), peer->id);
     *ret_contact = member != NULL ? &member->contact : &peer->greeting.contact;
     return peer->id;
-}
-
-enum feature_level engine_level(const struct engine *engine, const char **ret_name)
-{
-    decree_node_id id;
-    enum feature_level level = peers_level(&engine->peers, &id);
-    const struct roster_member *member = roster_find(engine_roster(engine), id);
-
-    *ret_name = member == NULL ? NULL : member->contact.name;
-    return level;
-}
-
-enum feature_level engine_started_level(const struct engine *engine)
-{
-    return peers_started_level(&engine->peers);
 }
 
 struct engine_witness engine_witness(const struct engine *engine, decree_node_id member)

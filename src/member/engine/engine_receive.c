@@ -121,8 +121,10 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
     const struct peer *peer = peers_find(&engine->peers, message->from);
     bool takes_part = view_takes_part(&engine->view);
 
-    if (message->type == DECREE_HEARTBEAT)
-        members_on_heartbeat(engine, message);
+    if (message->type == DECREE_HEARTBEAT) {
+        peers_on_heartbeat(&engine->peers, message);
+        engine_carry_out(engine);
+    }
     if (!engine_works_with(engine, peer))
         return false;
     if (engine->backlog.bytes > BACKLOG_BYTES_MAX &&

@@ -48,7 +48,7 @@ static void marks_write_peers(const struct marks *marks, struct writer *writer)
             continue;
         write_varint(writer, marks->peers[seat].id);
         mark_write(marks->peers[seat].mark, writer);
-        write_varint(writer, marks->peers[seat].has_release_3);
+        write_varint(writer, 1);
     }
 }
 
@@ -57,10 +57,10 @@ static void marks_read_peers(struct marks *marks, struct reader *reader)
     while (!reader->failed && reader_left(reader) > 0) {
         uint64_t id = read_varint(reader);
         struct greeting_mark mark = mark_read(reader);
-        bool has_release_3 = read_varint(reader) == 1;
 
+        (void)read_varint(reader);
         if (!reader->failed && id <= INT32_MAX)
-            marks_witness(marks, (struct peer_mark){(decree_node_id)id, mark, has_release_3});
+            marks_witness(marks, (struct peer_mark){(decree_node_id)id, mark});
     }
 }
 
@@ -245,7 +245,6 @@ void marks_on_stamp(struct marks *marks, decree_node_id id, struct stamp stamp)
         stamp.run != (kept->mark.run & STAMP_RUN_MASK))
         return;
     kept->mark.lsn = stamp.lsn;
-    kept->has_release_3 = true;
     marks_note_change(marks);
 }
 

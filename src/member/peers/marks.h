@@ -46,7 +46,7 @@
  * its kind. Each start and each checkpoint appends both kinds.
  *
  *     1, the history of starts
- *     2, then for each peer: its id as a varint, its mark, and the varint 1 if it runs 0.3.0 or later, else 0
+ *     2, then for each peer: its id as a varint, its mark, and the varint 1. Releases up to 0.4.0 write 0 for a peer before 0.3.0
  *
  * Votes carry a short form of the mark, the stamp of messages.h.
  */
@@ -65,8 +65,6 @@ enum memo_kind { MEMO_START_HISTORY = 1, MEMO_PEERS, MEMO_DIGEST /* see replay_c
 struct peer_mark {
     decree_node_id id; /* 0: the place is free */
     struct greeting_mark mark;
-    /* The peer ran release 0.3.0 or later when its journal was at this point. */
-    bool has_release_3;
 };
 
 struct marks {

@@ -140,27 +140,32 @@ void peers_hear(struct peers *peers)
     for (uint32_t i = 0; i < peers->count; i++) {
         const struct peer *peer = &peers->all[i];
 
-        all = all && !(peer->is_member && peer->state == PEER_UNKNOWN);
-        any = any || peer->state == PEER_RECOGNISED || peer->state == PEER_OLD_RELEASE;
+        all = all && !(peer->is_member && peer_is_unheard(peer));
+        any = any || peer->state == PEER_RECOGNISED;
     }
     marks_hear(peers->marks, any, all);
 }
 
-bool peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat)
+/* Shuts out a peer whose release is too old, and reports that once. */
+static void peers_refuse_release(struct peers *peers, struct peer *peer)
+{
+    if (peer->state != PEER_OLD_RELEASE)
+        effects_report(peers->out, ENGINE_EVENT_PEER_OLD_RELEASE, peer->id, 0);
+    peer->state = PEER_OLD_RELEASE;
+}
+
+void peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat)
 {
     uint32_t index = peers_index(peers, heartbeat->from);
     struct peer *peer = &peers->all[index];
 
     if (index == peers->count)
-        return false;
+        return;
     peer->heard_ns = peers->view->now_ns;
     peer->applied = heartbeat->decided;
     peer->says_emptied = false;
-    if (heartbeat_extra_unpack(heartbeat).greets || peer->state == PEER_OLD_RELEASE)
-        return false;
-    peer->state = PEER_OLD_RELEASE;
-    peers_hear(peers);
-    return true;
+    if (!heartbeat_extra_unpack(heartbeat).greets)
+        peers_refuse_release(peers, peer);
 }
 
 void peers_on_ack(struct peers *peers, decree_node_id id, bool declines_lead)
@@ -205,6 +210,7 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
     if (peer == NULL)
         return progress;
     progress.emptied = peer->state == PEER_EMPTIED || peer->says_emptied;
+    progress.is_old_release = peer->state == PEER_OLD_RELEASE;
     if (!peers_is_partner(peers, peer))
         return progress;
     progress.heard = peer->heard_ns != 0 &&
@@ -235,61 +241,21 @@ struct roster_health peers_health(const struct peers *peers)
     return health;
 }
 
-/* Returns the feature level that the peer certainly has. That is normally the level in its last
- * greeting. If the peer has sent no greeting since this node's start, its recorded mark may still
- * show that it runs release 0.3.0. Otherwise the result is the lowest level that the cluster
- * admits.
- *
- * A peer whose release sends no greetings gets at most that lowest level too. Its real level may be
- * lower still, but a cluster with an identity ignores such a peer until it is upgraded.
- */
-static enum feature_level peers_level_of(const struct peers *peers, const struct peer *peer)
-{
-    enum feature_level least = peers->view->standing.roster.identity != 0 ? FEATURES_USERS
-                                                                          : FEATURES_0_1;
-    enum feature_level seen = peer->greeting.level;
-
-    if (peer->greeting.mark.run == 0)
-        seen = marks_of_peer(peers->marks, peer->id).has_release_3 ? FEATURES_0_3 : least;
-    return peer->state == PEER_OLD_RELEASE && least < seen ? least : seen;
-}
-
-enum feature_level peers_level(const struct peers *peers, decree_node_id *ret_member)
-{
-    enum feature_level lowest = FEATURES_OWN;
-
-    *ret_member = 0;
-    for (uint32_t i = 0; i < peers->count; i++) {
-        const struct peer *peer = &peers->all[i];
-        enum feature_level level = peers_level_of(peers, peer);
-
-        if (!peer->is_member || level > lowest)
-            continue;
-        if (level < lowest)
-            *ret_member = 0;
-        lowest = level;
-        if (*ret_member == 0 && (peer->greeting.mark.run != 0 || peer->state == PEER_OLD_RELEASE))
-            *ret_member = peer->id;
-    }
-    return lowest;
-}
-
-enum feature_level peers_started_level(const struct peers *peers)
+bool peers_have_greeted(const struct peers *peers, bool only_started)
 {
     const struct roster *roster = &peers->view->standing.roster;
-    enum feature_level lowest = FEATURES_OWN;
 
     for (uint32_t i = 0; i < peers->count; i++) {
         const struct peer *peer = &peers->all[i];
         const struct roster_member *member = roster_find(roster, peer->id);
         bool is_unstarted = roster->identity != 0 && member != NULL &&
-                            (member->flags & ROSTER_STARTED) == 0 && peer->greeting.mark.run == 0 &&
-                            !peers_is_partner(peers, peer);
+                            (member->flags & ROSTER_STARTED) == 0;
 
-        if (peer->is_member && !is_unstarted && peers_level_of(peers, peer) < lowest)
-            lowest = peers_level_of(peers, peer);
+        if (peer->is_member && !(only_started && is_unstarted) && peer->greeting.mark.run == 0 &&
+            marks_of_peer(peers->marks, peer->id).id == 0)
+            return false;
     }
-    return lowest;
+    return true;
 }
 
 /* ---- sending greetings ---- */
@@ -368,23 +334,9 @@ void greet_turn(struct peers *peers, const struct greeting *own)
 
 /* ---- receiving greetings ---- */
 
-/* Stores the peer's greeting. The greeting has a mark, which says how far the peer's journal has
- * come.
- *
- * A mark should be recorded only from a start that has passed the check for an old data
- * directory (marks.h). A peer of release 0.2.0 does not report whether it has passed. So its last
- * mark is recorded only when its next start sends a greeting.
- */
 static void greet_remember(struct peers *peers, struct peer *peer, const struct greeting *greeting)
 {
-    const struct greeting *last = &peer->greeting;
-
-    if (last->mark.run != greeting->mark.run) {
-        peer->needs_answer = true;
-        if (last->folder == peer->folder && last->level < FEATURES_0_3)
-            marks_witness(peers->marks, (struct peer_mark){peer->id, last->mark, false});
-    }
-    if (greeting->asks)
+    if (greeting->asks || greeting->mark.run != peer->greeting.mark.run)
         peer->needs_answer = true;
     peer->greeting = *greeting;
     peer->heard_ns = peers->view->now_ns;
@@ -485,6 +437,14 @@ struct peer *greet_receive(struct peers *peers, decree_node_id from,
 
     if (peer == NULL)
         return NULL;
+    /* Such a peer's start is never echoed, so it does not count on this node either. */
+    if (greeting->is_old_release) {
+        peer->greeting.contact = greeting->contact;
+        peers_refuse_release(peers, peer);
+        return NULL;
+    }
+    if (peer->state == PEER_OLD_RELEASE)
+        peer->state = PEER_UNKNOWN;
     greet_remember(peers, peer, greeting);
     /* A peer's greeting echoes the random id of this node's start. One with another id may have
      * been sent before this node started. */
@@ -507,7 +467,7 @@ bool greet_recognise(struct peers *peers, struct peer *peer)
         !marks_compare(peers->marks, peer->id, greeting->your_mark))
         return false;
     if (greeting->recognises)
-        marks_witness(peers->marks, (struct peer_mark){peer->id, greeting->mark, true});
+        marks_witness(peers->marks, (struct peer_mark){peer->id, greeting->mark});
     /* Greet the peer again, so that it can record how far this node's journal has come. */
     if (peer->state != PEER_RECOGNISED && peers->marks->gives_marks)
         peer->needs_answer = true;

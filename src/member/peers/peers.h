@@ -22,7 +22,7 @@
 enum peer_state {
     PEER_UNKNOWN = 1, /* The peer has not answered a greeting since this node's start. */
     PEER_RECOGNISED,
-    PEER_OLD_RELEASE, /* The peer sends heartbeats, but no greetings. */
+    PEER_OLD_RELEASE, /* The peer runs a release before 0.4.0, so it counts as down. */
     /* The peer has another cluster's identity, or refuses this node's data directory. */
     PEER_FOREIGN,
     PEER_EMPTIED /* This node refuses the peer's data directory. */
@@ -81,10 +81,14 @@ static inline const struct peer *peers_find(const struct peers *peers, decree_no
     return i < peers->count ? &peers->all[i] : NULL;
 }
 
-/* Returns true if the peer can run the machine's version. This node must check this on the peer's
- * behalf, because a peer of release 0.3.0 would not notice a switch, and would go on under the old
- * version. While a switch is still pending, only a founder that has never started must support the
- * new version; see switcher.h. */
+/* Returns true if the peer has given no answer that counts since this node's start. */
+static inline bool peer_is_unheard(const struct peer *peer)
+{
+    return peer->state == PEER_UNKNOWN || peer->state == PEER_OLD_RELEASE;
+}
+
+/* Returns true if the peer can run the machine's version. While a switch is still pending, only a
+ * founder that has never started must support the new version; see switcher.h. */
 static inline bool peers_can_run_version(const struct peers *peers, const struct peer *peer)
 {
     const struct roster *roster = &peers->view->standing.roster;
@@ -96,14 +100,11 @@ static inline bool peers_can_run_version(const struct peers *peers, const struct
            (roster->next_version == 0 || newest >= peers->view->versions.oldest);
 }
 
-/* Returns true if this node may exchange more than greetings with the peer, which may be NULL.
- * Once the cluster has a roster, a peer whose release sends no greetings is shut out. It would
- * mistake the roster for a command of the state machine. */
+/* Returns true if this node may exchange more than greetings with the peer, which may be NULL. */
 static inline bool peers_is_partner(const struct peers *peers, const struct peer *peer)
 {
     return peer != NULL && peer->is_member && peers_can_run_version(peers, peer) &&
-           (peer->state == PEER_RECOGNISED ||
-            (peer->state == PEER_OLD_RELEASE && peers->view->standing.roster.identity == 0));
+           peer->state == PEER_RECOGNISED;
 }
 
 /* ---- the table ---- */
@@ -119,9 +120,7 @@ void peers_tick(struct peers *peers);
  * whether all have. */
 void peers_hear(struct peers *peers);
 
-/* Handles a peer's heartbeat. Returns true if it is the first to show that the peer runs a release
- * without greetings. */
-bool peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat);
+void peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat);
 void peers_on_ack(struct peers *peers, decree_node_id id, bool declines_lead);
 void peers_on_unreachable(struct peers *peers, decree_node_id id);
 
@@ -132,12 +131,9 @@ bool peers_on_emptied(struct peers *peers, decree_node_id id);
 struct engine_progress peers_progress(const struct peers *peers, decree_node_id member);
 struct roster_health peers_health(const struct peers *peers);
 
-/* Returns the feature level that all members certainly have. *ret_member is a member that is known
- * to have no higher level, or 0. */
-enum feature_level peers_level(const struct peers *peers, decree_node_id *ret_member);
-
-/* Works like peers_level(), but ignores members that have never started. */
-enum feature_level peers_started_level(const struct peers *peers);
+/* Returns true if this node has taken a greeting from each member, in this start or an earlier one.
+ * only_started leaves out the members that have never started. */
+bool peers_have_greeted(const struct peers *peers, bool only_started);
 
 /* ---- the greetings ---- */
 

@@ -38,26 +38,6 @@
 #define ROSTER_HOST_BYTES 254u
 #define ROSTER_URLS_BYTES 512u
 
-/* What the release of a member can do. Each level includes those before it. A feature that changes commands, records
- * or messages is used only when all members have its level; see engine_level(). */
-enum feature_level {
-    /* The release has no rosters and no greetings. It cannot take part in a cluster whose roster
-     * has an identity. */
-    FEATURES_0_1 = 1,
-    /* The release applies the commands about users, which earlier ones skip. */
-    FEATURES_USERS,
-    /* The release can handle several versions of a register in one message (register/run.h). */
-    FEATURES_0_2,
-    /* The release detects old copies of data directories (marks.h) and diverged members
-     * (engine_compare.h). It stores the checksum over all commands in checkpoints, can list and
-     * delete registers, and computes etcd's hash. */
-    FEATURES_0_3,
-    /* The release understands the changes that were made to commands after 0.3.0. Commit ae88db50
-     * is the first with this level. */
-    FEATURES_0_4,
-    FEATURES_OWN = FEATURES_0_4
-};
-
 struct roster_contact {           /* a member's name and address, without control characters */
     char name[ROSTER_NAME_BYTES]; /* if empty, the member supplies it when it starts */
     char host[ROSTER_HOST_BYTES]; /* An IPv6 address is stored without its [ ]. */

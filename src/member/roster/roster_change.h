@@ -50,22 +50,21 @@ struct roster_change {
 };
 
 /* The reasons to refuse a change. Each row is X(name, text). */
-#define ROSTER_REFUSAL_TABLE(X)                                                            \
-    X(INVALID, "a name or an address is missing or invalid")                               \
-    X(NOT_FOUND, "there is no such member")                                                \
-    X(NAME_EXISTS, "another member has this name")                                         \
-    X(ADDRESS_EXISTS, "another member has this address")                                   \
-    X(NO_ADDRESS, "the only member has no address for peers; restart it with one")         \
-    X(TOO_MANY, "a cluster has at most 31 members, those that join and leave included")    \
-    X(TOO_MANY_LEARNERS, "the cluster has as many learners as it may have")                \
-    X(NOT_A_LEARNER, "the member is not a learner")                                        \
-    X(BEHIND, "the learner has not caught up yet")                                         \
-    X(LAST_VOTER, "the last voter cannot be removed")                                      \
-    X(NOT_STARTED, "too few of the voters would have been started")                        \
-    X(UNHEALTHY, "too few of the voters would be running")                                 \
-    X(QUORUMS, "the sizes of the quorums do not fit the number of voters")                 \
-    X(OLD_RELEASE, "a member runs a release that cannot change members; upgrade it first") \
-    X(NOT_STUCK, "no change waits for members that do not run")                            \
+#define ROSTER_REFUSAL_TABLE(X)                                                         \
+    X(INVALID, "a name or an address is missing or invalid")                            \
+    X(NOT_FOUND, "there is no such member")                                             \
+    X(NAME_EXISTS, "another member has this name")                                      \
+    X(ADDRESS_EXISTS, "another member has this address")                                \
+    X(NO_ADDRESS, "the only member has no address for peers; restart it with one")      \
+    X(TOO_MANY, "a cluster has at most 31 members, those that join and leave included") \
+    X(TOO_MANY_LEARNERS, "the cluster has as many learners as it may have")             \
+    X(NOT_A_LEARNER, "the member is not a learner")                                     \
+    X(BEHIND, "the learner has not caught up yet")                                      \
+    X(LAST_VOTER, "the last voter cannot be removed")                                   \
+    X(NOT_STARTED, "too few of the voters would have been started")                     \
+    X(UNHEALTHY, "too few of the voters would be running")                              \
+    X(QUORUMS, "the sizes of the quorums do not fit the number of voters")              \
+    X(NOT_STUCK, "no change waits for members that do not run")                         \
     X(BUSY, "an earlier change is not complete yet")
 
 enum roster_refusal {

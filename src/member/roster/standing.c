@@ -9,7 +9,7 @@
 #define STANDING_VERSION_SWITCHED 2u
 #define STANDING_HEADER_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
 #define DIVERGED_SHIFT 6u
-#define SAVES_SUMS 256u
+#define HAS_MET_ALL 256u
 /* A data directory from an earlier release has no start_bound, so its member is assumed to have
  * started fewer times than this. */
 #define STARTS_UNKNOWN 65536u
@@ -66,7 +66,7 @@ struct decree_value *standing_encode(const struct standing *standing)
     write_varint(&writer, (standing->fresh ? STANDING_FRESH : 0u) |
                               (standing->recovering ? STANDING_RECOVERING : 0u) |
                               (unsigned)standing->diverged << DIVERGED_SHIFT |
-                              (standing->saves_sums ? SAVES_SUMS : 0u));
+                              (standing->has_met_all ? HAS_MET_ALL : 0u));
     write_varint(&writer, standing->start_bound);
     write_varint(&writer, standing->doubt);
     roster_write(&standing->roster, &writer);
@@ -90,7 +90,7 @@ int standing_decode(const struct decree_value *bytes, struct standing *standing)
     standing->fresh = (flags & STANDING_FRESH) != 0;
     standing->recovering = (flags & STANDING_RECOVERING) != 0;
     standing->diverged = (enum standing_divergence)(flags >> DIVERGED_SHIFT & 3);
-    standing->saves_sums = (flags & SAVES_SUMS) != 0;
+    standing->has_met_all = (flags & HAS_MET_ALL) != 0;
     standing->start_bound = read_varint(&reader);
     standing->doubt = read_varint(&reader);
     if (agreed > DECREE_MACHINE_VERSION_MAX || self > INT32_MAX || roster_seat(standing->self) == 0)

@@ -5,7 +5,7 @@
  *
  *     varints: version: 1, self, flags (1 fresh, 2 recovering), start bound, doubt; then the roster
  *
- * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is saves_sums. Commit
+ * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is has_met_all. Commit
  * eca6e676 is the first that writes them.
  *
  * The format has version 2 once the node has agreed to a switch of its state machine's version, or
@@ -41,9 +41,7 @@ struct standing {
      * earlier incarnations, and the node numbers its next incarnations from it. */
     uint64_t doubt;
     enum standing_divergence diverged; /* 0 if the node has not diverged */
-    /* All members were seen to run a release that can read the checksum over all commands in a
-     * checkpoint (loader.h). */
-    bool saves_sums;
+    bool has_met_all;                  /* see members_have_met() */
     uint32_t agreed_version; /* the machine version that the node has agreed to switch to, or 0 */
     /* This is the latest roster that is known to be decided. The log may be behind it. */
     struct roster roster;

@@ -670,8 +670,12 @@ static void folders_without_a_standing_get_one(void **state)
         stop(&nodes[i]);
         nodes[i].options.members.can_change = true;
         start(&nodes[i]);
+        if (i == 0) { /* Its peers send no greetings, like release 0.1.0. */
+            UNTIL(engine_progress(host_engine(n1->host), 2).is_old_release);
+            continue;
+        }
         propose(&nodes[i]);
-        assert_int_equal(nodes[i].commands, i + 2);
+        assert_int_equal(nodes[i].commands, i + 1);
     }
     UNTIL(is_settled(n1, 3));
     assert_int_equal(host_roster(n1->host)->flags & ROSTER_FRESH, 0);
@@ -712,52 +716,29 @@ static void a_founder_starts_for_the_first_time_after_an_upgrade(void **state)
     UNTIL(n3->commands == 1 && is_settled(n3, 3));
 }
 
-/* Returns true if n1 sees the cluster at this level of features, and names this member as the
- * one that limits the level. `name` is NULL if n1 must name no member. */
-static bool level_is(enum feature_level level, const char *name)
+static struct engine_progress n2_at_n1(void)
 {
-    const char *lowest;
-
-    return engine_level(host_engine(n1->host), &lowest) == level &&
-           (name == NULL || lowest == NULL ? name == lowest : strcmp(name, lowest) == 0);
+    return engine_progress(host_engine(n1->host), 2);
 }
 
-static void the_level_is_that_of_the_oldest_member(void **state)
+static void a_peer_before_0_4_counts_as_down_until_it_is_upgraded(void **state)
 {
-    struct peer *peer;
+    struct greeting greeting;
+    struct packed note;
 
     (void)state;
-    n1->options.cluster.count = 2;
-    start(n1);
-    assert_true(level_is(FEATURES_0_1, NULL));
-    stop(n1);
     found(2);
-    assert_true(level_is(FEATURES_OWN, "n2"));
-    peer = &host_engine(n1->host)->peers.all[0];
-    peer->state = PEER_OLD_RELEASE;
-    /* Now n2 counts as an old release, which is locked out by the cluster's identity until it is
-     * upgraded. */
-    assert_true(level_is(FEATURES_USERS, "n2"));
-    peer->state = PEER_RECOGNISED;
-    for (peer->greeting.level = FEATURES_0_1; peer->greeting.level < FEATURES_OWN;
-         peer->greeting.level++)
-        assert_true(level_is(peer->greeting.level, "n2"));
-}
-
-static void a_member_that_is_down_keeps_its_level(void **state)
-{
-    (void)state;
-    found(2);
-    UNTIL(engine_witness(host_engine(n1->host), 2).incarnation != 0 &&
-          engine_witness(host_engine(n1->host), 2).is_durable);
+    UNTIL(n2_at_n1().heard);
+    greeting = host_engine(n1->host)->peers.all[0].greeting;
+    greeting.is_old_release = true;
+    note = note_pack(1, greeting_encode(&greeting, NULL));
+    members_on_note(host_engine(n1->host), packed_seal(&note, 2));
+    packed_release(&note);
+    assert_true(n2_at_n1().is_old_release && !n2_at_n1().heard);
     stop(n2);
-    stop(n1);
-    start(n1);
-    assert_true(level_is(FEATURES_0_3, NULL));
-    host_engine(n1->host)->marks.peers[2].has_release_3 = false;
-    assert_true(level_is(FEATURES_USERS, NULL));
     start(n2);
-    UNTIL(level_is(FEATURES_OWN, "n2"));
+    propose(n1);
+    assert_false(n2_at_n1().is_old_release);
 }
 
 static void note_reply(void *argument, int error, const struct decree_register_message *reply)
@@ -837,8 +818,7 @@ int main(void)
         OVER("tcp", folders_without_a_standing_get_one),
         OVER("tcp", a_folder_without_a_standing_joins_no_new_cluster),
         OVER("tcp", a_founder_starts_for_the_first_time_after_an_upgrade),
-        OVER("tcp", the_level_is_that_of_the_oldest_member),
-        OVER("tcp", a_member_that_is_down_keeps_its_level),
+        OVER("tcp", a_peer_before_0_4_counts_as_down_until_it_is_upgraded),
         OVER("tcp", an_outside_proposer_waits_for_the_peers_after_a_start),
         OVER("tcp", an_incomplete_first_start_is_harmless),
     };

@@ -57,13 +57,12 @@ bool fence_refuse_foreign(struct mover *mover, enum mover_verdict verdict)
 /* ---- raising ---- */
 
 /* Raises the CORRUPT alarm that fences etcd. An etcd before 3.6 also gets a NOSPACE alarm (see
- * alarm_fence.h). That second alarm is left out if a member of decree runs release 0.3.0, which
- * would neither lift it nor hide it from clients. */
+ * alarm_fence.h). */
 bool fence_raise_alarm(struct mover *mover, bool is_old_etcd)
 {
-    return mover_may_act(mover) && (alarm_fence_raise(&mover->remote, &mover->owner, mover->attempt,
-                                                      is_old_etcd && mover_has_new_peers(mover)) ||
-                                    mover_fail_remote(mover));
+    return mover_may_act(mover) &&
+           (alarm_fence_raise(&mover->remote, &mover->owner, mover->attempt, is_old_etcd) ||
+            mover_fail_remote(mover));
 }
 
 bool fence_close_lock(struct mover *mover, const struct kv *present)

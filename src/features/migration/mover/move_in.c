@@ -586,11 +586,6 @@ static bool check_time_for_lock(struct mover *mover, struct cut *cut)
  * make a revision in etcd that decree lacks, and so prevent the way back. */
 static bool prepare_lock(struct mover *mover, struct cut *cut)
 {
-    if (!mover_has_new_peers(mover))
-        return mover_fail(
-            mover, MOVER_DROPS_WISH,
-            "an alarm would open this etcd to everybody, and a member of decree may run the release "
-            "0.3.0, which has no other fence; start or upgrade all members");
     return check_time_for_lock(mover, cut) &&
            mover_call_for_leases(mover, LEASES_RENEW, &mover->leases) && close_the_gap(mover);
 }

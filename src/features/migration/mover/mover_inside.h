@@ -256,14 +256,6 @@ bool mover_note(struct mover *mover, const char *activity);
 struct writer *mover_write(struct mover *mover, struct writer *writer, size_t bytes_max);
 void mover_wrote(struct mover *mover, const struct writer *writer);
 
-/* Returns true if no member runs the release 0.3.0. That release cannot lock etcd for a cut-over,
- * and lacks the commands ABANDON and STREAMS. */
-static inline bool mover_has_new_peers(const struct mover *mover)
-{
-    return mover->view.all_are_after_0_3 ||
-           (mover->remote.source != NULL && mover->remote.source->is_after_0_3);
-}
-
 struct store_hash {
     int64_t revision, compacted;
     uint32_t hash;

@@ -85,7 +85,6 @@ struct member_view {
     /* Unlike cluster_id, this differs between clusters that were founded with the same token. */
     uint64_t identity;
     uint64_t former_identity; /* the identity before `decree recover`, or 0 */
-    bool all_are_after_0_3;
     bool leads, has_leader;
     int64_t quota_bytes; /* negative: none */
     /* The store has used two thirds of the memory that it may use. */

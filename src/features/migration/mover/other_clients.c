@@ -213,12 +213,10 @@ static bool await_all(struct mover *mover, uint64_t until_ms)
 }
 
 /* Closes the streams that decree passes on to etcd, and waits until etcd's metrics show no other
- * stream. It does nothing if the operator has chosen to ignore clients. It also does nothing if
- * a member may run release 0.3.0, because such a member cannot close its streams before clients
- * are paused. */
+ * stream. It does nothing if the operator has chosen to ignore clients. */
 bool other_clients_have_no_streams(struct mover *mover)
 {
-    return mover->state.ignores_clients != 0 || !mover_has_new_peers(mover) ||
+    return mover->state.ignores_clients != 0 ||
            (mover_propose(mover, MIGRATION_STREAMS, true, 0, 0, (struct kv_bytes){0}) &&
             await_all(mover, mover_now_ms(mover) + (mover->state.pause_ms / 2 < STREAMS_HELD_MS_MAX
                                                         ? mover->state.pause_ms / 2

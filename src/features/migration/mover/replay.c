@@ -67,8 +67,6 @@
 #define WINDOW_BYTES ((size_t)48 << 10)
 #define COMPARES_MAX 3u
 #define RUN_MIN 64u
-/* Members of the release 0.3.0 delay each write by at most this time. */
-#define DELAY_MS_MAX 512u
 /* decree's writers stay slowed through errors for this long after etcd's last progress. An error
  * after that time ends the slowing, which is of no use while etcd applies nothing. */
 #define LIMIT_KEPT_MS 15000u
@@ -683,11 +681,7 @@ static uint64_t delay_of(const struct mover *mover)
 {
     uint64_t gap_us = mover->work.pace.gap_us;
 
-    if (gap_us == 0)
-        return 0;
-    if (mover_has_new_peers(mover))
-        return MIGRATION_GAP | gap_us;
-    return gap_us / 100 < DELAY_MS_MAX ? gap_us / 100 : DELAY_MS_MAX;
+    return gap_us == 0 ? 0 : MIGRATION_GAP | gap_us;
 }
 
 bool replay_limit_ahead(struct mover *mover)

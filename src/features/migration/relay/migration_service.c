@@ -24,11 +24,16 @@ static char *loose(const char *text)
     return (char *)(uintptr_t)text;
 }
 
+/* The fence needs the cluster's identity. A member of release 0.3.0 lacks some commands of a
+ * migration. This member refuses it, but a member of 0.4.0 would pass them on. */
 static bool all_can_migrate(struct backend *backend)
 {
-    const char *name;
+    const struct roster *roster = backend->ops->roster(backend);
 
-    return backend->ops->all_know_users(backend, &name) && backend->ops->all_hash_as_etcd(backend);
+    for (uint32_t i = 0; roster != NULL && i < roster->count; i++)
+        if (backend->ops->progress(backend, roster->members[i].id).is_old_release)
+            return false;
+    return roster != NULL && roster->identity != 0;
 }
 
 static Decree__V1__MigrationRoom describe_room(const struct grpc_call *call)
@@ -139,17 +144,6 @@ static bool source_is_usable(const Decree__V1__MigrationSource *source)
                MIGRATION_TEXT_BYTES_MAX - STAMP_BYTES;
 }
 
-static bool all_are_after_0_3(const struct grpc_call *call)
-{
-    struct kv_bytes bytes = kv_migration(call_kv(call))->source;
-    Decree__V1__MigrationSource *source = decree__v1__migration_source__unpack(NULL, bytes.size,
-                                                                               bytes.data);
-    bool were = source != NULL && source->is_after_0_3;
-
-    decree__v1__migration_source__free_unpacked(source, NULL);
-    return were || call_backend(call)->ops->all_are_after_0_3(call_backend(call));
-}
-
 /* Checks the operator's order. Returns false if it is invalid, and the call has been answered with an error. */
 static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder *order)
 {
@@ -166,15 +160,12 @@ static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder
             "decree: only FOLLOW and BACK have a source, with 1 to 64 URLs and at most 1 MiB");
     else if (call_relay(call)->port.context == NULL)
         grpc_fail(call, GRPC_UNIMPLEMENTED, "decree: this server cannot migrate");
-    else if (begins && kv_migration(call_kv(call))->attempt == 0 &&
+    else if (((begins && kv_migration(call_kv(call))->attempt == 0) ||
+              order->kind == DECREE__V1__MIGRATION_ORDER__KIND__ABANDON) &&
              !all_can_migrate(call_backend(call)))
         grpc_fail(
             call, GRPC_FAILED_PRECONDITION,
-            "decree: a member may run a release before 0.3.0, which cannot migrate; start or upgrade all members");
-    else if (order->kind == DECREE__V1__MIGRATION_ORDER__KIND__ABANDON && !all_are_after_0_3(call))
-        grpc_fail(
-            call, GRPC_FAILED_PRECONDITION,
-            "decree: a member may run the release 0.3.0, which lacks this order; start or upgrade all members");
+            "decree: a member has not started yet, or runs a release before 0.4.0; start or upgrade all members");
     return grpc_is_awaited(call);
 }
 
@@ -184,7 +175,7 @@ _Static_assert((int)DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW == (int)MIGRATION_
 
 /* Fills two fields of an order's source (etcd's addresses and credentials). fence_identity is
  * the identity with which this cluster marks the alarms and locks that it puts on etcd.
- * is_after_0_3 says that all members are newer than release 0.3.0. If the order only corrects
+ * is_after_0_3 lets a mover of release 0.4.0 use all commands. If the order only corrects
  * the source of a running migration, the earlier fence_identity is kept. */
 static void stamp_source(const struct grpc_call *call, Decree__V1__MigrationSource *source,
                          bool keeps_release)
@@ -198,9 +189,7 @@ static void stamp_source(const struct grpc_call *call, Decree__V1__MigrationSour
     source->fence_identity = former != NULL   ? former->fence_identity
                              : roster != NULL ? roster->identity
                                               : 0;
-    source->is_after_0_3 = former != NULL && former->is_after_0_3;
-    if (former == NULL || !keeps_release)
-        source->is_after_0_3 |= backend->ops->all_are_after_0_3(backend);
+    source->is_after_0_3 = former == NULL || !keeps_release || former->is_after_0_3;
     decree__v1__migration_source__free_unpacked(former, NULL);
 }
 

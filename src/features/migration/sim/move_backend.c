@@ -88,19 +88,6 @@ static struct engine_progress get_progress(struct backend *base, decree_node_id 
         .heard = true, .caught_up = true, .applied = own(base)->applied};
 }
 
-static bool all_know_users(struct backend *base, const char **ret_name)
-{
-    (void)base;
-    *ret_name = NULL;
-    return true;
-}
-
-static bool all_are_new(struct backend *base)
-{
-    (void)base;
-    return true;
-}
-
 static bool has_room(struct backend *base, size_t size)
 {
     (void)base, (void)size;
@@ -115,9 +102,6 @@ static const struct backend_ops OPS = {.propose = propose,
                                        .status = get_status,
                                        .roster = get_roster,
                                        .progress = get_progress,
-                                       .all_know_users = all_know_users,
-                                       .all_hash_as_etcd = all_are_new,
-                                       .all_are_after_0_3 = all_are_new,
                                        .room = has_room};
 
 void move_backend_init(struct move_backend *backend)

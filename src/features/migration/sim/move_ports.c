@@ -249,7 +249,6 @@ static bool look_at_member(void *context, member_look *look, void *argument)
                                          .cluster_id = 1,
                                          .identity = world->identity,
                                          .former_identity = world->former_identity,
-                                         .all_are_after_0_3 = true,
                                          .leads = true,
                                          .has_leader = true,
                                          .quota_bytes = -1});

@@ -140,7 +140,6 @@ static void show_member(const struct mover_thread *thread)
             .cluster_id = backend->cluster_id,
             .identity = roster != NULL ? roster->identity : 0,
             .former_identity = roster != NULL ? roster->former : 0,
-            .all_are_after_0_3 = backend->ops->all_are_after_0_3(backend),
             .leads = status.leader_id != 0 && status.leader_id == backend->member_id,
             .has_leader = status.leader_id != 0,
             .quota_bytes = status.storage_quota_bytes,
