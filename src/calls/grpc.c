@@ -20,13 +20,13 @@
  * machines may drift apart by that much. */
 #define DRIFT_PARTS 1024u
 
-/* Returns the counter grpc_options.spoils, which rises when answers under way may have become
+/* Returns the counter grpc_options.invalidations, which rises when answers under way may have become
  * invalid. Another thread may raise it. */
-static uint64_t server_spoils(const struct grpc_server *server)
+static uint64_t server_invalidations(const struct grpc_server *server)
 {
-    const uint64_t *spoils = server->options.spoils;
+    const uint64_t *invalidations = server->options.invalidations;
 
-    return spoils != NULL ? __atomic_load_n(spoils, __ATOMIC_SEQ_CST) : 0;
+    return invalidations != NULL ? __atomic_load_n(invalidations, __ATOMIC_SEQ_CST) : 0;
 }
 
 /* ---- the life of a call ---- */
@@ -37,7 +37,7 @@ void grpc_call_init(struct grpc_call *call, struct grpc_server *server,
     call->wire = wire;
     call->server = server;
     call->context = server->options.context;
-    call->spoils = server_spoils(server);
+    call->invalidations = server_invalidations(server);
     call->in = in;
     call->out = out;
     list_init(&call->deadline.link);
@@ -337,16 +337,16 @@ void grpc_log_refused(const struct grpc_call *call, const char *reason)
 /* ---- replies ---- */
 
 /* Call this before sending a message; it returns false if the call is over. If the answer may
- * have become invalid since the call began, it first lets grpc_options.spoil() decide whether to
+ * have become invalid since the call began, it first lets grpc_options.on_invalidation() decide whether to
  * fail the call. */
 static inline bool grpc_may_send(struct grpc_call *call)
 {
     const struct grpc_options *options = &call->server->options;
-    uint64_t spoils = server_spoils(call->server);
+    uint64_t invalidations = server_invalidations(call->server);
 
-    if (spoils != call->spoils && !call->is_over) {
-        call->spoils = spoils;
-        options->spoil(call);
+    if (invalidations != call->invalidations && !call->is_over) {
+        call->invalidations = invalidations;
+        options->on_invalidation(call);
     }
     return !call->is_over;
 }

@@ -110,10 +110,10 @@ struct grpc_call {
     /* The stream's handler waits for room to send. */
     bool wants_writable;
     struct list_link stream_link; /* links the call into the server's list of open streams */
-    /* The value of the counter *grpc_options.spoils when the call began. The server's owner
+    /* The value of the counter *grpc_options.invalidations when the call began. The server's owner
      * raises that counter after a read of damaged data, for example. So if it has risen, this
      * call's answer may be invalid. */
-    uint64_t spoils;
+    uint64_t invalidations;
     uint64_t client_key; /* of a local call, whose peer lacks the name in the certificate */
     uint64_t timeout_ms;
     uint64_t started_ms;
@@ -184,10 +184,10 @@ struct grpc_options {
      * the call is answered or its client has gone. */
     void (*dismiss)(struct grpc_call *call);
     /* The owner raises this counter when answers under way may have become invalid, as after a read
-     * of damaged data. If it has risen since a call began, spoil() is called before the call's next
+     * of damaged data. If it has risen since a call began, on_invalidation() is called before the call's next
      * message leaves, and may fail the call. Both may be NULL. */
-    const uint64_t *spoils;
-    void (*spoil)(struct grpc_call *call);
+    const uint64_t *invalidations;
+    void (*on_invalidation)(struct grpc_call *call);
     uint32_t message_bytes_max;  /* the largest request; default 2 MiB */
     uint32_t request_timeout_ms; /* the server's own deadline, except for streams; default 7000 */
     /* This limits the unsent messages of a stream, to 1 MiB by default. A single message may be

@@ -97,8 +97,8 @@ static inline void grpc_call_begin(struct grpc_call *call)
         call->wants_writable = false;
     call->waits = call->version = 0;
     call->path[0] = '\0';
-    if (call->server->options.spoils != NULL)
-        call->spoils = *call->server->options.spoils;
+    if (call->server->options.invalidations != NULL)
+        call->invalidations = *call->server->options.invalidations;
 }
 
 /* Counts the call in the metrics as ended with this status, and cancels its deadline. */

@@ -87,7 +87,7 @@ void backend_report_leases(struct backend *backend, const uint8_t *data, size_t 
     backend->applied_cost += size + write_cost_of_result(result);
     if (result->error != KV_OK && command_decode(data, size, &command) &&
         command.op == COMMAND_LEASE_REVOKE && command.u.lease_revoke == 0)
-        backend->pleas++;
+        backend->throttles++;
     if (result->error == KV_OK && backend->on_command != NULL)
         backend->on_command(backend->command_context, size, result);
     if (result->error != KV_OK || size < 2 || data[1] < COMMAND_LEASE_GRANT ||

@@ -68,9 +68,9 @@ struct backend {
     /* Counts how often the store was replaced by one with a later revision. Services that keep
      * revisions or leases between turns check this number for a change. */
     uint64_t store_changes;
-    /* The total cost (write_cost.h) of the applied commands. `pleas` counts those commands that ask
+    /* The total cost (write_cost.h) of the applied commands. `throttles` counts those commands that ask
      * the members to slow down greedy clients (write_shares.h). */
-    uint64_t applied_cost, pleas;
+    uint64_t applied_cost, throttles;
     /* The numbers of leases that were granted, revoked and expired. An expired lease also counts as
      * revoked. */
     uint64_t leases_granted, leases_revoked, leases_expired;

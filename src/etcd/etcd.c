@@ -252,8 +252,8 @@ static int make_calls(struct etcd *etcd)
         .routes = method_routes,
         .admit = admit,
         .only_reads = only_reads,
-        .spoils = etcd->options.backend->damaged_reads,
-        .spoil = on_damaged_read,
+        .invalidations = etcd->options.backend->damaged_reads,
+        .on_invalidation = on_damaged_read,
         .dismiss = call_dismiss,
         .message_bytes_max = (uint32_t)(etcd->options.settings.request_bytes_max +
                                         MESSAGE_OVERHEAD_BYTES),

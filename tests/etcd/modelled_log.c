@@ -304,7 +304,8 @@ static void take_turn(void)
 
 uint64_t modelled_log_run(uint64_t ms)
 {
-    uint64_t pleas = shared.members[0].backend.pleas, end_us = shared.now_us + ms * US_PER_MS;
+    uint64_t throttles = shared.members[0].backend.throttles,
+             end_us = shared.now_us + ms * US_PER_MS;
 
     for (struct seat *seat = shared.seats; seat < shared.seats + shared.seat_count; seat++)
         seat->crowd->answers = seat->crowd->failures = seat->crowd->longest_ms = 0;
@@ -313,5 +314,5 @@ uint64_t modelled_log_run(uint64_t ms)
     for (const struct seat *seat = shared.seats; seat < shared.seats + shared.seat_count; seat++)
         if (seat->local != NULL)
             note_wait(seat);
-    return shared.members[0].backend.pleas - pleas;
+    return shared.members[0].backend.throttles - throttles;
 }

@@ -49,7 +49,7 @@ void modelled_log_apply(const struct command *command);
 void modelled_log_join(struct crowd *crowd);
 void modelled_log_leave(const struct crowd *crowd);
 
-/* Runs for this time, and returns the number of pleas that were applied in it. */
+/* Runs for this time, and returns the number of throttle requests that were applied in it. */
 uint64_t modelled_log_run(uint64_t ms);
 
 #endif

@@ -34,7 +34,7 @@ static struct crowd modest_at(const char *host, unsigned member, uint32_t value_
                           .pause_ms = 5};
 }
 
-/* Lets two crowds settle on the open log, and then measures a second. Returns its pleas. */
+/* Lets two crowds settle on the open log, and then measures a second. Returns its throttle requests. */
 static uint64_t meet(struct crowd *one, struct crowd *other)
 {
     modelled_log_join(one);
@@ -43,7 +43,8 @@ static uint64_t meet(struct crowd *one, struct crowd *other)
     return modelled_log_run(1000);
 }
 
-static void greedy_clients_among_themselves_get_the_whole_log_and_never_plead(void **state)
+static void greedy_clients_among_themselves_get_the_whole_log_and_never_ask_to_throttle(
+    void **state)
 {
     struct crowd one = greedy_at("a", 4), other = greedy_at("b", 100);
 
@@ -233,7 +234,7 @@ static void the_window_widens_when_the_neighbour_has_left(void **state)
     modelled_log_close();
 }
 
-static void a_quiet_log_gets_no_pleas(void **state)
+static void a_quiet_log_gets_no_throttles(void **state)
 {
     struct crowd writer = modest_at("a", 0, 100), reader = modest_at("b", 1, 0);
 
@@ -360,7 +361,7 @@ static void a_small_txn_that_reads_many_keys_is_heavy(void **state)
     }
 }
 
-/* Only on a busy log does the window widen, and only there does a neighbour plead. */
+/* Only on a busy log does the window widen, and only there does a neighbour ask to throttle. */
 static void a_few_txns_that_read_many_keys_make_the_log_busy(void **state)
 {
     (void)state;
@@ -442,7 +443,8 @@ static void nobody_starves_in_random_crowds(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(greedy_clients_among_themselves_get_the_whole_log_and_never_plead),
+        cmocka_unit_test(
+            greedy_clients_among_themselves_get_the_whole_log_and_never_ask_to_throttle),
         cmocka_unit_test(a_modest_client_does_not_wait_behind_a_greedy_one_wherever_it_is),
         cmocka_unit_test(huge_writes_rest_when_the_disk_slows_down_beside_a_neighbour),
         cmocka_unit_test(a_larger_write_is_followed_by_a_longer_rest),
@@ -455,7 +457,7 @@ int main(void)
         cmocka_unit_test(the_window_grows_until_it_fills_a_long_link),
         cmocka_unit_test(the_window_follows_a_log_that_changes),
         cmocka_unit_test(the_window_widens_when_the_neighbour_has_left),
-        cmocka_unit_test(a_quiet_log_gets_no_pleas),
+        cmocka_unit_test(a_quiet_log_gets_no_throttles),
         cmocka_unit_test(a_call_outlasts_the_timeout_only_while_its_queue_moves),
         cmocka_unit_test(waiting_calls_go_on_when_a_full_log_has_room_again),
         cmocka_unit_test(readers_share_the_loop_by_the_size_of_their_answers),

@@ -36,15 +36,15 @@
 /* The log is busy if it applies BUSY_LIGHTS times light_bytes within BUSY_MS. */
 #define BUSY_LIGHTS 8u
 #define BUSY_MS 250u
-/* The least time between two pleas. A plea is a command that asks all members to slow down their
+/* The least time between two throttle requests. A throttle request is a command that asks all members to slow down their
  * heavy connections (write_shares.h). */
-#define PLEA_MS UINT64_C(200)
+#define THROTTLE_MS UINT64_C(200)
 /* A light client keeps the window narrow only if its calls are at most this far apart. That is long
  * enough for a client that renews a lease of 5 s. */
-#define PLEA_MS_MAX 2000u
-/* The window stays narrow for this long after the log has become busy. That gives the first plea
+#define THROTTLE_MS_MAX 2000u
+/* The window stays narrow for this long after the log has become busy. That gives the first throttle request
  * (write_shares.h) time to arrive before the window widens. */
-#define FIRST_PLEA_MS 100u
+#define FIRST_THROTTLE_MS 100u
 /* A write of more than this many times light_bytes is huge. Even one such write at a time can keep a
  * disk busy without a pause. */
 #define HUGE_LIGHTS 3u
@@ -85,7 +85,7 @@ static void plan_rest(struct write_shares *shares, const struct grpc_turn *turn,
     uint64_t waited_ns = taken_ns - min_u64(taken_ns, shares->window.quickest_ns);
     uint64_t steps = min_u64(max_u64(turn->ticket.cost / REST_STEP_BYTES, 1), REST_STEPS_MAX);
 
-    if (turn->ticket.cost <= HUGE_LIGHTS * shares->light_bytes || shares->last_plea_ms == 0 ||
+    if (turn->ticket.cost <= HUGE_LIGHTS * shares->light_bytes || shares->last_throttle_ms == 0 ||
         shares->narrow_until_ms == 0 || turn->began_ns < shares->rest_began_ns)
         return;
     shares->rest_began_ns = now_ns;
@@ -242,41 +242,43 @@ void write_shares_offered(struct grpc_call *call, bool is_taken)
     write_window_begin(&shares->window, turn->ticket.cost);
 }
 
-/* ---- pleas ---- */
+/* ---- throttle requests ---- */
 
-static void on_plea_applied(void *argument, int error, decree_slot slot, void *result)
+static void on_throttle_applied(void *argument, int error, decree_slot slot, void *result)
 {
     (void)error;
     (void)slot;
     (void)result;
-    ((struct write_shares *)argument)->is_pleading = false;
+    ((struct write_shares *)argument)->is_proposing = false;
 }
 
-static void propose_plea(struct task *task)
+static void propose_throttle(struct task *task)
 {
-    struct write_shares *shares = list_owner(task, struct write_shares, pleading);
+    struct write_shares *shares = list_owner(task, struct write_shares, proposing);
     struct backend *backend = shares->services->backend;
-    struct decree_value *plea = command_value(&(struct command){.op = COMMAND_LEASE_REVOKE});
+    struct decree_value *throttle = command_value(&(struct command){.op = COMMAND_LEASE_REVOKE});
 
-    shares->is_pleading = plea != NULL &&
-                          backend->ops->propose(backend, plea, on_plea_applied, shares) == 0;
-    decree_value_unref(plea);
+    shares->is_proposing = throttle != NULL &&
+                           backend->ops->propose(backend, throttle, on_throttle_applied, shares) ==
+                               0;
+    decree_value_unref(throttle);
 }
 
-static bool needs_plea(const struct write_shares *shares, uint64_t now_ms)
+static bool needs_throttle(const struct write_shares *shares, uint64_t now_ms)
 {
-    return now_ms < shares->busy_until_ms && now_ms >= shares->next_plea_ms && !shares->is_pleading;
+    return now_ms < shares->busy_until_ms && now_ms >= shares->next_throttle_ms &&
+           !shares->is_proposing;
 }
 
-/* Schedules the task that proposes a plea. It is not proposed here, because the backend takes no
+/* Schedules the task that proposes a throttle request. It is not proposed here, because the backend takes no
  * command from inside a completion. */
-static void plead(struct write_shares *shares, uint64_t now_ms)
+static void request_throttle(struct write_shares *shares, uint64_t now_ms)
 {
-    shares->next_plea_ms = now_ms + PLEA_MS;
-    tasks_add_first(shares->services->tasks, &shares->pleading);
+    shares->next_throttle_ms = now_ms + THROTTLE_MS;
+    tasks_add_first(shares->services->tasks, &shares->proposing);
 }
 
-/* A light write causes a plea only when it completes. When it begins, it cannot be told from the
+/* A light write causes a throttle request only when it completes. When it begins, it cannot be told from the
  * first write of a greedy client. */
 void write_shares_done(struct grpc_call *call, bool is_applied)
 {
@@ -287,8 +289,8 @@ void write_shares_done(struct grpc_call *call, bool is_applied)
     if (turn->ticket.share == NULL)
         return;
     if (!judge_heavy(shares, turn->ticket.share, now_ms) && !turn->is_heavy &&
-        needs_plea(shares, now_ms))
-        plead(shares, now_ms);
+        needs_throttle(shares, now_ms))
+        request_throttle(shares, now_ms);
     fair_ticket_close(&turn->ticket, &shares->queue, now_ms);
     if (!turn->is_heavy)
         return;
@@ -306,11 +308,11 @@ void write_shares_note_neighbour(const struct grpc_call *call)
     uint64_t now_ms = shares_now_ms(shares);
     struct fair_share *share;
 
-    if (!needs_plea(shares, now_ms) || call->is_own)
+    if (!needs_throttle(shares, now_ms) || call->is_own)
         return;
     share = call_share(call, &shares->queue);
     if (share != NULL && !judge_heavy(shares, share, now_ms))
-        plead(shares, now_ms);
+        request_throttle(shares, now_ms);
 }
 
 static void widen_window(struct write_shares *shares)
@@ -330,17 +332,17 @@ static void narrow_window(struct write_shares *shares, uint64_t until_ms)
     shares->narrow_until_ms = max_u64(shares->narrow_until_ms, until_ms);
 }
 
-/* Handles an applied plea: keeps the window narrow for twice the interval between the last two
- * pleas. So a single light call costs a greedy client little, and a light client that calls
+/* Handles an applied throttle request: keeps the window narrow for twice the interval between the last two
+ * throttle requests. So a single light call costs a greedy client little, and a light client that calls
  * regularly always finds a narrow window. */
-static void follow_plea(struct write_shares *shares, uint64_t now_ms)
+static void follow_throttle(struct write_shares *shares, uint64_t now_ms)
 {
-    uint64_t gap_ms = now_ms - shares->last_plea_ms;
+    uint64_t gap_ms = now_ms - shares->last_throttle_ms;
 
-    if (shares->last_plea_ms == 0 || gap_ms < PLEA_MS || gap_ms > PLEA_MS_MAX)
-        gap_ms = PLEA_MS;
-    shares->last_plea_ms = now_ms;
-    shares->next_plea_ms = now_ms + PLEA_MS;
+    if (shares->last_throttle_ms == 0 || gap_ms < THROTTLE_MS || gap_ms > THROTTLE_MS_MAX)
+        gap_ms = THROTTLE_MS;
+    shares->last_throttle_ms = now_ms;
+    shares->next_throttle_ms = now_ms + THROTTLE_MS;
     narrow_window(shares, now_ms + 2 * gap_ms);
 }
 
@@ -360,16 +362,16 @@ static void measure_log(struct write_shares *shares, uint64_t now_ms)
  * But a pause of the disk in the middle of a flood does not narrow a wide window. */
 void write_shares_turn(struct write_shares *shares)
 {
-    uint64_t pleas = shares->services->backend->pleas, now_ms = shares_now_ms(shares);
+    uint64_t throttles = shares->services->backend->throttles, now_ms = shares_now_ms(shares);
 
     measure_log(shares, now_ms);
-    if (pleas != shares->pleas) {
-        shares->pleas = pleas;
-        follow_plea(shares, now_ms);
+    if (throttles != shares->throttles) {
+        shares->throttles = throttles;
+        follow_throttle(shares, now_ms);
     } else if (now_ms >= shares->busy_until_ms &&
                (shares->narrow_until_ms != 0 || shares->window.used_bytes == 0)) {
-        shares->last_plea_ms = 0;
-        narrow_window(shares, now_ms + FIRST_PLEA_MS);
+        shares->last_throttle_ms = 0;
+        narrow_window(shares, now_ms + FIRST_THROTTLE_MS);
     } else if (shares->narrow_until_ms != 0 && now_ms >= shares->narrow_until_ms) {
         widen_window(shares);
     }
@@ -382,8 +384,8 @@ void write_shares_init(struct write_shares *shares, const struct services *servi
                                     .light_bytes = light_bytes > 0 ? light_bytes : LIGHT_BYTES};
     fair_queue_init(&shares->queue, (uint32_t)shares->light_bytes);
     task_init(&shares->serving, serve_writes, NULL);
-    task_init(&shares->pleading, propose_plea, NULL);
-    narrow_window(shares, shares_now_ms(shares) + FIRST_PLEA_MS);
+    task_init(&shares->proposing, propose_throttle, NULL);
+    narrow_window(shares, shares_now_ms(shares) + FIRST_THROTTLE_MS);
 }
 
 void write_shares_release(struct write_shares *shares)

@@ -10,11 +10,11 @@
  * as renewals of leases, never wait here.
  *
  * A narrow window costs throughput, so the window widens if the log is busy with heavy clients only.
- * A member that serves a light client while the log is busy proposes a *plea*. Each member that
- * applies the plea narrows its window for a while. So it does not matter which member the greedy
+ * A member that serves a light client while the log is busy proposes a *throttle request*. Each member that
+ * applies the throttle request narrows its window for a while. So it does not matter which member the greedy
  * client is connected to.
  *
- * A plea is a command that revokes the lease 0. That lease never exists, so a plea changes nothing in the
+ * A throttle request is a command that revokes the lease 0. That lease never exists, so a throttle request changes nothing in the
  * store, also at members of earlier releases.
  */
 #ifndef DECREE_ETCD_WRITE_SHARES_H
@@ -30,17 +30,17 @@ struct write_shares {
     uint64_t light_bytes;
     struct fair_queue queue;
     struct write_window window;
-    struct task serving, pleading;
-    /* The value of backend.pleas in the last turn. A plea is a command that asks all members to
+    struct task serving, proposing;
+    /* The value of backend.throttles in the last turn. A throttle request is a command that asks all members to
      * slow down their heavy connections. */
-    uint64_t pleas;
-    /* When the last plea was applied, or 0 if none was since the log became busy. */
-    uint64_t last_plea_ms;
-    uint64_t next_plea_ms; /* This member proposes no plea before this time. */
+    uint64_t throttles;
+    /* When the last throttle request was applied, or 0 if none was since the log became busy. */
+    uint64_t last_throttle_ms;
+    uint64_t next_throttle_ms; /* This member proposes no throttle request before this time. */
     /* Until this time, `window` is kept small to protect light clients. It is 0 while the window is
      * wide. */
     uint64_t narrow_until_ms;
-    bool is_pleading; /* This member has proposed a plea that is not completed yet. */
+    bool is_proposing; /* This member has proposed a throttle request that is not completed yet. */
     /* The log's load is measured in intervals. These are the start of the current interval, and the
      * total cost of the commands that were applied before it. */
     uint64_t measured_ms, measured_cost;
@@ -57,7 +57,7 @@ void write_shares_init(struct write_shares *shares, const struct services *servi
                        uint64_t light_bytes);
 void write_shares_release(struct write_shares *shares);
 
-/* Narrows or widens the window for heavy writes, according to the log's load and to the pleas that
+/* Narrows or widens the window for heavy writes, according to the log's load and to the throttle requests that
  * were applied. Call it in each turn. */
 void write_shares_turn(struct write_shares *shares);
 
@@ -79,7 +79,7 @@ void write_shares_offered(struct grpc_call *call, bool is_taken);
 void write_shares_done(struct grpc_call *call, bool is_applied);
 
 /* Reports a call that suffers when the log is slow, such as a read. If the log is busy and the
- * call's connection is not heavy itself, the member proposes a plea, which asks all members to slow
+ * call's connection is not heavy itself, the member proposes a throttle request, which asks all members to slow
  * down their heavy connections. */
 void write_shares_note_neighbour(const struct grpc_call *call);
 

@@ -21,8 +21,8 @@ static uint64_t marks_wait_ends_ns(const struct marks *marks)
 {
     if (marks->has_heard)
         return UINT64_MAX;
-    if (marks->hearing_ends_ns != 0)
-        return marks->hearing_ends_ns;
+    if (marks->wait_ends_ns != 0)
+        return marks->wait_ends_ns;
     return marks->answers ? UINT64_MAX : marks->view->started_ns + marks->view->election_ns / 2;
 }
 
@@ -259,8 +259,8 @@ void marks_hear(struct marks *marks, bool any, bool all)
                           (struct greeting_mark){view->run, view->incarnation, START_HISTORY_OPEN});
         marks->is_listed = marks->history_due = true;
     }
-    if (any && marks->hearing_ends_ns == 0)
-        marks->hearing_ends_ns = view->now_ns + view->election_ns / 2;
+    if (any && marks->wait_ends_ns == 0)
+        marks->wait_ends_ns = view->now_ns + view->election_ns / 2;
     if (all && !marks->is_confirmed)
         marks_confirm(marks);
     marks_plan(marks);
@@ -284,7 +284,7 @@ void marks_turn(struct marks *marks)
         marks->out->wants |= WANT_TURN | WANT_GREETINGS;
     }
     if (marks->view->now_ns >= marks_wait_ends_ns(marks)) {
-        marks->has_heard = marks->hearing_ends_ns != 0;
+        marks->has_heard = marks->wait_ends_ns != 0;
         marks->read_due = marks->read_due || !marks->answers;
         marks_begin_to_answer(marks);
     }

@@ -14,7 +14,7 @@
  * witness. A witness records marks only from a start that has passed the comparison, so the copy cannot
  * overwrite the evidence.
  *
- * WAITING FOR THE PEERS ("the hearing"). The first peer to answer may have been away, and so be no witness.
+ * WAITING FOR THE PEERS. The first peer to answer may have been away, and so be no witness.
  * So after a start, a node takes no part until all peers have answered, or until half an election timeout
  * has passed since the first answer. When all have answered, the start is confirmed: no member knows a twin
  * of it.
@@ -96,7 +96,7 @@ struct marks {
     bool gives_marks;
     /* After a start, the node waits until this time for the remaining peers to answer its greeting.
      * It is 0 while no peer has answered. */
-    uint64_t hearing_ends_ns;
+    uint64_t wait_ends_ns;
     bool has_heard, is_confirmed;
     /* The node may give answers that need no peer, because it no longer waits for its peers to
      * check its data directory. */

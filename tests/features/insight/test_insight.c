@@ -12,15 +12,15 @@
 #include <cmocka.h>
 
 #include "call_failures.h"
-#include "chronicle_events.h"
 #include "etcd.h"
-#include "hitters.h"
+#include "event_sentences.h"
 #include "insight_inside.h"
+#include "monitor.h"
 #include "prng.h"
 #include "request_keys.h"
 #include "shown.h"
+#include "top_k.h"
 #include "usage_scan.h"
-#include "vitals.h"
 
 static struct kv_bytes bytes_of(const char *text)
 {
@@ -37,24 +37,24 @@ static bool is_text(struct kv_bytes bytes, const char *text)
 
 static void a_heavy_label_keeps_its_row_among_any_number_of_others(void **state)
 {
-    static struct hitters table;
+    static struct top_k table;
     const struct amounts one = {{1}};
-    char label[2 * HITTER_LABEL_BYTES];
+    char label[2 * TOP_K_LABEL_BYTES];
 
     (void)state;
     memset(label, 'x', sizeof(label));
     for (unsigned i = 0; i < 10000; i++) {
         memcpy(label, &i, sizeof(i));
-        assert_int_equal(hitters_add(&table, label, sizeof(label), 1, &one)->label_size,
-                         HITTER_LABEL_BYTES);
+        assert_int_equal(top_k_add(&table, label, sizeof(label), 1, &one)->label_size,
+                         TOP_K_LABEL_BYTES);
         if (i >= 5000 && i % 20 == 0)
-            (void)hitters_add(&table, "heavy", 5, 1, &one);
+            (void)top_k_add(&table, "heavy", 5, 1, &one);
     }
-    assert_int_equal(table.count, HITTERS_ROWS);
-    assert_int_equal(hitters_sum(&table, hitters_add(&table, "heavy", 5, 1, &one), 0).of[0], 251);
+    assert_int_equal(table.count, TOP_K_ROWS);
+    assert_int_equal(top_k_sum(&table, top_k_add(&table, "heavy", 5, 1, &one), 0).of[0], 251);
     for (unsigned i = 0; i < PERIODS; i++) {
-        assert_int_equal(table.count, HITTERS_ROWS);
-        hitters_advance(&table);
+        assert_int_equal(table.count, TOP_K_ROWS);
+        top_k_advance(&table);
     }
     assert_int_equal(table.count, 0);
 }
@@ -333,23 +333,23 @@ static void pages_list_each_name_of_a_level_once(void **state)
 
 #define EVENT_BYTES ((size_t)512)
 
-static struct chronicle written, loaded;
-static uint8_t file[CHRONICLE_BYTES];
-static const struct chronicle_event *events[CHRONICLE_PLACES];
+static struct event_log written, loaded;
+static uint8_t file[EVENT_LOG_BYTES];
+static const struct event_log_entry *events[EVENT_LOG_PLACES];
 
 static void remember(const char *kind, unsigned subject, uint64_t at_ms)
 {
     char text[16];
 
     (void)snprintf(text, sizeof(text), "%u", subject);
-    chronicle_add(&written, at_ms, &(struct chronicle_news){DECREE_LOG_WARN, kind, text, "a\nb"});
+    event_log_add(&written, at_ms, &(struct event_log_news){DECREE_LOG_WARN, kind, text, "a\nb"});
 }
 
 static size_t load(size_t size)
 {
     memset(&loaded, 0, sizeof(loaded));
-    chronicle_load(&loaded, file, size);
-    return chronicle_list(&loaded, events);
+    event_log_load(&loaded, file, size);
+    return event_log_list(&loaded, events);
 }
 
 static void damage_costs_only_the_places_that_it_hits(void **state)
@@ -358,9 +358,9 @@ static void damage_costs_only_the_places_that_it_hits(void **state)
     memset(&written, 0, sizeof(written));
     for (unsigned i = 0; i < 3; i++)
         remember("kind", i, 1000 + i);
-    chronicle_add_figures(&written, &(struct figures){{5, 6, 7}});
-    for (uint32_t page = 0; page < CHRONICLE_PAGES; page++)
-        chronicle_write_page(&written, page, file + (size_t)page * CHRONICLE_PAGE_BYTES);
+    event_log_add_figures(&written, &(struct figures){{5, 6, 7}});
+    for (uint32_t page = 0; page < EVENT_LOG_PAGES; page++)
+        event_log_write_page(&written, page, file + (size_t)page * EVENT_LOG_PAGE_BYTES);
     assert_int_equal(load(sizeof(file)), 3);
     assert_memory_equal(loaded.events, written.events, sizeof(loaded.events));
     assert_memory_equal(loaded.figures, written.figures, sizeof(loaded.figures));
@@ -374,7 +374,7 @@ static void damage_costs_only_the_places_that_it_hits(void **state)
         assert_int_equal(loaded.events[at / EVENT_BYTES].number, 0);
         assert_memory_equal(events[1], &written.events[events[1]->number - 1], sizeof(*events[1]));
     }
-    for (size_t at = CHRONICLE_PLACES * EVENT_BYTES, end = at + 128; at < end; at++) {
+    for (size_t at = EVENT_LOG_PLACES * EVENT_BYTES, end = at + 128; at < end; at++) {
         file[at] ^= 0x10;
         assert_int_equal(load(end), 3);
         assert_int_equal(loaded.figures[0].of[FIGURE_READS], 0);
@@ -389,11 +389,11 @@ static void a_flood_of_events_pushes_out_no_other_kind(void **state)
     remember("rare", 0, 1);
     for (unsigned i = 0; i < 100; i++)
         remember("repeated", 0, 2 + i);
-    assert_int_equal(chronicle_list(&written, events), 5);
+    assert_int_equal(event_log_list(&written, events), 5);
     assert_int_equal(events[4]->count, 97);
-    for (unsigned i = 0; i < 2 * CHRONICLE_PLACES; i++)
+    for (unsigned i = 0; i < 2 * EVENT_LOG_PLACES; i++)
         remember("flood", i, 200 + i);
-    assert_int_equal(chronicle_list(&written, events), CHRONICLE_PLACES);
+    assert_int_equal(event_log_list(&written, events), EVENT_LOG_PLACES);
     assert_string_equal(events[0]->kind, "rare");
 }
 
@@ -404,8 +404,8 @@ static void each_kind_of_event_has_a_sentence(void **state)
     (void)state;
     for (event.kind = MEMBER_STARTED; event.kind < MEMBER_EVENT_KINDS; event.kind++) {
         memset(&written, 0, sizeof(written));
-        chronicle_tell(&written, 1, &event);
-        assert_int_equal(chronicle_list(&written, events) + written.link_breaks[7] +
+        event_log_tell(&written, 1, &event);
+        assert_int_equal(event_log_list(&written, events) + written.link_breaks[7] +
                              written.link_replacements[7],
                          1);
         if (event.kind == MEMBER_CHECKPOINT_REFUSED)
@@ -419,21 +419,21 @@ static void a_leader_that_is_found_again_is_news_only_after_a_loss(void **state)
 
     (void)state;
     memset(&written, 0, sizeof(written));
-    chronicle_tell(&written, 1, &leads);
-    chronicle_tell(&written, 2, &leads);
-    assert_int_equal(chronicle_list(&written, events), 1);
+    event_log_tell(&written, 1, &leads);
+    event_log_tell(&written, 2, &leads);
+    assert_int_equal(event_log_list(&written, events), 1);
     remember("leader_lost", 0, 3);
-    chronicle_tell(&written, 4, &leads);
-    assert_int_equal(chronicle_list(&written, events), 3);
+    event_log_tell(&written, 4, &leads);
+    assert_int_equal(event_log_list(&written, events), 3);
 }
 
 /* ---- links and disks ---- */
 
-static struct vitals vitals;
-static struct vitals_reading reading;
-static unsigned changes[VITALS_STALLED + 1];
+static struct monitor monitor;
+static struct monitor_reading reading;
+static unsigned changes[MONITOR_STALLED + 1];
 
-static void on_change(void *context, enum vitals_change change, uint32_t seat, uint64_t ms)
+static void on_change(void *context, enum monitor_change change, uint32_t seat, uint64_t ms)
 {
     (void)context;
     (void)seat;
@@ -445,11 +445,11 @@ static void pass(unsigned ticks, bool link_works, uint64_t sync_ms)
 {
     while (ticks-- > 0) {
         reading.now_ms += 200;
-        reading.due_ms = vitals.now_ms + 200;
+        reading.due_ms = monitor.now_ms + 200;
         reading.node.links[1].received_bytes += link_works;
         reading.node.syncs++;
         reading.node.sync_ns += sync_ms * 1000000;
-        vitals_take(&vitals, &reading);
+        monitor_take(&monitor, &reading);
     }
 }
 
@@ -457,9 +457,9 @@ static void an_ended_connection_is_a_break_but_a_pause_is_not(void **state)
 {
     (void)state;
     memset(changes, 0, sizeof(changes));
-    vitals = (struct vitals){.on_change = on_change};
-    vitals_init(&vitals, 100, 1000);
-    reading = (struct vitals_reading){
+    monitor = (struct monitor){.on_change = on_change};
+    monitor_init(&monitor, 100, 1000);
+    reading = (struct monitor_reading){
         .peers[1] = 1, .heard = 2, .has_leader = true, .has_quorum = true};
     pass(50, true, 1);
     reading.now_ms += 5000;
@@ -467,53 +467,53 @@ static void an_ended_connection_is_a_break_but_a_pause_is_not(void **state)
     pass(1, false, 1);
     reading.has_leader = true;
     pass(10, true, 1);
-    assert_int_equal(changes[VITALS_LEADER_LOST], 0);
-    assert_int_equal(changes[VITALS_STALLED], 1);
-    assert_int_equal(vitals.peers[1].breaks.count, 0);
+    assert_int_equal(changes[MONITOR_LEADER_LOST], 0);
+    assert_int_equal(changes[MONITOR_STALLED], 1);
+    assert_int_equal(monitor.peers[1].breaks.count, 0);
     for (unsigned i = 0; i < 3; i++) {
         pass(4, false, 1);
         pass(10, true, 1);
     }
-    assert_int_equal(vitals.peers[1].breaks.count, 0);
+    assert_int_equal(monitor.peers[1].breaks.count, 0);
     for (unsigned i = 0; i < 3; i++) {
         pass(4, false, 1);
         reading.link_breaks[1]++;
         pass(10, true, 1);
     }
-    assert_int_equal(occasions_recent(&vitals.peers[1].breaks, reading.now_ms), 3);
-    assert_int_equal(changes[VITALS_PEER_LOST], 0);
+    assert_int_equal(occasions_recent(&monitor.peers[1].breaks, reading.now_ms), 3);
+    assert_int_equal(changes[MONITOR_PEER_LOST], 0);
 
-    assert_int_equal(vitals.disk_slow_ms, 0);
+    assert_int_equal(monitor.disk_slow_ms, 0);
     pass(50, true, 60);
-    assert_int_not_equal(vitals.disk_slow_ms, 0);
+    assert_int_not_equal(monitor.disk_slow_ms, 0);
     pass(50, true, 1);
-    assert_int_equal(vitals.disk_slow_ms, 0);
-    assert_int_equal(changes[VITALS_DISK_RECOVERED], 1);
+    assert_int_equal(monitor.disk_slow_ms, 0);
+    assert_int_equal(changes[MONITOR_DISK_RECOVERED], 1);
     reading.has_leader = false;
     pass(20, true, 1);
-    assert_int_equal(changes[VITALS_LEADER_LOST], 1);
+    assert_int_equal(changes[MONITOR_LEADER_LOST], 1);
 }
 
 static void commands_are_undecided_only_under_a_leader(void **state)
 {
     (void)state;
-    vitals = (struct vitals){.on_change = on_change};
-    vitals_init(&vitals, 100, 1000);
-    reading = (struct vitals_reading){.has_quorum = true, .node.has_proposals = true};
+    monitor = (struct monitor){.on_change = on_change};
+    monitor_init(&monitor, 100, 1000);
+    reading = (struct monitor_reading){.has_quorum = true, .node.has_proposals = true};
     pass(20, true, 1);
-    assert_int_equal(vitals_undecided_ms(&vitals), reading.now_ms);
+    assert_int_equal(monitor_undecided_ms(&monitor), reading.now_ms);
     reading.has_leader = true;
     pass(20, true, 1);
-    assert_int_equal(vitals_undecided_ms(&vitals), reading.now_ms - 4000);
-    vitals.probe_ms = reading.now_ms;
+    assert_int_equal(monitor_undecided_ms(&monitor), reading.now_ms - 4000);
+    monitor.probe_ms = reading.now_ms;
     for (unsigned i = 0; i < 5; i++) { /* the commands of other members are decided */
         reading.node.decided++;
         pass(1, true, 1);
     }
-    assert_int_equal(vitals_undecided_ms(&vitals), reading.now_ms - 1000);
+    assert_int_equal(monitor_undecided_ms(&monitor), reading.now_ms - 1000);
     reading.node.has_proposals = false;
     pass(1, true, 1);
-    assert_int_equal(vitals_undecided_ms(&vitals), 0);
+    assert_int_equal(monitor_undecided_ms(&monitor), 0);
 }
 
 /* This backend refuses each command with `refusal`, or keeps it for the test to complete. */
@@ -580,7 +580,7 @@ static uint64_t probe(struct etcd *etcd, int refusal)
 
     probed.refusal = refusal;
     assert_int_equal(grpc_local_call(etcd_calls(etcd), &request), 0);
-    return insight_of(etcd_services(etcd))->vitals.probe_ms;
+    return insight_of(etcd_services(etcd))->monitor.probe_ms;
 }
 
 static void a_probe_that_has_failed_waits_no_longer(void **state)
@@ -606,7 +606,7 @@ static void a_probe_that_has_failed_waits_no_longer(void **state)
     assert_int_equal(probe(etcd, 0), 1000);
     assert_int_equal(probe(etcd, DECREE_NOMEM), 1000);
     probed.done(probed.argument, DECREE_LOST, 0, NULL);
-    assert_int_equal(insight_of(etcd_services(etcd))->vitals.probe_ms, 0);
+    assert_int_equal(insight_of(etcd_services(etcd))->monitor.probe_ms, 0);
     assert_int_equal(probe(etcd, DECREE_NOMEM), 0);
     etcd_stop(etcd, ETCD_STOP_AT_ONCE);
     etcd_free(etcd);
@@ -616,55 +616,55 @@ static void a_probe_that_has_failed_waits_no_longer(void **state)
 static void a_member_gets_time_to_catch_up_after_a_full_disk(void **state)
 {
     (void)state;
-    vitals = (struct vitals){.on_change = on_change};
-    vitals_init(&vitals, 100, 1000);
-    reading = (struct vitals_reading){
+    monitor = (struct monitor){.on_change = on_change};
+    monitor_init(&monitor, 100, 1000);
+    reading = (struct monitor_reading){
         .has_leader = true, .has_quorum = true, .node.has_proposals = true, .is_disk_low = true};
     pass(20, true, 1);
-    assert_true(vitals_disk_lacked_room(&vitals));
-    assert_in_range(reading.now_ms - vitals_undecided_ms(&vitals), 3000, 4000);
-    vitals.probe_ms = reading.now_ms;
+    assert_true(monitor_disk_lacked_room(&monitor));
+    assert_in_range(reading.now_ms - monitor_undecided_ms(&monitor), 3000, 4000);
+    monitor.probe_ms = reading.now_ms;
     reading.is_disk_full = true;
     pass(100, true, 1);
     reading.is_disk_low = reading.is_disk_full = false;
     pass(20, true, 1);
-    assert_true(vitals_disk_was_full(&vitals) && vitals_disk_lacked_room(&vitals));
-    assert_int_equal(vitals_undecided_ms(&vitals), reading.now_ms);
+    assert_true(monitor_disk_was_full(&monitor) && monitor_disk_lacked_room(&monitor));
+    assert_int_equal(monitor_undecided_ms(&monitor), reading.now_ms);
     pass(20, true, 1);
-    assert_false(vitals_disk_was_full(&vitals) || vitals_disk_lacked_room(&vitals));
-    assert_in_range(reading.now_ms - vitals_undecided_ms(&vitals), 3000, 4000);
-    assert_true(vitals_may_catch_up(&vitals));
+    assert_false(monitor_disk_was_full(&monitor) || monitor_disk_lacked_room(&monitor));
+    assert_in_range(reading.now_ms - monitor_undecided_ms(&monitor), 3000, 4000);
+    assert_true(monitor_may_catch_up(&monitor));
     pass(120, true, 1);
-    assert_false(vitals_may_catch_up(&vitals));
+    assert_false(monitor_may_catch_up(&monitor));
 }
 
 static void an_election_gets_its_time_after_the_quorum_is_back(void **state)
 {
     (void)state;
-    vitals = (struct vitals){.on_change = on_change};
-    vitals_init(&vitals, 100, 1000);
-    reading = (struct vitals_reading){.has_quorum = false};
+    monitor = (struct monitor){.on_change = on_change};
+    monitor_init(&monitor, 100, 1000);
+    reading = (struct monitor_reading){.has_quorum = false};
     pass(100, true, 1);
     reading.has_quorum = true;
     pass(10, true, 1);
-    assert_false(vitals_election_is_overdue(&vitals));
+    assert_false(monitor_election_is_overdue(&monitor));
     pass(10, true, 1);
-    assert_true(vitals_election_is_overdue(&vitals));
+    assert_true(monitor_election_is_overdue(&monitor));
 }
 
 static void a_replaced_connection_counts_only_while_heartbeats_pass(void **state)
 {
     (void)state;
-    vitals = (struct vitals){.on_change = on_change};
-    vitals_init(&vitals, 100, 1000);
-    reading = (struct vitals_reading){.peers[1] = 1, .heard = 2};
+    monitor = (struct monitor){.on_change = on_change};
+    monitor_init(&monitor, 100, 1000);
+    reading = (struct monitor_reading){.peers[1] = 1, .heard = 2};
     for (unsigned i = 0; i < 4; i++) {
         pass(10, i < 2, 1);
         reading.link_replacements[1]++;
         pass(1, i < 2, 1);
     }
-    assert_int_equal(occasions_recent(&vitals.peers[1].replacements, reading.now_ms), 2);
-    assert_int_equal(changes[VITALS_LINK_REPLACED], 2);
+    assert_int_equal(occasions_recent(&monitor.peers[1].replacements, reading.now_ms), 2);
+    assert_int_equal(changes[MONITOR_LINK_REPLACED], 2);
 }
 
 static bool all_calls_are_grave(const char *path, uint32_t status)
@@ -801,9 +801,9 @@ static void the_search_for_a_key_ends_after_four_levels_of_txns(void **state)
 
 static void begin_healthy(void)
 {
-    vitals = (struct vitals){.on_change = on_change};
-    vitals_init(&vitals, 100, 1000);
-    reading = (struct vitals_reading){
+    monitor = (struct monitor){.on_change = on_change};
+    monitor_init(&monitor, 100, 1000);
+    reading = (struct monitor_reading){
         .peers[1] = 1, .runs[1] = 1, .heard = 2, .has_leader = true, .has_quorum = true};
     pass(50, true, 1);
 }
@@ -816,22 +816,22 @@ static void a_busy_machine_is_neither_paused_nor_a_slow_disk(void **state)
         reading.now_ms += i % 10 == 0 ? 200 : 10;
         reading.node.quick_syncs += i % 6 != 0;
         pass(1, true, i % 6 == 0 ? 200 : 1);
-        assert_int_equal(vitals_paused_percent(&vitals), 0);
+        assert_int_equal(monitor_paused_percent(&monitor), 0);
     }
-    assert_int_equal(vitals.disk_slow_ms, 0);
+    assert_int_equal(monitor.disk_slow_ms, 0);
     for (unsigned i = 0; i < 30; i++) {
         reading.now_ms += 400;
         pass(1, true, 400);
     }
-    assert_in_range(vitals_paused_percent(&vitals), 60, 72);
-    assert_int_equal(vitals.disk_slow_ms, 0);
+    assert_in_range(monitor_paused_percent(&monitor), 60, 72);
+    assert_int_equal(monitor.disk_slow_ms, 0);
     for (unsigned i = 0; i < 100; i++) { /* short pauses */
         reading.now_ms += i % 2 == 0 ? 30 : 0;
         pass(1, true, 1);
-        assert_int_not_equal(vitals_paused_percent(&vitals), 0);
+        assert_int_not_equal(monitor_paused_percent(&monitor), 0);
     }
     pass(75, true, 1);
-    assert_int_equal(vitals_paused_percent(&vitals), 0);
+    assert_int_equal(monitor_paused_percent(&monitor), 0);
 }
 
 static void wait_for_processor(uint64_t delay_ms, uint64_t waited_ms, uint64_t sync_ms)
@@ -848,16 +848,16 @@ static void waits_for_a_processor_neither_blame_nor_hide_a_disk(void **state)
     (void)state;
     begin_healthy();
     wait_for_processor(50, 60, 80);
-    assert_true(vitals_host_is_busy(&vitals));
-    assert_int_equal(vitals.disk_slow_ms, 0);
+    assert_true(monitor_host_is_busy(&monitor));
+    assert_int_equal(monitor.disk_slow_ms, 0);
     wait_for_processor(50, 60, 300);
-    assert_int_not_equal(vitals.disk_slow_ms, 0);
+    assert_int_not_equal(monitor.disk_slow_ms, 0);
     wait_for_processor(50, 10, 1); /* Something else holds the process up. */
-    assert_false(vitals_host_is_busy(&vitals));
+    assert_false(monitor_host_is_busy(&monitor));
     wait_for_processor(400, 400, 1); /* The process starves. */
-    assert_false(vitals_host_is_busy(&vitals));
+    assert_false(monitor_host_is_busy(&monitor));
     pass(350, true, 1);
-    assert_int_equal(vitals_noise_us(&vitals), 0);
+    assert_int_equal(monitor_noise_us(&monitor), 0);
 }
 
 static void a_restart_explains_its_break_and_its_election(void **state)
@@ -870,8 +870,8 @@ static void a_restart_explains_its_break_and_its_election(void **state)
         pass(10, false, 1);
         reading.runs[1] += i > 0;
         pass(60, true, 1);
-        assert_int_equal(occasions_recent(&vitals.peers[1].breaks, reading.now_ms), 1);
-        assert_int_equal(occasions_recent(&vitals.leaders, reading.now_ms), 1);
+        assert_int_equal(occasions_recent(&monitor.peers[1].breaks, reading.now_ms), 1);
+        assert_int_equal(occasions_recent(&monitor.leaders, reading.now_ms), 1);
     }
 }
 
@@ -879,13 +879,13 @@ static void a_peer_is_stuck_if_it_lacks_slots_and_applies_none(void **state)
 {
     (void)state;
     begin_healthy();
-    assert_false(vitals_peer_is_stuck(&vitals, &vitals.peers[1]));
+    assert_false(monitor_peer_is_stuck(&monitor, &monitor.peers[1]));
     reading.node.decided = 5;
     pass(20, true, 1);
-    assert_true(vitals_peer_is_stuck(&vitals, &vitals.peers[1]));
+    assert_true(monitor_peer_is_stuck(&monitor, &monitor.peers[1]));
     reading.applied[1]++;
     pass(5, true, 1);
-    assert_false(vitals_peer_is_stuck(&vitals, &vitals.peers[1]));
+    assert_false(monitor_peer_is_stuck(&monitor, &monitor.peers[1]));
 }
 
 static void one_stall_is_no_series_of_pauses(void **state)
@@ -896,11 +896,11 @@ static void one_stall_is_no_series_of_pauses(void **state)
     for (unsigned i = 0; i < 6; i++) {
         reading.now_ms += 30;
         pass(2, true, 1);
-        assert_int_equal(vitals_paused_percent(&vitals), 0);
+        assert_int_equal(monitor_paused_percent(&monitor), 0);
     }
     reading.now_ms += 2000;
     pass(1, true, 1);
-    assert_int_not_equal(vitals_paused_percent(&vitals), 0);
+    assert_int_not_equal(monitor_paused_percent(&monitor), 0);
 }
 
 static void a_burst_on_a_busy_disk_leaves_no_warning(void **state)
@@ -909,9 +909,9 @@ static void a_burst_on_a_busy_disk_leaves_no_warning(void **state)
     begin_healthy();
     pass(50, true, 60);
     pass(50, true, 22);
-    assert_int_not_equal(vitals.disk_slow_ms, 0);
+    assert_int_not_equal(monitor.disk_slow_ms, 0);
     pass(50, true, 16);
-    assert_int_equal(vitals.disk_slow_ms, 0);
+    assert_int_equal(monitor.disk_slow_ms, 0);
 }
 
 int main(void)

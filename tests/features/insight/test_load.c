@@ -389,14 +389,14 @@ static void a_full_store_is_blamed_on_what_came_last(void **state)
 
 /* ---- the log ---- */
 
-static struct chronicle history;
+static struct event_log history;
 
 /* Lets time pass, logs a line unless `event` is NULL, and returns the gravest finding of the log. */
 static struct finding logged_after(uint64_t ms, const char *event, const char *details)
 {
     struct findings *findings = &world.insight->findings;
 
-    world.insight->own_chronicle = &history;
+    world.insight->own_event_log = &history;
     pass(ms);
     if (event != NULL)
         recent_warnings_add(&history.warnings, event, details);

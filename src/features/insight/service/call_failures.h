@@ -8,7 +8,7 @@
 #define DECREE_ETCD_CALL_FAILURES_H
 
 #include "grpc_counters.h"
-#include "hitters.h"
+#include "top_k.h"
 
 enum call_end {
     CALL_SERVED = 0,

@@ -62,7 +62,8 @@ bool insight_is_unfit(const struct insight *insight, const struct roster_member 
     if (member->public_id == backend->member_id)
         return status->trouble != NULL && status->trouble != status->stall;
     return backend->ops->progress(backend, member->id).cannot_vote ||
-           vitals_peer_is_stuck(&insight->vitals, &insight->vitals.peers[roster_seat(member->id)]);
+           monitor_peer_is_stuck(&insight->monitor,
+                                 &insight->monitor.peers[roster_seat(member->id)]);
 }
 
 struct quorum_view insight_quorum(const struct insight *insight,
@@ -132,11 +133,11 @@ static bool voter_is_far_behind(struct backend *backend)
     return most > least && most - least > BEHIND_SLOTS;
 }
 
-static const char *undecided_advice(struct backend *backend, const struct vitals *vitals)
+static const char *undecided_advice(struct backend *backend, const struct monitor *monitor)
 {
-    if (!vitals_may_catch_up(vitals) && voter_is_far_behind(backend))
+    if (!monitor_may_catch_up(monitor) && voter_is_far_behind(backend))
         return "A voter is far behind. If it does not catch up, look for the cause in the other findings.";
-    return vitals_may_catch_up(vitals)
+    return monitor_may_catch_up(monitor)
                ? "Its disk was full until just now, so it may still be catching up. Look again in half a minute."
                : SEE_EVENTS;
 }
@@ -147,13 +148,13 @@ static const char *undecided_advice(struct backend *backend, const struct vitals
 static void find_no_quorum(struct findings *findings, struct backend *backend,
                            const struct backend_status *status)
 {
-    const struct vitals *vitals = &findings->insight->vitals;
+    const struct monitor *monitor = &findings->insight->monitor;
     struct quorum_view quorum = insight_quorum(findings->insight, status);
-    uint64_t undecided_ms = vitals_undecided_ms(vitals);
+    uint64_t undecided_ms = monitor_undecided_ms(monitor);
     /* The cluster decides nothing if the node reports a stall, or if a command or probe has waited
      * too long. The wait shows the trouble sooner than status->stall does. */
     bool is_undecided = status->stall != NULL ||
-                        (undecided_ms != 0 && vitals->now_ms - undecided_ms >= UNDECIDED_MS);
+                        (undecided_ms != 0 && monitor->now_ms - undecided_ms >= UNDECIDED_MS);
     char text[2 * SHOWN_BYTES];
 
     quorum_describe(quorum, findings->self.text, text, sizeof(text));
@@ -164,18 +165,18 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
                 "no_quorum",
                 "Start the missing members, or mend the network. If a majority is lost for "
                 "good, compare the survivors with your backup; see `decree recover --help`.",
-                SEVERITY_CRITICAL, backend->member_id, .since_ms = vitals->quorumless_ms},
+                SEVERITY_CRITICAL, backend->member_id, .since_ms = monitor->quorumless_ms},
             "%s", text);
-    else if (vitals_election_is_overdue(vitals) && status->catching_up == NULL)
+    else if (monitor_election_is_overdue(monitor) && status->catching_up == NULL)
         findings_add(findings,
                      &(struct finding){"no_leader", SEE_EVENTS, SEVERITY_CRITICAL,
-                                       backend->member_id, .since_ms = vitals->leaderless_ms},
+                                       backend->member_id, .since_ms = monitor->leaderless_ms},
                      "%s knows no leader, although it reaches a quorum.", findings->self.text);
     else if (is_undecided && status->leader_id != 0 && status->catching_up == NULL &&
-             !status->is_disk_full && !vitals_disk_was_full(vitals))
+             !status->is_disk_full && !monitor_disk_was_full(monitor))
         findings_add(
             findings,
-            &(struct finding){"undecided", undecided_advice(backend, vitals), SEVERITY_CRITICAL,
+            &(struct finding){"undecided", undecided_advice(backend, monitor), SEVERITY_CRITICAL,
                               backend->member_id, .since_ms = undecided_ms},
             "Writes through %s are not decided, although it knows a leader.", findings->self.text);
     else if (quorum.running < quorum.needed && !findings->insight->has_alarm &&
@@ -190,12 +191,13 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
 
 /* ---- peers ---- */
 
-static void find_in_link(struct findings *findings, const struct peer_vitals *peer,
+static void find_in_link(struct findings *findings, const struct monitored_peer *peer,
                          uint64_t peer_id, const char *name)
 {
     uint64_t self_id = findings->insight->services->backend->member_id;
-    uint32_t breaks = occasions_recent(&peer->breaks, findings->insight->vitals.now_ms);
-    uint32_t replacements = occasions_recent(&peer->replacements, findings->insight->vitals.now_ms);
+    uint32_t breaks = occasions_recent(&peer->breaks, findings->insight->monitor.now_ms);
+    uint32_t replacements = occasions_recent(&peer->replacements,
+                                             findings->insight->monitor.now_ms);
     uint64_t low = self_id < peer_id ? self_id : peer_id, high = self_id ^ peer_id ^ low;
 
     if (breaks >= BREAKS_MANY)
@@ -217,7 +219,7 @@ static void find_in_link(struct findings *findings, const struct peer_vitals *pe
             findings->self.text, name, replacements == OCCASIONS_MAX ? "at least " : "",
             replacements);
     if (peer->is_heard &&
-        peer->round_trip_us >= LINK_SLOW_US + vitals_noise_us(&findings->insight->vitals))
+        peer->round_trip_us >= LINK_SLOW_US + monitor_noise_us(&findings->insight->monitor))
         findings_add(findings,
                      &(struct finding){"link_slow",
                                        "Writes that need this link take as long. Between distant "
@@ -298,7 +300,7 @@ static void find_in_peer(struct findings *findings, const struct roster_member *
                          const struct backend_status *status)
 {
     struct backend *backend = findings->insight->services->backend;
-    const struct peer_vitals *peer = &findings->insight->vitals.peers[roster_seat(member->id)];
+    const struct monitored_peer *peer = &findings->insight->monitor.peers[roster_seat(member->id)];
     struct engine_progress progress = backend->ops->progress(backend, member->id);
     struct shown name = insight_member_name(backend, member->public_id, findings->audience);
     struct finding unfit = {"peer_unfit", "`decree member status` shows what to do.",
@@ -331,9 +333,10 @@ static void find_in_peer(struct findings *findings, const struct roster_member *
     else if (progress.in_doubt)
         findings_add(findings, &unfit, "%s repairs its data, and does not vote meanwhile.",
                      name.text);
-    else if (vitals_peer_is_stuck(&findings->insight->vitals, peer))
-        findings_add(findings, &unfit, "%s is behind: it has applied nothing for %s.", name.text,
-                     shown_time((findings->insight->vitals.now_ms - peer->applied_ms) * 1000).text);
+    else if (monitor_peer_is_stuck(&findings->insight->monitor, peer))
+        findings_add(
+            findings, &unfit, "%s is behind: it has applied nothing for %s.", name.text,
+            shown_time((findings->insight->monitor.now_ms - peer->applied_ms) * 1000).text);
     else if (!progress.caught_up && status->decided > progress.applied + BEHIND_SLOTS)
         findings_add(findings, &unfit, "%s is %" PRIu64 " slots of the log behind.", name.text,
                      status->decided - progress.applied);
@@ -369,7 +372,7 @@ static void find_no_room(struct findings *findings, uint64_t self_id,
     if (status->is_disk_full)
         findings_add(findings,
                      &(struct finding){"disk_full", full_advice, SEVERITY_CRITICAL, self_id,
-                                       .since_ms = findings->insight->vitals.disk_waits_ms},
+                                       .since_ms = findings->insight->monitor.disk_waits_ms},
                      "The disk of %s is full, so it cannot keep up with the cluster.",
                      findings->self.text);
     else
@@ -382,27 +385,27 @@ static void find_no_room(struct findings *findings, uint64_t self_id,
 
 static void find_in_disk(struct findings *findings, uint64_t self_id)
 {
-    const struct vitals *vitals = &findings->insight->vitals;
-    struct disk_verdict disk = vitals_disk(vitals);
+    const struct monitor *monitor = &findings->insight->monitor;
+    struct disk_verdict disk = monitor_disk(monitor);
     struct finding slow = {"disk_slow", CHECK_DISK,
-                           vitals->disk_slow_ms != 0 ? SEVERITY_WARNING : SEVERITY_NOTICE, self_id,
-                           .since_ms = vitals->disk_slow_ms};
+                           monitor->disk_slow_ms != 0 ? SEVERITY_WARNING : SEVERITY_NOTICE, self_id,
+                           .since_ms = monitor->disk_slow_ms};
 
-    if (vitals->disk_waits_ms != 0 &&
-        vitals->now_ms - vitals->disk_waits_ms >= DISK_STUCK_MS + vitals_noise_us(vitals) / 1000)
+    if (monitor->disk_waits_ms != 0 && monitor->now_ms - monitor->disk_waits_ms >=
+                                           DISK_STUCK_MS + monitor_noise_us(monitor) / 1000)
         findings_add(findings,
                      &(struct finding){"disk_stuck", CHECK_DISK, SEVERITY_WARNING, self_id,
-                                       .since_ms = vitals->disk_waits_ms},
+                                       .since_ms = monitor->disk_waits_ms},
                      "The disk of %s is slow or stuck: a write has waited for %s.",
                      findings->self.text,
-                     shown_time((vitals->now_ms - vitals->disk_waits_ms) * 1000).text);
+                     shown_time((monitor->now_ms - monitor->disk_waits_ms) * 1000).text);
     if (disk.mean_us >= DISK_NOTABLE_US &&
-        (vitals->disk_slow_ms != 0 || (disk.mean_us >= DISK_NOTE_US + vitals_noise_us(vitals) &&
-                                       disk.syncs > 2 && !disk.is_mostly_quick)))
+        (monitor->disk_slow_ms != 0 || (disk.mean_us >= DISK_NOTE_US + monitor_noise_us(monitor) &&
+                                        disk.syncs > 2 && !disk.is_mostly_quick)))
         findings_add(findings, &slow,
                      "The disk of %s is slow: a sync takes %s, and should take 10 ms at most.",
                      findings->self.text, shown_time(disk.mean_us).text);
-    else if (vitals->disk_slow_ms != 0)
+    else if (monitor->disk_slow_ms != 0)
         findings_add(findings, &slow,
                      "The disk of %s is slow at times: %" PRIu64
                      " syncs took more than %u ms within a minute.",
@@ -412,13 +415,13 @@ static void find_in_disk(struct findings *findings, uint64_t self_id)
 static void find_in_process(struct findings *findings, uint64_t self_id)
 {
     const struct insight *insight = findings->insight;
-    const struct vitals *vitals = &insight->vitals;
-    uint32_t stalls = occasions_recent(&vitals->stalls, vitals->now_ms);
+    const struct monitor *monitor = &insight->monitor;
+    uint32_t stalls = occasions_recent(&monitor->stalls, monitor->now_ms);
     char times[24] = "once";
     bool crashes = insight->recent_starts >= insight->recent_stops + STARTS_MANY;
 
     if ((crashes || insight->recent_starts >= CLEAN_STARTS_MANY) &&
-        vitals->now_ms - insight->started_ms < VITALS_RECENT_MS)
+        monitor->now_ms - insight->started_ms < MONITOR_RECENT_MS)
         findings_add(findings,
                      &(struct finding){"restarts", "`decree events` shows how each run ended.",
                                        crashes ? SEVERITY_WARNING : SEVERITY_NOTICE,
@@ -427,7 +430,7 @@ static void find_in_process(struct findings *findings, uint64_t self_id)
                      insight->recent_starts);
     if (stalls > 1)
         (void)snprintf(times, sizeof(times), "%u times", stalls);
-    if (vitals_host_is_busy(vitals))
+    if (monitor_host_is_busy(monitor))
         findings_add(
             findings,
             &(struct finding){
@@ -435,20 +438,20 @@ static void find_in_process(struct findings *findings, uint64_t self_id)
                 "If requests are too slow, raise its CPU limit, or move other work off its host.",
                 SEVERITY_NOTICE, .subject = self_id},
             "%s lacks CPU time: it often waits for a processor.", findings->self.text);
-    if (vitals_paused_percent(vitals) > 0 && !vitals_host_is_busy(vitals))
+    if (monitor_paused_percent(monitor) > 0 && !monitor_host_is_busy(monitor))
         findings_add(findings,
                      &(struct finding){"paused", CHECK_HOST, SEVERITY_WARNING, .subject = self_id},
                      "%s stalls again and again: its process is held up for at least %" PRIu64
                      " %% of the time.",
-                     findings->self.text, vitals_paused_percent(vitals));
+                     findings->self.text, monitor_paused_percent(monitor));
     else if (stalls > 0)
         findings_add(findings,
                      &(struct finding){"stalled", CHECK_HOST,
                                        stalls > 1 ? SEVERITY_WARNING : SEVERITY_NOTICE, self_id,
-                                       .since_ms = vitals->stalls.series_ms},
+                                       .since_ms = monitor->stalls.series_ms},
                      "%s has stalled %s within three minutes, %sfor %s.", findings->self.text,
                      times, stalls > 1 ? "last " : "",
-                     shown_time(vitals->stall_length_ms * 1000).text);
+                     shown_time(monitor->stall_length_ms * 1000).text);
 }
 
 static void find_trouble(struct findings *findings, struct backend *backend,
@@ -530,7 +533,7 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
     struct findings *findings = &insight->findings;
     struct backend *backend = insight->services->backend;
     const struct roster *roster = backend->ops->roster(backend);
-    uint32_t leaders = occasions_recent(&insight->vitals.leaders, insight->vitals.now_ms);
+    uint32_t leaders = occasions_recent(&insight->monitor.leaders, insight->monitor.now_ms);
     struct backend_status status;
 
     backend->ops->status(backend, &status);
@@ -559,7 +562,7 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
     if (leaders >= LEADERS_MANY)
         findings_add(findings,
                      &(struct finding){"leader_changes", SEE_EVENTS, SEVERITY_WARNING,
-                                       .since_ms = insight->vitals.leaders.series_ms},
+                                       .since_ms = insight->monitor.leaders.series_ms},
                      "The leader has changed %u times within three minutes.", leaders);
     findings_of_upkeep(findings, &status);
     findings_end_episodes(insight);

@@ -71,7 +71,7 @@ struct heavy_search {
     bool is_grave_only;
 };
 
-static struct finding heavy_head(const struct findings *findings, const struct hitter *row,
+static struct finding heavy_head(const struct findings *findings, const struct top_k_row *row,
                                  bool reads, bool is_grave)
 {
     return (struct finding){
@@ -95,11 +95,10 @@ static void name_client(const struct load_row *texts, char *text, size_t size)
 
 /* Adds a finding if this client causes much load, and then returns true. */
 static bool find_heavy(struct findings *findings, const struct heavy_search *search,
-                       const struct hitter *row)
+                       const struct top_k_row *row)
 {
-    const struct hitters *table = &findings->insight->meter.tables[search->table];
-    struct amounts minute = hitters_sum(table, row, MINUTE),
-                   lately = hitters_sum(table, row, LATELY);
+    const struct top_k *table = &findings->insight->meter.tables[search->table];
+    struct amounts minute = top_k_sum(table, row, MINUTE), lately = top_k_sum(table, row, LATELY);
     uint64_t bytes = lately.of[LOAD_RECEIVED] + lately.of[LOAD_SENT], calls = lately.of[LOAD_CALLS];
     uint64_t all_bytes = search->total.of[LOAD_RECEIVED] + search->total.of[LOAD_SENT];
     uint64_t rate = calls * 1000 / search->covered_ms,
@@ -188,7 +187,7 @@ static void find_heavy_clients(struct findings *findings)
     uint32_t named = 0;
 
     for (size_t i = 0; i < 2 && !has_grave_client(findings); i++) {
-        const struct hitters *table = &meter->tables[TABLES[i]];
+        const struct top_k *table = &meter->tables[TABLES[i]];
 
         search.table = TABLES[i];
         search.is_grave_only = named > 0;
@@ -343,9 +342,9 @@ static bool describe_pace(const struct growth_search *search, uint64_t bytes, ch
 /* Adds a finding if the key grows or is written heavily, and then returns the bytes written to it.
  * Otherwise it returns 0. */
 static uint64_t find_growing_key(struct findings *findings, const struct growth_search *search,
-                                 const struct hitter *row)
+                                 const struct top_k_row *row)
 {
-    struct amounts sum = hitters_sum(&findings->insight->growth.keys, row, MINUTE);
+    struct amounts sum = top_k_sum(&findings->insight->growth.keys, row, MINUTE);
     uint64_t risen = sum.of[GROWTH_RISEN], bytes = sum.of[GROWTH_BYTES];
     bool grows = growth_rises(row) >= KEY_RISES_MIN && risen >= KEY_RISE_BYTES &&
                  sum.of[GROWTH_FALLEN] <= risen / 8;
@@ -372,9 +371,9 @@ static uint64_t find_growing_key(struct findings *findings, const struct growth_
  * was written to keys that already have their own finding. The prefix is reported only if it has
  * received at least PREFIX_BYTES more than that. */
 static bool find_growing_prefix(struct findings *findings, const struct growth_search *search,
-                                const struct hitter *row, uint64_t named_bytes)
+                                const struct top_k_row *row, uint64_t named_bytes)
 {
-    struct amounts sum = hitters_sum(&findings->insight->growth.prefixes, row, MINUTE);
+    struct amounts sum = top_k_sum(&findings->insight->growth.prefixes, row, MINUTE);
     struct finding head = {
         "prefix_grows", "`decree top` shows who writes there, and `decree du` how much it holds.",
         SEVERITY_NOTICE, .subject = checksum(row->label, row->label_size, 0)};
@@ -383,7 +382,7 @@ static bool find_growing_prefix(struct findings *findings, const struct growth_s
     if (sum.of[GROWTH_BYTES] < PREFIX_BYTES + named_bytes)
         return false;
     if (describe_pace(search, sum.of[GROWTH_BYTES], pace, sizeof(pace)) &&
-        hitters_sum(&findings->insight->growth.prefixes, row, 1).of[GROWTH_BYTES] > 0)
+        top_k_sum(&findings->insight->growth.prefixes, row, 1).of[GROWTH_BYTES] > 0)
         head.severity = SEVERITY_WARNING;
     else if (search->horizon_ms < GROWTH_HORIZON_MS_MAX) /* Compactions free the room in time. */
         return false;

@@ -116,7 +116,7 @@ static void find_little_space(struct findings *findings, const struct machine_fi
     wanted = wanted < machine->disk_bytes / 5 ? wanted : machine->disk_bytes / 5;
     wanted = wanted > DISK_FREE_BYTES_MIN ? wanted : DISK_FREE_BYTES_MIN;
     if (machine->disk_bytes == 0 || machine->disk_free_bytes >= wanted || status->is_disk_full ||
-        status->is_disk_low || vitals_disk_lacked_room(&findings->insight->vitals))
+        status->is_disk_low || monitor_disk_lacked_room(&findings->insight->monitor))
         return;
     findings_add(findings,
                  &(struct finding){

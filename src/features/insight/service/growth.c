@@ -30,7 +30,7 @@ static void growth_follow_size(struct growth *growth)
     growth->filling.count = 0;
 }
 
-static void note_value_size(const struct hitters *keys, struct hitter *row, uint64_t size)
+static void note_value_size(const struct top_k *keys, struct top_k_row *row, uint64_t size)
 {
     struct amounts *amounts = &row->periods[keys->period];
     uint64_t before = row->mark != 0 ? growth_value_size(row) : size, rises = growth_rises(row);
@@ -56,11 +56,11 @@ static bool growth_on_change(void *context, const struct kv_change *change)
 
     if (change->deleted)
         return --growth->changes_left > 0;
-    note_value_size(&growth->keys, hitters_add(&growth->keys, key.data, key.size, bytes, &amounts),
+    note_value_size(&growth->keys, top_k_add(&growth->keys, key.data, key.size, bytes, &amounts),
                     change->pair.value.size);
-    (void)hitters_add(&growth->prefixes, prefix.data, prefix.size, bytes, &amounts);
+    (void)top_k_add(&growth->prefixes, prefix.data, prefix.size, bytes, &amounts);
     if (!growth->is_calm)
-        (void)hitters_add(&growth->filling, prefix.data, prefix.size, bytes, &amounts);
+        (void)top_k_add(&growth->filling, prefix.data, prefix.size, bytes, &amounts);
     return --growth->changes_left > 0;
 }
 
@@ -196,13 +196,13 @@ static void growth_begin_scan(struct growth *growth)
 
 bool growth_name_culprit(const struct growth *growth, char ret_text[GROWTH_TEXT_BYTES])
 {
-    const struct hitters *table = growth->filling.count > 0 ? &growth->filling : &growth->prefixes;
-    const struct hitter *best = NULL;
+    const struct top_k *table = growth->filling.count > 0 ? &growth->filling : &growth->prefixes;
+    const struct top_k_row *best = NULL;
     uint64_t most = 0;
 
     memcpy(ret_text, growth->culprit, GROWTH_TEXT_BYTES);
     for (uint32_t i = 0; ret_text[0] == '\0' && i < table->count; i++) {
-        uint64_t bytes = hitters_sum(table, &table->rows[i], PERIODS - 1).of[GROWTH_BYTES];
+        uint64_t bytes = top_k_sum(table, &table->rows[i], PERIODS - 1).of[GROWTH_BYTES];
 
         best = bytes > most ? &table->rows[i] : best;
         most = bytes > most ? bytes : most;
@@ -248,8 +248,8 @@ void growth_tick(struct growth *growth, bool is_full)
     growth->has_ticked = true;
     growth->period_ms += periods * PERIOD_MS;
     for (uint64_t i = 0; i < periods && i < PERIODS; i++) {
-        hitters_advance(&growth->keys);
-        hitters_advance(&growth->prefixes);
+        top_k_advance(&growth->keys);
+        top_k_advance(&growth->prefixes);
     }
     if (now_ms - growth->second_ms >= 1000) {
         growth->second_ms = now_ms;

@@ -13,10 +13,10 @@
 #define DECREE_ETCD_GROWTH_H
 
 #include "backend.h"
-#include "hitters.h"
 #include "prng.h"
 #include "shown.h"
 #include "tasks.h"
+#include "top_k.h"
 #include "usage_scan.h"
 
 #define GROWTH_TEXT_BYTES 384u
@@ -28,12 +28,12 @@ enum growth_amount { GROWTH_WRITES = 0, GROWTH_BYTES, GROWTH_RISEN, GROWTH_FALLE
 
 /* Returns the last size of a key's value. The low 32 bits of row->mark hold that size plus 1. The
  * high 32 bits count how many times in a row the value has grown. */
-static inline uint64_t growth_value_size(const struct hitter *row)
+static inline uint64_t growth_value_size(const struct top_k_row *row)
 {
     return (row->mark & UINT32_MAX) - 1;
 }
 
-static inline uint64_t growth_rises(const struct hitter *row)
+static inline uint64_t growth_rises(const struct top_k_row *row)
 {
     return row->mark >> 32;
 }
@@ -66,10 +66,10 @@ struct growth {
     /* This names what has filled the store, as the scan for the present alarm has found it. */
     char culprit[GROWTH_TEXT_BYTES];
     bool has_scanned;
-    struct hitters keys, prefixes;
-    /* The bytes that were written to each prefix since calm_revision. hitters_advance() is never
+    struct top_k keys, prefixes;
+    /* The bytes that were written to each prefix since calm_revision. top_k_advance() is never
      * called for this table, so old writes stay in its sums. */
-    struct hitters filling;
+    struct top_k filling;
 };
 
 /* The struct must be all zero. quota_bytes is negative if there is no limit. */

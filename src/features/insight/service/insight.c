@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* insight.c -- monitors a member's load, the growth of its store, its links and its disk, for
- * decree.v1.Insight. New findings go to the log and to the history of events (chronicle.h). All
+ * decree.v1.Insight. New findings go to the log and to the history of events (event_log.h). All
  * this takes less than a MiB.
  *
  * An idle member must not write to its disk. So the history's metrics are written only when an
@@ -27,11 +27,11 @@
 /* Starts of the member within this time count as recent. */
 #define STARTS_MS 600000u
 
-static void insight_record(struct insight *insight, const struct chronicle_news *news)
+static void insight_record(struct insight *insight, const struct event_log_news *news)
 {
     uint64_t at_ms = etcd_wall_ms(insight->services->ports);
 
-    chronicle_add(insight_lock(insight), at_ms, news);
+    event_log_add(insight_lock(insight), at_ms, news);
     insight_unlock(insight);
 }
 
@@ -66,7 +66,7 @@ static void insight_note_deletion(const struct grpc_call *call, int64_t revision
                    strrchr(call_method(call)->path, '/') + 1, request.size > 0 ? " from \"" : "",
                    key.text, request.size > 0 ? "\"" : "");
     insight_record(insight,
-                   &(struct chronicle_news){DECREE_LOG_INFO, "large_deletion", subject, text});
+                   &(struct event_log_news){DECREE_LOG_INFO, "large_deletion", subject, text});
     log_info(insight->meter.logger, "large_deletion",
              "keys=%" PRIu64 " revision=%" PRId64 " client=\"%s\" user=\"%s\" key=\"%s\"", keys,
              revision, client, user.text, key.text);
@@ -79,9 +79,9 @@ static void insight_note_deletion(const struct grpc_call *call, int64_t revision
  * also forgotten, so that it counts as new if it returns. */
 static bool insight_end_slow_disk(struct insight *insight)
 {
-    const struct chronicle *chronicle = insight_lock(insight);
-    bool was_recorded = chronicle_is_open(chronicle, "disk_slow", "disk_recovered") ||
-                        chronicle_is_open(chronicle, "disk_stuck", "disk_recovered");
+    const struct event_log *event_log = insight_lock(insight);
+    bool was_recorded = event_log_is_open(event_log, "disk_slow", "disk_recovered") ||
+                        event_log_is_open(event_log, "disk_stuck", "disk_recovered");
 
     insight_unlock(insight);
     for (size_t i = 0; i < FINDINGS_MAX && was_recorded; i++)
@@ -90,56 +90,57 @@ static bool insight_end_slow_disk(struct insight *insight)
     return was_recorded;
 }
 
-static void insight_on_change(void *context, enum vitals_change change, uint32_t seat, uint64_t ms)
+static void insight_on_change(void *context, enum monitor_change change, uint32_t seat, uint64_t ms)
 {
     static const struct {
         const char *kind, *words;
         bool is_bad, has_time;
     } ROWS[] = {
-        [VITALS_PEER_LOST] = {"peer_lost", "does not answer", true, false},
-        [VITALS_PEER_BACK] = {"peer_back", "answers again, after ", false, true},
-        [VITALS_LINK_REPLACED] =
+        [MONITOR_PEER_LOST] = {"peer_lost", "does not answer", true, false},
+        [MONITOR_PEER_BACK] = {"peer_back", "answers again, after ", false, true},
+        [MONITOR_LINK_REPLACED] =
             {"link_replaced", "answers heartbeats but no commands, so the connection is replaced",
              true, false},
-        [VITALS_QUORUM_LOST] = {"quorum_lost", "has no quorum", true, false},
-        [VITALS_QUORUM_BACK] = {"quorum_back", "has a quorum again, after ", false, true},
-        [VITALS_LEADER_LOST] = {"leader_lost", "has lost its leader", true, false},
-        [VITALS_DISK_RECOVERED] = {"disk_recovered", "has a quick disk again, after ", false, true},
-        [VITALS_STALLED] = {"stalled", "has stalled for ", true, true},
+        [MONITOR_QUORUM_LOST] = {"quorum_lost", "has no quorum", true, false},
+        [MONITOR_QUORUM_BACK] = {"quorum_back", "has a quorum again, after ", false, true},
+        [MONITOR_LEADER_LOST] = {"leader_lost", "has lost its leader", true, false},
+        [MONITOR_DISK_RECOVERED] = {"disk_recovered", "has a quick disk again, after ", false,
+                                    true},
+        [MONITOR_STALLED] = {"stalled", "has stalled for ", true, true},
     };
     struct insight *insight = context;
     struct backend *backend = insight->services->backend;
     const struct roster_member *peer = seat == 0 ? NULL
                                                  : roster_find(backend->ops->roster(backend),
-                                                               insight->vitals.peers[seat].id);
+                                                               insight->monitor.peers[seat].id);
     struct shown name = insight_member_name(
         backend, peer != NULL ? peer->public_id : backend->member_id, AUDIENCE_ROOT);
-    char text[CHRONICLE_TEXT_BYTES];
+    char text[EVENT_LOG_TEXT_BYTES];
 
-    if (change == VITALS_DISK_RECOVERED && !insight_end_slow_disk(insight))
+    if (change == MONITOR_DISK_RECOVERED && !insight_end_slow_disk(insight))
         return;
     (void)snprintf(text, sizeof(text), "%s %s%.16s.", name.text, ROWS[change].words,
                    ROWS[change].has_time ? shown_time(ms * 1000).text : "");
     insight_record(insight,
-                   &(struct chronicle_news){ROWS[change].is_bad ? DECREE_LOG_WARN : DECREE_LOG_INFO,
+                   &(struct event_log_news){ROWS[change].is_bad ? DECREE_LOG_WARN : DECREE_LOG_INFO,
                                             ROWS[change].kind, name.text, text});
 }
 
-static void read_vitals(struct insight *insight, const struct backend_status *status)
+static void read_for_monitor(struct insight *insight, const struct backend_status *status)
 {
     struct backend *backend = insight->services->backend;
     const struct roster *roster = backend->ops->roster(backend);
-    const struct chronicle *chronicle;
-    struct vitals_reading reading = {.now_ms = tasks_now_ms(insight->services->tasks),
-                                     .due_ms = insight->tick_due_ms,
-                                     .has_leader = status->leader_id != 0,
-                                     .has_quorum = insight_quorum(insight, status).can_serve,
-                                     .is_disk_low = status->is_disk_low,
-                                     .is_disk_full = status->is_disk_full};
+    const struct event_log *event_log;
+    struct monitor_reading reading = {.now_ms = tasks_now_ms(insight->services->tasks),
+                                      .due_ms = insight->tick_due_ms,
+                                      .has_leader = status->leader_id != 0,
+                                      .has_quorum = insight_quorum(insight, status).can_serve,
+                                      .is_disk_low = status->is_disk_low,
+                                      .is_disk_full = status->is_disk_full};
 
     if (roster == NULL || !insight->port.read_node(backend, &reading.node))
         return;
-    if (insight->port.cpu_waited_ms != NULL && reading.now_ms >= reading.due_ms + VITALS_DELAY_MS)
+    if (insight->port.cpu_waited_ms != NULL && reading.now_ms >= reading.due_ms + MONITOR_DELAY_MS)
         reading.cpu_waited_ms = insight->port.cpu_waited_ms();
     for (uint32_t i = 0; i < roster->count; i++) {
         const struct roster_member *member = &roster->members[i];
@@ -154,12 +155,12 @@ static void read_vitals(struct insight *insight, const struct backend_status *st
         if (progress.heard)
             reading.heard |= roster_seat_bit(member->id);
     }
-    chronicle = insight_lock(insight);
-    memcpy(reading.link_breaks, chronicle->link_breaks, sizeof(reading.link_breaks));
-    memcpy(reading.link_replacements, chronicle->link_replacements,
+    event_log = insight_lock(insight);
+    memcpy(reading.link_breaks, event_log->link_breaks, sizeof(reading.link_breaks));
+    memcpy(reading.link_replacements, event_log->link_replacements,
            sizeof(reading.link_replacements));
     insight_unlock(insight);
-    vitals_take(&insight->vitals, &reading);
+    monitor_take(&insight->monitor, &reading);
 }
 
 /* ---- figures ---- */
@@ -171,8 +172,8 @@ static struct figures read_sums(const struct insight *insight)
     struct figures sums = {{[FIGURE_SLOW_REQUESTS] = insight->meter.slow_count,
                             [FIGURE_RECEIVED_BYTES] = insight->meter.sums.of[LOAD_RECEIVED],
                             [FIGURE_SENT_BYTES] = insight->meter.sums.of[LOAD_SENT],
-                            [FIGURE_SYNCS] = insight->vitals.last.syncs,
-                            [FIGURE_SYNC_US] = insight->vitals.last.sync_ns / 1000}};
+                            [FIGURE_SYNCS] = insight->monitor.last.syncs,
+                            [FIGURE_SYNC_US] = insight->monitor.last.sync_ns / 1000}};
 
     for (size_t i = 0; (method = grpc_method_counters(insight->calls, i)) != NULL; i++) {
         if (method_table[i].metric != METHOD_READS && method_table[i].metric != METHOD_WRITES)
@@ -201,7 +202,7 @@ static void end_figures(struct insight *insight, const struct backend_status *st
     figures->of[FIGURE_MS] = now_ms - insight->figures_ms;
     figures->of[FIGURE_STORE_BYTES] = status->storage_in_use_bytes;
     figures->of[FIGURE_KEYS] = stats.keys;
-    chronicle_add_figures(insight_lock(insight), figures);
+    event_log_add_figures(insight_lock(insight), figures);
     insight_unlock(insight);
     *figures = (struct figures){{0}};
     insight->sums = sums;
@@ -214,7 +215,7 @@ static void gather_figures(struct insight *insight, const struct backend_status 
     uint64_t *of = insight->figures.of, now_ms = insight->meter.now_ms, lost = 0;
 
     for (size_t i = 0; i < ROSTER_SEATS; i++) {
-        const struct peer_vitals *peer = &insight->vitals.peers[i];
+        const struct monitored_peer *peer = &insight->monitor.peers[i];
 
         lost += peer->id != 0 && !peer->is_heard;
         if (peer->round_trip_us > of[FIGURE_ROUND_TRIP_US])
@@ -225,9 +226,9 @@ static void gather_figures(struct insight *insight, const struct backend_status 
     if (now_ms - insight->figures_ms >= FIGURES_MS)
         end_figures(insight, status, now_ms);
     if (status->applied != insight->applied) {
-        struct chronicle *chronicle = insight_lock(insight);
+        struct event_log *event_log = insight_lock(insight);
 
-        chronicle->is_due = chronicle->changed_pages != 0;
+        event_log->is_due = event_log->changed_pages != 0;
         insight_unlock(insight);
     }
     insight->applied = status->applied;
@@ -300,7 +301,7 @@ static void record_finding(struct insight *insight, const struct finding *findin
 
     (void)snprintf(subject, sizeof(subject), "%" PRIx64 "-%" PRIx64, finding->subject,
                    finding->other);
-    insight_record(insight, &(struct chronicle_news){level, finding->kind, subject, finding->text});
+    insight_record(insight, &(struct event_log_news){level, finding->kind, subject, finding->text});
     if (!findings_are_logged(finding->kind)) /* The log has a line already. */
         return;
     memcpy(text, finding->text, sizeof(text));
@@ -348,7 +349,7 @@ static bool follow_alarms(struct insight *insight)
     (void)kv_alarms(backend->ops->kv(backend), &count);
     insight->has_alarm = count > 0;
     if (had_alarm && count == 0)
-        insight_record(insight, &(struct chronicle_news){DECREE_LOG_INFO, "alarm_disarmed", "",
+        insight_record(insight, &(struct event_log_news){DECREE_LOG_INFO, "alarm_disarmed", "",
                                                          "The alarms are disarmed."});
     return had_alarm != insight->has_alarm;
 }
@@ -373,12 +374,12 @@ static void follow_watches(struct insight *insight, uint64_t now_ms)
 /* Counts the recent starts or stops. A stop after a failure has a subject, and is left out. */
 static uint32_t count_recent(const struct insight *insight, const char *kind)
 {
-    const struct chronicle *chronicle = insight_lock(insight);
+    const struct event_log *event_log = insight_lock(insight);
     uint64_t now_ms = etcd_wall_ms(insight->services->ports);
     uint32_t count = 0;
 
-    for (size_t i = 0; i < CHRONICLE_PLACES; i++) {
-        const struct chronicle_event *event = &chronicle->events[i];
+    for (size_t i = 0; i < EVENT_LOG_PLACES; i++) {
+        const struct event_log_entry *event = &event_log->events[i];
 
         if (event->number != 0 && strcmp(event->kind, kind) == 0 && event->subject[0] == '\0' &&
             now_ms - event->last_at_ms <
@@ -406,12 +407,12 @@ void insight_take_reading(struct insight *insight)
     backend->ops->status(backend, &status);
     load_meter_tick(&insight->meter, now_ms);
     growth_tick(&insight->growth, kv_has_alarm(backend->ops->kv(backend), ALARM_NOSPACE));
-    read_vitals(insight, &status);
+    read_for_monitor(insight, &status);
     follow_calls(insight, now_ms);
     follow_watches(insight, now_ms);
     gather_figures(insight, &status, passed_ms);
     if (follow_alarms(insight) || now_ms - insight->judged_ms >= JUDGE_MS ||
-        (insight->has_alarm && now_ms - insight->judged_ms >= VITALS_TICK_MS)) {
+        (insight->has_alarm && now_ms - insight->judged_ms >= MONITOR_TICK_MS)) {
         insight->judged_ms = now_ms;
         follow_findings(insight, now_ms);
     }
@@ -420,10 +421,10 @@ void insight_take_reading(struct insight *insight)
 static void insight_on_tick(struct task *task)
 {
     struct insight *insight = list_owner(task, struct insight, tick);
-    uint64_t now_ms = tasks_now_ms(insight->services->tasks), wait_ms = VITALS_TICK_MS;
+    uint64_t now_ms = tasks_now_ms(insight->services->tasks), wait_ms = MONITOR_TICK_MS;
 
     if (insight->port.varies_ticks)
-        wait_ms = VITALS_TICK_MS / 2 + checksum(&now_ms, sizeof(now_ms), 0) % VITALS_TICK_MS;
+        wait_ms = MONITOR_TICK_MS / 2 + checksum(&now_ms, sizeof(now_ms), 0) % MONITOR_TICK_MS;
     tasks_add_in(insight->services->tasks, task, wait_ms);
     insight_take_reading(insight);
     insight->tick_due_ms = task->latest_ms;
@@ -481,8 +482,8 @@ static struct insight *insight_new(const struct services *services, struct grpc_
         methods++;
     insight = calloc(1, sizeof(*insight) + methods * sizeof(insight->failures[0]));
     if (insight != NULL && port->lock == NULL)
-        insight->own_chronicle = calloc(1, sizeof(*insight->own_chronicle));
-    if (insight == NULL || (port->lock == NULL && insight->own_chronicle == NULL)) {
+        insight->own_event_log = calloc(1, sizeof(*insight->own_event_log));
+    if (insight == NULL || (port->lock == NULL && insight->own_event_log == NULL)) {
         free(insight);
         return NULL;
     }
@@ -491,10 +492,10 @@ static struct insight *insight_new(const struct services *services, struct grpc_
     insight->port = *port;
     insight->logger = logger;
     insight->started_ms = insight->figures_ms = now_ms;
-    insight->vitals.on_change = insight_on_change;
-    insight->vitals.context = insight;
-    vitals_init(&insight->vitals, services->settings->heartbeat_ms,
-                services->settings->election_ms);
+    insight->monitor.on_change = insight_on_change;
+    insight->monitor.context = insight;
+    monitor_init(&insight->monitor, services->settings->heartbeat_ms,
+                 services->settings->election_ms);
     load_meter_init(&insight->meter, services->settings, logger, now_ms);
     growth_init(&insight->growth, services->backend, services->tasks,
                 services->settings->quota_bytes);
@@ -510,7 +511,7 @@ static void insight_free(void *context)
 
     assert(insight->scans == 0 && !task_is_queued(&insight->tick));
     growth_release(&insight->growth);
-    free(insight->own_chronicle);
+    free(insight->own_event_log);
     free(insight);
 }
 
@@ -520,9 +521,9 @@ static uint64_t insight_link_breaks(const struct services *services, uint64_t me
 {
     const struct insight *insight = insight_of(services);
     const struct roster_member *member = backend_find_member(services->backend, member_id);
-    const struct peer_vitals *peer = member != NULL
-                                         ? &insight->vitals.peers[roster_seat(member->id)]
-                                         : NULL;
+    const struct monitored_peer *peer = member != NULL
+                                            ? &insight->monitor.peers[roster_seat(member->id)]
+                                            : NULL;
 
     return peer != NULL && peer->id == member->id ? peer->breaks.count : 0;
 }

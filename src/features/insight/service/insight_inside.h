@@ -8,7 +8,7 @@
  *     findings_upkeep.c    describes troubles with certificates, free space and leases
  *     findings_log.c       reports the warnings of the log
  *     findings_list.c      keeps the list of findings
- *     load_meter.h   call_failures.h   growth.h   vitals.h   chronicle.h   judgement.h   margin.h
+ *     load_meter.h   call_failures.h   growth.h   monitor.h   event_log.h   judgement.h   margin.h
  *
  * Each file calls only those below it.
  */
@@ -16,14 +16,14 @@
 #define DECREE_ETCD_INSIGHT_INSIDE_H
 
 #include "call_failures.h"
-#include "chronicle.h"
+#include "event_log.h"
 #include "growth.h"
 #include "insight_port.h"
 #include "judgement.h"
 #include "load_meter.h"
 #include "logger.h"
+#include "monitor.h"
 #include "services.h"
-#include "vitals.h"
 
 #define FINDINGS_MAX 48u
 #define FINDING_KEY_BYTES 56u
@@ -74,7 +74,7 @@ struct insight {
     struct insight_port port;
     /* This is the service's own history of events. It is NULL if the server supplies the history
      * (insight_port.h). */
-    struct chronicle *own_chronicle;
+    struct event_log *own_event_log;
     const struct logger *logger;
     struct task tick;
     uint64_t tick_due_ms;
@@ -92,16 +92,16 @@ struct insight {
     struct figures figures, sums;
     struct known_finding known[FINDINGS_MAX];
     struct findings findings; /* the result of the last findings_judge() */
-    struct vitals vitals;
+    struct monitor monitor;
     struct growth growth;
     struct load_meter meter;
     struct call_failures failures[]; /* one for each row of the method table */
 };
 
-static inline struct chronicle *insight_lock(const struct insight *insight)
+static inline struct event_log *insight_lock(const struct insight *insight)
 {
     return insight->port.lock != NULL ? insight->port.lock(insight->port.context)
-                                      : insight->own_chronicle;
+                                      : insight->own_event_log;
 }
 
 static inline void insight_unlock(const struct insight *insight)

@@ -14,7 +14,7 @@
 #define NODE_QUICK_SYNC_MS 8u
 
 struct backend;
-struct chronicle;
+struct event_log;
 
 /* The node's metrics. The counters are sums since its start. */
 struct node_figures {
@@ -75,10 +75,10 @@ struct insight_port {
     /* The times between readings vary. Even ones would fall into step with regular pauses of a real
      * process, such as those of a CPU quota, and then never come late. */
     bool varies_ticks;
-    /* lock() returns the member's history of events (chronicle.h). The service may use it until
+    /* lock() returns the member's history of events (event_log.h). The service may use it until
      * unlock(). The lock is needed because other threads add events too. Neither function waits
      * for a disk. If they are NULL, the service keeps its own history in memory. */
-    struct chronicle *(*lock)(void *context);
+    struct event_log *(*lock)(void *context);
     void (*unlock)(void *context);
     void *context;
 };

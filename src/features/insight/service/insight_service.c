@@ -104,7 +104,7 @@ static void quorum_write(struct byte_buffer *out, const struct insight *insight,
     number_write(out, 4, quorum.survives);
     text_write(out, 5, text);
     number_write(out, 6, quorum.needed_by_leader);
-    number_write(out, 7, insight_wall_ms(insight, insight->vitals.decided_ms));
+    number_write(out, 7, insight_wall_ms(insight, insight->monitor.decided_ms));
     message_end(out, begun);
 }
 
@@ -115,7 +115,7 @@ static void member_view_write(struct byte_buffer *out, const struct insight *ins
     struct backend *backend = insight->services->backend;
     const struct kv_member *published = publisher_find(backend->ops->kv(backend),
                                                        member->public_id);
-    const struct peer_vitals *peer = &insight->vitals.peers[roster_seat(member->id)];
+    const struct monitored_peer *peer = &insight->monitor.peers[roster_seat(member->id)];
     bool is_heard = backend->ops->progress(backend, member->id).heard;
     size_t begun = message_begin(out, 9);
 
@@ -232,8 +232,8 @@ static void diagnosis_reply(struct grpc_call *call)
             member_view_write(out, insight, &roster->members[i], &status, audience);
     for (size_t i = 0; i < insight->findings.count; i++)
         finding_write(out, insight, &insight->findings.list[i]);
-    number_write(out, 11, vitals_disk(&insight->vitals).mean_us);
-    number_write(out, 12, vitals_disk(&insight->vitals).syncs);
+    number_write(out, 11, monitor_disk(&insight->monitor).mean_us);
+    number_write(out, 12, monitor_disk(&insight->monitor).syncs);
     number_write(out, 13, status.storage_in_use_bytes);
     number_write(out, 14, quota_of(&status));
     number_write(out, 15, (uint64_t)kv_revision(call_kv(call)));
@@ -337,7 +337,7 @@ int insight_judge_call(struct grpc_call *call, const uint8_t *message, size_t si
 static void insight_on_probed(struct grpc_call *call, int error, const struct kv_result *result)
 {
     (void)result;
-    insight_of(call_services(call))->vitals.probe_ms = 0;
+    insight_of(call_services(call))->monitor.probe_ms = 0;
     if (!kept_call_resume(call, error))
         return;
     (void)grpc_reply_begin(call);
@@ -357,8 +357,8 @@ int insight_probe_call(struct grpc_call *call, const uint8_t *message, size_t si
         return 0;
     error = kv_ask(call, &revoke, insight_on_probed);
     /* After DECREE_FULL, the call waits and is retried. That counts as a waiting probe too. */
-    if ((error == 0 || error == DECREE_FULL) && insight->vitals.probe_ms == 0)
-        insight->vitals.probe_ms = tasks_now_ms(call_tasks(call));
+    if ((error == 0 || error == DECREE_FULL) && insight->monitor.probe_ms == 0)
+        insight->monitor.probe_ms = tasks_now_ms(call_tasks(call));
     return kept_call_offered(call, error);
 }
 
@@ -367,10 +367,10 @@ int insight_probe_call(struct grpc_call *call, const uint8_t *message, size_t si
 static void load_rows_write(struct byte_buffer *out, const struct load_meter *meter,
                             enum load_table which, uint32_t periods, bool shows_keys)
 {
-    const struct hitters *table = &meter->tables[which];
+    const struct top_k *table = &meter->tables[which];
 
     for (uint32_t i = 0; i < table->count && (shows_keys || which != LOAD_PREFIXES); i++) {
-        struct amounts sum = hitters_sum(table, &table->rows[i], periods);
+        struct amounts sum = top_k_sum(table, &table->rows[i], periods);
         struct load_row texts;
         size_t begun;
 
@@ -467,21 +467,21 @@ int insight_load_call(struct grpc_call *call, const uint8_t *message, size_t siz
 
 /* ---- Events ---- */
 
-static bool event_names_keys(const struct chronicle_event *event)
+static bool event_names_keys(const struct event_log_entry *event)
 {
     return strcmp(event->kind, "heavy_client") == 0 || strstr(event->kind, "_grows") != NULL ||
            strcmp(event->kind, "quota_near") == 0 || strcmp(event->kind, "alarm") == 0 ||
            strcmp(event->kind, "large_deletion") == 0 || strcmp(event->kind, "logged") == 0;
 }
 
-static void events_write(struct byte_buffer *out, const struct chronicle *chronicle,
+static void events_write(struct byte_buffer *out, const struct event_log *event_log,
                          uint64_t since_ms, enum audience audience)
 {
-    const struct chronicle_event *events[CHRONICLE_PLACES];
-    size_t count = chronicle_list(chronicle, events);
+    const struct event_log_entry *events[EVENT_LOG_PLACES];
+    size_t count = event_log_list(event_log, events);
 
     for (size_t i = 0; i < count; i++) {
-        const struct chronicle_event *event = events[i];
+        const struct event_log_entry *event = events[i];
         size_t begun;
 
         if (event->last_at_ms < since_ms || (audience != AUDIENCE_ROOT && event_names_keys(event)))
@@ -501,12 +501,12 @@ static void events_write(struct byte_buffer *out, const struct chronicle *chroni
     }
 }
 
-static void figures_write(struct byte_buffer *out, const struct chronicle *chronicle,
+static void figures_write(struct byte_buffer *out, const struct event_log *event_log,
                           uint64_t since_ms, uint64_t now_ms)
 {
-    for (uint32_t i = 0; i < CHRONICLE_PLACES; i++) {
+    for (uint32_t i = 0; i < EVENT_LOG_PLACES; i++) {
         const uint64_t *of =
-            chronicle->figures[(chronicle->next_figures + i) % CHRONICLE_PLACES].of;
+            event_log->figures[(event_log->next_figures + i) % EVENT_LOG_PLACES].of;
         size_t begun;
 
         if (of[FIGURE_ENDED_AT_MS] < since_ms || now_ms - of[FIGURE_ENDED_AT_MS] > FIGURES_KEPT_MS)
@@ -523,7 +523,7 @@ int insight_events_call(struct grpc_call *call, const uint8_t *message, size_t s
     const Decree__V1__EventsRequest *request = insight_request(
         call, &decree__v1__events_request__descriptor, message, size);
     struct insight *insight = insight_of(call_services(call));
-    const struct chronicle *chronicle;
+    const struct event_log *event_log;
     struct byte_buffer *out;
     enum audience audience;
 
@@ -532,10 +532,10 @@ int insight_events_call(struct grpc_call *call, const uint8_t *message, size_t s
     audience = audience_of(call);
     insight_take_reading(insight);
     out = grpc_reply_begin(call);
-    chronicle = insight_lock(insight);
-    events_write(out, chronicle, request->since_at_ms, audience);
+    event_log = insight_lock(insight);
+    events_write(out, event_log, request->since_at_ms, audience);
     if (request->figures)
-        figures_write(out, chronicle, request->since_at_ms, etcd_wall_ms(insight->services->ports));
+        figures_write(out, event_log, request->since_at_ms, etcd_wall_ms(insight->services->ports));
     insight_unlock(insight);
     grpc_reply_end(call);
     return 0;

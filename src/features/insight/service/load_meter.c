@@ -33,7 +33,7 @@
 
 _Static_assert(FLOW_HEAD_BYTES + CHANNEL_ADDRESS_BYTES + LOAD_USER_BYTES_MAX +
                        KEY_PREFIX_BYTES_MAX <=
-                   HITTER_LABEL_BYTES,
+                   TOP_K_LABEL_BYTES,
                "a label has room for a flow");
 
 /* ---- what a call is about ---- */
@@ -85,7 +85,7 @@ static const char *method_name(size_t index)
 
 /* ---- tables ---- */
 
-static void note_port(struct hitter *row, const char *port_text)
+static void note_port(struct top_k_row *row, const char *port_text)
 {
     uint64_t port = 0;
 
@@ -106,24 +106,24 @@ static void load_meter_add(struct load_meter *meter, const struct grpc_call *cal
     struct kv_bytes user = user_of(call);
     struct kv_bytes prefix = bytes_cut(key_prefix(keys_of_call(call).key), KEY_PREFIX_BYTES_MAX);
     size_t host = host_size(address);
-    uint8_t flow[HITTER_LABEL_BYTES] = {(uint8_t)grpc_method_index(call), (uint8_t)host,
-                                        (uint8_t)user.size};
-    struct hitters *tables = meter->tables;
+    uint8_t flow[TOP_K_LABEL_BYTES] = {(uint8_t)grpc_method_index(call), (uint8_t)host,
+                                       (uint8_t)user.size};
+    struct top_k *tables = meter->tables;
 
     memcpy(flow + FLOW_HEAD_BYTES, address, host);
     memcpy(flow + FLOW_HEAD_BYTES + host, user.data, user.size);
     memcpy(flow + FLOW_HEAD_BYTES + host + user.size, prefix.data, prefix.size);
-    note_port(hitters_add(&tables[LOAD_FLOWS], flow,
-                          FLOW_HEAD_BYTES + host + user.size + prefix.size, weight, &amounts),
+    note_port(top_k_add(&tables[LOAD_FLOWS], flow, FLOW_HEAD_BYTES + host + user.size + prefix.size,
+                        weight, &amounts),
               address + host);
-    (void)hitters_add(&tables[LOAD_TOTAL], "", 0, weight, &amounts);
-    (void)hitters_add(&tables[LOAD_CLIENTS], address, host, weight, &amounts);
-    (void)hitters_add(&tables[LOAD_CONNECTIONS], address, strlen(address), weight, &amounts);
-    (void)hitters_add(&tables[LOAD_METHODS], flow, 1, weight, &amounts);
+    (void)top_k_add(&tables[LOAD_TOTAL], "", 0, weight, &amounts);
+    (void)top_k_add(&tables[LOAD_CLIENTS], address, host, weight, &amounts);
+    (void)top_k_add(&tables[LOAD_CONNECTIONS], address, strlen(address), weight, &amounts);
+    (void)top_k_add(&tables[LOAD_METHODS], flow, 1, weight, &amounts);
     if (user.size > 0)
-        (void)hitters_add(&tables[LOAD_USERS], user.data, user.size, weight, &amounts);
+        (void)top_k_add(&tables[LOAD_USERS], user.data, user.size, weight, &amounts);
     if (prefix.size > 0)
-        (void)hitters_add(&tables[LOAD_PREFIXES], prefix.data, prefix.size, weight, &amounts);
+        (void)top_k_add(&tables[LOAD_PREFIXES], prefix.data, prefix.size, weight, &amounts);
     amounts_add(&meter->sums, &amounts);
     meter->second_calls += times;
     meter->second_time_ms += times * ms;
@@ -134,7 +134,7 @@ static struct shown shown_prefix(const uint8_t *prefix, size_t size)
     return size == 1 && prefix[0] == 0 ? shown_text("(all keys)") : shown_bytes(prefix, size);
 }
 
-static struct load_row row_of_flow(const struct hitter *row)
+static struct load_row row_of_flow(const struct top_k_row *row)
 {
     const uint8_t *host = row->label + FLOW_HEAD_BYTES, *user = host + row->label[1];
     const uint8_t *prefix = user + row->label[2];
@@ -148,7 +148,7 @@ static struct load_row row_of_flow(const struct hitter *row)
     return texts;
 }
 
-struct load_row load_meter_row(enum load_table table, const struct hitter *row)
+struct load_row load_meter_row(enum load_table table, const struct top_k_row *row)
 {
     struct load_row texts = {.method = table == LOAD_METHODS ? method_name(row->label[0]) : ""};
 
@@ -311,7 +311,7 @@ void load_meter_count(void *context, const struct grpc_call *call, enum grpc_sta
 static void begin_period(struct load_meter *meter)
 {
     for (size_t i = 0; i < LOAD_TABLES; i++)
-        hitters_advance(&meter->tables[i]);
+        top_k_advance(&meter->tables[i]);
     for (size_t i = 0; i < SLOWEST_PER_PERIOD; i++)
         meter->slowest[meter->tables[0].period][i].ms = 0;
     meter->slow_in_period[meter->tables[0].period] = 0;
@@ -379,9 +379,9 @@ uint64_t load_meter_covered_ms(const struct load_meter *meter, uint32_t periods)
 
 struct amounts load_meter_total(const struct load_meter *meter, uint32_t periods)
 {
-    const struct hitters *total = &meter->tables[LOAD_TOTAL];
+    const struct top_k *total = &meter->tables[LOAD_TOTAL];
 
-    return total->count > 0 ? hitters_sum(total, &total->rows[0], periods) : (struct amounts){{0}};
+    return total->count > 0 ? top_k_sum(total, &total->rows[0], periods) : (struct amounts){{0}};
 }
 
 const struct slow_request *load_meter_slowest(const struct load_meter *meter, uint32_t age)

@@ -12,10 +12,10 @@
 #define DECREE_ETCD_LOAD_METER_H
 
 #include "grpc.h"
-#include "hitters.h"
 #include "logger.h"
 #include "prng.h"
 #include "shown.h"
+#include "top_k.h"
 
 #define LOAD_USER_BYTES_MAX 56u
 #define SLOWEST_PER_PERIOD 8u
@@ -72,7 +72,7 @@ struct load_meter {
         uint64_t sources[SLOW_LINES_MAX];
     } lines;
     struct slow_request slowest[PERIODS][SLOWEST_PER_PERIOD];
-    struct hitters tables[LOAD_TABLES];
+    struct top_k tables[LOAD_TABLES];
 };
 
 /* The client, user, prefix and method that a row of a table stands for. A field is empty if the
@@ -99,7 +99,7 @@ void load_meter_tick(struct load_meter *meter, uint64_t now_ms);
 uint64_t load_meter_covered_ms(const struct load_meter *meter, uint32_t periods);
 
 struct amounts load_meter_total(const struct load_meter *meter, uint32_t periods);
-struct load_row load_meter_row(enum load_table table, const struct hitter *row);
+struct load_row load_meter_row(enum load_table table, const struct top_k_row *row);
 
 /* Returns the slowest requests of the period that lies `age` periods back. */
 const struct slow_request *load_meter_slowest(const struct load_meter *meter, uint32_t age);

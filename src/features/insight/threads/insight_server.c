@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* insight_server.c -- gives the insight service what it needs from the server: the metrics of node,
  * disk and certificates, and the file "events". */
-#include "chronicle_file.h"
 #include "cpu_quota.h"
+#include "event_file.h"
 #include "host_metrics.h"
 #include "server_feature.h"
 #include "web.h"
@@ -65,26 +65,26 @@ static void read_machine(void *machine, struct machine_figures *figures)
 
 static void *open_events(const char *data_dir, const struct logger **logger)
 {
-    struct chronicle_file *file = chronicle_file_open(data_dir, *logger);
+    struct event_file *file = event_file_open(data_dir, *logger);
 
     if (file != NULL)
-        *logger = chronicle_file_logger(file);
+        *logger = event_file_logger(file);
     return file;
 }
 
 static void begin_events(void *file)
 {
-    chronicle_file_begin(file);
+    event_file_begin(file);
 }
 
 static void note_end(void *file, const char *reason)
 {
-    chronicle_file_note_end(file, reason);
+    event_file_note_end(file, reason);
 }
 
 static void close_events(void *file, const char *reason)
 {
-    chronicle_file_close(file, reason);
+    event_file_close(file, reason);
 }
 
 static void fill_port(void *front, void *file, const struct front_parts *parts,
@@ -98,7 +98,7 @@ static void fill_port(void *front, void *file, const struct front_parts *parts,
                                   .cpu_waited_ms = cpu_waited_ms,
                                   .varies_ticks = true};
     if (file != NULL)
-        chronicle_file_fill_port(file, port);
+        event_file_fill_port(file, port);
     etcd->feature_ports[service_feature_place(&insight_services)] = port;
 }
 

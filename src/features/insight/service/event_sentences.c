@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* chronicle_events.c -- see chronicle_events.h. */
-#include "chronicle_events.h"
+/* event_sentences.c -- see event_sentences.h. */
+#include "event_sentences.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@
 /* The sentence for each kind of event. In the subject and the text, $n, $p, $t and $# stand for
  * the event's node, peer, text and number. Each kind has the same name as its line in the log.
  * Events that clients can cause are left out. */
-static const struct chronicle_news SENTENCES[MEMBER_EVENT_KINDS] = {
+static const struct event_log_news SENTENCES[MEMBER_EVENT_KINDS] = {
     [MEMBER_STARTED] = {INFO, "started", "",
                         "$n has started, with decree " DECREE_VERSION_STRING "."},
     [MEMBER_LEADER_CHANGED] = {INFO, "leader_changed", "$p", "$p leads, in round $#."},
@@ -60,19 +60,19 @@ static const struct chronicle_news SENTENCES[MEMBER_EVENT_KINDS] = {
                                     "The password of root was reset."},
 };
 
-static const struct chronicle_news STARTED_AFTER_A_CRASH = {
+static const struct event_log_news STARTED_AFTER_A_CRASH = {
     WARN, "started", "",
     "$n has started, with decree " DECREE_VERSION_STRING
     ". Its last run ended without a stop: by a kill, a crash or a power cut."};
 
 static void sentence_fill(const char *pattern, const struct member_event *event,
-                          char ret_text[CHRONICLE_TEXT_BYTES])
+                          char ret_text[EVENT_LOG_TEXT_BYTES])
 {
     char number[24];
     size_t used = 0;
 
     (void)snprintf(number, sizeof(number), "%" PRIu64, event->number);
-    for (; *pattern != '\0' && used + 1 < CHRONICLE_TEXT_BYTES; pattern++) {
+    for (; *pattern != '\0' && used + 1 < EVENT_LOG_TEXT_BYTES; pattern++) {
         const char *field;
 
         if (*pattern != '$') {
@@ -85,7 +85,7 @@ static void sentence_fill(const char *pattern, const struct member_event *event,
                 : *pattern == 't' ? event->text
                                   : number;
         assert(field != NULL);
-        while (*field != '\0' && used + 1 < CHRONICLE_TEXT_BYTES)
+        while (*field != '\0' && used + 1 < EVENT_LOG_TEXT_BYTES)
             ret_text[used++] = *field++;
     }
     ret_text[used] = '\0';
@@ -94,35 +94,35 @@ static void sentence_fill(const char *pattern, const struct member_event *event,
 /* Returns true if the history already names this leader, so that no new event is needed. A
  * member that has stalled or missed some heartbeats finds the same leader again. That is worth
  * an event only if the history shows a loss of the leader, or a start, in between. */
-static bool chronicle_knows_leader(const struct chronicle *chronicle, const char *text)
+static bool event_log_knows_leader(const struct event_log *event_log, const char *text)
 {
-    const struct chronicle_event *known = chronicle_latest(chronicle, "leader_changed");
+    const struct event_log_entry *known = event_log_latest(event_log, "leader_changed");
 
     return known != NULL && strcmp(known->text, text) == 0 &&
-           !chronicle_is_open(chronicle, "leader_lost", "leader_changed") &&
-           !chronicle_is_open(chronicle, "started", "leader_changed");
+           !event_log_is_open(event_log, "leader_lost", "leader_changed") &&
+           !event_log_is_open(event_log, "started", "leader_changed");
 }
 
-void chronicle_tell(struct chronicle *chronicle, uint64_t at_ms, const struct member_event *event)
+void event_log_tell(struct event_log *event_log, uint64_t at_ms, const struct member_event *event)
 {
-    const struct chronicle_news *sentence = &SENTENCES[event->kind];
-    char subject[CHRONICLE_TEXT_BYTES], text[CHRONICLE_TEXT_BYTES];
+    const struct event_log_news *sentence = &SENTENCES[event->kind];
+    char subject[EVENT_LOG_TEXT_BYTES], text[EVENT_LOG_TEXT_BYTES];
 
     if (event->kind == MEMBER_LINK_DOWN) {
-        chronicle->link_breaks[event->number % ROSTER_SEATS]++;
+        event_log->link_breaks[event->number % ROSTER_SEATS]++;
         return;
     }
     if (event->kind == MEMBER_LINK_REPLACED) {
-        chronicle->link_replacements[event->number % ROSTER_SEATS]++;
+        event_log->link_replacements[event->number % ROSTER_SEATS]++;
         return;
     }
-    if (event->kind == MEMBER_STARTED && chronicle->has_crashed) {
+    if (event->kind == MEMBER_STARTED && event_log->has_crashed) {
         sentence = &STARTED_AFTER_A_CRASH;
-        chronicle->has_crashed = false;
+        event_log->has_crashed = false;
     }
     sentence_fill(sentence->subject, event, subject);
     sentence_fill(sentence->text, event, text);
-    if (event->kind != MEMBER_LEADER_CHANGED || !chronicle_knows_leader(chronicle, text))
-        chronicle_add(chronicle, at_ms,
-                      &(struct chronicle_news){sentence->level, sentence->kind, subject, text});
+    if (event->kind != MEMBER_LEADER_CHANGED || !event_log_knows_leader(event_log, text))
+        event_log_add(event_log, at_ms,
+                      &(struct event_log_news){sentence->level, sentence->kind, subject, text});
 }

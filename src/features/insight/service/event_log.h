@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* chronicle.h -- a member's history for `decree events`: its last 384 events, and an hour of
+/* event_log.h -- a member's history for `decree events`: its last 384 events, and an hour of
  * metrics ("figures").
  *
  * One kind of event cannot push out the others. Frequent repeats are folded into one event, and a new event takes
@@ -16,18 +16,18 @@
  * The checksum is that of checksum.h over the rest of the place, with the version, 1, as its seed. Times are
  * milliseconds since 1970, and the level is a decree_log_level. Commit a29d40f2 is the first that writes this file.
  */
-#ifndef DECREE_ETCD_CHRONICLE_H
-#define DECREE_ETCD_CHRONICLE_H
+#ifndef DECREE_ETCD_EVENT_LOG_H
+#define DECREE_ETCD_EVENT_LOG_H
 
 #include "logger.h"
 #include "recent_warnings.h"
 #include "roster.h"
 
-#define CHRONICLE_PLACES 384u
-#define CHRONICLE_PAGE_BYTES 4096u
-#define CHRONICLE_PAGES 60u
-#define CHRONICLE_BYTES (CHRONICLE_PAGES * CHRONICLE_PAGE_BYTES)
-#define CHRONICLE_TEXT_BYTES 384u
+#define EVENT_LOG_PLACES 384u
+#define EVENT_LOG_PAGE_BYTES 4096u
+#define EVENT_LOG_PAGES 60u
+#define EVENT_LOG_BYTES (EVENT_LOG_PAGES * EVENT_LOG_PAGE_BYTES)
+#define EVENT_LOG_TEXT_BYTES 384u
 /* Each record of metrics (struct figures) covers this interval. */
 #define FIGURES_MS 10000u
 
@@ -56,16 +56,16 @@ struct figures {
     uint64_t of[FIGURES];
 };
 
-struct chronicle_event {
+struct event_log_entry {
     uint64_t number; /* 0 if this entry is empty */
     uint64_t first_at_ms, last_at_ms;
     uint32_t count;
     enum decree_log_level level;
-    char kind[32], subject[56], text[CHRONICLE_TEXT_BYTES];
+    char kind[32], subject[56], text[EVENT_LOG_TEXT_BYTES];
 };
 
 /* A member's history of events and metrics. It must be all zero at first. */
-struct chronicle {
+struct event_log {
     uint64_t last_number;
     uint64_t changed_pages; /* a bit for each page that differs from the file */
     /* The changed pages should be written now. New metrics alone do not set this. */
@@ -78,33 +78,33 @@ struct chronicle {
      * stored in the file. */
     uint32_t link_replacements[ROSTER_SEATS];
     struct recent_warnings warnings; /* They are not stored in the file. */
-    struct chronicle_event events[CHRONICLE_PLACES];
-    struct figures figures[CHRONICLE_PLACES];
+    struct event_log_entry events[EVENT_LOG_PLACES];
+    struct figures figures[EVENT_LOG_PLACES];
 };
 
 /* An event to be added. Texts that are too long are cut. */
-struct chronicle_news {
+struct event_log_news {
     enum decree_log_level level;
     const char *kind, *subject, *text;
 };
 
-void chronicle_add(struct chronicle *chronicle, uint64_t at_ms, const struct chronicle_news *news);
-void chronicle_add_figures(struct chronicle *chronicle, const struct figures *figures);
+void event_log_add(struct event_log *event_log, uint64_t at_ms, const struct event_log_news *news);
+void event_log_add_figures(struct event_log *event_log, const struct figures *figures);
 
 /* Lists the events, oldest first, and returns their number. */
-size_t chronicle_list(const struct chronicle *chronicle,
-                      const struct chronicle_event *ret_events[CHRONICLE_PLACES]);
+size_t event_log_list(const struct event_log *event_log,
+                      const struct event_log_entry *ret_events[EVENT_LOG_PLACES]);
 
 /* Returns the latest event of this kind, or NULL. */
-const struct chronicle_event *chronicle_latest(const struct chronicle *chronicle, const char *kind);
+const struct event_log_entry *event_log_latest(const struct event_log *event_log, const char *kind);
 
 /* Returns true if there is an event of `kind` that no event of `end_kind` has followed yet. */
-bool chronicle_is_open(const struct chronicle *chronicle, const char *kind, const char *end_kind);
+bool event_log_is_open(const struct event_log *event_log, const char *kind, const char *end_kind);
 
 /* Fills an empty history of events from the bytes of its file. They may be damaged or cut off in
  * any way. */
-void chronicle_load(struct chronicle *chronicle, const uint8_t *data, size_t size);
-void chronicle_write_page(const struct chronicle *chronicle, uint32_t page,
-                          uint8_t ret_bytes[CHRONICLE_PAGE_BYTES]);
+void event_log_load(struct event_log *event_log, const uint8_t *data, size_t size);
+void event_log_write_page(const struct event_log *event_log, uint32_t page,
+                          uint8_t ret_bytes[EVENT_LOG_PAGE_BYTES]);
 
 #endif

@@ -1,25 +1,25 @@
 /* SPDX-License-Identifier: MIT */
-/* vitals.h -- follows a member's links, disk and leaders over time, and notices when they
+/* monitor.h -- follows a member's links, disk and leaders over time, and notices when they
  * change.
  *
- * Its only input is a struct vitals_reading, several times a second. It has no clock of its own.
+ * Its only input is a struct monitor_reading, several times a second. It has no clock of its own.
  *
  * A link has a "break" when its connection ends, or when its peer has been silent for long
  * enough to count as lost. A shorter silence is no break, because a busy peer causes such
  * silences too. When a peer turns out to have restarted, that break is forgotten.
  */
-#ifndef DECREE_ETCD_VITALS_H
-#define DECREE_ETCD_VITALS_H
+#ifndef DECREE_ETCD_MONITOR_H
+#define DECREE_ETCD_MONITOR_H
 
-#include "hitters.h"
 #include "insight_port.h"
+#include "top_k.h"
 
 /* A reading is due at this interval, on average. */
-#define VITALS_TICK_MS 200u
+#define MONITOR_TICK_MS 200u
 /* A reading is delayed if it comes this much too late. */
-#define VITALS_DELAY_MS 15u
+#define MONITOR_DELAY_MS 15u
 /* Breaks, stalls and changes of leader count as recent for this long. */
-#define VITALS_RECENT_MS 180000u
+#define MONITOR_RECENT_MS 180000u
 #define OCCASIONS_MAX 32u
 /* A disk counts as slow if its syncs take this long on average. */
 #define DISK_SLOW_US 25000u
@@ -29,11 +29,11 @@ struct occasions {
     uint64_t times_ms[OCCASIONS_MAX];
     uint64_t count;
     /* This is when the present series of events began. A series begins with the first event after a
-     * pause of at least VITALS_RECENT_MS. */
+     * pause of at least MONITOR_RECENT_MS. */
     uint64_t series_ms;
 };
 
-struct peer_vitals {
+struct monitored_peer {
     /* 0 if no peer uses this index (its seat in the roster) */
     decree_node_id id;
     bool is_heard, is_silent, is_broken, was_heard, is_reported;
@@ -54,7 +54,7 @@ struct disk_verdict {
     bool is_mostly_quick;    /* A high mean comes from a few syncs, as on any busy machine. */
 };
 
-struct vitals_reading {
+struct monitor_reading {
     uint64_t now_ms;
     uint64_t due_ms; /* when a reading was due at the latest; 0: unknown */
     /* This is the sum of all waits for a processor, or 0. Only a delayed reading needs it. */
@@ -70,22 +70,22 @@ struct vitals_reading {
     struct node_figures node;
 };
 
-enum vitals_change {
-    VITALS_PEER_LOST = 1,
-    VITALS_PEER_BACK,
-    VITALS_LINK_REPLACED,
-    VITALS_QUORUM_LOST,
-    VITALS_QUORUM_BACK,
-    VITALS_LEADER_LOST,
-    VITALS_DISK_RECOVERED,
-    VITALS_STALLED
+enum monitor_change {
+    MONITOR_PEER_LOST = 1,
+    MONITOR_PEER_BACK,
+    MONITOR_LINK_REPLACED,
+    MONITOR_QUORUM_LOST,
+    MONITOR_QUORUM_BACK,
+    MONITOR_LEADER_LOST,
+    MONITOR_DISK_RECOVERED,
+    MONITOR_STALLED
 };
 
-struct vitals {
+struct monitor {
     uint64_t silence_ms, grace_ms;
     /* This is called when a link, the disk or the leader changes its state. `seat` names the peer,
      * if the change concerns one. `ms` is how long the previous state has lasted. */
-    void (*on_change)(void *context, enum vitals_change change, uint32_t seat, uint64_t ms);
+    void (*on_change)(void *context, enum monitor_change change, uint32_t seat, uint64_t ms);
     void *context;
     uint64_t began_ms, now_ms, period_ms, blind_until_ms;
     /* These are the times since which the member has lacked a leader, and a quorum. Each is 0 while
@@ -117,49 +117,49 @@ struct vitals {
         uint64_t count, ms, longest_ms;
         uint64_t cpu_ms; /* the part of `ms` that waits for a processor explain */
     } delays[PERIODS];   /* the readings that came late */
-    struct peer_vitals peers[ROSTER_SEATS];
+    struct monitored_peer peers[ROSTER_SEATS];
 };
 
 /* The struct must be all zero, except for on_change and its context. */
-void vitals_init(struct vitals *vitals, uint32_t heartbeat_ms, uint32_t election_ms);
-void vitals_take(struct vitals *vitals, const struct vitals_reading *reading);
+void monitor_init(struct monitor *monitor, uint32_t heartbeat_ms, uint32_t election_ms);
+void monitor_take(struct monitor *monitor, const struct monitor_reading *reading);
 
 /* Returns the time since which this member's commands have waited for a decision although it knows
  * a leader. Returns 0 if none waits. */
-uint64_t vitals_undecided_ms(const struct vitals *vitals);
+uint64_t monitor_undecided_ms(const struct monitor *monitor);
 
 /*
  * Returns true if the member has had a quorum for long enough to elect a leader, and still knows
  * none.
  */
-bool vitals_election_is_overdue(const struct vitals *vitals);
+bool monitor_election_is_overdue(const struct monitor *monitor);
 
 /* Returns true if the disk is full, or was so within the last seconds. */
-bool vitals_disk_was_full(const struct vitals *vitals);
+bool monitor_disk_was_full(const struct monitor *monitor);
 
 /* Returns true if the disk was full so lately that the member may still be catching up. */
-bool vitals_may_catch_up(const struct vitals *vitals);
+bool monitor_may_catch_up(const struct monitor *monitor);
 
 /* Returns true if the disk is low on space or full, or was so a moment ago. In the latter case,
  * the last measurement of free space may still show the shortage. */
-bool vitals_disk_lacked_room(const struct vitals *vitals);
+bool monitor_disk_lacked_room(const struct monitor *monitor);
 
 /* If the process is held up again and again, this returns for how many percent of the last seconds
  * at least. Otherwise it returns 0. */
-uint64_t vitals_paused_percent(const struct vitals *vitals);
+uint64_t monitor_paused_percent(const struct monitor *monitor);
 
 /* Returns true if the process's pauses are mostly waits for a processor, and take less than half of the time. */
-bool vitals_host_is_busy(const struct vitals *vitals);
+bool monitor_host_is_busy(const struct monitor *monitor);
 
 /* Returns how much waits for a processor may have added to a sync or a round trip of the last minute. */
-uint64_t vitals_noise_us(const struct vitals *vitals);
+uint64_t monitor_noise_us(const struct monitor *monitor);
 
 /* Returns true if a peer is heard, but has applied none of the slots that it lacks for seconds. */
-bool vitals_peer_is_stuck(const struct vitals *vitals, const struct peer_vitals *peer);
+bool monitor_peer_is_stuck(const struct monitor *monitor, const struct monitored_peer *peer);
 
-struct disk_verdict vitals_disk(const struct vitals *vitals);
+struct disk_verdict monitor_disk(const struct monitor *monitor);
 
-/* Returns how many of the recorded events lie within the last VITALS_RECENT_MS, up to
+/* Returns how many of the recorded events lie within the last MONITOR_RECENT_MS, up to
  * OCCASIONS_MAX. */
 uint32_t occasions_recent(const struct occasions *occasions, uint64_t now_ms);
 

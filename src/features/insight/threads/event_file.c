@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* chronicle_file.c -- see chronicle_file.h. */
-#include "chronicle_file.h"
+/* event_file.c -- see event_file.h. */
+#include "event_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,8 +11,8 @@
 
 #include <uv.h>
 
-#include "chronicle_events.h"
 #include "data_files.h"
+#include "event_sentences.h"
 #include "os.h"
 #include "thread_util.h"
 
@@ -25,7 +25,7 @@
 #define END_NS UINT64_C(500000000)
 #define STACK_BYTES ((size_t)256 << 10)
 
-struct chronicle_file {
+struct event_file {
     struct event_tap tap;
     char path[PATH_MAX];
     /* Only the thread uses this field and the next. It is -1 until the file is open. */
@@ -37,27 +37,27 @@ struct chronicle_file {
     pthread_mutex_t mutex; /* guards the following fields */
     bool is_stopping, is_writing;
     char name[ROSTER_NAME_BYTES]; /* the member's name, once it has started */
-    struct chronicle chronicle;
+    struct event_log event_log;
 };
 
-static struct chronicle *file_lock(void *context)
+static struct event_log *file_lock(void *context)
 {
-    struct chronicle_file *file = context;
+    struct event_file *file = context;
 
     pthread_mutex_lock(&file->mutex);
-    return &file->chronicle;
+    return &file->event_log;
 }
 
 static void file_unlock(void *context)
 {
-    struct chronicle_file *file = context;
+    struct event_file *file = context;
 
-    if (file->chronicle.is_due)
+    if (file->event_log.is_due)
         pthread_cond_signal(&file->changed);
     pthread_mutex_unlock(&file->mutex);
 }
 
-void chronicle_file_fill_port(struct chronicle_file *file, struct insight_port *port)
+void event_file_fill_port(struct event_file *file, struct insight_port *port)
 {
     port->lock = file_lock;
     port->unlock = file_unlock;
@@ -68,9 +68,9 @@ void chronicle_file_fill_port(struct chronicle_file *file, struct insight_port *
 
 static void file_on_event(void *context, const struct member_event *event)
 {
-    struct chronicle_file *file = context;
+    struct event_file *file = context;
 
-    chronicle_tell(file_lock(file), (uint64_t)os_wall_ms(), event);
+    event_log_tell(file_lock(file), (uint64_t)os_wall_ms(), event);
     if (event->kind == MEMBER_STARTED)
         (void)snprintf(file->name, sizeof(file->name), "%s", event->node);
     file_unlock(file);
@@ -82,7 +82,7 @@ static void file_on_warning(void *context, const char *event, const char *detail
     file_unlock(context);
 }
 
-const struct logger *chronicle_file_logger(struct chronicle_file *file)
+const struct logger *event_file_logger(struct event_file *file)
 {
     return &file->tap.logger;
 }
@@ -90,7 +90,7 @@ const struct logger *chronicle_file_logger(struct chronicle_file *file)
 /* ---- the thread ---- */
 
 /* Writes one page to the file, which it opens if needed. Returns 0 or an errno. */
-static int page_store(struct chronicle_file *file, uint32_t page, const uint8_t *bytes)
+static int page_store(struct event_file *file, uint32_t page, const uint8_t *bytes)
 {
     ssize_t count;
 
@@ -100,26 +100,26 @@ static int page_store(struct chronicle_file *file, uint32_t page, const uint8_t 
             return errno;
         data_files_keep_owner(file->path);
     }
-    count = pwrite(file->descriptor, bytes, CHRONICLE_PAGE_BYTES,
-                   (off_t)page * CHRONICLE_PAGE_BYTES);
-    return count < 0 ? errno : count < (ssize_t)CHRONICLE_PAGE_BYTES ? ENOSPC : 0;
+    count = pwrite(file->descriptor, bytes, EVENT_LOG_PAGE_BYTES,
+                   (off_t)page * EVENT_LOG_PAGE_BYTES);
+    return count < 0 ? errno : count < (ssize_t)EVENT_LOG_PAGE_BYTES ? ENOSPC : 0;
 }
 
 /* Writes the pages that have changed. The caller holds the mutex, which this function releases for each write. Returns
  * false if a page remains unwritten. */
-static bool file_write_pages(struct chronicle_file *file)
+static bool file_write_pages(struct event_file *file)
 {
-    struct chronicle *chronicle = &file->chronicle;
-    uint8_t bytes[CHRONICLE_PAGE_BYTES];
+    struct event_log *event_log = &file->event_log;
+    uint8_t bytes[EVENT_LOG_PAGE_BYTES];
     int error = 0;
 
-    chronicle->is_due = false;
+    event_log->is_due = false;
     file->is_writing = true;
-    for (uint32_t page = 0; page < CHRONICLE_PAGES && error == 0; page++) {
-        if ((chronicle->changed_pages >> page & 1) == 0)
+    for (uint32_t page = 0; page < EVENT_LOG_PAGES && error == 0; page++) {
+        if ((event_log->changed_pages >> page & 1) == 0)
             continue;
-        chronicle->changed_pages &= ~(UINT64_C(1) << page);
-        chronicle_write_page(chronicle, page, bytes);
+        event_log->changed_pages &= ~(UINT64_C(1) << page);
+        event_log_write_page(event_log, page, bytes);
         pthread_mutex_unlock(&file->mutex);
         error = page_store(file, page, bytes);
         if (error != 0 && !file->has_failed)
@@ -128,9 +128,9 @@ static bool file_write_pages(struct chronicle_file *file)
                      file->path, uv_strerror(uv_translate_sys_error(error)));
         file->has_failed = error != 0;
         pthread_mutex_lock(&file->mutex);
-        chronicle->changed_pages |= (uint64_t)(error != 0) << page;
+        event_log->changed_pages |= (uint64_t)(error != 0) << page;
     }
-    chronicle->is_due = chronicle->is_due || error != 0;
+    event_log->is_due = event_log->is_due || error != 0;
     file->is_writing = false;
     pthread_cond_broadcast(&file->written);
     return error == 0;
@@ -138,14 +138,14 @@ static bool file_write_pages(struct chronicle_file *file)
 
 static void *file_run(void *argument)
 {
-    struct chronicle_file *file = argument;
+    struct event_file *file = argument;
     uint64_t next_ns = 0;
 
     pthread_mutex_lock(&file->mutex);
     while (!file->is_stopping) {
         uint64_t now_ns = thread_now_ns();
 
-        if (!file->chronicle.is_due)
+        if (!file->event_log.is_due)
             pthread_cond_wait(&file->changed, &file->mutex);
         else if (now_ns < next_ns)
             (void)thread_wait(&file->changed, &file->mutex, next_ns);
@@ -157,7 +157,7 @@ static void *file_run(void *argument)
     return NULL;
 }
 
-void chronicle_file_begin(struct chronicle_file *file)
+void event_file_begin(struct event_file *file)
 {
     if (file->has_thread)
         return;
@@ -169,26 +169,26 @@ void chronicle_file_begin(struct chronicle_file *file)
 
 /* ---- opening and closing ---- */
 
-static void file_load(struct chronicle_file *file)
+static void file_load(struct event_file *file)
 {
     int descriptor = open(file->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    uint8_t *bytes = descriptor >= 0 ? malloc(CHRONICLE_BYTES) : NULL;
-    ssize_t count = bytes != NULL ? read(descriptor, bytes, CHRONICLE_BYTES) : 0;
-    const struct chronicle_event *started, *stopped;
+    uint8_t *bytes = descriptor >= 0 ? malloc(EVENT_LOG_BYTES) : NULL;
+    ssize_t count = bytes != NULL ? read(descriptor, bytes, EVENT_LOG_BYTES) : 0;
+    const struct event_log_entry *started, *stopped;
 
-    chronicle_load(&file->chronicle, bytes, count > 0 ? (size_t)count : 0);
+    event_log_load(&file->event_log, bytes, count > 0 ? (size_t)count : 0);
     free(bytes);
     if (descriptor >= 0)
         close(descriptor);
-    started = chronicle_latest(&file->chronicle, "started");
-    stopped = chronicle_latest(&file->chronicle, "stopped");
-    file->chronicle.has_crashed = started != NULL &&
+    started = event_log_latest(&file->event_log, "started");
+    stopped = event_log_latest(&file->event_log, "stopped");
+    file->event_log.has_crashed = started != NULL &&
                                   (stopped == NULL || stopped->number < started->number);
 }
 
-struct chronicle_file *chronicle_file_open(const char *directory, const struct logger *logger)
+struct event_file *event_file_open(const char *directory, const struct logger *logger)
 {
-    struct chronicle_file *file = calloc(1, sizeof(*file));
+    struct event_file *file = calloc(1, sizeof(*file));
 
     if (file == NULL)
         return NULL;
@@ -206,28 +206,28 @@ struct chronicle_file *chronicle_file_open(const char *directory, const struct l
 }
 
 /* Adds the event "stopped". The caller holds the mutex. */
-static void record_stop(struct chronicle_file *file, const char *reason)
+static void record_stop(struct event_file *file, const char *reason)
 {
-    char text[2 * CHRONICLE_TEXT_BYTES];
+    char text[2 * EVENT_LOG_TEXT_BYTES];
 
     (void)snprintf(text, sizeof(text), "%s has stopped%s%.400s.", file->name,
                    reason != NULL ? ": " : "", reason != NULL ? reason : "");
-    chronicle_add(&file->chronicle, (uint64_t)os_wall_ms(),
-                  &(struct chronicle_news){reason != NULL ? DECREE_LOG_ERROR : DECREE_LOG_INFO,
+    event_log_add(&file->event_log, (uint64_t)os_wall_ms(),
+                  &(struct event_log_news){reason != NULL ? DECREE_LOG_ERROR : DECREE_LOG_INFO,
                                            "stopped", reason != NULL ? "failure" : "", text});
     pthread_cond_signal(&file->changed);
 }
 
-void chronicle_file_note_end(struct chronicle_file *file, const char *reason)
+void event_file_note_end(struct event_file *file, const char *reason)
 {
     pthread_mutex_lock(&file->mutex);
     record_stop(file, reason);
-    for (int waits = 0; waits < 2 && (file->chronicle.is_due || file->is_writing); waits++)
+    for (int waits = 0; waits < 2 && (file->event_log.is_due || file->is_writing); waits++)
         (void)thread_wait(&file->written, &file->mutex, thread_now_ns() + END_NS / 2);
     pthread_mutex_unlock(&file->mutex);
 }
 
-void chronicle_file_close(struct chronicle_file *file, const char *reason)
+void event_file_close(struct event_file *file, const char *reason)
 {
     pthread_mutex_lock(&file->mutex);
     record_stop(file, reason);
