@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_bank.py BANK1 BANK2 -- three processes are killed, upgraded, rolled back and switched, and no cent is wrong.
 
-BANK1 may be linked with the library of an earlier release.
+BANK1 may be linked with the library of the last release.
 """
 import os
 import random
