@@ -126,6 +126,7 @@ bool kv_waits(const struct kv *kv)
 static void begin_command(struct kv *kv)
 {
     assert(kv->sub == 0);
+    assert(!kv->is_being_freed);
     kv->pair_count = kv->op_count = kv->path_count = 0;
     if (kv->pair_capacity > RESULTS_KEPT)
         free_pairs(kv);
@@ -136,6 +137,8 @@ static void begin_command(struct kv *kv)
 
 static void end_command(struct kv *kv, struct kv_result *ret_result)
 {
+    assert(kv->sub == 0 || ret_result->error == KV_OK); /* a refused command changes no key */
+    assert(kv->pair_count <= kv->pair_capacity);
     if (kv->sub > 0)
         kv->revision++;
     kv->sub = 0;
@@ -161,6 +164,7 @@ static enum kv_error perform(struct kv *kv, const struct command *command,
 {
     enum kv_error error;
 
+    assert(!kv->is_incomplete);
     switch (command->op) {
     case COMMAND_PUT:
         error = kv_check_lease(kv, &command->u.put);

@@ -71,6 +71,7 @@ static uint32_t find_leaf(const struct index *index, struct kv_bytes key,
     void *node = index->root;
     uint32_t known = 0;
 
+    assert(index->height <= INDEX_HEIGHT_MAX);
     for (unsigned level = 0; level < index->height; level++) {
         struct inner *inner = node;
         unsigned at = inner_search(inner, key);
@@ -147,6 +148,7 @@ static bool next_leaf(const struct index *index, struct index_cursor *cursor)
         node = cursor->path[level].inner->children[0];
     }
     cursor->leaf = node;
+    assert(cursor->leaf->count > 0); /* an empty leaf is removed */
     cursor->at = 0;
     return true;
 }
@@ -258,6 +260,7 @@ unsigned index_doom_next(struct index *index, struct index_cursor *cursor, unsig
 {
     unsigned doomed = leaf_doom(cursor->leaf, cursor->at, cursor->at + count);
 
+    assert(doomed <= index->alive);
     change_alive(index, cursor, (uint64_t)0 - doomed);
     return doomed;
 }
@@ -322,6 +325,8 @@ static void add_right(struct index *index, struct index_cursor *cursor, unsigned
         struct separator *between;
         unsigned half;
 
+        assert(at < inner->count);
+        assert(inner->count <= index->inner_children);
         inner->alive[at] = left_alive;
         if (inner->count < index->inner_children) {
             inner_insert(inner, at + 1, separator, right, right_alive);
@@ -368,6 +373,7 @@ static void insert_split(struct index *index, struct index_cursor *cursor, struc
         leaf_insert(&right, index->allocator, index->store, cursor->at - half, key, key_index);
     else
         leaf_insert(&left, index->allocator, index->store, cursor->at, key, key_index);
+    assert(left->count > 0 && right->count > 0);
     set_leaf(index, cursor, left);
     add_right(index, cursor, index->height, separate(index, left, right),
               leaf_alive(left, left->count), right, leaf_alive(right, right->count), append);
@@ -398,6 +404,9 @@ static void drop_leaf(struct index *index, struct index_cursor *cursor)
 {
     unsigned level = index->height;
 
+    assert(cursor->leaf ==
+           (level == 0 ? index->root
+                       : cursor->path[level - 1].inner->children[cursor->path[level - 1].at]));
     leaf_free(cursor->leaf, index->allocator);
     while (level > 0 && cursor->path[level - 1].inner->count == 1)
         inner_free(cursor->path[--level].inner, index->allocator);
@@ -450,6 +459,7 @@ void index_append_leaf(struct index *index, struct leaf *leaf, struct kv_bytes s
     unsigned alive = leaf_alive(leaf, leaf->count);
     struct index_cursor cursor;
 
+    assert(leaf->count > 0);
     index_end(index, &cursor);
     if (cursor.leaf == NULL) {
         index->root = leaf;

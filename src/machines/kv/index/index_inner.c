@@ -156,6 +156,8 @@ static void measure_prefix(struct inner *inner)
 static void move_children(struct inner *to, unsigned to_at, const struct inner *from,
                           unsigned from_at, unsigned count)
 {
+    assert(from_at + count <= from->count);
+    assert(to_at + count <= INNER_CHILDREN_MAX);
     memmove(to->hints + to_at, from->hints + from_at, count * sizeof(to->hints[0]));
     memmove(to->alive + to_at, from->alive + from_at, count * sizeof(to->alive[0]));
     memmove(to->separators + to_at, from->separators + from_at, count * sizeof(to->separators[0]));

@@ -82,6 +82,8 @@ static size_t leaf_size(unsigned capacity)
 static void move_keys(struct leaf *to, unsigned to_at, struct leaf *from, unsigned from_at,
                       unsigned count)
 {
+    assert(from_at + count <= from->count);
+    assert(to_at + count <= to->capacity);
     memmove(to->hints + to_at, from->hints + from_at, count * sizeof(uint32_t));
     memmove(leaf_key_indexes(to) + to_at, leaf_key_indexes(from) + from_at,
             count * sizeof(struct key_index));
@@ -123,6 +125,7 @@ static void leaf_resize(struct leaf **leaf, struct allocator *allocator, unsigne
     struct leaf *resized;
 
     assert(capacity >= old->count);
+    assert(capacity <= LEAF_KEYS_MAX);
     if (capacity == old->capacity)
         return;
     resized = allocator_new(allocator, leaf_size(capacity));
@@ -246,6 +249,7 @@ static unsigned search_run(struct leaf *leaf, const struct store *store, struct 
 {
     uint8_t tag = high - low > 1 ? tag_of(key) : 0;
 
+    assert(high <= leaf->count);
     for (unsigned round = 0, halvings = 0; low < high; round++) {
         unsigned at = tag != 0 && round < TAGGED_ROUNDS ? first_tagged(leaf, low, high, tag) : high;
         int order;

@@ -110,8 +110,10 @@ void key_index_bury_doomed(struct key_index *key_index, struct allocator *alloca
     uint64_t tags = key_index->word & (DELETED | DOOMED);
     uint32_t at = list->count;
 
+    assert(list->count < list->capacity);
     while (at > 0 && list->marks[at - 1] >> POSITION_SHIFT > position)
         at--;
+    assert(at > 0); /* the deleted put precedes its tombstone */
     if (at == list->count)
         tags = DELETED;
     memmove(list->marks + at + 1, list->marks + at, (list->count - at) * sizeof(list->marks[0]));

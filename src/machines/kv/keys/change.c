@@ -108,6 +108,7 @@ static void put_again(struct kv *kv, struct index_cursor *cursor, struct record 
     struct key_index *key_index = index_at(&kv->index, cursor);
     bool alive = key_index_alive(*key_index);
 
+    assert(!record->tombstone);
     leaf_learn(cursor->leaf, cursor->at, record->key);
     key_index_append(key_index, &kv->allocator, append(kv, record), false);
     if (!alive)
@@ -129,6 +130,8 @@ void kv_put(struct kv *kv, const struct command_put *put)
     struct index_cursor cursor;
     bool found = index_seek(&kv->index, put->key, &cursor);
 
+    assert(!put->ignore_value || put->value.size == 0); /* command_decode() has checked both */
+    assert(!put->ignore_lease || put->lease == 0);
     if (read_present(kv, &cursor, found, put->prev_kv || put->ignore_value, &before) !=
         KV_KEY_NOT_FOUND) {
         record.create_revision = before.create_revision;
@@ -160,6 +163,8 @@ void kv_delete_at(struct kv *kv, struct index_cursor *cursor, struct key_index *
 {
     struct record record = {.key = key, .tombstone = true};
 
+    assert(key_index == &leaf_key_indexes(cursor->leaf)[cursor->at]);
+    assert(key_index_alive(*key_index));
     key_index_append(key_index, &kv->allocator, append(kv, &record), true);
     index_died(&kv->index, cursor);
 }
@@ -172,6 +177,7 @@ static uint64_t delete_now(struct kv *kv, struct span *span, uint64_t count, boo
     struct record record;
     uint64_t bytes = 0;
 
+    assert(count <= kv->deletes_at_once);
     for (; count > 0 && (key_index = span_at(kv, span)) != NULL; index_next(&span->from)) {
         if (!key_index_alive(*key_index))
             continue;

@@ -109,6 +109,8 @@ static bool renumber_marks(struct kv *kv, uint32_t number)
     uint32_t count = slab->record_count - (uint32_t)slab->wasted_count;
     uint64_t first = (uint64_t)kv->store.vacant_first << 32, **marks;
 
+    assert(number == kv->store.vacant_end);
+    assert(number > kv->store.vacant_first);
     if (count == 0)
         return true;
     if (slab->bytes != NULL && !kv_may_copy_slab(kv, number))
@@ -226,6 +228,7 @@ void kv_note_compaction(struct kv *kv)
 
 enum kv_error kv_compact(struct kv *kv, int64_t revision)
 {
+    assert(kv->sub == 0);
     if (revision <= kv->compacted)
         return KV_COMPACTED;
     if (revision > kv->revision)
@@ -323,6 +326,7 @@ static uint32_t trim_key(struct kv *kv, struct kv_bytes key, uint32_t count_max)
     struct key_index *key_index;
     uint32_t count;
 
+    assert(count_max > 0);
     if (!index_seek(&kv->index, key, &cursor))
         return 0;
     key_index = index_at(&kv->index, &cursor);
@@ -347,6 +351,9 @@ static void trim_some(struct kv *kv)
     struct record record;
     uint64_t place;
 
+    assert(kv->pins == 0);
+    assert(kv->deletions == NULL);
+    assert(!is_trimmed(kv));
     kv->trim_begun = true;
     for (; slice.left > 0 && wastes_left > 0; key_slice_count(&slice, &kv->store)) {
         kv->trim_at = next;
@@ -402,6 +409,7 @@ static void rewrite_slab(struct kv *kv, uint32_t number)
     struct rewrite rewrite = store_rewrite_begin(&kv->store, number);
     uint32_t count = copy_needed(kv, &rewrite, moves);
 
+    assert(count == rewrite.slab.record_count);
     store_rewrite_end(&kv->store, &rewrite);
     for (uint32_t i = 0; i < count; i++)
         key_index_move(moves[i].mark, moves[i].position);
@@ -410,6 +418,9 @@ static void rewrite_slab(struct kv *kv, uint32_t number)
 
 static void sweep_one(struct kv *kv)
 {
+    assert(kv->pins == 0);
+    assert(kv->deletions == NULL);
+    assert(is_trimmed(kv));
     while (kv->swept < kv->store.slab_count && !store_is_wasteful(&kv->store, kv->swept))
         kv->swept++;
     if (kv->swept < kv->store.slab_count && kv_may_copy_slab(kv, kv->swept++))
@@ -427,6 +438,7 @@ static bool has_slabs_to_tidy(const struct kv *kv)
 
 static bool tidy_memory(struct kv *kv)
 {
+    assert(!kv->is_incomplete);
     if (kv->deletions != NULL) {
         (void)kv_delete_some(kv);
         /* Return even if that was the last deletion. Watches must get its tombstones before a

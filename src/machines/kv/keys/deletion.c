@@ -120,6 +120,7 @@ static struct deletion *begin_deletion(struct kv *kv, uint64_t count, struct kv_
                                    deletion->revision);
     deletion->begin = (uint64_t)deletion->slab << 32;
     kv->sub += (int64_t)count;
+    assert(*kv->deletions_end == NULL);
     *kv->deletions_end = deletion;
     kv->deletions_end = &deletion->next;
     return deletion;
@@ -175,6 +176,7 @@ uint64_t kv_delete_lease_keys(struct kv *kv, struct lease *lease)
         count += index_doom_next(&kv->index, &cursor,
                                  doomed_at_once(kv, &lease->keys, &place, &cursor));
     }
+    assert(count <= lease->keys.count);
     if (count == 0)
         return 0;
     deletion = begin_deletion(kv, count, none, none);
@@ -200,6 +202,8 @@ static void write_tombstone(struct kv *kv, struct deletion *deletion, struct key
     struct record record, tombstone = {.tombstone = true};
     uint64_t position;
 
+    assert(deletion == kv->deletions); /* older deletions are written first */
+    assert(deletion->left > 0);
     if (!key_index_get(*key_index, &kv->store, &horizon, &position))
         return;
     store_read_head(&kv->store, position, &record);
@@ -208,6 +212,7 @@ static void write_tombstone(struct kv *kv, struct deletion *deletion, struct key
         kv_leave_lease(kv, record.key, record.lease);
     if (kv->store.slabs[deletion->slab].record_count == deletion->slab_records)
         store_close_gap(&kv->store, deletion->slab++);
+    assert(kv->store.slabs[deletion->slab].record_count < deletion->slab_records);
     tombstone.key = record.key;
     tombstone.revision = (struct revision){deletion->revision, deletion->sub++};
     key_index_bury_doomed(key_index, &kv->allocator,
@@ -260,6 +265,7 @@ static void free_first(struct kv *kv)
 {
     struct deletion *deletion = kv->deletions;
 
+    assert((deletion->next == NULL) == (kv->deletions_end == &deletion->next));
     kv->deletions = deletion->next;
     if (kv->deletions == NULL)
         kv->deletions_end = &kv->deletions;

@@ -81,6 +81,7 @@ static bool damaged_value_holds(const struct kv *kv, uint64_t position, const st
 {
     bool is_equal = store_had_value(&kv->store, position, compare->value), holds;
 
+    assert(compare->target == COMPARE_VALUE);
     if (compare->result == COMPARE_EQUAL || compare->result == COMPARE_NOT_EQUAL)
         return is_equal == (compare->result == COMPARE_EQUAL);
     if (kv->damage_use != 0 && compare_found_value(kv, position, *pair, compare, &holds))
@@ -102,6 +103,7 @@ static bool compare_holds(struct kv *kv, const struct command_compare *compare,
     struct span span;
     bool any = false;
 
+    assert(kv->sub == 0); /* even a nested compare sees the state before the txn */
     if (!span_find(kv, compare->key, compare->range_end, &span))
         return compare->target != COMPARE_VALUE && pair_holds(&missing, compare);
     for (; (key_index = span_at(kv, &span)) != NULL; index_next(&span.from)) {
@@ -305,6 +307,7 @@ static void perform_op(struct kv *kv, const struct command *op, size_t *path_at)
     case COMMAND_EXTENSION:
         assert(false);
     }
+    assert(result.first_pair <= kv->pair_count);
     result.revision = kv_revision_within(kv);
     result.pair_count = op->op == COMMAND_TXN ? 0 : kv->pair_count - result.first_pair;
     kv->ops[at] = result;
@@ -328,6 +331,7 @@ static size_t perform_txn(struct kv *kv, const struct command_txn_body *body, si
 
         perform_op(kv, &op, path_at);
     }
+    assert(!reader.failed);
     return count;
 }
 
@@ -337,13 +341,18 @@ enum kv_error kv_txn(struct kv *kv, const struct command_txn_body *body,
     struct txn_errors errors = {KV_OK, KV_OK};
     size_t path_at = 0;
 
+    assert(!kv->is_incomplete);
+    assert(kv->path_count == 0);
     kv->read_keys = kv->read_bytes = 0;
     check_txn(kv, body, &errors);
+    assert(kv->sub == 0);
+    assert(kv->op_count == 0 && kv->pair_count == 0);
     if (errors.put != KV_OK || errors.range != KV_OK)
         return errors.put != KV_OK ? errors.put : errors.range;
     ret_result->op_count = perform_txn(kv, body, &path_at, &ret_result->succeeded);
     ret_result->read_keys = kv->read_keys;
     assert(path_at == kv->path_count);
+    assert(ret_result->op_count <= kv->op_count);
     kv->counters.txns++;
     return KV_OK;
 }

@@ -60,10 +60,12 @@ enum kv_error kv_lease_revoke(struct kv *kv, int64_t id, uint64_t *ret_deleted)
 {
     struct lease *lease = leases_find(&kv->leases, id);
 
+    assert(kv->sub == 0);
     if (lease == NULL)
         return KV_LEASE_NOT_FOUND;
     *ret_deleted = lease->keys.count > kv->deletes_at_once ? kv_delete_lease_keys(kv, lease)
                                                            : delete_keys_now(kv, lease);
+    assert(*ret_deleted == (uint64_t)kv->sub); /* each deleted key has a revision */
     leases_remove(&kv->leases, lease);
     return KV_OK;
 }

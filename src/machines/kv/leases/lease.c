@@ -84,6 +84,7 @@ static void grow(struct leases *leases)
                                                                    : 2 * leases->place_count,
                            .count = leases->count};
 
+    assert((grown.place_count & (grown.place_count - 1)) == 0);
     grown.places = allocator_new(grown.allocator, grown.place_count * sizeof(grown.places[0]));
     memset(grown.places, 0, grown.place_count * sizeof(grown.places[0]));
     for (size_t i = 0; i < leases->place_count; i++) {
@@ -108,6 +109,7 @@ struct lease *leases_add(struct leases *leases, int64_t id, int64_t seconds)
     assert(leases->places[at] == NULL);
     leases->places[at] = lease;
     leases->count++;
+    assert(2 * leases->count <= leases->place_count);
     return lease;
 }
 
@@ -116,6 +118,7 @@ void leases_remove(struct leases *leases, struct lease *lease)
     size_t mask = leases->place_count - 1;
     size_t gap = place_of(leases, lease->id);
 
+    assert(leases->count > 0);
     assert(leases->places[gap] == lease);
     for (size_t at = (gap + 1) & mask; leases->places[at] != NULL; at = (at + 1) & mask) {
         size_t home = home_of(leases, leases->places[at]->id);

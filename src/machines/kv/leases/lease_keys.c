@@ -83,6 +83,7 @@ static uint32_t find_key(const struct lease_block *block, struct kv_bytes key, b
 static struct lease_block *add_block(struct lease_keys *keys, struct allocator *allocator,
                                      uint32_t at)
 {
+    assert(at <= keys->block_count);
     if (keys->block_count == keys->block_capacity) {
         uint32_t capacity = keys->block_capacity == 0 ? 1 : 2 * keys->block_capacity;
 
@@ -100,6 +101,7 @@ static struct lease_block *add_block(struct lease_keys *keys, struct allocator *
 
 static void reserve(struct lease_block *block, struct allocator *allocator, uint32_t capacity)
 {
+    assert(capacity > block->count);
     assert(capacity <= LEASE_BLOCK_KEYS);
     block->keys = allocator_resize(allocator, block->keys, block->capacity * sizeof(block->keys[0]),
                                    capacity * sizeof(block->keys[0]));
@@ -113,6 +115,7 @@ static void split(struct lease_keys *keys, struct allocator *allocator, uint32_t
     struct lease_block *left = &keys->blocks[at];
     uint32_t half = left->count / 2;
 
+    assert(left->count == LEASE_BLOCK_KEYS);
     reserve(right, allocator, LEASE_BLOCK_KEYS);
     right->count = left->count - half;
     memcpy(right->keys, left->keys + half, right->count * sizeof(right->keys[0]));
@@ -126,6 +129,7 @@ static struct lease_block *block_for(struct lease_keys *keys, struct allocator *
     struct lease_block *block;
     uint32_t at;
 
+    assert((keys->count == 0) == (keys->block_count == 0));
     if (keys->block_count == 0)
         (void)add_block(keys, allocator, 0);
     else if (keys->blocks[at = find_block(keys, key)].count == LEASE_BLOCK_KEYS)
@@ -146,6 +150,7 @@ void lease_keys_add(struct lease_keys *keys, struct allocator *allocator, struct
     uint32_t at = find_key(block, key, &found);
 
     assert(!found);
+    assert(block->count < block->capacity);
     copy->size = key.size;
     memcpy(copy->bytes, key.data, key.size);
     memmove(block->keys + at + 1, block->keys + at, (block->count - at) * sizeof(block->keys[0]));
@@ -171,6 +176,7 @@ bool lease_keys_remove(struct lease_keys *keys, struct allocator *allocator, str
         return true;
     free_block(allocator, block);
     keys->block_count--;
+    assert((keys->count == 0) == (keys->block_count == 0));
     memmove(block, block + 1, (keys->block_count - number) * sizeof(*block));
     return true;
 }
@@ -186,6 +192,7 @@ static void free_keys_of_block(struct allocator *allocator, struct lease_block *
 void lease_keys_free_before(struct lease_keys *keys, struct allocator *allocator,
                             const struct lease_keys_place *place)
 {
+    assert(place->block <= keys->block_count);
     for (uint32_t i = place->block; i > 0 && keys->blocks[i - 1].count > 0; i--)
         free_keys_of_block(allocator, &keys->blocks[i - 1]);
 }

@@ -9,6 +9,7 @@
  */
 #include "store.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "arithmetic.h"
@@ -159,11 +160,14 @@ uint64_t store_append(struct store *store, const struct record *record)
 
     assert(record->key.size > 0);
     assert(record->revision.main > 0);
+    assert(store->gap_end <= store->slab_count);
     if (slab == NULL || store->slab_count == store->gap_end || slab->size - slab->used < needed ||
         slab->record_count >= STORE_SLAB_RECORDS_MAX) {
         size = next_slab_size(store, needed);
         slab = add_slab(store, (uint32_t)size, size - size % needed, record->revision.main);
     }
+    assert(slab->filed == NULL);
+    assert(slab->used + needed <= slab->size);
     offset = slab->used;
     size = (uint64_t)(kv_record_write(slab->bytes + offset, record) - slab->bytes) - offset;
     assert(size <= needed);
@@ -420,6 +424,8 @@ struct rewrite store_rewrite_begin(struct store *store, uint32_t number)
     const struct slab *old = &store->slabs[number];
     struct rewrite rewrite = {.number = number};
 
+    assert(store_is_wasteful(store, number));
+    assert(old->waste <= old->used);
     rewrite.slab = (struct slab){.size = old->used - old->waste,
                                  .first_revision = old->first_revision};
     if (rewrite.slab.size > 0)
@@ -654,6 +660,7 @@ uint32_t store_add_gap(struct store *store, uint32_t slab_count, int64_t revisio
 
 static void resize_slab(struct store *store, struct slab *slab, uint64_t size)
 {
+    assert(size >= slab->used);
     assert(size <= UINT32_MAX);
     slab->bytes = allocator_resize(store->allocator, slab->bytes, slab->size, (size_t)size);
     store->memory_bytes += size - slab->size;
@@ -667,6 +674,9 @@ uint64_t store_fill_gap(struct store *store, uint32_t number, const struct recor
     uint64_t doubled = 2 * (uint64_t)slab->size;
     uint32_t offset = slab->used;
 
+    assert(number < store->gap_end);
+    assert(slab->filed == NULL);
+    assert(!slab->is_moving);
     assert(record->tombstone);
     assert(record->revision.main == slab->first_revision);
     if (needed > slab->size) {
@@ -686,6 +696,8 @@ void store_close_gap(struct store *store, uint32_t number)
 {
     struct slab *slab = &store->slabs[number];
 
+    assert(number < store->gap_end);
+    assert(!slab->is_moving);
     if (slab->used > 0 && slab->used < slab->size)
         resize_slab(store, slab, slab->used);
     if (store->next_to_write > number)
@@ -762,6 +774,8 @@ static void cut_table(struct store *store)
 {
     uint32_t capacity = store->slab_capacity;
 
+    assert(store->vacant_end == store->slab_count);
+    assert(store->vacant_first > 0);
     store->slab_count = store->vacant_first;
     store->vacant_first = store->vacant_end = 0;
     while (capacity / 2 > store->slab_count)
@@ -777,6 +791,7 @@ void store_renumber(struct store *store)
     struct slab *slab = &store->slabs[store->vacant_first];
 
     assert(store->vacant_first < store->vacant_end && slab_is_empty(slab));
+    assert(store->vacant_end < store->slab_count);
     renumber_sources(store, store->flush);
     renumber_sources(store, store->rewrite);
     renumber_sources(store, store->check);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* store_move.c -- moves slabs from memory to files, and rewrites sparse files; see store_files.h.
  * docs/internals/store.md derives the constants. */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "arithmetic.h"
@@ -85,6 +86,7 @@ static void store_install(struct store *store, const struct slab_source *source,
     uint32_t *late = source_late_waste(store, source, slab);
     struct slab_item item;
 
+    assert(slab->wasted_count >= source->dead_count);
     store_free_slab(store, slab, true);
     *slab = (struct slab){.first_revision = slab->first_revision};
     (void)store_attach(store, source->number, file, &source->layout);
@@ -139,6 +141,7 @@ static bool store_end_write(struct store *store, struct slab_job *job)
     for (size_t i = 0; i < job->source_count; i++) {
         const struct slab_source *source = &job->sources[i];
 
+        assert(source->file != NULL || store->slabs[source->number].is_moving);
         if (source->file == NULL)
             store->slabs[source->number].is_moving = false;
         if (file == NULL)
@@ -178,6 +181,7 @@ static bool flush_add(struct slab_job *job, struct slab *slab, uint32_t number)
     struct slab_source *source = dead != NULL || slab->wasted_count == 0 ? slab_job_add(job, NULL)
                                                                          : NULL;
 
+    assert(!slab->is_moving);
     if (source == NULL) {
         free(dead);
         return false;
@@ -238,6 +242,7 @@ static void store_begin_flush(struct store *store, uint32_t end)
     uint64_t bytes_max = folder->limits.file * (is_tight ? TIGHT_FILES : 1);
     struct slab_job *job;
 
+    assert(store->flush == NULL);
     if (!is_full && !is_needed)
         return;
     end = (uint32_t)min_u64(end, is_full && !is_tight ? closed : store->needed_end);
@@ -406,6 +411,7 @@ static void store_begin_rewrite(struct store *store)
     const struct slab_file *file = NULL;
     struct slab_job *job = NULL;
 
+    assert(store->rewrite == NULL);
     while (bytes < bytes_max && (file = store_next_file(store, file)) != NULL) {
         if (!file_is_due(folder, file, &survey) ||
             bytes + file->live_bytes > folder->rewrite_bytes_max)
