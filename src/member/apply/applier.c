@@ -2,6 +2,7 @@
 /* applier.c -- queues the work for a machine on disk, and runs it as jobs; see applier.h. */
 #include "applier.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -73,6 +74,8 @@ static void applier_warn(struct applier *applier, enum machine_trouble_kind kind
 
 static struct apply_item *applier_item(const struct applier *applier, uint32_t index)
 {
+    assert(index < applier->count);
+    assert(applier->count <= applier->room);
     return &applier->items[(applier->first + index) & (applier->room - 1)];
 }
 
@@ -113,9 +116,13 @@ static struct apply_item applier_pop(struct applier *applier)
     applier->first++;
     applier->count--;
     if (item.kind == JOB_APPLY) {
+        assert(applier->commands > 0);
+        assert(applier->bytes >= item.command.value->size);
         applier->commands--;
         applier->bytes -= item.command.value->size;
     }
+    assert(applier->commands <= applier->count);
+    assert(applier->commands > 0 || applier->bytes == 0);
     return item;
 }
 
@@ -153,6 +160,8 @@ bool applier_on_records(struct applier *applier, const struct decree_record *rec
     memmove(votes, votes + durable, applier->vote_count * sizeof(*votes));
     if (applier->vote_count == APPLIER_VOTES_MAX)
         first = min_u64(first, votes[--applier->vote_count].first);
+    assert(applier->vote_count < APPLIER_VOTES_MAX);
+    assert(applier->vote_count == 0 || votes[applier->vote_count - 1].lsn < lsn);
     votes[applier->vote_count++] = (struct pending_votes){lsn, first};
     return true;
 }
@@ -186,6 +195,8 @@ static void applier_end_apply(struct applier *applier)
 {
     const struct decree_entry *entry = applier->job.entries;
 
+    assert(applier->job.count > 0);
+    assert(applier->job.count <= applier->job_items);
     replay_check_before_command(applier->replay, entry->position.slot);
     applier_move_to(applier, entry[applier->job.count - 1].position.slot);
     for (uint32_t i = 0; i < applier->job_items; i++) {
@@ -205,6 +216,7 @@ static void applier_end_apply(struct applier *applier)
         entry++;
         decree_value_unref(item.command.value);
     }
+    assert(entry == applier->job.entries + applier->job.count);
 }
 
 static void applier_end_digest(struct applier *applier, struct apply_item item)
@@ -232,6 +244,8 @@ static void applier_end_save(struct applier *applier)
     const struct machine_job *job = &applier->job;
     struct applier_stream *stream = &applier->stream;
 
+    assert(stream->state == (job->kind == JOB_SAVE_BEGIN ? STREAM_GIVE_WAITS : STREAM_GIVES));
+    assert(stream->at == stream->size);
     stream->error = job->error;
     stream->is_lent = false;
     stream->state = job->error != 0 || (job->kind == JOB_SAVE_NEXT && job->number == 0)
@@ -269,6 +283,7 @@ static void applier_end_job(struct applier *applier)
     const struct machine_job *job = &applier->job;
     struct apply_item item = {.kind = 0};
 
+    assert(applier->job_items <= applier->count);
     applier->is_running = false;
     applier->moved_ns = applier->view->now_ns;
     if (job->error != 0 && job->kind != JOB_SAVE_BEGIN && job->kind != JOB_SAVE_NEXT) {
@@ -282,6 +297,7 @@ static void applier_end_job(struct applier *applier)
     case JOB_LOAD_BEGIN:
         break;
     case JOB_ENTER:
+        assert(applier->enters > 0);
         applier->enters--;
         break;
     case JOB_CONVERT:
@@ -291,6 +307,7 @@ static void applier_end_job(struct applier *applier)
         applier_end_apply(applier);
         break;
     case JOB_SYNC:
+        assert(applier->syncs > 0);
         applier->syncs--;
         break;
     case JOB_DIGEST:
@@ -301,10 +318,13 @@ static void applier_end_job(struct applier *applier)
         applier_end_save(applier);
         break;
     case JOB_LOAD_NEXT:
+        assert(applier->stream.is_lent);
         applier->stream.is_lent = false;
         applier->stream.size = 0;
         break;
     case JOB_LOAD_END:
+        assert(applier->stream.state == STREAM_TAKEN);
+        assert(!applier->stream.is_lent);
         applier_move_to(applier, job->position.slot);
         applier_end_stream(applier);
         break;
@@ -327,6 +347,8 @@ static bool applier_fill_batch(struct applier *applier)
     decree_slot pending = applier_first_pending(applier);
     uint64_t bytes = 0;
 
+    assert(applier_item(applier, 0)->kind == JOB_APPLY);
+    assert(applier_item(applier, 0)->slot < pending);
     if (!ARRAY_RESERVE(job->entries, applier->entries_room, most, ITEMS_FIRST))
         return false;
     for (job->count = 0; job->count < most && bytes < BATCH_BYTES_MAX; items++) {
@@ -398,6 +420,8 @@ static bool applier_prepare_job(struct applier *applier)
     bool has_head = applier_head_is_due(applier);
     const struct apply_item *head = has_head ? applier_item(applier, 0) : NULL;
 
+    assert(!applier->is_running); /* a running job belongs to the runner's thread */
+    assert(!applier->has_failed);
     job->buffer = applier->stream.buffer;
     job->checks = applier->checks;
     job->has_run = false;
@@ -429,6 +453,7 @@ static bool applier_prepare_job(struct applier *applier)
 
 static void applier_answer_reads(struct applier *applier)
 {
+    assert(!applier->is_running);
     if (replay_check_is_due(applier->replay) && applier_digest_is_due(applier))
         return;
     while (!applier->has_failed && applier->count > 0 && applier_item(applier, 0)->kind == 0)
@@ -485,6 +510,7 @@ void applier_drain_to_note(struct applier *applier)
 {
     const struct replay_check *replay = applier->replay;
 
+    assert(!applier->view->is_started);
     while (!applier->has_failed &&
            (replay->changed < replay->awaited.slot || replay_check_is_due(replay)) &&
            applier_prepare_job(applier))
@@ -556,6 +582,8 @@ void applier_on_command(struct applier *applier, const struct decree_pvalue *dec
     const struct decree_value *value = decision->command.value;
     struct decree_position *last = &applier->last;
 
+    assert(decision->command.origin != 0);
+    assert((decision->command.incarnation & DECREE_CONFIGURES) == 0);
     last->history = (last->history + decision->slot) * HISTORY_FACTOR +
                     quick_checksum(value->data, value->size);
     last->slot = decision->slot;
@@ -577,6 +605,8 @@ void applier_on_switch(struct applier *applier, decree_slot slot, uint32_t versi
 {
     struct decree_position *last = &applier->last;
 
+    assert(slot == applier->view->applied + 1);
+    assert(version > applier->view->version);
     last->history = (last->history + slot) * HISTORY_FACTOR + version;
     last->slot = slot;
     if (applier->lacks_state || applier_skips(applier, version))

@@ -2,6 +2,7 @@
 /* applier_state.c -- saves, sends and loads the state of a machine on disk; see applier_state.h. */
 #include "applier_state.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -157,6 +158,9 @@ static int give_next(void *context, void *give, uint8_t *data, size_t size, size
     struct applier_stream *stream = give;
     size_t head, body;
 
+    assert(stream->state >= STREAM_GIVE_WAITS && stream->state <= STREAM_GIVEN);
+    assert(!stream->is_ended);
+    assert(stream->at <= stream->size);
     *ret_size = 0;
     if (((struct applier *)context)->has_failed)
         return DECREE_CLOSED;
@@ -202,6 +206,8 @@ static void take_lend(struct applier *applier)
 {
     struct applier_stream *stream = &applier->stream;
 
+    assert(stream->state == STREAM_TAKES);
+    assert(!stream->is_lent);
     if (!stream->is_begun)
         (void)applier_push(applier, (struct apply_item){.kind = JOB_LOAD_BEGIN,
                                                         .version = applier->versions->loading});
@@ -219,6 +225,8 @@ static int take_next(void *context, void *take, const uint8_t *data, size_t size
     struct decree_position position;
     size_t head, body;
 
+    assert(stream->state == STREAM_TAKES);
+    assert(stream->is_lent || stream->size < JOB_BUFFER_BYTES);
     *ret_taken = 0;
     if (stream->is_lent && ((struct applier *)context)->has_failed)
         return DECREE_CLOSED;
@@ -254,6 +262,8 @@ static int take_switch(void *context, void *take, decree_slot slot)
     struct decree_position position;
     int error = head_read(stream->head, stream->head_at, &position);
 
+    assert(stream->state == STREAM_TAKES);
+    assert(stream->is_begun);
     if (error != 0)
         return error;
     if (position.slot > slot || position.slot < applier->last.slot)
@@ -275,6 +285,7 @@ static void take_end(void *context, void *take)
 {
     struct applier_stream *stream = take;
 
+    assert(stream->state == STREAM_TAKES || stream->state == STREAM_TAKEN);
     if (!stream->is_begun)
         applier_end_stream(context);
     else if (stream->state == STREAM_TAKES)

@@ -2,6 +2,7 @@
 /* machine_job.c -- runs one call of a machine on disk; see machine_job.h. */
 #include "machine_job.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #define SAVE_ROOM_MIN (128u << 10) /* decree/disk.h promises save_next this much room. */
@@ -12,6 +13,7 @@ static int job_save_next(struct machine_job *job)
 {
     int more = 1;
 
+    assert(job->has_save);
     job->size = 0;
     for (size_t size = 1; more == 1 && size > 0 && JOB_BUFFER_BYTES - job->size >= SAVE_ROOM_MIN;) {
         size = 0;
@@ -60,6 +62,7 @@ static int job_load_end(struct machine_job *job)
 {
     int error;
 
+    assert(job->has_load);
     job->has_load = false;
     error = job->machine.load_end(job->machine.context, &job->position);
     if (error == 0)
@@ -74,6 +77,7 @@ static int job_call(struct machine_job *job)
     const struct decree_disk_machine *machine = &job->machine;
     int error = 0;
 
+    assert(job->has_open == (job->kind != JOB_OPEN));
     switch (job->kind) {
     case JOB_OPEN:
         error = machine->open(machine->context, &job->position);
@@ -88,6 +92,7 @@ static int job_call(struct machine_job *job)
                                                 : timed_digest_take(&job->checks);
         break;
     case JOB_SAVE_BEGIN:
+        assert(!job->has_save && !job->has_load);
         error = machine->save_begin(machine->context, &job->number);
         job->has_save = error == 0;
         break;
@@ -102,16 +107,20 @@ static int job_call(struct machine_job *job)
     case JOB_CONVERT:
         return job_convert(job);
     case JOB_LOAD_BEGIN:
+        assert(!job->has_save && !job->has_load);
         if (job->versions.loading != NULL)
             job->versions.loading(machine->context, job->version);
         error = machine->load_begin(machine->context);
         job->has_load = error == 0;
         break;
     case JOB_LOAD_NEXT:
+        assert(job->has_load);
+        assert(job->size > 0 && job->size <= JOB_BUFFER_BYTES);
         return machine->load_next(machine->context, job->buffer, job->size);
     case JOB_LOAD_END:
         return job_load_end(job);
     case JOB_LOAD_DROP:
+        assert(job->has_load);
         job->has_load = false;
         return machine->load_end(machine->context, NULL);
     }

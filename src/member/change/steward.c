@@ -2,6 +2,7 @@
 /* steward.c -- proposes changes of the roster, which is the list of members; see steward.h. */
 #include "steward.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -176,6 +177,7 @@ static bool steward_has_moved(const struct steward *steward)
     uint32_t need = roster_quorums_need(roster->quorums, membership_size(voters));
     uint32_t moved = 0, applied = 0, without = 0;
 
+    assert((roster->flags & ROSTER_MOVING) != 0);
     for (uint32_t i = 0; i < roster->count; i++) {
         const struct greeting *greeting = steward_greeting(steward, roster->members[i].id);
 
@@ -198,6 +200,7 @@ static bool steward_renew(struct steward *steward)
     struct roster *next = &steward->next;
     bool due = false;
 
+    assert((next->flags & ROSTER_MOVING) == 0);
     for (uint32_t i = 0; i < next->count; i++) {
         struct roster_member *member = &next->members[i];
         const struct greeting *greeting = steward_greeting(steward, member->id);
@@ -266,6 +269,8 @@ static void change_on_effect(struct steward *steward, struct change_request *req
 {
     uint64_t until_ns = steward->view->now_ns + HANDOVER_NS;
 
+    assert(request == steward->requests);
+    assert(!request->hands_over);
     request->hands_over = request->change.kind == ROSTER_REMOVE &&
                           roster_set(&steward->view->standing.roster, ROSTER_REMOVED) != 0;
     if (!request->hands_over)
@@ -280,6 +285,7 @@ static void change_on_decided(void *argument, int error, decree_slot slot, void 
 
     (void)slot;
     (void)result;
+    assert(steward->proposing);
     steward->proposing = steward->begins_switch = false;
     steward->out->wants |= WANT_TURN;
     if (steward->requests == NULL || !steward->requests->is_proposed)
@@ -297,6 +303,7 @@ static void change_on_read(void *argument, int error, decree_slot slot, void *re
 
     (void)slot;
     (void)result;
+    assert(steward->reading);
     steward->reading = false;
     steward->out->wants |= WANT_TURN;
     if (error == 0 && steward->requests != NULL && steward->requests->is_reading)
@@ -311,6 +318,8 @@ static bool change_propose(struct steward *steward)
     struct decree_event event = {.type = DECREE_EVENT_CONFIGURE, .u.configure = command};
 
     assert(!steward->proposing);
+    assert(view_takes_part(steward->view));
+    assert(steward->next.epoch == steward->view->standing.roster.epoch + 1);
     steward->proposing = command != NULL &&
                          log_core_propose(steward->log, &event, change_on_decided, steward) == 0;
     decree_value_unref(command);
@@ -354,6 +363,8 @@ static void change_try(struct steward *steward, struct change_request *request, 
 {
     bool accepted;
 
+    assert(request == steward->requests);
+    assert(!request->is_proposed);
     request->was_first = true;
     (void)steward_draft(steward);
     accepted = roster_change_apply(&steward->next, &request->change, peers_health(steward->peers),
@@ -417,6 +428,7 @@ void steward_turn(struct steward *steward, const struct greeting *own)
         steward->view->applied_epoch == ROSTER_EPOCH_MAX)
         return;
     decree_paxos_status(steward->log->paxos, &status);
+    assert(steward->view->applied <= status.decided);
     steward->own = own;
     if (steward->requests != NULL && !steward->requests->is_proposed &&
         !steward->requests->hands_over)

@@ -122,6 +122,7 @@ static size_t loader_fill(struct loader *loader, const uint8_t *data, size_t siz
 {
     size_t part = wanted - loader->saved_bytes;
 
+    assert(loader->saved_bytes <= wanted);
     part = part < size ? part : size;
     memcpy(loader->saved + loader->saved_bytes, data, part);
     loader->saved_bytes += part;
@@ -133,6 +134,7 @@ static int loader_read_header(struct loader *loader)
     struct reader reader;
     uint8_t *saved;
 
+    assert(loader->saved_bytes == SAVED_HEADER_BYTES);
     reader_init(&reader, loader->saved, SAVED_HEADER_BYTES);
     (void)read_u32(&reader);
     loader->saved_size = read_u32(&reader);
@@ -213,6 +215,7 @@ static int loader_add_saved(struct loader *loader, const struct decree_paxos *pa
     }
     taken += loader_fill(loader, data + taken, size - taken, loader->saved_size);
     *ret_taken = taken;
+    assert(taken <= size);
     if (loader->saved_bytes < loader->saved_size)
         return 0;
     if (loader_begins_with_sum(loader->saved, loader->saved_size))
@@ -280,6 +283,9 @@ int loader_accept(struct loader *loader, const struct decree_machine *machine)
 
     if (load == NULL)
         return DECREE_CORRUPT;
+    assert(loader_has_head(loader));
+    assert(loader->machine_slot >= loader->slot);
+    assert(loader->version > 0);
     loader->load = NULL;
     error = machine->load_end(machine->context, load, true);
     if (error == 0)

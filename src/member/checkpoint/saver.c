@@ -2,6 +2,7 @@
 /* saver.c -- writes a checkpoint in short steps, while the node goes on working; see saver.h. */
 #include "saver.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "value.h"
@@ -52,6 +53,9 @@ bool saver_begin(struct saver *saver, bool is_local)
 {
     struct saving *saving = &saver->saving;
 
+    assert(saving->state == SAVER_NONE);
+    assert(saving->save == NULL && saving->piece == NULL);
+    assert(!saver->view->is_writing);
     *saving = (struct saving){.is_local = is_local, .next_ns = saver->view->now_ns + RETRY_NS};
     if (!saving_new_piece(saving))
         return false;
@@ -69,6 +73,8 @@ static void saver_start(struct saver *saver, size_t head_size, decree_slot slot)
 {
     struct saving *saving = &saver->saving;
 
+    assert(saving->state == SAVER_NONE);
+    assert(head_size <= PIECE_BYTES);
     saving->filled = (uint32_t)head_size;
     saving->first = true;
     saving->state = SAVER_SAVING;
@@ -127,6 +133,8 @@ static void saver_give_piece(struct saver *saver)
     const uint8_t *more = saving->room + PIECE_BYTES;
     uint32_t more_bytes = saving->filled > PIECE_BYTES ? saving->filled - PIECE_BYTES : 0;
 
+    assert(!saver->view->is_writing);
+    assert(saving->filled >= PIECE_BYTES || saving->state == SAVER_SAVED);
     piece->size = saving->filled - more_bytes;
     if (more_bytes == 0) {
         saving->piece = NULL;
@@ -148,6 +156,7 @@ static void saver_save_some(struct saver *saver)
     size_t size = 0;
     int result;
 
+    assert(saving->state == SAVER_SAVING);
     if (saving->piece == NULL && !saving_new_piece(saving))
         return;
     if (saving->filled < PIECE_BYTES) {
@@ -176,6 +185,8 @@ static void saver_complete(struct saver *saver, decree_lsn rewritten)
 {
     struct saving *saving = &saver->saving;
 
+    assert(saving->state == SAVER_SAVED);
+    assert(saving->save == NULL);
     if (saving->needed_lsn == 0)
         saving->needed_lsn = rewritten;
     if (saver->view->is_writing)
@@ -183,6 +194,8 @@ static void saver_complete(struct saver *saver, decree_lsn rewritten)
     if (saving->piece != NULL) {
         saver_give_piece(saver);
     } else if (saving->needed_lsn != 0 && saver->view->persisted >= saving->needed_lsn) {
+        assert(!saving->first);
+        assert(saving->first_lsn <= saving->needed_lsn + 1);
         saving->state = SAVER_FINISHING;
         effects_add(
             saver->out,
@@ -231,6 +244,8 @@ bool saver_on_written(struct saver *saver, int error)
         saving->next_ns = now_ns;
     if (saving->state != SAVER_FINISHING)
         return false;
+    assert(saving->save == NULL && saving->piece == NULL);
+    assert(saving->asked <= saver->asked);
     saving->state = SAVER_NONE;
     saver->saved_bytes = saving->state_bytes;
     saver->rests_until_ns = now_ns + (now_ns - saving->began_ns);

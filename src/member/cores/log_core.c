@@ -2,6 +2,7 @@
 /* log_core.c -- tracks the open proposals and reads of the log's core; see log_core.h. */
 #include "log_core.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "repair.h"
@@ -107,6 +108,7 @@ int log_core_propose(struct log_core *log, struct decree_event *event, decree_do
 
     assert(log->view->is_started);
     assert(done != NULL);
+    assert(event->type == DECREE_EVENT_PROPOSE || event->type == DECREE_EVENT_CONFIGURE);
     if (!log_core_take_waiters(log, &log->proposals, log->proposals_max))
         return log_core_refuse(log, DECREE_FULL);
     place = &log->proposals[sequence & (log->proposals_max - 1)];
@@ -116,6 +118,7 @@ int log_core_propose(struct log_core *log, struct decree_event *event, decree_do
     if (error != 0)
         return log_core_refuse(log, error);
     assert(decree_paxos_last_sequence(log->paxos) == sequence);
+    assert(log->proposals_open < log->proposals_max);
     *place = (struct waiter){.done = done, .argument = argument, .sequence = sequence};
     place->size =
         (event->type == DECREE_EVENT_PROPOSE ? event->u.propose : event->u.configure)->size;
@@ -150,7 +153,10 @@ int log_core_read(struct log_core *log, decree_done *done, void *argument)
     error = log_core_step(log, &event);
     if (error != 0)
         return log_core_refuse(log, error);
+    assert(log->reads_free < log->reads_used);
+    assert(log->reads_open < log->reads_used);
     place = &log->reads[log->reads_free];
+    assert(place->done == NULL);
     log->reads_free = place->next_free;
     *place = (struct waiter){.done = done, .argument = argument, .next_free = NO_PLACE};
     log->reads_open++;
@@ -175,8 +181,10 @@ void log_core_complete(struct log_core *log, const struct decree_pvalue *decisio
         return;
     place->done = NULL;
     assert(log->proposals_open > 0);
+    assert(log->proposal_bytes >= waiter.size);
     log->proposals_open--;
     log->proposal_bytes -= waiter.size;
+    assert(log->proposals_open > 0 || log->proposal_bytes == 0);
     waiter.done(waiter.argument, error, error == 0 ? decision->slot : 0, result);
 }
 
@@ -185,6 +193,7 @@ void log_core_complete_read(struct log_core *log, uint64_t name, int error, decr
     struct waiter waiter;
 
     assert(name < log->reads_max);
+    assert(log->reads_open > 0);
     waiter = log->reads[name];
     assert(waiter.done != NULL);
     log->reads[name] = (struct waiter){.next_free = log->reads_free};
@@ -213,6 +222,8 @@ void log_core_lose_dropped(struct log_core *log)
         if (place->done == NULL || place->sequence != sequence ||
             decree_paxos_is_open(log->paxos, sequence))
             continue;
+        assert(log->proposals_open > 0);
+        assert(log->proposal_bytes >= place->size);
         log->proposals_open--;
         log->proposal_bytes -= place->size;
         waiter_lose(place);
@@ -223,6 +234,7 @@ void log_core_lose_all(struct log_core *log)
 {
     uint64_t sequence = decree_paxos_last_sequence(log->paxos) + 1;
 
+    assert(log->view->is_busy);
     for (uint32_t i = 0; i < log->proposals_max && log->proposals_open > 0; i++)
         waiter_lose(&log->proposals[(sequence + i) & (log->proposals_max - 1)]);
     for (uint32_t i = 0; i < log->reads_used; i++)

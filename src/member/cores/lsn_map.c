@@ -19,6 +19,7 @@ void lsn_map_begin(struct lsn_map *map, uint64_t lsn)
 void lsn_map_restored(struct lsn_map *map, bool is_of_registers)
 {
     assert(map->run_count == 0);
+    assert(map->registers_persisted == map->registers_appended);
     map->appended++;
     if (!is_of_registers)
         return;
@@ -37,6 +38,7 @@ void lsn_map_append_registers(struct lsn_map *map, uint32_t count)
 
     assert(lsn_map_has_room(map));
     assert(count > 0);
+    assert(map->registers_appended <= map->appended);
     if (last != NULL && last->first + last->count == map->appended + 1)
         last->count += count;
     else
@@ -52,6 +54,7 @@ uint64_t lsn_map_persisted(struct lsn_map *map, uint64_t lsn)
         struct lsn_run *run = run_at(map, 0);
         uint64_t durable = lsn < run->first ? 0 : lsn - run->first + 1;
 
+        assert(run->count > 0);
         if (durable < run->count) {
             run->first += durable;
             run->count -= durable;

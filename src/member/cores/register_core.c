@@ -2,6 +2,7 @@
 /* register_core.c -- tracks the open requests of the registers' core; see register_core.h. */
 #include "register_core.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "register_members.h"
@@ -58,6 +59,8 @@ int register_core_restore(struct register_core *registers, struct decree_value *
 {
     struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_RESTORE};
 
+    assert(!registers->view->is_started);
+    assert(registers->lsns->registers_appended > 0); /* this record is counted already */
     if (registers->core == NULL)
         return 0;
     if (value == NULL)
@@ -115,6 +118,7 @@ bool register_core_take(struct register_core *registers,
 {
     uint64_t now_ns = registers->view->now_ns;
 
+    assert(!registers->view->is_busy);
     if (!lsn_map_has_room(registers->lsns))
         return false;
     registers->stepped = false;
@@ -138,6 +142,7 @@ static void register_core_reply(struct register_core *registers,
     if (call.done == NULL || call.number != reply->number)
         return; /* the call was reported as lost */
     place->done = NULL;
+    assert(registers->calls_open > 0);
     registers->calls_open--;
     call.done(call.argument, 0, reply);
 }
@@ -145,6 +150,7 @@ static void register_core_reply(struct register_core *registers,
 void register_core_answer(struct register_core *registers,
                           const struct decree_register_effects *effects)
 {
+    assert(registers->view->is_busy);
     for (uint32_t i = 0; i < effects->message_count; i++)
         if (effects->messages[i].to == 0)
             register_core_reply(registers, &effects->messages[i]);
@@ -158,6 +164,7 @@ void register_core_answer(struct register_core *registers,
         registers->waiters[answer->name] = (struct register_waiter){
             .next_free = registers->waiters_free};
         registers->waiters_free = (uint32_t)answer->name;
+        assert(registers->waiters_open > 0);
         registers->waiters_open--;
         waiter.done(waiter.argument, answer);
     }
@@ -196,7 +203,10 @@ int register_core_request(struct register_core *registers,
     error = register_core_step(registers, &event);
     if (error != 0)
         return error;
+    assert(registers->waiters_free < registers->waiters_used);
+    assert(registers->waiters_open < registers->waiters_used);
     place = &registers->waiters[registers->waiters_free];
+    assert(place->done == NULL);
     registers->waiters_free = place->next_free;
     *place = (struct register_waiter){.done = done, .argument = argument, .next_free = NO_WAITER};
     registers->waiters_open++;
@@ -228,6 +238,7 @@ int register_core_call(struct register_core *registers,
     error = register_core_step(registers, &event);
     if (error != 0)
         return error;
+    assert(lost.done != NULL || registers->calls_open < CALLS_MAX);
     *place = (struct register_call){done, argument, ++registers->calls_numbered,
                                     registers->view->now_ns};
     if (lost.done == NULL)

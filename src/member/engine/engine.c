@@ -17,6 +17,8 @@
  */
 #include "engine_inside.h"
 
+#include <assert.h>
+
 #include "registers_core.h"
 
 /* A turn takes the cores' effects at most this often, so that the loop can serve its sockets. */
@@ -49,6 +51,8 @@ static bool engine_append_registers(struct engine *engine,
         engine->journal->ops->append(engine->journal, records, filled, 0);
         filled = 0;
     }
+    assert(filled == 0);
+    assert(registers->records == engine->lsns.registers_appended);
     engine->counters.records += effects->record_count;
     if (effects->sync_number <= registers->sync_asked)
         return false;
@@ -63,6 +67,9 @@ static void engine_append(struct engine *engine, const struct decree_effects *ef
     struct log_core *log = &engine->log;
     decree_lsn wanted = effects->sync_lsn > log->sync_wanted ? effects->sync_lsn : log->sync_wanted;
 
+    assert(engine->view.is_busy);
+    assert(engine->persisted_seen <= engine->lsns.appended);
+    assert(engine->view.awaited <= engine->lsns.appended);
     if (wanted > log->sync_asked) {
         log->sync_asked = wanted;
         sync = true;
@@ -95,6 +102,9 @@ static bool engine_offer_command(struct engine *engine, const struct decree_pval
 {
     struct decree_value *value = decision->command.value;
 
+    assert(engine->applier == NULL);
+    assert(decision->slot == engine->view.applied);
+    assert(decision->slot > engine->view.held_slot);
     replay_check_before_command(&engine->replay, decision->slot);
     replay_check_on_change(&engine->replay, decision->slot);
     if (engine->view.held_slot == 0) {
@@ -116,6 +126,8 @@ static void engine_apply_command(struct engine *engine, const struct decree_pval
     void *result;
     bool is_lost = !engine_offer_command(engine, decision, &result);
 
+    assert(decision->command.origin != 0);
+    assert((decision->command.incarnation & DECREE_CONFIGURES) == 0);
     if (view_has_proposed(&engine->view, &decision->command))
         is_lost |= replay_check_serve(&engine->replay) != 0;
     if (engine->log.proposals_open > 0)
@@ -171,6 +183,7 @@ static void engine_prefetch(struct engine *engine, const struct decree_pvalue *d
 
 void engine_apply(struct engine *engine, const struct decree_effects *effects)
 {
+    assert(engine->view.is_busy); /* a step of the core would overwrite the effects */
     for (uint32_t i = 0; i < effects->decision_count; i++) {
         if (i % EXCHANGE_PREFETCH_MAX == 0 && i + 1 < effects->decision_count &&
             engine->exchange.prefetch != NULL)
@@ -184,6 +197,7 @@ static void engine_complete_read(struct engine *engine, uint64_t name)
     bool lacks_commands = engine->view.fate == ENGINE_FATE_EMPTIED ||
                           engine->view.machine_slot == UINT64_MAX || engine->view.held_slot != 0;
 
+    assert(engine->view.is_busy);
     engine->replay.is_seen |= name != MARKS_READ && name != PROOF_READ;
     if (name == MARKS_READ)
         marks_on_read(&engine->marks);
@@ -202,6 +216,7 @@ static void engine_fetch(struct engine *engine, const struct decree_effects *eff
     struct decree_fetch fetches[DECREE_MEMBERS_MAX];
     uint32_t count = effects->fetch_count;
 
+    assert(!engine->view.is_busy); /* the journal's answer steps the core */
     assert(count <= DECREE_MEMBERS_MAX);
     for (uint32_t i = 0; i < count; i++)
         fetches[i] = effects->fetches[i];
@@ -245,6 +260,8 @@ static void engine_work_ahead(struct engine *engine, const struct decree_effects
 /* Advances a machine on disk, checkpoints, state transfers, repairs and changes of members. */
 static void engine_turn_parts(struct engine *engine)
 {
+    assert(!engine->view.is_busy);
+    assert(engine->view.held_slot <= engine->view.applied);
     if (engine->applier != NULL)
         engine_turn_applier(engine);
     engine_turn_saver(engine);
@@ -286,6 +303,7 @@ static void engine_step_due(struct engine *engine)
 {
     struct log_core *log = &engine->log;
 
+    assert(engine->persisted_seen <= engine->view.persisted);
     if (engine->view.persisted > engine->persisted_seen) {
         decree_lsn own = lsn_map_persisted(&engine->lsns, engine->view.persisted);
 

@@ -3,6 +3,8 @@
  * whole checkpoint (transfer.h) or as a stream (state_receiver.h). */
 #include "engine_inside.h"
 
+#include <assert.h>
+
 #include "applier_state.h"
 #include "engine_room.h"
 #include "numbers.h"
@@ -63,6 +65,9 @@ static void engine_begin_checkpoint(struct engine *engine)
 {
     struct decree_event event = {.type = DECREE_EVENT_REWRITE};
 
+    assert(engine->view.held_slot == 0);
+    assert(engine->transfer.from == 0);
+    assert(!engine_takes_state(engine));
     if (!saver_begin(&engine->saver, engine_saves_locally(engine)))
         engine_carry_out(engine);
     else if (log_core_step(&engine->log, &event) != 0 || !marks_rewrite(&engine->marks) ||
@@ -249,6 +254,7 @@ int engine_follow_loader(struct engine *engine)
 
     if (error != 0)
         return error;
+    assert(engine->loader.slot >= engine->view.applied); /* the core refuses an older state */
     engine->view.applied = engine->loader.slot;
     if (engine->applier == NULL && engine->replay.changed < engine->loader.slot)
         replay_check_on_change(&engine->replay, engine->loader.slot);
@@ -278,6 +284,8 @@ static int engine_follow_peer(struct engine *engine)
 
 void engine_turn_transfer(struct engine *engine)
 {
+    assert(engine->transfer.from != 0);
+    assert(engine->transfer.accepted || !engine->transfer.durable);
     if (engine->transfer.durable) {
         transfer_on_followed(&engine->transfer, engine_follow_peer(engine));
     } else if (transfer_turn(&engine->transfer)) {
@@ -380,6 +388,7 @@ static void engine_save_received(struct engine *engine)
 {
     struct saver *saver = &engine->saver;
 
+    assert(engine->receiver.incoming.state == RECEIVER_SAVING);
     if (saver->saving.state != SAVER_NONE || engine->view.is_writing)
         return;
     if (engine->view.applied > engine->loader.slot || engine->view.fate != ENGINE_FATE_NONE) {
@@ -443,6 +452,7 @@ static void engine_turn_vote_pause(struct engine *engine)
 
 void engine_turn_streams(struct engine *engine)
 {
+    assert(engine->view.can_exchange);
     if (engine->view.now_ns >= engine->tick_ns && engine->exchange.is_damaged != NULL)
         engine_turn_vote_pause(engine);
     if (engine->view.now_ns >= engine->tick_ns && engine_shortage(engine).is_on)
@@ -510,6 +520,8 @@ static bool engine_holds_too_long(struct engine *engine)
 
 void engine_turn_backlog(struct engine *engine)
 {
+    assert(!engine->view.is_busy);
+    assert(engine->view.held_slot != 0);
     if (engine->backlog.has_failed)
         engine_end(engine, (struct ending){.fate = ENGINE_FATE_FAILED});
     if (engine->view.fate == ENGINE_FATE_NONE && engine_holds_too_long(engine))

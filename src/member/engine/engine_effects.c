@@ -3,6 +3,8 @@
  * journal, the transport and the owner's hooks. */
 #include "engine_inside.h"
 
+#include <assert.h>
+
 #include "repair.h"
 
 /* engine_warn() reports an incompatible peer at most once in this time. */
@@ -138,6 +140,7 @@ static void engine_carry_out_one(struct engine *engine, struct effect effect)
         engine_end(engine, effect.u.end);
         break;
     case EFFECT_WRITE:
+        assert(effect.u.write.piece->size <= PIECE_BYTES);
         engine->view.is_writing = true;
         journal->ops->write_checkpoint(journal, effect.u.write.piece, effect.u.write.is_first);
         decree_value_unref(effect.u.write.piece);
@@ -171,6 +174,7 @@ void engine_carry_out(struct engine *engine)
 {
     struct effects *out = &engine->out;
 
+    assert(out->done <= out->count);
     while (out->done < out->count)
         engine_carry_out_one(engine, out->list[out->done++]);
     out->done = out->count = 0;

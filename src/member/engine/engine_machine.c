@@ -3,6 +3,7 @@
  * save any machine or to switch its version; see engine_machine.h. */
 #include "engine_machine.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "applier_state.h"
@@ -87,6 +88,8 @@ void engine_turn_applier(struct engine *engine)
     struct applier *applier = engine->applier;
     const struct view *view = &engine->view;
 
+    assert(!view->is_busy);
+    assert(view->held_slot == 0); /* only a machine in memory has a backlog */
     engine->view.is_busy = true;
     applier_turn(applier);
     engine->view.is_busy = false;

@@ -9,6 +9,8 @@
  */
 #include "engine_inside.h"
 
+#include <assert.h>
+
 #include "configuration.h"
 #include "engine_founding.h"
 #include "numbers.h"
@@ -77,6 +79,8 @@ void members_on_configuration(struct engine *engine, const struct decree_value *
     struct decree_members configuration;
     struct membership checked;
 
+    assert(engine->view.has_roster);
+    assert(engine->view.is_busy);
     engine->view.took_effect = configuration_decode(command->data, command->size, &configuration) ==
                                    0 &&
                                configuration.epoch == engine->view.applied_epoch + 1 &&
@@ -160,6 +164,7 @@ static void members_check_moved(struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;
 
+    assert(engine->applied_lsn <= engine->lsns.appended);
     if ((roster->flags & ROSTER_MOVING) == 0 || engine->moved_era == roster->era ||
         engine->view.applied_epoch != roster->epoch || engine->new_roster ||
         !engine_has_state(engine))
@@ -386,6 +391,8 @@ static void members_repair(struct engine *engine)
 {
     struct standing *standing = &engine->view.standing;
 
+    assert(engine->view.is_repairing);
+    assert(engine->repaired_lsn <= engine->lsns.appended);
     if (engine->repair.end == 0)
         repair_turn(&engine->repair);
     engine_carry_out(engine);

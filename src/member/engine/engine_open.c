@@ -3,6 +3,7 @@
 #include "engine_calls.h"
 #include "engine_inside.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "engine_cores.h"
@@ -244,6 +245,7 @@ static bool engine_apply_restored(struct engine *engine)
 {
     struct decree_effects effects;
 
+    assert(!engine->view.is_started);
     decree_paxos_take(engine->log.paxos, &effects);
     assert(effects.record_count == 0);
     assert(effects.message_count == 0);

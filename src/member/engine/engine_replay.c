@@ -3,6 +3,8 @@
  * memory; the applier takes those of a machine on disk. */
 #include "engine_inside.h"
 
+#include <assert.h>
+
 #include "repair.h"
 
 /* A replay reads at most this far ahead of a machine in memory. */
@@ -25,6 +27,8 @@ static bool engine_prepare_digest(struct engine *engine)
 
 static void engine_take_digest(struct engine *engine)
 {
+    assert(engine->applier == NULL);
+    assert(engine->view.held_slot == 0);
     replay_check_on_digest(&engine->replay, timed_digest_take(&engine->replay.checks));
 }
 
@@ -214,6 +218,7 @@ void engine_turn_replay(struct engine *engine)
             (check->digested != check->changed && !replay_check_wants_digest(check)))
             return;
         decree_paxos_status(engine->log.paxos, &status);
+        assert(engine->view.applied <= status.decided);
         if (status.decided != engine->view.applied || !view_is_in_step(&engine->view))
             return;
         if (check->digested != check->changed && engine_prepare_digest(engine))

@@ -3,6 +3,8 @@
  * journal is durable, and whether it can vote, lead and load a checkpoint. */
 #include "engine_inside.h"
 
+#include <assert.h>
+
 #include "ballot.h"
 #include "give_way.h"
 
@@ -36,6 +38,7 @@ static bool engine_send_of_registers(struct engine *engine,
  * decision from elsewhere, because a leader that does not know of it still needs the vote. */
 static bool engine_vote_is_late(const struct engine *engine, const struct decree_message *vote)
 {
+    assert(vote->type == DECREE_P2B);
     return vote->count > 0 && ballot_equal(vote->ballot, engine->told.ballot) &&
            vote->slot + vote->count - 1 <= engine->told.decided;
 }
@@ -82,6 +85,7 @@ static void engine_send_of_log(struct engine *engine, struct decree_message own)
 {
     struct peer_message message = {PEER_PAXOS, {.paxos = &own}};
 
+    assert(own.type > 0 && own.type < DECREE_MESSAGE_TYPES);
     if (own.type == DECREE_P2B && engine_vote_is_late(engine, &own))
         return;
     if (own.type == DECREE_CATCH_UP && engine_gets_state(engine))
@@ -128,6 +132,8 @@ void engine_send_messages(struct engine *engine, const struct decree_effects *ef
 {
     bool flush = of_registers != NULL && engine_send_of_registers(engine, of_registers);
 
+    assert(engine->view.is_started);
+    assert(engine->view.is_busy);
     for (uint32_t i = 0, early = engine_early_messages(engine, effects); i < effects->message_count;
          i++) {
         engine_send_of_log(engine, effects->messages[i]);

@@ -3,6 +3,8 @@
  * of the machine. */
 #include "engine_inside.h"
 
+#include <assert.h>
+
 /* If a start finds damaged files, it opens a second engine with the same state machine. The first
  * engine has told the machine its version already, so the second does not. */
 void engine_open_versions(struct engine *engine, const struct engine_config *config)
@@ -38,6 +40,9 @@ bool engine_check_versions(struct engine *engine)
 
 static void engine_convert(struct engine *engine, decree_slot slot, uint32_t version)
 {
+    assert(slot > engine->view.machine_slot);
+    assert(version > engine->view.version);
+    assert(version <= engine->view.versions.newest);
     if (engine->applier != NULL) {
         applier_on_switch(engine->applier, slot, version);
         return;

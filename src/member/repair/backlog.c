@@ -2,6 +2,7 @@
 /* backlog.c -- queues decided commands until a damaged machine is repaired; see backlog.h. */
 #include "backlog.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,6 +15,8 @@
 
 void backlog_add(struct backlog *backlog, decree_slot slot, struct decree_value *value)
 {
+    assert(backlog->view->held_slot != 0);
+    assert(backlog->first == backlog->end || backlog->commands[backlog->end - 1].slot < slot);
     if (backlog->first > backlog->end / 2) {
         backlog->end -= backlog->first;
         memmove(backlog->commands, backlog->commands + backlog->first,
@@ -34,6 +37,8 @@ decree_slot backlog_turn(struct backlog *backlog)
     uint64_t before = backlog->bytes;
 
     assert(!backlog->has_failed);
+    assert(backlog->first < backlog->end);
+    assert(backlog->commands[backlog->first].slot == backlog->view->held_slot);
     backlog->next_ns = stream_next_ns(backlog->view, EXCHANGE_MORE);
     for (; backlog->first < backlog->end; backlog->first++) {
         const struct held_command *command = &backlog->commands[backlog->first];
@@ -49,6 +54,7 @@ decree_slot backlog_turn(struct backlog *backlog)
         backlog->bytes -= COMMAND_BYTES + command->value->size;
         decree_value_unref(command->value);
     }
+    assert(backlog->bytes == 0);
     backlog_release(backlog);
     return 0;
 }

@@ -2,6 +2,7 @@
 /* state_receiver.c -- receives a peer's state, as a stream; see state_receiver.h. */
 #include "state_receiver.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "arithmetic.h"
@@ -74,6 +75,8 @@ static void state_receiver_ask(struct state_receiver *receiver)
     uint64_t limit = min_u64(incoming->received + incoming->window,
                              incoming->taken + STREAM_PIECES_MAX);
 
+    assert(incoming->taken <= incoming->received);
+    assert(incoming->received <= incoming->taken + STREAM_PIECES_MAX);
     if (is_repeated)
         state_receiver_wait_again(receiver);
     if (is_repeated && incoming->making == 0)
@@ -183,6 +186,8 @@ static void state_receiver_begin_from(struct state_receiver *receiver, decree_no
     bool wants_all = is_proof || receiver->wants_all;
 
     assert(incoming->state == RECEIVER_NONE);
+    assert(incoming->take == NULL);
+    assert(incoming->received == 0 && incoming->making == 0);
     incoming->hint.size = 0;
     incoming->take = need == RECEIVER_NEEDS_PART
                          ? receiver->exchange->mend_begin(state_receiver_context(receiver),
@@ -261,6 +266,7 @@ static void state_receiver_adapt(struct state_receiver *receiver)
         incoming->window *= 2;
     else if (took_ns > incoming->quickest_ns * 3 / 2 + STREAM_SLOW_NS && incoming->window > 1)
         incoming->window /= 2;
+    assert(incoming->window > 0 && incoming->window <= STREAM_PIECES_MAX);
     incoming->round_end = incoming->received + incoming->window;
     incoming->round_ns = receiver->view->now_ns;
 }
@@ -271,6 +277,8 @@ static void state_receiver_on_piece(struct state_receiver *receiver,
     struct incoming_stream *incoming = &receiver->incoming;
     struct decree_value **place = &incoming->pieces[piece->index % STREAM_PIECES_MAX];
 
+    assert(incoming_expects_pieces(incoming));
+    assert(incoming->limit <= incoming->taken + STREAM_PIECES_MAX);
     if (piece->index < incoming->received || piece->index >= incoming->limit || *place != NULL)
         return;
     *place = decree_value_ref(bytes);
@@ -361,6 +369,8 @@ static bool state_receiver_take_head(struct state_receiver *receiver, const uint
     bool needs_slots = incoming->need == RECEIVER_NEEDS_SLOTS;
     int error = loader_add_head(receiver->loader, receiver->paxos, data, size);
 
+    assert(incoming->taken == 0);
+    assert(incoming->need != RECEIVER_NEEDS_PART);
     if (error == 0 && receiver->exchange->take_spare != NULL &&
         !state_receiver_lend_spares(receiver))
         error = DECREE_NOMEM;
@@ -393,6 +403,9 @@ static bool state_receiver_take_piece(struct state_receiver *receiver)
     size_t size = (*place)->size - STREAM_HEAD_BYTES - incoming->offset, taken = size;
     int step = EXCHANGE_MORE;
 
+    assert(incoming->state == RECEIVER_ASKING || incoming->state == RECEIVER_RECEIVING);
+    assert(incoming->taken < incoming->received);
+    assert(STREAM_HEAD_BYTES + incoming->offset <= (*place)->size);
     if (incoming->state == RECEIVER_ASKING) {
         if (incoming->need != RECEIVER_NEEDS_PART &&
             !state_receiver_take_head(receiver, data, size))
@@ -427,6 +440,8 @@ static void state_receiver_finish(struct state_receiver *receiver)
     struct incoming_stream *incoming = &receiver->incoming;
     int step = receiver->exchange->take_finish(state_receiver_context(receiver), incoming->take);
 
+    assert(incoming->state == RECEIVER_FINISHING);
+    assert(incoming->taken == incoming->end);
     incoming->next_ns = stream_next_ns(receiver->view, step);
     if (step < 0) {
         state_receiver_end(receiver, step);
@@ -444,6 +459,7 @@ static void state_receiver_finish(struct state_receiver *receiver)
 void state_receiver_accept(struct state_receiver *receiver)
 {
     assert(receiver->incoming.state == RECEIVER_READY);
+    assert(receiver->incoming.need != RECEIVER_NEEDS_PART);
     receiver->incoming.state = receiver->incoming.take != NULL ? RECEIVER_SWITCHING
                                                                : RECEIVER_SAVING;
 }
@@ -454,6 +470,7 @@ static bool state_receiver_switch(struct state_receiver *receiver)
     int step = receiver->exchange->take_switch(state_receiver_context(receiver), incoming->take,
                                                receiver->loader->slot);
 
+    assert(incoming->state == RECEIVER_SWITCHING);
     incoming->next_ns = stream_next_ns(receiver->view, step);
     if (step < 0)
         state_receiver_end(receiver, step);
@@ -483,6 +500,7 @@ bool state_receiver_make_way(struct state_receiver *receiver)
 void state_receiver_on_saved(struct state_receiver *receiver)
 {
     assert(receiver->incoming.state == RECEIVER_SAVING);
+    assert(receiver->incoming.take == NULL);
     receiver->incoming.state = RECEIVER_DURABLE;
 }
 

@@ -2,6 +2,7 @@
 /* state_sender.c -- sends the machine's state to peers, as a stream; see state_sender.h. */
 #include "state_sender.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "arithmetic.h"
@@ -54,6 +55,8 @@ static void state_sender_say(struct state_sender *sender, decree_node_id to, enu
 
 static void outgoing_confirm(struct outgoing_stream *outgoing, uint64_t index)
 {
+    assert(index >= outgoing->confirmed);
+    assert(index <= outgoing->made);
     for (; outgoing->confirmed < index; outgoing->confirmed++)
         decree_value_unref(outgoing->pieces[outgoing->confirmed % STREAM_PIECES_MAX]);
 }
@@ -86,6 +89,7 @@ static void state_sender_forget(struct state_sender *sender, uint32_t index)
     state_sender_stop(sender, sender->streams[index]);
     free(sender->streams[index]);
     sender->streams[index] = NULL;
+    assert(sender->count > 0);
     sender->count--;
 }
 
@@ -122,12 +126,15 @@ static void state_sender_on_request(struct state_sender *sender, decree_node_id 
     outgoing->limit = STREAM_PIECES_FIRST;
     outgoing->heard_ns = outgoing->next_ns = sender->view->now_ns;
     sender->streams[index] = outgoing;
+    assert(sender->count < DECREE_MEMBERS_MAX);
     sender->count++;
 }
 
 static void state_sender_on_ask(struct state_sender *sender, struct outgoing_stream *outgoing,
                                 const struct stream_message *ask)
 {
+    assert(outgoing->state != OUTGOING_OVER);
+    assert(outgoing->sent_once <= outgoing->made);
     outgoing->heard_ns = outgoing->next_ns = sender->view->now_ns;
     if (ask->index > outgoing->sent_once || ask->index < outgoing->confirmed)
         return;
@@ -178,6 +185,7 @@ static void state_sender_keep(struct state_sender *sender, struct outgoing_strea
                                      .index = outgoing->made,
                                      .size = size};
 
+    assert(outgoing->state == OUTGOING_SENDING);
     outgoing->bytes += size;
     if (outgoing->give != NULL)
         outgoing->estimate = sender->exchange->give_size(sender->exchange->context, outgoing->give);
@@ -198,6 +206,8 @@ static void state_sender_begin(struct state_sender *sender, struct outgoing_stre
     size_t size = 0;
     struct decree_value *piece;
 
+    assert(outgoing->state == OUTGOING_REQUESTED);
+    assert(outgoing->made == 0 && outgoing->give == NULL);
     if (!request->is_part && (!state->is_whole || sender->view->applied < request->index)) {
         state_sender_fail(sender, outgoing);
         return;
@@ -231,6 +241,7 @@ static bool state_sender_make(struct state_sender *sender, struct outgoing_strea
                                                  value_room(piece) + STREAM_HEAD_BYTES,
                                                  STREAM_BODY_BYTES, &size);
 
+    assert(outgoing->made < outgoing->limit);
     assert(size <= STREAM_BODY_BYTES);
     outgoing->next_ns = stream_next_ns(sender->view, step);
     if (step == EXCHANGE_DONE)
@@ -262,6 +273,8 @@ static void state_sender_send_some(struct state_sender *sender, struct outgoing_
             may_make = state_sender_make(sender, outgoing);
         if (outgoing->sent == outgoing->made || outgoing->state != OUTGOING_SENDING)
             return;
+        assert(outgoing->sent >= outgoing->confirmed); /* confirmed pieces are freed */
+        assert(outgoing->sent < outgoing->made);
         piece = decree_value_ref(outgoing->pieces[outgoing->sent % STREAM_PIECES_MAX]);
         effects_send(sender->out,
                      stream_pack(outgoing->to, piece, outgoing->sent < outgoing->sent_once));

@@ -2,6 +2,7 @@
 /* transfer.c -- receives a peer's checkpoint; see transfer.h. */
 #include "transfer.h"
 
+#include <assert.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -49,6 +50,8 @@ static void transfer_ask(struct transfer *transfer)
                      (transfer->window < room ? transfer->window : room) * (uint64_t)PIECE_BYTES;
     struct piece_ask ask = {.digest = transfer->digest, .offset = transfer->asked};
 
+    assert(transfer->queue_count <= TRANSFER_PIECES_MAX);
+    assert(transfer->window > 0 && transfer->window <= TRANSFER_PIECES_MAX);
     if (limit > transfer->bytes)
         limit = transfer->bytes;
     if (transfer->asked >= limit)
@@ -108,6 +111,8 @@ void transfer_begin(struct transfer *transfer, decree_node_id from,
                     const struct journal_piece *piece)
 {
     assert(transfer->from == 0);
+    assert(transfer->received == 0 && transfer->queue_count == 0);
+    assert(piece->offset == 0);
     transfer->from = from;
     transfer->digest = piece->digest;
     transfer->bytes = piece->bytes;
@@ -141,6 +146,9 @@ static void transfer_write(struct transfer *transfer)
 {
     struct decree_value *piece = transfer->queue[transfer->queue_first++ % TRANSFER_PIECES_MAX];
 
+    assert(transfer->queue_count > 0);
+    assert(!transfer->view->is_writing);
+    assert(!transfer->accepted);
     transfer->queue_count--;
     effects_add(transfer->out, (struct effect){EFFECT_WRITE, {.write = {piece, !transfer->begun}}});
     transfer->begun = true;
@@ -152,6 +160,9 @@ bool transfer_accept(struct transfer *transfer)
                     ? 0
                     : loader_accept(transfer->loader, transfer->machine);
 
+    assert(!transfer->accepted);
+    assert(transfer->received == transfer->bytes);
+    assert(transfer->queue_count == 0);
     if (error != 0) {
         transfer_end(transfer, 0, error);
         return false;
@@ -169,6 +180,7 @@ void transfer_on_followed(struct transfer *transfer, int error)
 
 void transfer_on_written(struct transfer *transfer, uint64_t bytes, int error)
 {
+    assert(transfer->begun);
     transfer->moved_ns = transfer->view->now_ns;
     if (error != 0)
         /* The disk may be full. A peer will offer its checkpoint again. */
