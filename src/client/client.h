@@ -126,26 +126,8 @@ CLIENT_CALL(client_delete_range, Etcdserverpb__DeleteRangeRequest,
             Etcdserverpb__DeleteRangeResponse)
 CLIENT_CALL(client_grant, Etcdserverpb__LeaseGrantRequest, Etcdserverpb__LeaseGrantResponse)
 CLIENT_CALL(client_member_list, Etcdserverpb__MemberListRequest, Etcdserverpb__MemberListResponse)
-CLIENT_CALL(client_member_add, Etcdserverpb__MemberAddRequest, Etcdserverpb__MemberAddResponse)
-CLIENT_CALL(client_member_remove, Etcdserverpb__MemberRemoveRequest,
-            Etcdserverpb__MemberRemoveResponse)
-CLIENT_CALL(client_member_update, Etcdserverpb__MemberUpdateRequest,
-            Etcdserverpb__MemberUpdateResponse)
-CLIENT_CALL(client_member_promote, Etcdserverpb__MemberPromoteRequest,
-            Etcdserverpb__MemberPromoteResponse)
 CLIENT_CALL(client_alarm, Etcdserverpb__AlarmRequest, Etcdserverpb__AlarmResponse)
 CLIENT_CALL(client_hash_kv, Etcdserverpb__HashKVRequest, Etcdserverpb__HashKVResponse)
-CLIENT_CALL(client_register_get, Decree__V1__RegisterGetRequest, Decree__V1__RegisterGetResponse)
-CLIENT_CALL(client_register_compare_and_set, Decree__V1__RegisterCompareAndSetRequest,
-            Decree__V1__RegisterCompareAndSetResponse)
-CLIENT_CALL(client_register_history, Decree__V1__RegisterHistoryRequest,
-            Decree__V1__RegisterHistoryResponse)
-CLIENT_CALL(client_register_delete, Decree__V1__RegisterDeleteRequest,
-            Decree__V1__RegisterDeleteResponse)
-CLIENT_CALL(client_members_add, Decree__V1__MembersAddRequest, Decree__V1__MembersReport)
-CLIENT_CALL(client_members_replace, Decree__V1__MembersReplaceRequest, Decree__V1__MembersReport)
-CLIENT_CALL(client_members_set, Decree__V1__MembersSetRequest, Decree__V1__MembersReport)
-CLIENT_CALL(client_members_settle, Decree__V1__MembersSettleRequest, Decree__V1__MembersReport)
 
 /* UNAVAILABLE has a second meaning for this call: the node of `decree synod` knows of no chosen
  * value yet. client_was_answered() tells that apart from an unreachable server. */
@@ -156,7 +138,7 @@ enum grpc_status client_members_status(struct client *client, bool linearizable,
                                        Decree__V1__MembersReport **ret_report);
 enum grpc_status client_register_set(struct client *client,
                                      const Decree__V1__RegisterSetRequest *request,
-                                     Decree__V1__RegisterSetResponse **ret_response);
+                                     ProtobufCMessage **ret_response);
 
 /* Calls Defragment. The caller gets no response, because it would have no contents. */
 enum grpc_status client_defragment(struct client *client);

@@ -108,13 +108,13 @@ enum grpc_status client_defragment(struct client *client)
 /* The call is safe to repeat if the request names the version of the register that it sets. */
 enum grpc_status client_register_set(struct client *client,
                                      const Decree__V1__RegisterSetRequest *request,
-                                     Decree__V1__RegisterSetResponse **ret_response)
+                                     ProtobufCMessage **ret_response)
 {
     const struct client_method method = {
         "/decree.v1.Register/Set", &decree__v1__register_set_response__descriptor,
         request->named_case == DECREE__V1__REGISTER_SET_REQUEST__NAMED_VERSION};
 
-    return client_call(client, &method, &request->base, (ProtobufCMessage **)ret_response);
+    return client_call(client, &method, &request->base, ret_response);
 }
 
 enum grpc_status client_members_status(struct client *client, bool linearizable,

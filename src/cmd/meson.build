@@ -27,7 +27,7 @@ cmd_sources = [
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
   'mirror/cmd_make_mirror.c',
   'options/busy_port.c', 'options/client_access.c', 'options/client_connection.c', 'options/client_hints.c',
-  'options/client_options.c', 'options/command_line.c', 'options/command_words.c', 'options/duration.c',
+  'options/client_options.c', 'options/client_task.c', 'options/command_line.c', 'options/command_words.c', 'options/duration.c',
   'options/each_endpoint.c', 'options/etcdctl_name.c', 'options/go_flags.c', 'options/input.c', 'options/line_words.c',
   'options/number.c', 'options/password_input.c', 'options/range_arguments.c', 'options/user_program.c',
   'print/go_quote.c', 'print/message_fields.c', 'print/message_json.c', 'print/output.c', 'print/output_finish.c',

@@ -8,14 +8,14 @@
 #include "auth_print.h"
 #include "commands.h"
 
-static bool auth_has_failed_with(const struct auth_task *task, enum grpc_status code,
+static bool auth_has_failed_with(const struct client_task *task, enum grpc_status code,
                                  const char *text)
 {
     return code == GRPC_FAILED_PRECONDITION &&
            strstr(client_error_text(task->client), text) != NULL;
 }
 
-static enum grpc_status auth_grant_root(struct auth_task *task)
+static enum grpc_status auth_grant_root(struct client_task *task)
 {
     Etcdserverpb__AuthRoleAddRequest add = ETCDSERVERPB__AUTH_ROLE_ADD_REQUEST__INIT;
     Etcdserverpb__AuthUserGrantRoleRequest grant = ETCDSERVERPB__AUTH_USER_GRANT_ROLE_REQUEST__INIT;
@@ -23,67 +23,68 @@ static enum grpc_status auth_grant_root(struct auth_task *task)
     enum grpc_status code;
 
     add.name = grant.user = grant.role = root;
-    code = auth_task_try(task, &add.base);
+    code = client_task_try(task, &add.base);
     if (code == GRPC_OK || auth_has_failed_with(task, code, "role name already exists"))
-        code = auth_task_try(task, &grant.base);
+        code = client_task_try(task, &grant.base);
     return code;
 }
 
 /* Adds the user root with the login's password, or sets that password if root exists. It does
  * nothing if authentication is already on. In that case the login has succeeded, so root has
  * this password already, and setting it again would only invalidate root's tokens. */
-static enum grpc_status auth_add_root(struct auth_task *task, const struct client_login *login)
+static enum grpc_status auth_add_root(struct client_task *task, const struct client_login *login)
 {
     Etcdserverpb__AuthStatusRequest status = ETCDSERVERPB__AUTH_STATUS_REQUEST__INIT;
     Etcdserverpb__AuthUserAddRequest add = ETCDSERVERPB__AUTH_USER_ADD_REQUEST__INIT;
     Etcdserverpb__AuthUserChangePasswordRequest change =
         ETCDSERVERPB__AUTH_USER_CHANGE_PASSWORD_REQUEST__INIT;
-    enum grpc_status code = auth_task_try(task, &status.base);
+    enum grpc_status code = client_task_try(task, &status.base);
 
     if (code != GRPC_OK ||
         ((const Etcdserverpb__AuthStatusResponse *)(const void *)task->response)->enabled)
         return code;
     add.name = change.name = (char *)(uintptr_t)login->user;
     add.password = change.password = (char *)(uintptr_t)login->password;
-    code = auth_task_try(task, &add.base);
+    code = client_task_try(task, &add.base);
     return auth_has_failed_with(task, code, "user name already exists")
-               ? auth_task_try(task, &change.base)
+               ? client_task_try(task, &change.base)
                : code;
 }
 
 /* As in etcdctl, enable and disable print the same line in all formats. */
-static void auth_enable(struct auth_task *task)
+static void auth_enable(struct client_task *task)
 {
+    struct auth_arguments *arguments = (void *)task;
     Etcdserverpb__AuthEnableRequest request = ETCDSERVERPB__AUTH_ENABLE_REQUEST__INIT;
     const struct client_login *login = task->settings.access.login;
     enum grpc_status code;
 
-    if (task->adds_root &&
+    if (arguments->adds_root &&
         (login == NULL || strcmp(login->user, "root") != 0 || login->password[0] == '\0')) {
         auth_task_reject(task, "--add-root needs --user root, and a password");
         return;
     }
-    code = task->adds_root ? auth_add_root(task, login) : GRPC_OK;
+    code = arguments->adds_root ? auth_add_root(task, login) : GRPC_OK;
     if (code == GRPC_OK)
-        code = auth_task_try(task, &request.base);
+        code = client_task_try(task, &request.base);
     if (auth_has_failed_with(task, code, "root user does not have root role")) {
         code = auth_grant_root(task);
         if (code == GRPC_OK)
-            code = auth_task_try(task, &request.base);
+            code = client_task_try(task, &request.base);
     }
-    if (auth_task_check(task, code))
+    if (client_task_check(task, code))
         puts("Authentication Enabled");
 }
 
-static void auth_disable(struct auth_task *task)
+static void auth_disable(struct client_task *task)
 {
     Etcdserverpb__AuthDisableRequest request = ETCDSERVERPB__AUTH_DISABLE_REQUEST__INIT;
 
-    if (auth_task_check(task, auth_task_try(task, &request.base)))
+    if (client_task_ask(task, &request.base) != NULL)
         puts("Authentication Disabled");
 }
 
-static void auth_status(struct auth_task *task)
+static void auth_status(struct client_task *task)
 {
     Etcdserverpb__AuthStatusRequest request = ETCDSERVERPB__AUTH_STATUS_REQUEST__INIT;
     const Etcdserverpb__AuthStatusResponse *status;
@@ -95,7 +96,7 @@ static void auth_status(struct auth_task *task)
            status->enabled ? "true" : "false", status->authrevision);
 }
 
-static void auth_token(struct auth_task *task)
+static void auth_token(struct client_task *task)
 {
     Etcdserverpb__AuthenticateRequest request = ETCDSERVERPB__AUTHENTICATE_REQUEST__INIT;
     const struct client_login *login = task->settings.access.login;
@@ -122,7 +123,7 @@ static const struct argp_option enable_options[] = {
     {0},
 };
 
-static const struct auth_part auth_parts[] = {
+static const struct client_part auth_parts[] = {
     {.command = "decree auth enable",
      .options = enable_options,
      .run = auth_enable,

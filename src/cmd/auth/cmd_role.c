@@ -8,7 +8,7 @@
 #include "auth_print.h"
 #include "commands.h"
 
-static void role_add(struct auth_task *task)
+static void role_add(struct client_task *task)
 {
     Etcdserverpb__AuthRoleAddRequest request = ETCDSERVERPB__AUTH_ROLE_ADD_REQUEST__INIT;
 
@@ -17,7 +17,7 @@ static void role_add(struct auth_task *task)
         auth_print("Role % created\n", request.name, NULL);
 }
 
-static void role_delete(struct auth_task *task)
+static void role_delete(struct client_task *task)
 {
     Etcdserverpb__AuthRoleDeleteRequest request = ETCDSERVERPB__AUTH_ROLE_DELETE_REQUEST__INIT;
 
@@ -26,7 +26,7 @@ static void role_delete(struct auth_task *task)
         auth_print("Role % deleted\n", request.role, NULL);
 }
 
-static void role_get(struct auth_task *task)
+static void role_get(struct client_task *task)
 {
     Etcdserverpb__AuthRoleGetRequest request = ETCDSERVERPB__AUTH_ROLE_GET_REQUEST__INIT;
 
@@ -35,7 +35,7 @@ static void role_get(struct auth_task *task)
         auth_print_role(request.role, (const void *)task->response);
 }
 
-static void role_list(struct auth_task *task)
+static void role_list(struct client_task *task)
 {
     Etcdserverpb__AuthRoleListRequest request = ETCDSERVERPB__AUTH_ROLE_LIST_REQUEST__INIT;
     const Etcdserverpb__AuthRoleListResponse *list;
@@ -60,17 +60,19 @@ static bool role_parse_type(const char *text, Authpb__Permission__Type *ret_type
     return false;
 }
 
-static bool role_find_range(struct auth_task *task, ProtobufCBinaryData *ret_key,
+static bool role_find_range(struct client_task *task, ProtobufCBinaryData *ret_key,
                             ProtobufCBinaryData *ret_end, void **ret_memory)
 {
-    if (range_of(&task->range, ret_key, ret_end, ret_memory))
+    struct auth_arguments *arguments = (void *)task;
+
+    if (range_of(&arguments->range, ret_key, ret_end, ret_memory))
         return true;
     fprintf(stderr, "%s: out of memory\n", task->part->command);
     task->status = EXIT_FAILED;
     return false;
 }
 
-static void role_grant_permission(struct auth_task *task)
+static void role_grant_permission(struct client_task *task)
 {
     Etcdserverpb__AuthRoleGrantPermissionRequest request =
         ETCDSERVERPB__AUTH_ROLE_GRANT_PERMISSION_REQUEST__INIT;
@@ -87,7 +89,7 @@ static void role_grant_permission(struct auth_task *task)
     free(memory);
 }
 
-static void role_revoke_permission(struct auth_task *task)
+static void role_revoke_permission(struct client_task *task)
 {
     Etcdserverpb__AuthRoleRevokePermissionRequest request =
         ETCDSERVERPB__AUTH_ROLE_REVOKE_PERMISSION_REQUEST__INIT;
@@ -105,7 +107,7 @@ static void role_revoke_permission(struct auth_task *task)
 
 /* ---- the subcommands ---- */
 
-static const struct auth_part role_parts[] = {
+static const struct client_part role_parts[] = {
     {.command = "decree role add",
      .usage = "ROLE",
      .word_count = 1,

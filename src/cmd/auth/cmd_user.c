@@ -10,56 +10,58 @@
 /* Returns true if the server is decree, and otherwise prints an error. A password hash must not be
  * sent to etcd, which would ignore it for a new user, and set an empty password. The server counts
  * as decree if it has the Members service. */
-static bool user_may_send_hash(struct auth_task *task)
+static bool user_may_send_hash(struct client_task *task)
 {
-    Decree__V1__MembersReport *report = NULL;
-    enum grpc_status code = client_members_status(task->client, false, &report);
+    Decree__V1__MembersStatusRequest request = DECREE__V1__MEMBERS_STATUS_REQUEST__INIT;
+    enum grpc_status code = client_task_try(task, &request.base);
 
-    decree__v1__members_report__free_unpacked(report, NULL);
     if (code != GRPC_UNIMPLEMENTED)
-        return auth_task_check(task, code);
+        return client_task_check(task, code);
     command_error("%s: %s does not support --password-hash, which needs a decree server\n",
                   task->part->command, client_endpoint(task->client));
     task->status = EXIT_FAILED;
     return false;
 }
 
-static bool user_read_password(struct auth_task *task)
+static bool user_read_password(struct client_task *task)
 {
-    const char *reason = new_password_read(&task->password, task->words[0]);
+    struct auth_arguments *arguments = (void *)task;
+    const char *reason = new_password_read(&arguments->password, task->words[0]);
 
     if (reason != NULL)
         auth_task_reject(task, reason);
-    return reason == NULL && (task->password.hash[0] == '\0' || user_may_send_hash(task));
+    return reason == NULL && (arguments->password.hash[0] == '\0' || user_may_send_hash(task));
 }
 
-static void user_add(struct auth_task *task)
+static void user_add(struct client_task *task)
 {
+    struct auth_arguments *arguments = (void *)task;
     Etcdserverpb__AuthUserAddRequest request = ETCDSERVERPB__AUTH_USER_ADD_REQUEST__INIT;
     Authpb__UserAddOptions options = AUTHPB__USER_ADD_OPTIONS__INIT;
 
-    options.no_password = task->password.is_none;
+    options.no_password = arguments->password.is_none;
     request.name = task->words[0];
-    request.password = task->password.text;
-    request.hashedpassword = task->password.hash;
+    request.password = arguments->password.text;
+    request.hashedpassword = arguments->password.hash;
     request.options = &options;
     if (user_read_password(task) && auth_task_ask(task, &request.base))
         auth_print("User % created\n", request.name, NULL);
 }
 
-static void user_passwd(struct auth_task *task)
+static void user_passwd(struct client_task *task)
 {
+    struct auth_arguments *arguments = (void *)task;
     Etcdserverpb__AuthUserChangePasswordRequest request =
         ETCDSERVERPB__AUTH_USER_CHANGE_PASSWORD_REQUEST__INIT;
 
     request.name = task->words[0];
-    request.password = task->password.text;
-    request.hashedpassword = task->password.hash;
+    request.password = arguments->password.text;
+    request.hashedpassword = arguments->password.hash;
     if (user_read_password(task) && auth_task_ask(task, &request.base))
         puts("Password updated");
 }
 
-static void user_delete(struct auth_task *task)
+static void user_delete(struct client_task *task)
 {
     Etcdserverpb__AuthUserDeleteRequest request = ETCDSERVERPB__AUTH_USER_DELETE_REQUEST__INIT;
 
@@ -70,22 +72,22 @@ static void user_delete(struct auth_task *task)
 
 /* Prints a role with its permissions. If the role root does not exist, it just prints the name,
  * because a user may hold root without that role having been added. */
-static void user_print_role(struct auth_task *task, char *role)
+static void user_print_role(struct client_task *task, char *role)
 {
     Etcdserverpb__AuthRoleGetRequest request = ETCDSERVERPB__AUTH_ROLE_GET_REQUEST__INIT;
     enum grpc_status code;
 
     request.role = role;
-    code = auth_task_try(task, &request.base);
+    code = client_task_try(task, &request.base);
     putchar('\n');
     if (code == GRPC_FAILED_PRECONDITION && strcmp(role, "root") == 0)
         puts("Role root");
-    else if (auth_task_check(task, code) &&
+    else if (client_task_check(task, code) &&
              !auth_print_answer(task->settings.format, task->response))
         auth_print_role(role, (const void *)task->response);
 }
 
-static void user_print_detail(struct auth_task *task)
+static void user_print_detail(struct client_task *task)
 {
     Etcdserverpb__AuthUserGetResponse *user = (void *)task->response;
 
@@ -104,20 +106,21 @@ static void user_print(const char *name, const Etcdserverpb__AuthUserGetResponse
     putchar('\n');
 }
 
-static void user_get(struct auth_task *task)
+static void user_get(struct client_task *task)
 {
+    struct auth_arguments *arguments = (void *)task;
     Etcdserverpb__AuthUserGetRequest request = ETCDSERVERPB__AUTH_USER_GET_REQUEST__INIT;
 
     request.name = task->words[0];
-    if (!auth_task_check(task, auth_task_try(task, &request.base)))
+    if (client_task_ask(task, &request.base) == NULL)
         return;
-    if (task->detail)
+    if (arguments->detail)
         user_print_detail(task);
     else if (!auth_print_answer(task->settings.format, task->response))
         user_print(request.name, (const void *)task->response);
 }
 
-static void user_list(struct auth_task *task)
+static void user_list(struct client_task *task)
 {
     Etcdserverpb__AuthUserListRequest request = ETCDSERVERPB__AUTH_USER_LIST_REQUEST__INIT;
     const Etcdserverpb__AuthUserListResponse *list;
@@ -129,7 +132,7 @@ static void user_list(struct auth_task *task)
         auth_print("%\n", list->users[i], NULL);
 }
 
-static void user_grant_role(struct auth_task *task)
+static void user_grant_role(struct client_task *task)
 {
     Etcdserverpb__AuthUserGrantRoleRequest request =
         ETCDSERVERPB__AUTH_USER_GRANT_ROLE_REQUEST__INIT;
@@ -140,7 +143,7 @@ static void user_grant_role(struct auth_task *task)
         auth_print("Role % is granted to user %\n", request.role, request.user);
 }
 
-static void user_revoke_role(struct auth_task *task)
+static void user_revoke_role(struct client_task *task)
 {
     Etcdserverpb__AuthUserRevokeRoleRequest request =
         ETCDSERVERPB__AUTH_USER_REVOKE_ROLE_REQUEST__INIT;
@@ -159,7 +162,7 @@ static const struct argp_option user_get_options[] = {
     {0},
 };
 
-static const struct auth_part user_parts[] = {
+static const struct client_part user_parts[] = {
     {.command = "decree user add",
      .usage = "NAME[:PASSWORD]",
      .word_count = 1,

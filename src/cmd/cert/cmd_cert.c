@@ -140,22 +140,29 @@ static void cert_arguments_address(const char *text, bool allows_wildcard, struc
     arguments_check_host(member->host, allows_wildcard, state);
 }
 
-/* Parses the command line, calls `run` with a struct cert_store that is not open yet, and returns
+struct cert_part {
+    const char *command, *usage, *doc;
+    const struct argp_option *options;
+    argp_parser_t parser;
+    int (*run)(struct cert_store *store, struct cert_arguments *arguments);
+};
+
+/* Parses the command line, runs the part with a struct cert_store that is not open yet, and returns
  * the exit status. */
-static int cert_arguments_run(const struct argp *argp, const char *command, int argc, char **argv,
-                              int (*run)(struct cert_store *store,
-                                         struct cert_arguments *arguments))
+static int cert_arguments_run(const struct cert_part *part, int argc, char **argv)
 {
+    const struct argp argp = {part->options, part->parser, part->usage, part->doc,
+                              NULL,          NULL,         NULL};
     struct cert_arguments arguments = {.folder = CERT_FOLDER_DEFAULT};
     struct cert_store store = {0};
     int error;
 
-    text_arguments_warn(command, argc, argv);
-    command_line_parse(argp, command, argc, argv, &arguments);
+    text_arguments_warn(part->command, argc, argv);
+    command_line_parse(&argp, part->command, argc, argv, &arguments);
     store.folder = arguments.folder;
-    error = run(&store, &arguments);
+    error = part->run(&store, &arguments);
     if (error != 0)
-        fprintf(stderr, "%s: %s\n", command, store.error_text);
+        fprintf(stderr, "%s: %s\n", part->command, store.error_text);
     cert_store_release(&store);
     return error != 0 ? EXIT_FAILED : output_finish();
 }
@@ -471,17 +478,6 @@ static int init_run(struct cert_store *store, struct cert_arguments *arguments)
     return error;
 }
 
-static int cert_init(int argc, char **argv)
-{
-    static const struct argp_option options[] = {CERT_OPTION_DIR, CERT_OPTION_DAYS, {0}};
-    static const struct argp argp = {.options = options,
-                                     .parser = init_parse_option,
-                                     .args_doc = "[NAME=HOST[:PORT]...]",
-                                     .doc = doc};
-
-    return cert_arguments_run(&argp, "decree cert init", argc, argv, init_run);
-}
-
 /* ---- member, client and revoke: the certificates of one name ---- */
 
 static const char member_doc[] =
@@ -663,35 +659,6 @@ static int revoke_run(struct cert_store *store, struct cert_arguments *arguments
             "Revoked all certificates of %s.\nCopy %s/NAME/crl.pem to each member%s; no restart is needed.\n",
             name, store->folder, found.is_member ? " and client" : "");
     return error;
-}
-
-static int cert_member(int argc, char **argv)
-{
-    static const struct argp argp = {.options = member_options,
-                                     .parser = issue_parse_member,
-                                     .args_doc = "NAME HOST...",
-                                     .doc = member_doc};
-
-    return cert_arguments_run(&argp, "decree cert member", argc, argv, issue_run);
-}
-
-static int cert_client(int argc, char **argv)
-{
-    static const struct argp argp = {.options = client_options,
-                                     .parser = issue_parse_name,
-                                     .args_doc = "NAME",
-                                     .doc = client_doc};
-
-    return cert_arguments_run(&argp, "decree cert client", argc, argv, issue_run);
-}
-
-static int cert_revoke(int argc, char **argv)
-{
-    static const struct argp_option options[] = {CERT_OPTION_DIR, {0}};
-    static const struct argp argp = {
-        .options = options, .parser = issue_parse_name, .args_doc = "NAME", .doc = revoke_doc};
-
-    return cert_arguments_run(&argp, "decree cert revoke", argc, argv, revoke_run);
 }
 
 /* ---- rotate: replacing the CAs in three stages ---- */
@@ -883,17 +850,6 @@ static int rotate_run(struct cert_store *store, struct cert_arguments *arguments
     return 0;
 }
 
-static int cert_rotate(int argc, char **argv)
-{
-    static const struct argp_option options[] = {CERT_OPTION_DIR, {0}};
-    static const struct argp argp = {.options = options,
-                                     .parser = rotate_parse_option,
-                                     .args_doc = "trust|reissue|drop",
-                                     .doc = rotate_doc};
-
-    return cert_arguments_run(&argp, "decree cert rotate", argc, argv, rotate_run);
-}
-
 /* ---- choosing the subcommand ---- */
 
 static const char help[] =
@@ -924,13 +880,23 @@ static const char help[] =
 
 int cmd_cert(int argc, char **argv)
 {
-    static const struct command_part parts[] = {
-        {"init", cert_init},     {"member", cert_member}, {"client", cert_client},
-        {"revoke", cert_revoke}, {"rotate", cert_rotate}, {NULL, NULL},
+    static const struct argp_option init_options[] = {CERT_OPTION_DIR, CERT_OPTION_DAYS, {0}};
+    static const struct argp_option dir_options[] = {CERT_OPTION_DIR, {0}};
+    static const struct cert_part parts[] = {
+        {"decree cert init", "[NAME=HOST[:PORT]...]", doc, init_options, init_parse_option,
+         init_run},
+        {"decree cert member", "NAME HOST...", member_doc, member_options, issue_parse_member,
+         issue_run},
+        {"decree cert client", "NAME", client_doc, client_options, issue_parse_name, issue_run},
+        {"decree cert revoke", "NAME", revoke_doc, dir_options, issue_parse_name, revoke_run},
+        {"decree cert rotate", "trust|reissue|drop", rotate_doc, dir_options, rotate_parse_option,
+         rotate_run},
+        {0},
     };
     char sentence[SENTENCE_BYTES];
 
     if (tls_system_check(sentence) != 0 && argc > 1 && !command_asks_for_help(argv[argc - 1]))
         return command_fail(exit_status(DECREE_INVALID), "decree cert: %s\n", sentence);
-    return command_run_part("cert", parts, help, argc, argv);
+    return cert_arguments_run(command_choose_part("cert", parts, sizeof(*parts), help, argc, argv),
+                              argc - 1, argv + 1);
 }

@@ -4,19 +4,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client_connection.h"
-#include "client_options.h"
+#include "client_task.h"
 #include "command_line.h"
 #include "commands.h"
 #include "go_values.h"
 #include "output.h"
-#include "output_finish.h"
 
 /* --all puts and deletes this key, to make a revision after the last deletion. */
 #define PASSING_KEY "/decree/compact-all"
 
 struct compact_arguments {
-    struct client_settings settings; /* This field must be first; see command_line_default(). */
+    struct client_task task; /* This field must be first; see client_task.h. */
     Etcdserverpb__CompactionRequest request;
     bool all;
 };
@@ -70,7 +68,8 @@ static void compact_print(const void *context, const ProtobufCMessage *response)
 {
     const struct compact_arguments *arguments = context;
 
-    if (!arguments->settings.native || !output_answer(arguments->settings.format, response))
+    if (!arguments->task.settings.native ||
+        !output_answer(arguments->task.settings.format, response))
         printf("compacted revision %lld\n", (long long)arguments->request.revision);
 }
 
@@ -147,31 +146,24 @@ static enum grpc_status make_revision_after(struct client *client, int64_t compa
 /* Runs `decree compact --all`. A compaction at revision R does not free the keys that were
  * deleted at R itself. So this function compacts, creates a further revision, and compacts
  * again. */
-static int compact_all(struct compact_arguments *arguments)
+static void compact_all(struct client_task *task)
 {
+    struct compact_arguments *arguments = (void *)task;
     Etcdserverpb__CompactionRequest *request = &arguments->request;
     Etcdserverpb__CompactionResponse response = ETCDSERVERPB__COMPACTION_RESPONSE__INIT;
     Etcdserverpb__ResponseHeader header = ETCDSERVERPB__RESPONSE_HEADER__INIT;
-    struct client *client;
-    enum grpc_status code;
-    int status = client_connect(&arguments->settings, &client);
+    enum grpc_status code = compact_newest(task->client, request);
 
-    if (status != EXIT_OK)
-        return status;
-    code = compact_newest(client, request);
     if (code == GRPC_OK)
-        code = make_revision_after(client, request->revision);
+        code = make_revision_after(task->client, request->revision);
     request->physical = true;
     if (code == GRPC_OK)
-        code = compact_newest(client, request);
-    status = code == GRPC_OK ? EXIT_OK : client_failure(client, code);
-    client_free(client);
-    if (status != EXIT_OK)
-        return status;
+        code = compact_newest(task->client, request);
+    if (!client_task_check(task, code))
+        return;
     header.revision = request->revision;
     response.header = &header;
     compact_print(arguments, &response.base);
-    return output_finish();
 }
 
 int cmd_compact(int argc, char **argv)
@@ -185,9 +177,9 @@ int cmd_compact(int argc, char **argv)
                                      NULL};
     struct compact_arguments arguments = {.request = ETCDSERVERPB__COMPACTION_REQUEST__INIT};
 
-    arguments.settings.native = strcmp(argv[0], "compact") == 0 && !etcdctl_is_name();
+    arguments.task.settings.native = strcmp(argv[0], "compact") == 0 && !etcdctl_is_name();
     command_line_parse(&argp, "decree compact", argc, argv, &arguments);
     if (arguments.all)
-        return compact_all(&arguments);
-    return client_ask(&arguments.settings, &arguments.request.base, compact_print, &arguments);
+        return client_task_run(&arguments.task, compact_all);
+    return client_ask(&arguments.task.settings, &arguments.request.base, compact_print, &arguments);
 }

@@ -11,9 +11,8 @@
 
 #include <uv.h>
 
-#include "client_connection.h"
-#include "client_options.h"
 #include "client_session.h"
+#include "client_task.h"
 #include "command_line.h"
 #include "command_words.h"
 #include "commands.h"
@@ -25,16 +24,14 @@
 #define RENEWAL_MS_MAX 5000u
 #define AGAIN_MS 200u
 
-struct lease_arguments;
-
 struct verb {
     /* `argument` names the verb's argument in error texts, or is NULL if it has none. */
     const char *word, *argument;
-    int (*run)(const struct lease_arguments *arguments, struct client *client);
+    void (*run)(struct client_task *task);
 };
 
 struct lease_arguments {
-    struct client_settings settings; /* This field must be first; see command_line_default(). */
+    struct client_task task; /* This field must be first; see client_task.h. */
     const struct verb *verb;
     int64_t lease, seconds;
     bool has_argument, keys, once;
@@ -93,30 +90,6 @@ static void open_json(const Etcdserverpb__ResponseHeader *header)
     output_json_open(header != NULL ? &header->base : NULL);
 }
 
-static void lease_print_grant(const void *context, const ProtobufCMessage *message)
-{
-    const struct lease_arguments *arguments = context;
-    const Etcdserverpb__LeaseGrantResponse *response = (const void *)message;
-
-    if (arguments->settings.format == OUTPUT_JSON) {
-        open_json(response->header);
-        printf("\"ID\":%" PRId64 ",\"TTL\":%" PRId64 ",\"Error\":", response->id, response->ttl);
-        string_json_print(stdout, response->error);
-        puts("}");
-    } else if (!output_answer(arguments->settings.format, message)) {
-        printf("lease %s granted with TTL(%" PRId64 "s)\n", lease_text(response->id).digits,
-               response->ttl);
-    }
-}
-
-static void lease_print_revoke(const void *context, const ProtobufCMessage *message)
-{
-    const struct lease_arguments *arguments = context;
-
-    if (!output_answer(arguments->settings.format, message))
-        printf("lease %s revoked\n", lease_text(arguments->lease).digits);
-}
-
 static void print_keys_json(const Etcdserverpb__LeaseTimeToLiveResponse *response)
 {
     if (response->n_keys == 0)
@@ -140,48 +113,6 @@ static void print_keys(const Etcdserverpb__LeaseTimeToLiveResponse *response)
     printf("])");
 }
 
-static void lease_print_time_to_live(const void *context, const ProtobufCMessage *message)
-{
-    const struct lease_arguments *arguments = context;
-    const Etcdserverpb__LeaseTimeToLiveResponse *response = (const void *)message;
-
-    if (arguments->settings.format == OUTPUT_JSON) {
-        open_json(response->header);
-        printf("\"id\":%" PRId64 ",\"ttl\":%" PRId64 ",\"granted-ttl\":%" PRId64 ",\"keys\":",
-               response->id, response->ttl, response->grantedttl);
-        print_keys_json(response);
-        puts("}");
-    } else if (output_answer(arguments->settings.format, message)) {
-        return;
-    } else if (response->grantedttl == 0 && response->ttl == -1) {
-        printf("lease %s already expired\n", lease_text(response->id).digits);
-    } else {
-        printf("lease %s granted with TTL(%" PRId64 "s), remaining(%" PRId64 "s)",
-               lease_text(response->id).digits, response->grantedttl, response->ttl);
-        if (arguments->keys)
-            print_keys(response);
-        putchar('\n');
-    }
-}
-
-static void lease_print_list(const void *context, const ProtobufCMessage *message)
-{
-    const struct lease_arguments *arguments = context;
-    const Etcdserverpb__LeaseLeasesResponse *response = (const void *)message;
-
-    if (arguments->settings.format == OUTPUT_JSON) {
-        open_json(response->header);
-        printf("\"leases\":[");
-        for (size_t i = 0; i < response->n_leases; i++)
-            printf("%s{\"id\":%" PRId64 "}", i > 0 ? "," : "", response->leases[i]->id);
-        puts("]}");
-    } else if (!output_answer(arguments->settings.format, message)) {
-        printf("found %zu leases\n", response->n_leases);
-        for (size_t i = 0; i < response->n_leases; i++)
-            printf("%s\n", lease_text(response->leases[i]->id).digits);
-    }
-}
-
 static void lease_print_renewal(enum output_format format,
                                 const Etcdserverpb__LeaseKeepAliveResponse *response)
 {
@@ -196,36 +127,87 @@ static void lease_print_renewal(enum output_format format,
 
 /* ---- subcommands with a single call ---- */
 
-static int grant(const struct lease_arguments *arguments, struct client *client)
+static void grant(struct client_task *task)
 {
+    const struct lease_arguments *arguments = (void *)task;
     Etcdserverpb__LeaseGrantRequest request = ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
+    const Etcdserverpb__LeaseGrantResponse *response;
 
     request.ttl = arguments->seconds;
-    return client_show(client, &request.base, lease_print_grant, arguments);
+    response = client_task_ask(task, &request.base);
+    if (response == NULL)
+        return;
+    if (task->settings.format == OUTPUT_JSON) {
+        open_json(response->header);
+        printf("\"ID\":%" PRId64 ",\"TTL\":%" PRId64 ",\"Error\":", response->id, response->ttl);
+        string_json_print(stdout, response->error);
+        puts("}");
+    } else if (!output_answer(task->settings.format, task->response)) {
+        printf("lease %s granted with TTL(%" PRId64 "s)\n", lease_text(response->id).digits,
+               response->ttl);
+    }
 }
 
-static int end_lease(const struct lease_arguments *arguments, struct client *client)
+static void end_lease(struct client_task *task)
 {
+    const struct lease_arguments *arguments = (void *)task;
     Etcdserverpb__LeaseRevokeRequest request = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
 
     request.id = arguments->lease;
-    return client_show(client, &request.base, lease_print_revoke, arguments);
+    if (client_task_ask(task, &request.base) != NULL &&
+        !output_answer(task->settings.format, task->response))
+        printf("lease %s revoked\n", lease_text(arguments->lease).digits);
 }
 
-static int time_to_live(const struct lease_arguments *arguments, struct client *client)
+static void time_to_live(struct client_task *task)
 {
+    const struct lease_arguments *arguments = (void *)task;
     Etcdserverpb__LeaseTimeToLiveRequest request = ETCDSERVERPB__LEASE_TIME_TO_LIVE_REQUEST__INIT;
+    const Etcdserverpb__LeaseTimeToLiveResponse *response;
 
     request.id = arguments->lease;
     request.keys = arguments->keys;
-    return client_show(client, &request.base, lease_print_time_to_live, arguments);
+    response = client_task_ask(task, &request.base);
+    if (response == NULL)
+        return;
+    if (task->settings.format == OUTPUT_JSON) {
+        open_json(response->header);
+        printf("\"id\":%" PRId64 ",\"ttl\":%" PRId64 ",\"granted-ttl\":%" PRId64 ",\"keys\":",
+               response->id, response->ttl, response->grantedttl);
+        print_keys_json(response);
+        puts("}");
+    } else if (output_answer(task->settings.format, task->response)) {
+        return;
+    } else if (response->grantedttl == 0 && response->ttl == -1) {
+        printf("lease %s already expired\n", lease_text(response->id).digits);
+    } else {
+        printf("lease %s granted with TTL(%" PRId64 "s), remaining(%" PRId64 "s)",
+               lease_text(response->id).digits, response->grantedttl, response->ttl);
+        if (arguments->keys)
+            print_keys(response);
+        putchar('\n');
+    }
 }
 
-static int list(const struct lease_arguments *arguments, struct client *client)
+static void list(struct client_task *task)
 {
     Etcdserverpb__LeaseLeasesRequest request = ETCDSERVERPB__LEASE_LEASES_REQUEST__INIT;
+    const Etcdserverpb__LeaseLeasesResponse *response;
 
-    return client_show(client, &request.base, lease_print_list, arguments);
+    response = client_task_ask(task, &request.base);
+    if (response == NULL)
+        return;
+    if (task->settings.format == OUTPUT_JSON) {
+        open_json(response->header);
+        printf("\"leases\":[");
+        for (size_t i = 0; i < response->n_leases; i++)
+            printf("%s{\"id\":%" PRId64 "}", i > 0 ? "," : "", response->leases[i]->id);
+        puts("]}");
+    } else if (!output_answer(task->settings.format, task->response)) {
+        printf("found %zu leases\n", response->n_leases);
+        for (size_t i = 0; i < response->n_leases; i++)
+            printf("%s\n", lease_text(response->leases[i]->id).digits);
+    }
 }
 
 /* ---- keeping alive ---- */
@@ -240,8 +222,8 @@ static void rest(uint64_t ms)
 
 static int tell_gone(const struct lease_arguments *arguments)
 {
-    if (!arguments->once && !arguments->settings.native &&
-        arguments->settings.format <= OUTPUT_SIMPLE)
+    if (!arguments->once && !arguments->task.settings.native &&
+        arguments->task.settings.format <= OUTPUT_SIMPLE)
         printf("lease %s expired or revoked.\n", lease_text(arguments->lease).digits);
     if (!arguments->once && etcdctl_is_name())
         return EXIT_OK;
@@ -257,7 +239,7 @@ static int on_renewal(const struct lease_arguments *arguments,
 
     *ret_ms = (uint64_t)(response->ttl > 0 ? response->ttl : 0) * 1000;
     if (response->ttl > 0) {
-        lease_print_renewal(arguments->settings.format, response);
+        lease_print_renewal(arguments->task.settings.format, response);
         status = output_finish();
     }
     etcdserverpb__lease_keep_alive_response__free_unpacked(response, NULL);
@@ -276,7 +258,7 @@ static uint64_t renewal_timeout_ms(const struct client *client, uint64_t ttl_ms)
 /* Renews the lease again and again. If a server does not answer, it keeps trying the other
  * servers for as long as the lease may still exist. But until the first renewal has succeeded,
  * it tries each server only once. */
-static int keep_alive(const struct lease_arguments *arguments, struct client *client)
+static int renew_repeatedly(const struct lease_arguments *arguments, struct client *client)
 {
     Etcdserverpb__LeaseKeepAliveResponse *response;
     uint64_t good_ms = 0, until_ms = 0, begun_ms;
@@ -305,6 +287,11 @@ static int keep_alive(const struct lease_arguments *arguments, struct client *cl
             rest(until_ms == 0 ? 0 : AGAIN_MS);
         }
     }
+}
+
+static void keep_alive(struct client_task *task)
+{
+    task->status = renew_repeatedly((void *)task, task->client);
 }
 
 /* ---- the command line ---- */
@@ -382,16 +369,13 @@ int cmd_lease(int argc, char **argv)
     static const struct argp argp = {
         options, lease_parse_option, usage, doc, client_options_alone, NULL, NULL};
     struct lease_arguments arguments = {0};
-    struct client *client;
     int status;
 
     command_line_parse(&argp, "decree lease", argc, argv, &arguments);
     assert(arguments.verb != NULL);
-    status = client_connect(&arguments.settings, &client);
-    if (status != EXIT_OK)
+    status = client_task_run(&arguments.task, arguments.verb->run);
+    if (!arguments.task.has_run)
         return status;
-    status = arguments.verb->run(&arguments, client);
-    client_free(client);
     if (status != EXIT_OK && arguments.verb->run != grant && arguments.verb->run != end_lease)
         return etcdctl_status(status, ETCDCTL_EXIT_CONNECTION);
     return status;

@@ -1,19 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* cmd_alarm.c -- decree alarm list, decree alarm disarm. */
-#include <argp.h>
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client_connection.h"
-#include "client_options.h"
+#include "client_task.h"
 #include "command_feature.h"
-#include "command_line.h"
-#include "command_words.h"
 #include "commands.h"
+#include "etcdctl_name.h"
 #include "message_fields.h"
 #include "output.h"
-#include "output_finish.h"
 
 static const char alarm_help[] =
     "Usage: decree alarm list [OPTION...]\n"
@@ -96,49 +92,35 @@ static enum grpc_status disarm(struct client *client, const Etcdserverpb__AlarmR
     return code;
 }
 
-static int alarm_run(const char *command, bool disarms, int argc, char **argv)
+static void alarm_list(struct client_task *task)
 {
-    static const struct argp argp = {.doc = alarm_doc, .children = client_options_alone};
-    struct client_settings settings = {0};
     Etcdserverpb__AlarmRequest request = ETCDSERVERPB__ALARM_REQUEST__INIT;
-    Etcdserverpb__AlarmResponse *response = NULL;
-    struct client *client;
-    enum grpc_status code;
-    int status;
+    const Etcdserverpb__AlarmResponse *list = client_task_ask(task, &request.base);
 
-    command_line_parse(&argp, command, argc, argv, &settings);
-    status = client_connect(&settings, &client);
-    if (status != EXIT_OK)
-        return status;
-    code = client_alarm(client, &request, &response);
-    if (code == GRPC_OK && disarms)
-        code = disarm(client, response);
-    if (code != GRPC_OK)
-        status = client_failure(client, code);
-    else
-        alarm_print(&settings, *response, disarms);
-    if (code == GRPC_OK && !disarms && response->n_alarms > 0 && !etcdctl_is_name() &&
-        settings.format == OUTPUT_DEFAULT && command_hooks().explain_alarms != NULL)
-        command_hooks().explain_alarms(client);
-    etcdserverpb__alarm_response__free_unpacked(response, NULL);
-    client_free(client);
-    return status == EXIT_OK ? output_finish() : status;
+    if (list == NULL)
+        return;
+    alarm_print(&task->settings, *list, false);
+    if (list->n_alarms > 0 && !etcdctl_is_name() && task->settings.format == OUTPUT_DEFAULT &&
+        command_hooks().explain_alarms != NULL)
+        command_hooks().explain_alarms(task->client);
 }
 
-static int alarm_list(int argc, char **argv)
+static void alarm_disarm(struct client_task *task)
 {
-    return alarm_run("decree alarm list", false, argc, argv);
-}
+    Etcdserverpb__AlarmRequest request = ETCDSERVERPB__ALARM_REQUEST__INIT;
+    const Etcdserverpb__AlarmResponse *list = client_task_ask(task, &request.base);
 
-static int alarm_disarm(int argc, char **argv)
-{
-    return alarm_run("decree alarm disarm", true, argc, argv);
+    if (list != NULL && client_task_check(task, disarm(task->client, list)))
+        alarm_print(&task->settings, *list, true);
 }
 
 int cmd_alarm(int argc, char **argv)
 {
-    static const struct command_part parts[] = {
-        {"list", alarm_list}, {"disarm", alarm_disarm}, {NULL, NULL}};
+    static const struct client_part parts[] = {
+        {.command = "decree alarm list", .run = alarm_list, .doc = alarm_doc},
+        {.command = "decree alarm disarm", .run = alarm_disarm, .doc = alarm_doc},
+        {0}};
+    struct client_task task = {0};
 
-    return command_run_part("alarm", parts, alarm_help, argc, argv);
+    return client_task_run_part(&task, "alarm", parts, NULL, alarm_help, argc, argv);
 }

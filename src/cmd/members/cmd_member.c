@@ -3,10 +3,8 @@
 #include <string.h>
 
 #include "command_line.h"
-#include "command_words.h"
 #include "commands.h"
 #include "member_commands.h"
-#include "output_finish.h"
 
 enum {
     KEY_PEER_URLS = 0x200,
@@ -14,14 +12,6 @@ enum {
     KEY_WAIT_TIMEOUT,
     KEY_PREPARE_QUORUM,
     KEY_VOTE_QUORUM
-};
-
-struct member_part {
-    const char *command, *usage;
-    unsigned arguments_max; /* If this is not 0, the first argument is required. */
-    int (*run)(struct member_arguments *arguments, struct client *client);
-    struct argp_option options[5];
-    const char *doc;
 };
 
 #define OPTION_PEER_URLS                                                            \
@@ -72,171 +62,167 @@ static const char help[] =
     "`decree member set --help` and so on list the options. Changes need a quorum;\n"
     "if it is lost for good, see `decree recover --help`.\n";
 
-static const struct member_part list_part = {
-    .command = "decree member list",
-    .run = member_run_list,
-    .options =
-        {{"consistency", KEY_CONSISTENCY, "l|s", 0,
-          "l: the latest list, which needs a quorum; s: the list of one server (default s; under the name etcdctl, l)",
-          1}},
-    .doc =
-        "Lists the members of the cluster, with their addresses. --hex makes the ids hexadecimal in JSON too.\v"
-        "Examples:\n"
-        "  decree member list\n"
-        "  decree member list -w table",
+static const struct argp_option list_options[] = {
+    {"consistency", KEY_CONSISTENCY, "l|s", 0,
+     "l: the latest list, which needs a quorum; s: the list of one server (default s; under the name etcdctl, l)",
+     1},
+    {0}};
+
+static const struct argp_option status_options[] = {
+    {"wait", FIELD_KEY(member_arguments, wait), NULL, 0,
+     "Show the progress of the present change until it is complete", 1},
+    OPTION_WAIT_TIMEOUT,
+    {0}};
+
+static const struct argp_option replace_options[] = {OPTION_NO_WAIT, OPTION_WAIT_TIMEOUT, {0}};
+
+static const struct argp_option set_options[] = {
+    {"prepare-quorum", KEY_PREPARE_QUORUM, "N", 0,
+     "Members that must promise before a member leads; 0 is a majority", 1},
+    {"vote-quorum", KEY_VOTE_QUORUM, "N", 0,
+     "Members that must store a write; 0 is a majority. If one quorum is given, the other is a "
+     "majority; if none is given, both stay",
+     1},
+    OPTION_NO_WAIT,
+    OPTION_WAIT_TIMEOUT,
+    {0}};
+
+static const struct argp_option add_options[] = {
+    OPTION_PEER_URLS,
+    {"learner", FIELD_KEY(member_arguments, learner), NULL, 0,
+     "The member has no vote until `decree member promote`", 1},
+    {"auto-promote", FIELD_KEY(member_arguments, auto_promote), NULL, 0,
+     "The member is a learner until it has caught up, and then a voter", 1},
+    {0}};
+
+static const struct argp_option update_options[] = {OPTION_PEER_URLS, {0}};
+
+/* If a part takes arguments, the first one is required. */
+static const struct client_part member_parts[] = {
+    {.command = "decree member list",
+     .run = member_run_list,
+     .options = list_options,
+     .doc =
+         "Lists the members of the cluster, with their addresses. --hex makes the ids hexadecimal in JSON too.\v"
+         "Examples:\n"
+         "  decree member list\n"
+         "  decree member list -w table"},
+    {.command = "decree member status",
+     .run = member_run_status,
+     .options = status_options,
+     .doc =
+         "Prints each member's role and progress as one server sees them, the quorums, and what to do about "
+         "members that need help. It works without a quorum.\v"
+         "A voter counts in quorums. A learner gets all data, but does not count. During a change, joining "
+         "learners catch up, and then take the place of leaving voters.\n\n"
+         "Examples:\n"
+         "  decree member status\n"
+         "  decree member status --wait --wait-timeout 10m"},
+    {.command = "decree member replace",
+     .usage = "OLD NEW=HOST:PORT\nNAME",
+     .word_count = 2,
+     .run = member_run_replace,
+     .options = replace_options,
+     .doc =
+         "Replaces the member OLD, a name or an id, whether it runs or not. Prints the command that starts NEW, "
+         "and waits. When NEW has caught up, it gets the vote, and OLD stops.\n\n"
+         "NAME alone is for a lost disk: the new member has the name and address of the old one. The command "
+         "returns at once. Then start the member with its old flags on an empty folder.\v"
+         "Examples:\n"
+         "  decree member replace n3 n4=10.0.0.4:2380\n"
+         "  decree member replace n2\n\n" PLAN_DOC},
+    {.command = "decree member set",
+     .usage = "NAME[=HOST:PORT],...",
+     .word_count = 1,
+     .run = member_run_set,
+     .options = set_options,
+     .doc =
+         "Makes the listed members the voters, and removes all others, learners too. The name is enough for a "
+         "present member. Prints the commands that start the new members, and waits. They vote only when they have "
+         "caught up, so a wrong address does no harm: run the command again with the right one.\v"
+         "Examples:\n"
+         "  decree member set n1,n2=10.0.0.2:2380,n3=10.0.0.3:2380\n"
+         "  decree member set n4=10.0.1.4:2380,n5=10.0.1.5:2380,n6=10.0.1.6:2380\n"
+         "  decree member set n1,n2,n3,n4,n5 --prepare-quorum 4 --vote-quorum 2\n\n" PLAN_DOC},
+    {.command = "decree member settle",
+     .run = member_run_settle,
+     .doc =
+         "Ends a change whose votes have moved, but which cannot copy the registers, because too many former voters "
+         "are gone for good. `decree member status` names them. If they can return, start them instead.\n\n"
+         "Register versions that only they had are lost, and they must stay off. The command is refused unless a "
+         "change waits for them.\v"
+         "Examples:\n"
+         "  decree member status\n"
+         "  decree member settle"},
+    {.command = "decree member add",
+     .usage = "NAME=HOST:PORT\nNAME --peer-urls=URL",
+     .word_count = 1,
+     .run = member_run_add,
+     .options = add_options,
+     .doc =
+         "Adds a member, and prints the settings that start it. A voter counts in quorums at once, so a cluster of "
+         "one stops until the second member runs. --auto-promote avoids that.\v"
+         "Examples:\n"
+         "  decree member add n4=10.0.0.4:2380 --auto-promote\n"
+         "  decree member add n4 --peer-urls=http://10.0.0.4:2380 --learner"},
+    {.command = "decree member remove",
+     .usage = "MEMBER",
+     .word_count = 1,
+     .run = member_run_remove,
+     .doc =
+         "Removes a member, given by its name or id. The member stops, and its data directory cannot be used "
+         "again. The change is refused if too few running voters would remain.\v"
+         "Examples:\n"
+         "  decree member remove n3\n"
+         "  decree member remove 8211f1d0f64f3269"},
+    {.command = "decree member update",
+     .usage = "MEMBER=HOST:PORT\nMEMBER --peer-urls=URL",
+     .word_count = 1,
+     .run = member_run_update,
+     .options = update_options,
+     .doc =
+         "Changes the address where the others reach a member, given by its name or id. The member keeps its data. "
+         "Restart it with the new address afterwards. An address without http:// or https:// keeps the present scheme.\v"
+         "Examples:\n"
+         "  decree member update n3=10.0.1.3:2380\n"
+         "  decree member update 8211f1d0f64f3269 --peer-urls=http://10.0.1.3:2380"},
+    {.command = "decree member promote",
+     .usage = "MEMBER",
+     .word_count = 1,
+     .run = member_run_promote,
+     .doc =
+         "Makes a learner, given by its name or id, a voter. The change is refused until the learner has caught "
+         "up; `decree member status` shows how far it is.\v"
+         "Examples:\n"
+         "  decree member promote n4"},
+    {0},
 };
 
-static const struct member_part status_part = {
-    .command = "decree member status",
-    .run = member_run_status,
-    .options = {{"wait", FIELD_KEY(member_arguments, wait), NULL, 0,
-                 "Show the progress of the present change until it is complete", 1},
-                OPTION_WAIT_TIMEOUT},
-    .doc =
-        "Prints each member's role and progress as one server sees them, the quorums, and what to do about "
-        "members that need help. It works without a quorum.\v"
-        "A voter counts in quorums. A learner gets all data, but does not count. During a change, joining "
-        "learners catch up, and then take the place of leaving voters.\n\n"
-        "Examples:\n"
-        "  decree member status\n"
-        "  decree member status --wait --wait-timeout 10m",
-};
-
-static const struct member_part replace_part = {
-    .command = "decree member replace",
-    .usage = "OLD NEW=HOST:PORT\nNAME",
-    .arguments_max = 2,
-    .run = member_run_replace,
-    .options = {OPTION_NO_WAIT, OPTION_WAIT_TIMEOUT},
-    .doc =
-        "Replaces the member OLD, a name or an id, whether it runs or not. Prints the command that starts NEW, "
-        "and waits. When NEW has caught up, it gets the vote, and OLD stops.\n\n"
-        "NAME alone is for a lost disk: the new member has the name and address of the old one. The command "
-        "returns at once. Then start the member with its old flags on an empty folder.\v"
-        "Examples:\n"
-        "  decree member replace n3 n4=10.0.0.4:2380\n"
-        "  decree member replace n2\n\n" PLAN_DOC,
-};
-
-static const struct member_part set_part = {
-    .command = "decree member set",
-    .usage = "NAME[=HOST:PORT],...",
-    .arguments_max = 1,
-    .run = member_run_set,
-    .options =
-        {{"prepare-quorum", KEY_PREPARE_QUORUM, "N", 0,
-          "Members that must promise before a member leads; 0 is a majority", 1},
-         {"vote-quorum", KEY_VOTE_QUORUM, "N", 0,
-          "Members that must store a write; 0 is a majority. If one quorum is given, the other is a "
-          "majority; if none is given, both stay",
-          1},
-         OPTION_NO_WAIT,
-         OPTION_WAIT_TIMEOUT},
-    .doc =
-        "Makes the listed members the voters, and removes all others, learners too. The name is enough for a "
-        "present member. Prints the commands that start the new members, and waits. They vote only when they have "
-        "caught up, so a wrong address does no harm: run the command again with the right one.\v"
-        "Examples:\n"
-        "  decree member set n1,n2=10.0.0.2:2380,n3=10.0.0.3:2380\n"
-        "  decree member set n4=10.0.1.4:2380,n5=10.0.1.5:2380,n6=10.0.1.6:2380\n"
-        "  decree member set n1,n2,n3,n4,n5 --prepare-quorum 4 --vote-quorum 2\n\n" PLAN_DOC,
-};
-
-static const struct member_part settle_part = {
-    .command = "decree member settle",
-    .run = member_run_settle,
-    .doc =
-        "Ends a change whose votes have moved, but which cannot copy the registers, because too many former voters "
-        "are gone for good. `decree member status` names them. If they can return, start them instead.\n\n"
-        "Register versions that only they had are lost, and they must stay off. The command is refused unless a "
-        "change waits for them.\v"
-        "Examples:\n"
-        "  decree member status\n"
-        "  decree member settle",
-};
-
-static const struct member_part add_part = {
-    .command = "decree member add",
-    .usage = "NAME=HOST:PORT\nNAME --peer-urls=URL",
-    .arguments_max = 1,
-    .run = member_run_add,
-    .options = {OPTION_PEER_URLS,
-                {"learner", FIELD_KEY(member_arguments, learner), NULL, 0,
-                 "The member has no vote until `decree member promote`", 1},
-                {"auto-promote", FIELD_KEY(member_arguments, auto_promote), NULL, 0,
-                 "The member is a learner until it has caught up, and then a voter", 1}},
-    .doc =
-        "Adds a member, and prints the settings that start it. A voter counts in quorums at once, so a cluster of "
-        "one stops until the second member runs. --auto-promote avoids that.\v"
-        "Examples:\n"
-        "  decree member add n4=10.0.0.4:2380 --auto-promote\n"
-        "  decree member add n4 --peer-urls=http://10.0.0.4:2380 --learner",
-};
-
-static const struct member_part remove_part = {
-    .command = "decree member remove",
-    .usage = "MEMBER",
-    .arguments_max = 1,
-    .run = member_run_remove,
-    .doc =
-        "Removes a member, given by its name or id. The member stops, and its data directory cannot be used "
-        "again. The change is refused if too few running voters would remain.\v"
-        "Examples:\n"
-        "  decree member remove n3\n"
-        "  decree member remove 8211f1d0f64f3269",
-};
-
-static const struct member_part update_part = {
-    .command = "decree member update",
-    .usage = "MEMBER=HOST:PORT\nMEMBER --peer-urls=URL",
-    .arguments_max = 1,
-    .run = member_run_update,
-    .options = {OPTION_PEER_URLS},
-    .doc =
-        "Changes the address where the others reach a member, given by its name or id. The member keeps its data. "
-        "Restart it with the new address afterwards. An address without http:// or https:// keeps the present scheme.\v"
-        "Examples:\n"
-        "  decree member update n3=10.0.1.3:2380\n"
-        "  decree member update 8211f1d0f64f3269 --peer-urls=http://10.0.1.3:2380",
-};
-
-static const struct member_part promote_part = {
-    .command = "decree member promote",
-    .usage = "MEMBER",
-    .arguments_max = 1,
-    .run = member_run_promote,
-    .doc =
-        "Makes a learner, given by its name or id, a voter. The change is refused until the learner has caught "
-        "up; `decree member status` shows how far it is.\v"
-        "Examples:\n"
-        "  decree member promote n4",
-};
-
-static bool member_needs_address(const struct member_part *part)
+static bool member_needs_address(const struct client_part *part)
 {
-    return part == &add_part || part == &update_part;
+    return part->run == member_run_add || part->run == member_run_update;
 }
 
 static void member_parse_argument(struct member_arguments *arguments, char *text,
                                   struct argp_state *state)
 {
-    const struct member_part *part = arguments->part;
+    const struct client_part *part = arguments->task.part;
     char error_text[SENTENCE_BYTES];
 
-    if (part == &list_part) {
+    if (part->run == member_run_list) {
         fprintf(stderr, "%s: the argument '%s' is ignored, as in etcdctl\n", state->name, text);
         return;
     }
-    if (state->arg_num >= part->arguments_max)
+    if (state->arg_num >= part->word_count)
         argp_error(state, "too many arguments: '%s'", text);
-    if (part != &set_part && state->arg_num == 0 &&
+    if (part->run != member_run_set && state->arg_num == 0 &&
         (!member_needs_address(part) || strchr(text, '=') == NULL)) {
         arguments->member = text;
         return;
     }
-    if (cluster_spec_parse(&arguments->spec, text, part == &set_part, error_text) != 0)
+    if (cluster_spec_parse(&arguments->spec, text, part->run == member_run_set, error_text) != 0)
         argp_error(state, "%s", error_text);
-    if (part != &set_part && arguments->spec.count > 1)
+    if (part->run != member_run_set && arguments->spec.count > 1)
         argp_error(state, "expected one member; `decree member set` changes several");
     arguments->list = text;
     if (member_needs_address(part))
@@ -269,9 +255,9 @@ static void member_parse_urls(struct member_arguments *arguments, char *text,
 static void member_check_arguments(const struct member_arguments *arguments,
                                    struct argp_state *state)
 {
-    const struct member_part *part = arguments->part;
+    const struct client_part *part = arguments->task.part;
 
-    if (part->arguments_max > 0 && state->arg_num == 0)
+    if (part->word_count > 0 && state->arg_num == 0)
         argp_error(state, "expected %.*s", (int)strcspn(part->usage, "\n"), part->usage);
     if (member_needs_address(part) && (arguments->list != NULL) == (arguments->url_count > 0))
         argp_error(state, "give the address either as NAME=HOST:PORT or with --peer-urls");
@@ -311,37 +297,14 @@ static error_t member_parse_option(int key, char *argument, struct argp_state *s
         member_check_arguments(arguments, state);
         return 0;
     default:
-        return command_line_default(arguments->part->options, key, argument, state);
+        return command_line_default(arguments->task.part->options, key, argument, state);
     }
-}
-
-static int member_run(const struct member_part *part, int argc, char **argv)
-{
-    const struct argp_option *options = part->options[0].name != NULL ? part->options : NULL;
-    const struct argp argp = {
-        options, member_parse_option, part->usage, part->doc, client_options_alone, NULL, NULL};
-    struct member_arguments arguments = {.part = part};
-    struct client *client;
-    int status;
-
-    command_line_parse(&argp, part->command, argc, argv, &arguments);
-    status = client_connect(&arguments.settings, &client);
-    if (status != EXIT_OK)
-        return status;
-    status = part->run(&arguments, client);
-    client_free(client);
-    return status != EXIT_OK ? status : output_finish();
 }
 
 int cmd_member(int argc, char **argv)
 {
-    static const struct member_part *const parts[] = {&list_part,   &status_part, &replace_part,
-                                                      &set_part,    &settle_part, &add_part,
-                                                      &remove_part, &update_part, &promote_part};
-    const char *words[COMMAND_PARTS_MAX + 1] = {NULL};
+    struct member_arguments arguments = {0};
 
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-        words[i] = strrchr(parts[i]->command, ' ') + 1;
-    return member_run(parts[command_choose_part("member", words, help, argc, argv)], argc - 1,
-                      argv + 1);
+    return client_task_run_part(&arguments.task, "member", member_parts, member_parse_option, help,
+                                argc, argv);
 }

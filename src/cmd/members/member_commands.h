@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* member_commands.h -- the subcommands of decree member. Each returns the exit status. */
+/* member_commands.h -- the subcommands of decree member. */
 #ifndef DECREE_CMD_MEMBER_COMMANDS_H
 #define DECREE_CMD_MEMBER_COMMANDS_H
 
-#include "client_connection.h"
+#include "client_task.h"
 #include "cluster_spec.h"
 
 #define MEMBER_URLS_MAX 16u
 
 struct member_arguments {
-    struct client_settings settings; /* This field must be first; see command_line_default(). */
-    const struct member_part *part;
+    struct client_task task;  /* This field must be first; see client_task.h. */
     char *member;             /* a name or an id; NULL: not given */
     char *list;               /* "name=host:port,..."; NULL: not given */
     struct cluster_spec spec; /* the parsed form of `list` */
@@ -25,16 +24,16 @@ struct member_arguments {
 };
 
 /* These are in member_etcd.c. */
-int member_run_list(struct member_arguments *arguments, struct client *client);
-int member_run_add(struct member_arguments *arguments, struct client *client);
-int member_run_remove(struct member_arguments *arguments, struct client *client);
-int member_run_update(struct member_arguments *arguments, struct client *client);
-int member_run_promote(struct member_arguments *arguments, struct client *client);
+void member_run_list(struct client_task *task);
+void member_run_add(struct client_task *task);
+void member_run_remove(struct client_task *task);
+void member_run_update(struct client_task *task);
+void member_run_promote(struct client_task *task);
 
 /* These are in member_plan.c. */
-int member_run_replace(struct member_arguments *arguments, struct client *client);
-int member_run_set(struct member_arguments *arguments, struct client *client);
-int member_run_settle(struct member_arguments *arguments, struct client *client);
-int member_run_status(struct member_arguments *arguments, struct client *client);
+void member_run_replace(struct client_task *task);
+void member_run_set(struct client_task *task);
+void member_run_settle(struct client_task *task);
+void member_run_status(struct client_task *task);
 
 #endif

@@ -116,23 +116,20 @@ static int member_print_list(const struct client_settings *settings,
     return EXIT_OK;
 }
 
-int member_run_list(struct member_arguments *arguments, struct client *client)
+void member_run_list(struct client_task *task)
 {
+    struct member_arguments *arguments = (void *)task;
     Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
-    Etcdserverpb__MemberListResponse *response = NULL;
     enum grpc_status code;
-    int status;
 
     request.linearizable = arguments->consistency == 0 ? etcdctl_is_name()
                                                        : arguments->consistency == 'l';
-    code = client_member_list(client, &request, &response);
-    status = code == GRPC_OK ? member_print_list(&arguments->settings, response)
-                             : client_failure(client, code);
-    if (status == EXIT_UNAVAILABLE && request.linearizable &&
-        (code == GRPC_DEADLINE_EXCEEDED || client_was_answered(client)))
+    code = client_task_try(task, &request.base);
+    if (client_task_check(task, code))
+        task->status = member_print_list(&task->settings, (const void *)task->response);
+    if (task->status == EXIT_UNAVAILABLE && request.linearizable &&
+        (code == GRPC_DEADLINE_EXCEEDED || client_was_answered(task->client)))
         fprintf(stderr, "With --consistency s, one server lists the members without a quorum.\n");
-    etcdserverpb__member_list_response__free_unpacked(response, NULL);
-    return status;
 }
 
 /* ---- add ---- */
@@ -148,7 +145,7 @@ static int add_print(const struct member_arguments *arguments,
         return command_fail(
             EXIT_FAILED,
             "decree member: the server does not list the new member; see `decree member list`\n");
-    if (output_answer(arguments->settings.format, &response->base))
+    if (output_answer(arguments->task.settings.format, &response->base))
         return EXIT_OK;
     printf("Member %16" PRIx64 " added%s to cluster %16" PRIx64 "\n\n", added->id,
            added->islearner ? " as learner" : "", member_cluster_id(response->header));
@@ -194,7 +191,7 @@ static int add_print_report(const struct member_arguments *arguments, struct cli
     status = add_print(arguments, &response);
     fflush(stdout);
     if (added != NULL && added->start_command[0] != '\0' &&
-        arguments->settings.format == OUTPUT_DEFAULT) {
+        arguments->task.settings.format == OUTPUT_DEFAULT) {
         fputc('\n', stderr);
         member_hint_start(stderr, added);
     }
@@ -209,13 +206,12 @@ static const char *url_without_http(const char *url)
 
 /* Adds a member through decree's own call, because etcd's call can pass neither a name nor an
  * automatic promotion. */
-static int add_with_name(const struct member_arguments *arguments, struct client *client)
+static void add_with_name(struct client_task *task)
 {
+    const struct member_arguments *arguments = (void *)task;
     Decree__V1__MembersAddRequest request = DECREE__V1__MEMBERS_ADD_REQUEST__INIT;
-    Decree__V1__MembersReport *report = NULL;
+    const Decree__V1__MembersReport *report;
     char entry[URLS_BYTES];
-    enum grpc_status code;
-    int status;
 
     /* Strip "http://", which servers of earlier releases do not accept here. */
     if (arguments->list == NULL)
@@ -224,37 +220,34 @@ static int add_with_name(const struct member_arguments *arguments, struct client
     request.member = arguments->list != NULL ? arguments->list : entry;
     request.learner = arguments->learner;
     request.auto_promote = arguments->auto_promote;
-    code = client_members_add(client, &request, &report);
-    status = code == GRPC_OK ? add_print_report(arguments, client, report)
-                             : client_failure(client, code);
-    report_free(report);
-    return status;
+    report = client_task_ask(task, &request.base);
+    if (report != NULL)
+        task->status = add_print_report(arguments, task->client, report);
 }
 
-int member_run_add(struct member_arguments *arguments, struct client *client)
+void member_run_add(struct client_task *task)
 {
+    struct member_arguments *arguments = (void *)task;
     Etcdserverpb__MemberAddRequest request = ETCDSERVERPB__MEMBER_ADD_REQUEST__INIT;
-    Etcdserverpb__MemberAddResponse *response;
-    enum grpc_status code;
-    int status;
+    const Etcdserverpb__MemberAddResponse *response;
 
-    if (arguments->list != NULL || arguments->auto_promote)
-        return add_with_name(arguments, client);
+    if (arguments->list != NULL || arguments->auto_promote) {
+        add_with_name(task);
+        return;
+    }
     request.peerurls = arguments->urls;
     request.n_peerurls = arguments->url_count;
     request.islearner = arguments->learner;
-    code = client_member_add(client, &request, &response);
-    if (code != GRPC_OK)
-        return client_failure(client, code);
-    status = add_print(arguments, response);
-    if (status == EXIT_OK && arguments->settings.format == OUTPUT_DEFAULT &&
+    response = client_task_ask(task, &request.base);
+    if (response == NULL)
+        return;
+    task->status = add_print(arguments, response);
+    if (task->status == EXIT_OK && task->settings.format == OUTPUT_DEFAULT &&
         member_url_is_https(arguments->urls[0])) {
         fflush(stdout);
         fputc('\n', stderr);
         member_hint_certificates(stderr, arguments->member, arguments->urls[0]);
     }
-    etcdserverpb__member_add_response__free_unpacked(response, NULL);
-    return status;
 }
 
 /* ---- remove, update, promote ---- */
@@ -332,58 +325,42 @@ static int member_resolve(struct client *client, const char *text, uint64_t *ret
     return status;
 }
 
-/* Prints that a member was changed, and frees the response. */
-static int member_print_changed(const struct member_arguments *arguments, uint64_t id,
-                                const char *verb, const Etcdserverpb__ResponseHeader *header,
-                                ProtobufCMessage *response)
+/* Prints that a member was changed. `header` is that of the task's response. */
+static void member_print_changed(const struct client_task *task, uint64_t id, const char *verb,
+                                 const Etcdserverpb__ResponseHeader *header)
 {
-    if (!output_answer(arguments->settings.format, response))
+    if (!output_answer(task->settings.format, task->response))
         printf("Member %16" PRIx64 " %s cluster %16" PRIx64 "\n", id, verb,
                member_cluster_id(header));
-    protobuf_c_message_free_unpacked(response, NULL);
-    return EXIT_OK;
 }
 
-static int member_remove_id(const struct member_arguments *arguments, struct client *client,
-                            uint64_t id)
+void member_run_remove(struct client_task *task)
 {
+    struct member_arguments *arguments = (void *)task;
     Etcdserverpb__MemberRemoveRequest request = ETCDSERVERPB__MEMBER_REMOVE_REQUEST__INIT;
-    Etcdserverpb__MemberRemoveResponse *response;
-    enum grpc_status code;
-
-    request.id = id;
-    code = client_member_remove(client, &request, &response);
-    if (code != GRPC_OK)
-        return client_failure(client, code);
-    return member_print_changed(arguments, request.id, "removed from", response->header,
-                                &response->base);
-}
-
-int member_run_remove(struct member_arguments *arguments, struct client *client)
-{
+    const Etcdserverpb__MemberRemoveResponse *response = NULL;
     Decree__V1__MembersReport *report;
-    uint64_t id = 0;
-    int status = member_look_up(client, arguments->member, &id, &report);
 
-    if (status == EXIT_OK)
-        status = member_remove_id(arguments, client, id);
-    if (status == EXIT_OK && report != NULL && arguments->settings.format == OUTPUT_DEFAULT)
-        member_hint_revoke(report, id);
+    task->status = member_look_up(task->client, arguments->member, &request.id, &report);
+    if (task->status == EXIT_OK)
+        response = client_task_ask(task, &request.base);
+    if (response != NULL)
+        member_print_changed(task, request.id, "removed from", response->header);
+    if (response != NULL && report != NULL && task->settings.format == OUTPUT_DEFAULT)
+        member_hint_revoke(report, request.id);
     report_free(report);
-    return status;
 }
 
 /* Finds the scheme of a member's peer URL. It uses etcd's call, which all servers have. */
-static int member_find_scheme(struct client *client, uint64_t id, const char **ret_scheme)
+static void member_find_scheme(struct client_task *task, uint64_t id, const char **ret_scheme)
 {
     Etcdserverpb__MemberListRequest request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
-    Etcdserverpb__MemberListResponse *list;
-    enum grpc_status code;
+    const Etcdserverpb__MemberListResponse *list;
 
     request.linearizable = true;
-    code = client_member_list(client, &request, &list);
-    if (code != GRPC_OK)
-        return client_failure(client, code);
+    list = client_task_ask(task, &request.base);
+    if (list == NULL)
+        return;
     *ret_scheme = "http://";
     for (size_t i = 0; i < list->n_members; i++) {
         const Etcdserverpb__Member *member = list->members[i];
@@ -391,48 +368,42 @@ static int member_find_scheme(struct client *client, uint64_t id, const char **r
         if (member->id == id && member->n_peerurls > 0 && member_url_is_https(member->peerurls[0]))
             *ret_scheme = "https://";
     }
-    etcdserverpb__member_list_response__free_unpacked(list, NULL);
-    return EXIT_OK;
 }
 
-int member_run_update(struct member_arguments *arguments, struct client *client)
+void member_run_update(struct client_task *task)
 {
+    struct member_arguments *arguments = (void *)task;
     Etcdserverpb__MemberUpdateRequest request = ETCDSERVERPB__MEMBER_UPDATE_REQUEST__INIT;
-    Etcdserverpb__MemberUpdateResponse *response;
-    int status = member_resolve(client, arguments->member, &request.id);
+    const Etcdserverpb__MemberUpdateResponse *response;
     char url[URLS_BYTES], *urls[] = {url};
-    enum grpc_status code;
 
-    if (status == EXIT_OK && arguments->list != NULL) {
+    task->status = member_resolve(task->client, arguments->member, &request.id);
+    if (task->status == EXIT_OK && arguments->list != NULL) {
         const char *address = arguments->list + strlen(arguments->member) + 1, *scheme = "";
 
         if (strstr(address, "://") == NULL)
-            status = member_find_scheme(client, request.id, &scheme);
+            member_find_scheme(task, request.id, &scheme);
         snprintf(url, sizeof(url), "%s%s", scheme, address);
     }
-    if (status != EXIT_OK)
-        return status;
+    if (task->status != EXIT_OK)
+        return;
     request.peerurls = arguments->list != NULL ? urls : arguments->urls;
     request.n_peerurls = arguments->list != NULL ? 1 : arguments->url_count;
-    code = client_member_update(client, &request, &response);
-    if (code != GRPC_OK)
-        return client_failure(client, code);
-    return member_print_changed(arguments, request.id, "updated in", response->header,
-                                &response->base);
+    response = client_task_ask(task, &request.base);
+    if (response != NULL)
+        member_print_changed(task, request.id, "updated in", response->header);
 }
 
-int member_run_promote(struct member_arguments *arguments, struct client *client)
+void member_run_promote(struct client_task *task)
 {
+    struct member_arguments *arguments = (void *)task;
     Etcdserverpb__MemberPromoteRequest request = ETCDSERVERPB__MEMBER_PROMOTE_REQUEST__INIT;
-    Etcdserverpb__MemberPromoteResponse *response;
-    int status = member_resolve(client, arguments->member, &request.id);
-    enum grpc_status code;
+    const Etcdserverpb__MemberPromoteResponse *response;
 
-    if (status != EXIT_OK)
-        return status;
-    code = client_member_promote(client, &request, &response);
-    if (code != GRPC_OK)
-        return client_failure(client, code);
-    return member_print_changed(arguments, request.id, "promoted in", response->header,
-                                &response->base);
+    task->status = member_resolve(task->client, arguments->member, &request.id);
+    if (task->status != EXIT_OK)
+        return;
+    response = client_task_ask(task, &request.base);
+    if (response != NULL)
+        member_print_changed(task, request.id, "promoted in", response->header);
 }

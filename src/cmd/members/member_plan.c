@@ -142,7 +142,7 @@ static void follow_show(struct follow *follow, const Decree__V1__MembersReport *
         if (lag_is_due)
             follow_print_lag(follow, report);
     } else if (lag_is_due || follow_has_news(follow, report)) {
-        (void)output_answer(follow->arguments->settings.format, &report->base);
+        (void)output_answer(follow->arguments->task.settings.format, &report->base);
     }
     if (lag_is_due)
         follow->lag_ms = follow_now_ms();
@@ -184,7 +184,7 @@ static bool follow_take(void *context, Decree__V1__MembersReport *report)
 
 static void follow_server(struct follow *follow, const char *address)
 {
-    struct client_settings settings = follow->arguments->settings;
+    struct client_settings settings = follow->arguments->task.settings;
     struct client *client;
 
     settings.chosen = address;
@@ -197,7 +197,7 @@ static void follow_server(struct follow *follow, const char *address)
 
 static void follow_servers(struct follow *follow)
 {
-    uint64_t timeout_ms = follow->arguments->settings.timeout_ms;
+    uint64_t timeout_ms = follow->arguments->task.settings.timeout_ms;
 
     do {
         for (size_t i = 0; i < follow->server_count && !follow_is_over(follow); i++)
@@ -258,22 +258,22 @@ static int follow_end_early(const struct follow *follow)
 
 /* Shows the progress of a change of members until it ends. `plan` is the report with which the
  * server has answered the request for the change. */
-static int member_follow(const struct member_arguments *arguments, const struct client *client,
+static int member_follow(const struct member_arguments *arguments,
                          const Decree__V1__MembersReport *plan)
 {
     struct sigaction action = {.sa_handler = follow_on_signal,
                                .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
     struct follow follow = {.arguments = arguments, .plan = plan, .latest = plan};
-    enum output_format format = arguments->settings.format;
+    enum output_format format = arguments->task.settings.format;
     struct endpoints given;
-    int status = client_endpoints(&arguments->settings, &given);
+    int status = client_endpoints(&arguments->task.settings, &given);
 
     if (status != EXIT_OK)
         return status;
     follow.in_words = format == OUTPUT_DEFAULT || format == OUTPUT_SIMPLE;
     follow.on_terminal = follow.in_words && isatty(STDOUT_FILENO);
     follow.began_ms = follow.heard_ms = follow_now_ms();
-    follow_add_server(&follow, client_endpoint(client));
+    follow_add_server(&follow, client_endpoint(arguments->task.client));
     for (size_t i = 0; i < given.count; i++)
         follow_add_server(&follow, given.items[i].url);
     follow_learn_servers(&follow, plan);
@@ -294,12 +294,12 @@ static int member_follow(const struct member_arguments *arguments, const struct 
 
 /* ---- asking for a change ---- */
 
-static int plan_show(const struct member_arguments *arguments, const struct client *client,
+static int plan_show(const struct member_arguments *arguments,
                      const Decree__V1__MembersReport *plan)
 {
     if (!arguments->no_wait || report_is(plan, "stable"))
-        return member_follow(arguments, client, plan);
-    if (!output_answer(arguments->settings.format, &plan->base)) {
+        return member_follow(arguments, plan);
+    if (!output_answer(arguments->task.settings.format, &plan->base)) {
         member_print_news(NULL, plan);
         member_print_pending(stdout, plan);
         member_hint_revoke_leaving(plan);
@@ -307,16 +307,16 @@ static int plan_show(const struct member_arguments *arguments, const struct clie
     return EXIT_OK;
 }
 
-/* Shows the server's answer to a request for a change of members, and frees `plan`. */
-static int plan_show_answer(const struct member_arguments *arguments, const struct client *client,
-                            enum grpc_status code, Decree__V1__MembersReport *plan)
+/* Asks for a change of members, and shows the server's answer. */
+static int plan_ask(struct member_arguments *arguments, const ProtobufCMessage *request)
 {
-    int status = code == GRPC_OK ? plan_show(arguments, client, plan)
-                                 : client_failure(client, code);
+    struct client_task *task = &arguments->task;
+    enum grpc_status code = client_task_try(task, request);
+    int status = code == GRPC_OK ? plan_show(arguments, (const void *)task->response)
+                                 : client_failure(task->client, code);
 
     if (code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED)
         fprintf(stderr, "The change may have begun. It is safe to run the same command again.\n");
-    report_free(plan);
     return status;
 }
 
@@ -369,12 +369,9 @@ static bool set_is_planned(const struct member_arguments *arguments,
                (arguments->sets_quorums ? arguments->vote_quorum : report->vote_quorum);
 }
 
-static int plan_set(struct member_arguments *arguments, struct client *client,
-                    const Decree__V1__MembersReport *report)
+static int plan_set(struct member_arguments *arguments, const Decree__V1__MembersReport *report)
 {
     Decree__V1__MembersSetRequest request = DECREE__V1__MEMBERS_SET_REQUEST__INIT;
-    Decree__V1__MembersReport *plan = NULL;
-    enum grpc_status code;
 
     for (uint32_t i = 0; i < arguments->spec.count; i++) {
         const struct cluster_member *entry = &arguments->spec.members[i];
@@ -385,13 +382,12 @@ static int plan_set(struct member_arguments *arguments, struct client *client,
         plan_warn_of_scheme(plan_find_staying(report, entry), entry);
     }
     if (set_is_planned(arguments, report))
-        return plan_show(arguments, client, report);
+        return plan_show(arguments, report);
     request.members = arguments->list;
     request.sets_quorums = arguments->sets_quorums;
     request.prepare_quorum = arguments->prepare_quorum;
     request.vote_quorum = arguments->vote_quorum;
-    code = client_members_set(client, &request, &plan);
-    return plan_show_answer(arguments, client, code, plan);
+    return plan_ask(arguments, &request.base);
 }
 
 /* ---- replace ---- */
@@ -418,32 +414,27 @@ static bool replace_finds_running(struct client_settings settings,
     return runs;
 }
 
-static int replace_ask(const struct member_arguments *arguments, struct client *client,
-                       const Decree__V1__MemberReport *old)
+static int replace_ask(struct member_arguments *arguments, const Decree__V1__MemberReport *old)
 {
     Decree__V1__MembersReplaceRequest request = DECREE__V1__MEMBERS_REPLACE_REQUEST__INIT;
-    Decree__V1__MembersReport *plan = NULL;
-    enum grpc_status code;
 
     request.id = old->id;
     if (arguments->list != NULL)
         request.member = arguments->list;
-    code = client_members_replace(client, &request, &plan);
-    return plan_show_answer(arguments, client, code, plan);
+    return plan_ask(arguments, &request.base);
 }
 
 /* Shows a replacement that is planned or complete already. */
-static int replace_show(const struct member_arguments *arguments, const struct client *client,
+static int replace_show(const struct member_arguments *arguments,
                         const Decree__V1__MembersReport *report)
 {
     const struct cluster_member *entry = &arguments->spec.members[0];
 
     plan_warn_of_scheme(plan_find_staying(report, entry), entry);
-    return plan_show(arguments, client, report);
+    return plan_show(arguments, report);
 }
 
-static int plan_replace(struct member_arguments *arguments, struct client *client,
-                        const Decree__V1__MembersReport *report)
+static int plan_replace(struct member_arguments *arguments, const Decree__V1__MembersReport *report)
 {
     const Decree__V1__MemberReport *old = report_find(report, arguments->member), *successor = NULL;
     struct cluster_member *entry = &arguments->spec.members[0];
@@ -460,20 +451,20 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
     if (old == NULL) {
         fprintf(stderr, "decree member: %s is not a member, and %s is one already\n",
                 arguments->member, entry->name);
-        return replace_show(arguments, client, report);
+        return replace_show(arguments, report);
     }
     if (member_will_leave(old) && successor != NULL)
-        return member_is(successor, "emptied") ? replace_ask(arguments, client, successor)
-                                               : replace_show(arguments, client, report);
+        return member_is(successor, "emptied") ? replace_ask(arguments, successor)
+                                               : replace_show(arguments, report);
     if (member_will_leave(old)) {
         command_error("decree member: another change removes %s already\n", member_label(old));
         member_print_pending(stderr, report);
         return EXIT_FAILED;
     }
-    if (successor != old || !replace_finds_running(arguments->settings, old))
-        return replace_ask(arguments, client, old);
+    if (successor != old || !replace_finds_running(arguments->task.settings, old))
+        return replace_ask(arguments, old);
     if (arguments->list != NULL) /* the member has this address already */
-        return replace_show(arguments, client, report);
+        return replace_show(arguments, report);
     return command_fail(
         EXIT_FAILED,
         "decree member: %s is running, and has its data. To discard them, stop it first. To move it, "
@@ -483,53 +474,53 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
 
 /* ---- status ---- */
 
-static int plan_status(struct member_arguments *arguments, struct client *client,
-                       const Decree__V1__MembersReport *report)
+static int plan_status(struct member_arguments *arguments, const Decree__V1__MembersReport *report)
 {
-    enum output_format format = arguments->settings.format;
+    enum output_format format = arguments->task.settings.format;
 
     if (arguments->wait)
-        return member_follow(arguments, client, report);
+        return member_follow(arguments, report);
     if (format != OUTPUT_TABLE && output_answer(format, &report->base))
         return EXIT_OK;
     return member_print_status(report, format == OUTPUT_SIMPLE);
 }
 
-static int plan_run(struct member_arguments *arguments, struct client *client, bool linearizable,
-                    int (*run)(struct member_arguments *arguments, struct client *client,
-                               const Decree__V1__MembersReport *report))
+static void plan_run(struct client_task *task, bool linearizable,
+                     int (*run)(struct member_arguments *arguments,
+                                const Decree__V1__MembersReport *report))
 {
     Decree__V1__MembersReport *report = NULL;
-    enum grpc_status code = client_members_status(client, linearizable, &report);
-    int status = code == GRPC_OK ? run(arguments, client, report) : client_failure(client, code);
+    enum grpc_status code = client_members_status(task->client, linearizable, &report);
 
+    if (client_task_check(task, code))
+        task->status = run((void *)task, report);
     if (code == GRPC_UNIMPLEMENTED)
         fprintf(stderr, "This server is etcd, or a release of decree without this command.\n");
     report_free(report);
-    return status;
 }
 
-int member_run_set(struct member_arguments *arguments, struct client *client)
+void member_run_set(struct client_task *task)
 {
-    return plan_run(arguments, client, true, plan_set);
+    plan_run(task, true, plan_set);
 }
 
-int member_run_replace(struct member_arguments *arguments, struct client *client)
+void member_run_replace(struct client_task *task)
 {
-    return plan_run(arguments, client, true, plan_replace);
+    plan_run(task, true, plan_replace);
 }
 
-int member_run_settle(struct member_arguments *arguments, struct client *client)
+void member_run_settle(struct client_task *task)
 {
+    struct member_arguments *arguments = (void *)task;
     Decree__V1__MembersSettleRequest request = DECREE__V1__MEMBERS_SETTLE_REQUEST__INIT;
-    Decree__V1__MembersReport *plan = NULL;
-    enum grpc_status code = client_members_settle(client, &request, &plan);
 
     arguments->no_wait = true;
-    return plan_show_answer(arguments, client, code, plan);
+    task->status = plan_ask(arguments, &request.base);
 }
 
-int member_run_status(struct member_arguments *arguments, struct client *client)
+void member_run_status(struct client_task *task)
 {
-    return plan_run(arguments, client, arguments->wait, plan_status);
+    const struct member_arguments *arguments = (void *)task;
+
+    plan_run(task, arguments->wait, plan_status);
 }

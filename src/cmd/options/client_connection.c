@@ -232,8 +232,8 @@ int client_failure(const struct client *client, enum grpc_status code)
                                                                       : EXIT_FAILED;
 }
 
-int client_show(struct client *client, const ProtobufCMessage *request, client_print *print,
-                const void *context)
+static int client_show(struct client *client, const ProtobufCMessage *request, client_print *print,
+                       const void *context)
 {
     ProtobufCMessage *response;
     enum grpc_status code = client_request(client, request, &response);

@@ -33,11 +33,8 @@ int client_failure(const struct client *client, enum grpc_status code);
 /* Prints the response, which is borrowed. */
 typedef void client_print(const void *context, const ProtobufCMessage *response);
 
-/* Makes the call of this request, prints its response or its error, and flushes stdout. Returns the exit status. */
-int client_show(struct client *client, const ProtobufCMessage *request, client_print *print,
-                const void *context);
-
-/* Works like client_show(), but makes a client for this one call. */
+/* Makes a client for one call, prints the response or the error, and flushes stdout. Returns the
+ * exit status. */
 int client_ask(const struct client_settings *settings, const ProtobufCMessage *request,
                client_print *print, const void *context);
 

@@ -12,6 +12,8 @@
 #include "etcdctl_name.h"
 #include "go_flags.h"
 
+#define COMMAND_PARTS_MAX 16u
+
 int command_word_find(const char *const *words, const char *word)
 {
     int found = -1, count = 0;
@@ -91,8 +93,8 @@ static _Noreturn void complain_of_part(const char *command, const char *const *w
     exit(etcdctl_usual_status(EXIT_USAGE));
 }
 
-int command_choose_part(const char *command, const char *const *words, const char *help, int argc,
-                        char **argv)
+static int command_choose_word(const char *command, const char *const *words, const char *help,
+                               int argc, char **argv)
 {
     const char *word;
     int first, index;
@@ -111,14 +113,26 @@ int command_choose_part(const char *command, const char *const *words, const cha
     exit(EXIT_OK);
 }
 
+const void *command_choose_part(const char *command, const void *parts, size_t row_bytes,
+                                const char *help, int argc, char **argv)
+{
+    const char *words[COMMAND_PARTS_MAX + 1] = {NULL}, *rows = parts, *name;
+
+    for (size_t i = 0; (name = *(const char *const *)(const void *)&rows[i * row_bytes]) != NULL;
+         i++) {
+        const char *blank = strrchr(name, ' ');
+
+        assert(i < COMMAND_PARTS_MAX);
+        words[i] = blank != NULL ? blank + 1 : name;
+    }
+    return &rows[(size_t)command_choose_word(command, words, help, argc, argv) * row_bytes];
+}
+
 int command_run_part(const char *command, const struct command_part *parts, const char *help,
                      int argc, char **argv)
 {
-    const char *words[COMMAND_PARTS_MAX + 1] = {NULL};
+    const struct command_part *part = command_choose_part(command, parts, sizeof(*parts), help,
+                                                          argc, argv);
 
-    for (size_t i = 0; parts[i].word != NULL; i++) {
-        assert(i < COMMAND_PARTS_MAX);
-        words[i] = parts[i].word;
-    }
-    return parts[command_choose_part(command, words, help, argc, argv)].run(argc - 1, argv + 1);
+    return part->run(argc - 1, argv + 1);
 }

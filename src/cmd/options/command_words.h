@@ -6,6 +6,7 @@
 #define DECREE_CMD_COMMAND_WORDS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 /* Returns the index of `word` in `words`, or of the only entry that it abbreviates; otherwise -1.
  * The list ends with NULL. */
@@ -25,13 +26,14 @@ bool subcommand_move_forward(int argc, char **argv);
 
 bool command_asks_for_help(const char *word);
 
-#define COMMAND_PARTS_MAX 16u
-
 /* Finds the subcommand ("part") in the command line, moves its word to argv[1], and returns its
- * index in `words`, which ends with NULL. If the line names no subcommand, this prints the help
- * or the list of subcommands, and ends the process. */
-int command_choose_part(const char *command, const char *const *words, const char *help, int argc,
-                        char **argv);
+ * row of the table `parts`. If the line names no subcommand, this prints the help or the list of
+ * subcommands, and ends the process.
+ *
+ * The first field of a row is a string that ends with the part's word, such as "decree role add".
+ * It is NULL in the last row. */
+const void *command_choose_part(const char *command, const void *parts, size_t row_bytes,
+                                const char *help, int argc, char **argv);
 
 struct command_part {
     const char *word;

@@ -8,20 +8,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client_connection.h"
-#include "client_options.h"
+#include "client_task.h"
 #include "command_line.h"
 #include "command_words.h"
 #include "commands.h"
 #include "input.h"
 #include "message_json.h"
 #include "output.h"
-#include "output_finish.h"
 
 struct register_arguments {
-    struct client_settings settings; /* This field must be first; see command_line_default(). */
-    const struct verb *verb;
-    const char *command; /* such as "decree register set" */
+    struct client_task task; /* This field must be first; see client_task.h. */
     const char *key;
     const char *value; /* NULL or "-": on standard input */
     /* --ver was given, or `cas` was given its expected version. */
@@ -30,42 +26,32 @@ struct register_arguments {
     uint64_t from;
     uint32_t limit; /* 0: none */
     bool no_newline;
+    ProtobufCBinaryData bytes; /* the value for `set` and `cas`, once it is read */
 };
 
-struct ask { /* the state of one `decree register` command */
-    const struct register_arguments *arguments;
-    struct client *client;
-    uint8_t *value; /* the value for `set` and `cas` */
-    size_t value_size;
-};
-
-static ProtobufCBinaryData value_of(const struct ask *ask)
+static bool wants_json(const struct client_task *task)
 {
-    return (ProtobufCBinaryData){.len = ask->value_size, .data = ask->value};
-}
-
-static bool wants_json(const struct ask *ask)
-{
-    return ask->arguments->settings.format == OUTPUT_JSON;
+    return task->settings.format == OUTPUT_JSON;
 }
 
 /*
- * Prints the error of a call. If it concerns the register or its version, the text names those as
- * the user gave them.
+ * Works like client_task_check(). If the error concerns the register or its version, the text names
+ * those as the user gave them.
  */
-static int failure(const struct ask *ask, enum grpc_status code)
+static bool succeeded(struct client_task *task, enum grpc_status code)
 {
-    const struct register_arguments *arguments = ask->arguments;
+    const struct register_arguments *arguments = (const void *)task;
 
     if (code != GRPC_NOT_FOUND && code != GRPC_OUT_OF_RANGE && code != GRPC_ALREADY_EXISTS &&
         code != GRPC_DATA_LOSS)
-        return client_failure(ask->client, code);
-    fprintf(stderr, "%s: ", arguments->command);
+        return client_task_check(task, code);
+    fprintf(stderr, "%s: ", task->part->command);
     if (arguments->has_version)
         fprintf(stderr, "'%s' version %" PRIu64 ": ", arguments->key, arguments->version);
     else
         fprintf(stderr, "'%s': ", arguments->key);
-    return command_fail(EXIT_FAILED, "%s\n", client_error_text(ask->client));
+    task->status = command_fail(EXIT_FAILED, "%s\n", client_error_text(task->client));
+    return false;
 }
 
 /* ---- output ---- */
@@ -78,81 +64,81 @@ static void print_version_json(const Decree__V1__RegisterVersion *version)
     putchar('}');
 }
 
-static void print_set(const struct ask *ask, uint64_t version, uint32_t rounds)
+static void print_set(const struct client_task *task, uint64_t version, uint32_t rounds)
 {
-    printf(wants_json(ask) ? "{\"succeeded\":true,\"version\":%" PRIu64 ",\"rounds\":%" PRIu32 "}\n"
-                           : "version %" PRIu64 "\n",
+    printf(wants_json(task) ? "{\"succeeded\":true,\"version\":%" PRIu64 ",\"rounds\":%" PRIu32
+                              "}\n"
+                            : "version %" PRIu64 "\n",
            version, rounds);
 }
 
 /* ---- the verbs ---- */
 
-static int register_set(const struct ask *ask)
+static void register_set(struct client_task *task)
 {
+    const struct register_arguments *arguments = (void *)task;
     Decree__V1__RegisterSetRequest request = DECREE__V1__REGISTER_SET_REQUEST__INIT;
-    Decree__V1__RegisterSetResponse *response;
-    enum grpc_status code;
+    const Decree__V1__RegisterSetResponse *response;
 
-    request.key = client_bytes(ask->arguments->key);
-    request.value = value_of(ask);
-    if (ask->arguments->has_version) {
+    request.key = client_bytes(arguments->key);
+    request.value = arguments->bytes;
+    if (arguments->has_version) {
         request.named_case = DECREE__V1__REGISTER_SET_REQUEST__NAMED_VERSION;
-        request.version = ask->arguments->version;
+        request.version = arguments->version;
     }
-    code = client_register_set(ask->client, &request, &response);
-    if (code != GRPC_OK)
-        return failure(ask, code);
-    print_set(ask, response->version, response->rounds);
-    decree__v1__register_set_response__free_unpacked(response, NULL);
-    return EXIT_OK;
+    if (!succeeded(task, client_register_set(task->client, &request, &task->response)))
+        return;
+    response = (const void *)task->response;
+    print_set(task, response->version, response->rounds);
 }
 
-static void print_found(const struct ask *ask, const Decree__V1__RegisterGetResponse *response)
+static void print_found(const struct client_task *task,
+                        const Decree__V1__RegisterGetResponse *response)
 {
+    const struct register_arguments *arguments = (const void *)task;
     const ProtobufCBinaryData *value = &response->found->value;
 
-    if (wants_json(ask)) {
+    if (wants_json(task)) {
         printf("{\"found\":");
         print_version_json(response->found);
         printf(",\"latest\":%" PRIu64 ",\"rounds\":%" PRIu32 "}\n", response->latest,
                response->rounds);
-    } else if (!ask->arguments->no_newline) {
-        output_bytes(value, ask->arguments->settings.hex);
+    } else if (!arguments->no_newline) {
+        output_bytes(value, task->settings.hex);
     } else {
-        output_bytes_open(value, ask->arguments->settings.hex);
+        output_bytes_open(value, task->settings.hex);
     }
 }
 
-static int register_get(const struct ask *ask)
+static void register_get(struct client_task *task)
 {
+    const struct register_arguments *arguments = (void *)task;
     Decree__V1__RegisterGetRequest request = DECREE__V1__REGISTER_GET_REQUEST__INIT;
-    Decree__V1__RegisterGetResponse *response;
-    enum grpc_status code;
-    int status;
+    const Decree__V1__RegisterGetResponse *response;
 
-    request.key = client_bytes(ask->arguments->key);
-    if (ask->arguments->has_version) {
+    request.key = client_bytes(arguments->key);
+    if (arguments->has_version) {
         request.named_case = DECREE__V1__REGISTER_GET_REQUEST__NAMED_VERSION;
-        request.version = ask->arguments->version;
+        request.version = arguments->version;
     }
-    code = client_register_get(ask->client, &request, &response);
-    if (code != GRPC_OK)
-        return failure(ask, code);
-    status = response->found != NULL ? EXIT_OK : EXIT_FAILED;
-    if (response->found != NULL)
-        print_found(ask, response);
-    else
+    if (!succeeded(task, client_task_try(task, &request.base)))
+        return;
+    response = (const void *)task->response;
+    if (response->found != NULL) {
+        print_found(task, response);
+    } else {
         fprintf(stderr, "decree register get: the server's answer has no value\n");
-    decree__v1__register_get_response__free_unpacked(response, NULL);
-    return status;
+        task->status = EXIT_FAILED;
+    }
 }
 
 /* Reports that the latest version is not the expected one. */
-static int print_conflict(const struct ask *ask, const Decree__V1__RegisterVersion *present)
+static int print_conflict(const struct client_task *task,
+                          const Decree__V1__RegisterVersion *present)
 {
-    const struct register_arguments *arguments = ask->arguments;
+    const struct register_arguments *arguments = (const void *)task;
 
-    if (wants_json(ask)) {
+    if (wants_json(task)) {
         printf("{\"succeeded\":false,\"present\":");
         if (present == NULL)
             printf("null");
@@ -160,7 +146,7 @@ static int print_conflict(const struct ask *ask, const Decree__V1__RegisterVersi
             print_version_json(present);
         printf("}\n");
     }
-    fprintf(stderr, "%s: '%s' ", arguments->command, arguments->key);
+    fprintf(stderr, "%s: '%s' ", task->part->command, arguments->key);
     if (present == NULL)
         fprintf(stderr, "has no version yet");
     else
@@ -172,47 +158,45 @@ static int print_conflict(const struct ask *ask, const Decree__V1__RegisterVersi
     return EXIT_FAILED;
 }
 
-static int compare_and_set(const struct ask *ask)
+static void compare_and_set(struct client_task *task)
 {
+    const struct register_arguments *arguments = (void *)task;
     Decree__V1__RegisterCompareAndSetRequest request =
         DECREE__V1__REGISTER_COMPARE_AND_SET_REQUEST__INIT;
-    Decree__V1__RegisterCompareAndSetResponse *response;
-    enum grpc_status code;
-    int status = EXIT_OK;
+    const Decree__V1__RegisterCompareAndSetResponse *response;
 
-    request.key = client_bytes(ask->arguments->key);
-    request.value = value_of(ask);
-    if (ask->arguments->has_version) {
+    request.key = client_bytes(arguments->key);
+    request.value = arguments->bytes;
+    if (arguments->has_version) {
         request.latest_case = DECREE__V1__REGISTER_COMPARE_AND_SET_REQUEST__LATEST_EXPECTED;
-        request.expected = ask->arguments->version;
+        request.expected = arguments->version;
     }
-    code = client_register_compare_and_set(ask->client, &request, &response);
-    if (code != GRPC_OK)
-        return failure(ask, code);
+    if (!succeeded(task, client_task_try(task, &request.base)))
+        return;
+    response = (const void *)task->response;
     if (response->succeeded)
-        print_set(ask, response->version, response->rounds);
+        print_set(task, response->version, response->rounds);
     else
-        status = print_conflict(ask, response->present);
-    decree__v1__register_compare_and_set_response__free_unpacked(response, NULL);
-    return status;
+        task->status = print_conflict(task, response->present);
 }
 
 /* Prints the versions in one answer to a history request. It advances *from, the next version to
  * ask for, and reduces *left, the number still wanted. */
-static void print_page(const struct ask *ask, const Decree__V1__RegisterHistoryResponse *page,
-                       uint64_t *from, uint64_t *left, bool *first)
+static void print_page(const struct client_task *task,
+                       const Decree__V1__RegisterHistoryResponse *page, uint64_t *from,
+                       uint64_t *left, bool *first)
 {
     for (size_t i = 0; *left > 0 && i < page->n_versions; i++) {
         const Decree__V1__RegisterVersion *version = page->versions[i];
 
         *from = version->version + 1;
         *left -= 1;
-        if (wants_json(ask)) {
+        if (wants_json(task)) {
             fputs(*first ? "" : ",", stdout);
             print_version_json(version);
         } else {
             printf("%" PRIu64 " ", version->version);
-            output_bytes(&version->value, ask->arguments->settings.hex);
+            output_bytes(&version->value, task->settings.hex);
         }
         *first = false;
     }
@@ -220,63 +204,56 @@ static void print_page(const struct ask *ask, const Decree__V1__RegisterHistoryR
 
 /* Runs `decree register history`. It fetches page after page, until it has the latest version or as
  * many as the user wants. */
-static int history(const struct ask *ask)
+static void history(struct client_task *task)
 {
+    const struct register_arguments *arguments = (void *)task;
     Decree__V1__RegisterHistoryRequest request = DECREE__V1__REGISTER_HISTORY_REQUEST__INIT;
-    Decree__V1__RegisterHistoryResponse *page;
-    uint64_t left = ask->arguments->limit > 0 ? ask->arguments->limit : UINT64_MAX;
+    const Decree__V1__RegisterHistoryResponse *page;
+    uint64_t left = arguments->limit > 0 ? arguments->limit : UINT64_MAX;
     bool first = true, more = true;
 
-    request.key = client_bytes(ask->arguments->key);
-    request.from = ask->arguments->from;
+    request.key = client_bytes(arguments->key);
+    request.from = arguments->from;
     while (more && left > 0) {
-        enum grpc_status code = client_register_history(ask->client, &request, &page);
-
-        if (code != GRPC_OK)
-            return failure(ask, code);
-        if (wants_json(ask) && first && request.from == ask->arguments->from)
+        if (!succeeded(task, client_task_try(task, &request.base)))
+            return;
+        page = (const void *)task->response;
+        if (wants_json(task) && first && request.from == arguments->from)
             printf("{\"versions\":[");
-        print_page(ask, page, &request.from, &left, &first);
+        print_page(task, page, &request.from, &left, &first);
         more = page->n_versions > 0 && request.from <= page->latest;
-        decree__v1__register_history_response__free_unpacked(page, NULL);
     }
-    if (wants_json(ask))
+    if (wants_json(task))
         printf("]}\n");
-    return EXIT_OK;
 }
 
-static int compact(const struct ask *ask)
+static void compact(struct client_task *task)
 {
+    const struct register_arguments *arguments = (void *)task;
     Decree__V1__RegisterCompactRequest request = DECREE__V1__REGISTER_COMPACT_REQUEST__INIT;
-    enum grpc_status code;
 
-    request.key = client_bytes(ask->arguments->key);
-    request.version = ask->arguments->version;
-    code = client_request_only(ask->client, &request.base);
-    if (code != GRPC_OK)
-        return failure(ask, code);
-    puts(wants_json(ask) ? "{}" : "OK");
-    return EXIT_OK;
+    request.key = client_bytes(arguments->key);
+    request.version = arguments->version;
+    if (succeeded(task, client_task_try(task, &request.base)))
+        puts(wants_json(task) ? "{}" : "OK");
 }
 
-static int register_del(const struct ask *ask)
+static void register_del(struct client_task *task)
 {
+    const struct register_arguments *arguments = (void *)task;
     Decree__V1__RegisterDeleteRequest request = DECREE__V1__REGISTER_DELETE_REQUEST__INIT;
-    Decree__V1__RegisterDeleteResponse *response;
-    enum grpc_status code;
+    const Decree__V1__RegisterDeleteResponse *response;
 
-    request.key = client_bytes(ask->arguments->key);
-    code = client_register_delete(ask->client, &request, &response);
-    if (code != GRPC_OK)
-        return failure(ask, code);
-    if (!wants_json(ask))
+    request.key = client_bytes(arguments->key);
+    if (!succeeded(task, client_task_try(task, &request.base)))
+        return;
+    response = (const void *)task->response;
+    if (!wants_json(task))
         puts(response->deleted ? "1" : "0");
     else if (response->deleted)
         printf("{\"deleted\":true,\"version\":%" PRIu64 "}\n", response->version);
     else
         puts("{\"deleted\":false}");
-    decree__v1__register_delete_response__free_unpacked(response, NULL);
-    return EXIT_OK;
 }
 
 /* ---- the command line ---- */
@@ -309,57 +286,56 @@ static const struct argp_option compact_options[] = {
 };
 
 /* Each subcommand ("verb") has a row with its names, arguments, options and help. */
-static const struct verb {
-    const char *word, *command, *arguments;
-    int (*run)(const struct ask *ask);
-    unsigned words_min, words_max; /* These count the words after the verb. */
-    const struct argp_option *options;
-    const char *doc;
-} verbs[] = {
-    {"set", "decree register set", "KEY [VALUE|-]", register_set, 1, 2, set_options,
-     "Sets the next version of the register KEY, and prints its number. Two sets at the same time set different "
-     "versions.\v"
-     "If VALUE is - or missing, the value is read from standard input, byte for byte. Versions are numbered from 0. "
-     "With --ver, the command fails (exit status 1) if that version already has another value.\n"
-     "\n"
-     "Examples:\n"
-     "  decree register set color red\n"
-     "  decree register set color blue --ver 7\n"
-     "  decree register set photo - < photo.png"},
-    {"get", "decree register get", "KEY", register_get, 1, 1, get_options,
-     "Prints the latest value of the register KEY, or the value of one version.\v"
-     "If the version does not exist or is compacted, the command fails (exit status 1).\n"
-     "\n"
-     "Examples:\n"
-     "  decree register get color\n"
-     "  decree register get color --ver 0\n"
-     "  decree register get photo -n > photo.png"},
-    {"cas", "decree register cas", "KEY EXPECTED [VALUE|-]", compare_and_set, 2, 3, NULL,
-     "Sets the next version of the register KEY if EXPECTED is the number of its latest version. If the register "
-     "has no version, write the word none. Prints the number of the new version.\v"
-     "If another version is the latest, nothing is set, and the exit status is 1.\n"
-     "\n"
-     "Examples:\n"
-     "  decree register cas lock none me\n"
-     "  decree register cas color 3 green"},
-    {"history", "decree register history", "KEY", history, 1, 1, history_options,
-     "Prints the stored versions of the register KEY, oldest first. Each line has the number and the value.\v"
-     "Examples:\n"
-     "  decree register history color\n"
-     "  decree register history color --from 5 --limit 10 --json"},
-    {"compact", "decree register compact", "KEY --ver N", compact, 1, 1, compact_options,
-     "Deletes the versions of the register KEY below N. The latest version always remains.\v"
-     "To limit the number of versions of every register, see `decree serve --register-versions`.\n"
-     "\n"
-     "Examples:\n"
-     "  decree register compact color --ver 5"},
-    {"del", "decree register del", "KEY", register_del, 1, 1, NULL,
-     "Deletes the register KEY with all its versions. Prints 1, or 0 if the register does not exist.\v"
-     "The deletion takes the next version number, and later sets continue behind it. So an old number never "
-     "matches in cas. All members must run release 0.3.0 or a later one.\n"
-     "\n"
-     "Examples:\n"
-     "  decree register del color"},
+static const struct client_part verbs[] = {
+    {"decree register set", "KEY [VALUE|-]", register_set, 2, set_options,
+     .doc =
+         "Sets the next version of the register KEY, and prints its number. Two sets at the same time set different "
+         "versions.\v"
+         "If VALUE is - or missing, the value is read from standard input, byte for byte. Versions are numbered from 0. "
+         "With --ver, the command fails (exit status 1) if that version already has another value.\n"
+         "\n"
+         "Examples:\n"
+         "  decree register set color red\n"
+         "  decree register set color blue --ver 7\n"
+         "  decree register set photo - < photo.png"},
+    {"decree register get", "KEY", register_get, 1, get_options,
+     .doc = "Prints the latest value of the register KEY, or the value of one version.\v"
+            "If the version does not exist or is compacted, the command fails (exit status 1).\n"
+            "\n"
+            "Examples:\n"
+            "  decree register get color\n"
+            "  decree register get color --ver 0\n"
+            "  decree register get photo -n > photo.png"},
+    {"decree register cas", "KEY EXPECTED [VALUE|-]", compare_and_set, 3, NULL,
+     .doc =
+         "Sets the next version of the register KEY if EXPECTED is the number of its latest version. If the register "
+         "has no version, write the word none. Prints the number of the new version.\v"
+         "If another version is the latest, nothing is set, and the exit status is 1.\n"
+         "\n"
+         "Examples:\n"
+         "  decree register cas lock none me\n"
+         "  decree register cas color 3 green"},
+    {"decree register history", "KEY", history, 1, history_options,
+     .doc =
+         "Prints the stored versions of the register KEY, oldest first. Each line has the number and the value.\v"
+         "Examples:\n"
+         "  decree register history color\n"
+         "  decree register history color --from 5 --limit 10 --json"},
+    {"decree register compact", "KEY --ver N", compact, 1, compact_options,
+     .doc =
+         "Deletes the versions of the register KEY below N. The latest version always remains.\v"
+         "To limit the number of versions of every register, see `decree serve --register-versions`.\n"
+         "\n"
+         "Examples:\n"
+         "  decree register compact color --ver 5"},
+    {"decree register del", "KEY", register_del, 1, NULL,
+     .doc =
+         "Deletes the register KEY with all its versions. Prints 1, or 0 if the register does not exist.\v"
+         "The deletion takes the next version number, and later sets continue behind it. So an old number never "
+         "matches in cas. All members must run release 0.3.0 or a later one.\n"
+         "\n"
+         "Examples:\n"
+         "  decree register del color"},
 };
 
 #define VERBS (sizeof(verbs) / sizeof(verbs[0]))
@@ -403,11 +379,11 @@ static void register_take_word(struct register_arguments *arguments, char *word,
 {
     unsigned number = state->arg_num;
 
-    if (number >= arguments->verb->words_max)
+    if (number >= arguments->task.part->word_count)
         argp_error(state, "too many arguments: '%s'; a value with spaces needs quotes", word);
     else if (number == 0)
         arguments->key = word;
-    else if (arguments->verb->run == compare_and_set && number == 1)
+    else if (arguments->task.part->run == compare_and_set && number == 1)
         parse_expected(word, arguments, state);
     else
         arguments->value = word;
@@ -419,11 +395,11 @@ static void register_check(const struct register_arguments *arguments, struct ar
         argp_error(state, "the key is missing");
     else if (arguments->key[0] == '\0')
         argp_error(state, "the key is empty");
-    else if (state->arg_num < arguments->verb->words_min)
+    else if (arguments->task.part->run == compare_and_set && state->arg_num < 2)
         argp_error(state, "the expected version is missing: its number, or none");
-    else if (arguments->verb->run == compact && !arguments->has_version)
+    else if (arguments->task.part->run == compact && !arguments->has_version)
         argp_error(state, "--ver is missing: the oldest version to keep");
-    else if (arguments->settings.format > OUTPUT_JSON)
+    else if (arguments->task.settings.format > OUTPUT_JSON)
         argp_error(state, "the format of registers must be simple or json");
 }
 
@@ -457,10 +433,10 @@ static error_t register_parse_option(int key, char *argument, struct argp_state 
     }
 }
 
-static const struct verb *find_verb(const char *word)
+static const struct client_part *find_verb(const char *word)
 {
     for (size_t i = 0; i < VERBS; i++)
-        if (strcmp(verbs[i].word, word) == 0)
+        if (strcmp(strrchr(verbs[i].command, ' ') + 1, word) == 0)
             return &verbs[i];
     return NULL;
 }
@@ -470,8 +446,7 @@ static const struct verb *find_verb(const char *word)
 static void register_parse(int argc, char **argv, struct register_arguments *ret_arguments)
 {
     bool has_word = command_word_move_forward((const char *[]){NULL}, argc - 1, argv + 1);
-    const struct verb *verb = has_word ? find_verb(argv[1]) : NULL;
-    struct argp argp = {NULL, register_parse_option, NULL, NULL, client_options_alone, NULL, NULL};
+    const struct client_part *verb = has_word ? find_verb(argv[1]) : NULL;
 
     if (argc > 1 && command_asks_for_help(argv[1])) {
         fputs(overview, stdout);
@@ -488,30 +463,23 @@ static void register_parse(int argc, char **argv, struct register_arguments *ret
             "expected set, get, cas, history, compact or del, then the key; see `decree register --help`\n");
         exit(EXIT_USAGE);
     }
-    *ret_arguments = (struct register_arguments){.verb = verb, .command = verb->command};
-    argp.options = verb->options;
-    argp.args_doc = verb->arguments;
-    argp.doc = verb->doc;
-    command_line_parse(&argp, verb->command, argc - 1, argv + 1, ret_arguments);
+    *ret_arguments = (struct register_arguments){.task.part = verb};
+    client_task_parse(&ret_arguments->task, register_parse_option, argc - 1, argv + 1);
 }
 
 int cmd_register(int argc, char **argv)
 {
     struct register_arguments arguments;
-    struct ask ask = {.arguments = &arguments};
-    int status = EXIT_OK, finished;
+    const struct client_part *verb;
+    int status = EXIT_OK;
 
     register_parse(argc, argv, &arguments);
-    if (arguments.verb->run == register_set || arguments.verb->run == compare_and_set)
-        status = input_value(arguments.value, arguments.command, &ask.value, &ask.value_size);
+    verb = arguments.task.part;
+    if (verb->run == register_set || verb->run == compare_and_set)
+        status = input_value(arguments.value, verb->command, &arguments.bytes.data,
+                             &arguments.bytes.len);
     if (status == EXIT_OK)
-        status = client_connect(&arguments.settings, &ask.client);
-    if (status == EXIT_OK) {
-        status = arguments.verb->run(&ask);
-        finished = output_finish();
-        status = status != EXIT_OK ? status : finished;
-        client_free(ask.client);
-    }
-    free(ask.value);
+        status = client_task_run(&arguments.task, verb->run);
+    free(arguments.bytes.data);
     return status;
 }

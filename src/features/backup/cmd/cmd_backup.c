@@ -103,14 +103,14 @@ static const struct argp_option export_options[] = {
 };
 
 struct backup_part {
-    const char *word, *command, *usage;
+    const char *command, *usage;
     const struct argp_option *options;
     int (*run)(const struct backup_arguments *arguments);
     const char *doc;
 };
 
 static const struct backup_part parts[] = {
-    {"follow", "decree backup follow", "DIR", follow_options, backup_follow,
+    {"decree backup follow", "DIR", follow_options, backup_follow,
      "Copies each change of the cluster to DIR as it happens, and takes full snapshots. `decree backup --follow DIR` is the "
      "same. It needs root's rights. It changes to another of the --endpoints when one fails, waits while the cluster is down or "
      "the disk is full, and continues after its own restart. Registers and the ordered log are only in the full snapshots.\v"
@@ -119,27 +119,27 @@ static const struct backup_part parts[] = {
      "\n"
      "Exit status: 0 after SIGINT or SIGTERM; 1 the servers refuse; 64 wrong command line; 74 DIR cannot be used; 75 another "
      "follower has DIR."},
-    {"status", "decree backup status", "DIR", status_options, backup_status,
+    {"decree backup status", "DIR", status_options, backup_status,
      "Restores the newest copy in DIR as a test, and prints how old it is. A copy counts only when a quorum has confirmed that it lacks nothing.\v"
      "Example:\n"
      "  decree backup status /srv/backups --max-age 30s --json\n"
      "\n"
      "Exit status: 0 the copy is fresh and restores; 1 it is too old, or there is none; " FOLDER_STATUS
      "; 78 its files are damaged or missing."},
-    {"list", "decree backup list", "DIR", NULL, backup_list,
+    {"decree backup list", "DIR", NULL, backup_list,
      "Prints the revisions and the times that DIR can restore. The times have a gap wherever no follower was connected.\v"
      "Example:\n"
      "  decree backup list /srv/backups\n"
      "\n"
      "Exit status: 0 success; " FOLDER_STATUS "."},
-    {"changes", "decree backup changes", "DIR [PREFIX]", changes_options, backup_changes,
+    {"decree backup changes", "DIR [PREFIX]", changes_options, backup_changes,
      "Prints a line for each revision that has changed keys with this prefix, the oldest first. `decree backup undo` takes back a "
      "deletion. A < marks a change that the follower has only fetched at that time.\v"
      "Example:\n"
      "  decree backup changes /srv/backups app/ --deletions\n"
      "\n"
      "Exit status: 0 success; " FOLDER_STATUS "; 78 a file is damaged."},
-    {"undo", "decree backup undo", "DIR PREFIX", undo_options, backup_undo,
+    {"decree backup undo", "DIR PREFIX", undo_options, backup_undo,
      "Puts the keys with this prefix that a revision has deleted back into the running cluster, with their last values and their "
      "leases. A key that exists again stays as it is, and a key whose lease has ended stays deleted. The keys get new revisions, in "
      "several steps. After a failure, the same command continues.\v"
@@ -149,22 +149,21 @@ static const struct backup_part parts[] = {
      "\n"
      "Exit status: 0 success; 1 the servers refuse, or are of another cluster; 64 wrong command line, or DIR has no such deletion, "
      "or several; 69 no server answered; 74 DIR cannot be read; 78 a file is damaged."},
-    {"verify", "decree backup verify", "DIR", NULL, backup_verify,
+    {"decree backup verify", "DIR", NULL, backup_verify,
      "Checks all checksums in DIR, loads each full snapshot, and applies its changes. The follower may run meanwhile.\v"
      "Example:\n"
      "  decree backup verify /srv/backups\n"
      "\n"
      "Exit status: 0 the backup is sound; " FOLDER_STATUS "; 78 a file is damaged or missing."},
-    {"export", "decree backup export", "DIR FILE", export_options, backup_export,
+    {"decree backup export", "DIR FILE", export_options, backup_export,
      "Writes the store of one moment to FILE as an ordinary snapshot, which decree and etcd restore.\v"
      "Example:\n"
      "  decree backup export /srv/backups before.db --to -10m\n"
      "\n"
      "Exit status: 0 success; 64 wrong command line, or DIR lacks that moment; 74 a file cannot be read or written; 78 a file "
      "is damaged."},
+    {0},
 };
-
-#define PART_COUNT (sizeof(parts) / sizeof(parts[0]))
 
 struct backup_line {
     struct backup_arguments arguments; /* This field must be first; see command_line_default(). */
@@ -254,9 +253,6 @@ static int backup_run(const struct backup_part *part, int argc, char **argv)
 
 int cmd_backup(int argc, char **argv)
 {
-    const char *words[PART_COUNT + 1] = {NULL};
-    size_t index;
-
     for (int i = 1; i < argc; i++) {
         /* Remove --follow and treat DIR as a plain argument, so that other options may come
          * between the two. */
@@ -267,8 +263,6 @@ int cmd_backup(int argc, char **argv)
         if (strncmp(argv[i], "--follow=", strlen("--follow=")) == 0)
             return backup_run(&parts[0], argc, argv);
     }
-    for (size_t i = 0; i < PART_COUNT; i++)
-        words[i] = parts[i].word;
-    index = (size_t)command_choose_part("backup", words, help, argc, argv);
-    return backup_run(&parts[index], argc - 1, argv + 1);
+    return backup_run(command_choose_part("backup", parts, sizeof(*parts), help, argc, argv),
+                      argc - 1, argv + 1);
 }
