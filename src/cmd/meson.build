@@ -41,7 +41,7 @@ cmd_sources = [
   'watch/cmd_watch.c',
 ]
 cmd_sim_sources = [
-  'sim/cmd_sim.c', 'sim/finding.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c', 'sim/soak.c',
+  'sim/cmd_sim.c', 'sim/finding.c', 'sim/sim_proto_wire.c', 'sim/soak.c',
   'sim/soak_plan.c', 'sim/soak_worker.c',
 ]
 cmd_sources += has['simulator'] ? cmd_sim_sources : []

@@ -16,7 +16,7 @@ features_server += ['insight/threads/event_file.c', 'insight/threads/insight_ser
 features_cmd_rooms += include_directories('cmd')
 features_cmd += [
   'insight/cmd/cmd_diagnose.c', 'insight/cmd/cmd_du.c', 'insight/cmd/cmd_events.c', 'insight/cmd/cmd_top.c',
-  'insight/cmd/insight_calls.c', 'insight/cmd/insight_program.c', 'insight/cmd/judgement_print.c', 'insight/cmd/load_view.c',
+  'insight/cmd/insight_calls.c', 'insight/cmd/insight_program.c', 'insight/cmd/judgement_print.c',
   'insight/cmd/status_names.c', 'insight/cmd/survey.c',
 ]
 features_sim += ['insight/sim/etcd_outage.c']
