@@ -13,6 +13,7 @@ static void acceptor_promise(struct acceptor *acceptor, struct decree_ballot bal
     struct decree_pvalue record = {.ballot = ballot};
 
     assert(ballot_compare(ballot, acceptor->promised) > 0);
+    assert(ballot_compare(acceptor->durable, acceptor->promised) <= 0);
     acceptor->promised = ballot;
     outbox_record(outbox, DECREE_RECORD_PROMISE, &record);
     outbox_trace(outbox, DECREE_TRACE_PROMISED, ballot.node, ballot, 0, 0);
@@ -21,6 +22,7 @@ static void acceptor_promise(struct acceptor *acceptor, struct decree_ballot bal
 static void acceptor_hold(const struct acceptor *acceptor, struct held *reply,
                           struct outbox *outbox)
 {
+    assert(ballot_compare(reply->ballot, acceptor->promised) <= 0);
     reply->promised = acceptor->promised;
     outbox_hold(outbox, reply);
 }
@@ -54,6 +56,8 @@ void acceptor_on_p1a(struct acceptor *acceptor, const struct decree_message *mes
         .count = message->count,
     };
 
+    assert(message->ballot.node == message->from);
+    assert(message->slot > 0);
     if (message->round < acceptor_epoch(acceptor, outbox)) {
         acceptor_refuse_epoch(acceptor, message->from, outbox);
         return;
@@ -77,6 +81,8 @@ static uint32_t acceptor_accept_run(struct acceptor *acceptor, const struct decr
 {
     struct log *log = acceptor->log;
 
+    assert(message->pvalue_count > 0);
+    assert(message->pvalue_count <= log->window);
     for (uint32_t i = 0; i < message->pvalue_count; i++) {
         struct decree_pvalue pvalue = {.ballot = message->ballot,
                                        .slot = message->slot + i,
@@ -101,6 +107,7 @@ void acceptor_on_p2a(struct acceptor *acceptor, const struct decree_message *mes
     struct held reply = {
         .type = DECREE_P2B, .to = message->from, .ballot = message->ballot, .slot = message->slot};
 
+    assert(message->ballot.node == message->from);
     if (ballot_compare(message->ballot, acceptor->promised) >= 0) {
         if (!ballot_equal(message->ballot, acceptor->promised))
             acceptor_promise(acceptor, message->ballot, outbox);
@@ -119,6 +126,8 @@ void acceptor_learn(struct acceptor *acceptor, const struct decree_pvalue *pvalu
     struct log *log = acceptor->log;
 
     assert(pvalue->slot == log->decided + 1);
+    assert(log->end == 0);
+    assert(!ballot_is_bottom(pvalue->ballot));
     if (!log_has(log, pvalue->slot) ||
         ballot_compare(log_at(log, pvalue->slot)->ballot, pvalue->ballot) < 0)
         acceptor_accept(acceptor, pvalue, outbox);
@@ -138,6 +147,8 @@ void acceptor_adopt(struct acceptor *acceptor, const struct decree_pvalue *pvalu
         (!log_has(log, pvalue->slot) ||
          ballot_compare(pvalue->ballot, log_at(log, pvalue->slot)->ballot) > 0))
         acceptor_accept(acceptor, pvalue, outbox);
+    assert(ballot_compare(pvalue->ballot, acceptor->promised) <= 0);
+    assert(pvalue->slot <= log->last);
 }
 
 static void acceptor_fill_p1b(const struct acceptor *acceptor, const struct outbox *outbox,
@@ -153,6 +164,8 @@ static void acceptor_fill_p1b(const struct acceptor *acceptor, const struct outb
     end = log_run(log, slot, log->last, outbox->config->message_bytes_max);
     if (end < slot)
         return;
+    assert(end <= message->last);
+    assert(end - slot < log->window);
     message->pvalues = log_at(log, slot);
     message->pvalue_count = (uint32_t)(end - slot + 1);
 }
@@ -174,6 +187,8 @@ bool acceptor_answer(const struct acceptor *acceptor, const struct held *held,
                                     .slot = held->slot,
                                     .decided = acceptor->log->decided};
 
+    assert(held->type == DECREE_P1B || held->type == DECREE_P2B);
+    assert(ballot_compare(acceptor->durable, acceptor->promised) <= 0);
     if (held->type == DECREE_P1B)
         answer.round = acceptor_epoch(acceptor, outbox);
     if (held->type == DECREE_P2B) {
@@ -209,6 +224,7 @@ int acceptor_restore(struct acceptor *acceptor, const struct decree_record *reco
 {
     const struct decree_pvalue *pvalue = &record->pvalue;
 
+    assert(record->type == DECREE_RECORD_PROMISE || record->type == DECREE_RECORD_ACCEPT);
     if (ballot_is_bottom(pvalue->ballot))
         return DECREE_CORRUPT;
     if (record->type == DECREE_RECORD_ACCEPT) {

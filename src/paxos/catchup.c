@@ -37,6 +37,7 @@ void catchup_note(struct catchup *catchup, const struct decree_message *message,
 {
     uint32_t member = membership_index(&outbox->members, message->from);
 
+    assert(member < outbox->members.count);
     if (message->decided > catchup->decided[member])
         catchup->decided[member] = message->decided;
     if (!catchup_member_is_ahead(catchup, member) || catchup_is_waiting(outbox) ||
@@ -98,6 +99,7 @@ void catchup_on_progress(struct catchup *catchup, bool answered, struct outbox *
 {
     if (catchup->log->decided == catchup->reached)
         return;
+    assert(catchup->reached < catchup->log->decided);
     catchup->reached = catchup->log->decided;
     if (!answered || catchup->asked == 0) {
         catchup_on_unasked(catchup, outbox);
@@ -124,6 +126,8 @@ void catchup_on_catch_up(struct catchup *catchup, const struct decree_message *m
 {
     uint32_t member = membership_index(&outbox->members, message->from);
 
+    assert(member < outbox->members.count);
+    assert(message->slot > 0);
     catchup->wanted[member] = message->slot;
     catchup->wanted_last[member] = message->last;
     catchup->wanted_again[member] = message->count > 0;
@@ -171,6 +175,9 @@ static void catchup_give(struct catchup *catchup, uint32_t member, struct outbox
     uint32_t slots = log->window < CATCHUP_SLOTS ? log->window : CATCHUP_SLOTS;
     struct decree_message *message;
 
+    assert(member != outbox->members.self);
+    assert(outbox->fetch_count < DECREE_MEMBERS_MAX);
+    assert(log->loaded < log->first);
     if (last > log->decided)
         last = log->decided;
     if (last > first + slots - 1)
@@ -197,6 +204,7 @@ static void catchup_give(struct catchup *catchup, uint32_t member, struct outbox
     }
     last = log_run(log, first, last, outbox->config->message_bytes_max);
     assert(last >= first);
+    assert(last <= log->decided);
     message = outbox_message(outbox, DECREE_DECISION, to);
     message->decided = log->decided;
     message->pvalues = log_at(log, first);

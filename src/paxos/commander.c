@@ -25,6 +25,7 @@ static uint32_t *commander_votes(const struct commander *commander, decree_slot 
 void commander_start(struct commander *commander, struct decree_ballot ballot, decree_slot next)
 {
     assert(next > 0);
+    assert(!ballot_is_bottom(ballot));
     commander->ballot = ballot;
     commander->first = commander->next = next;
     commander->sent = commander->announced = commander->overdue = next - 1;
@@ -73,6 +74,7 @@ bool commander_on_p2b(struct commander *commander, const struct decree_message *
 
     if (!ballot_equal(message->ballot, commander->ballot))
         return false;
+    assert(commander->first <= commander->next);
     if (end > commander->next)
         end = commander->next;
     if (start < commander->first)
@@ -92,6 +94,9 @@ static struct decree_message *commander_send_p2a(const struct commander *command
                                                     outbox->members.ids[member]);
 
     assert(first <= last);
+    assert(first >= commander->first);
+    assert(last < commander->next);
+    assert(member < outbox->members.count);
     message->ballot = commander->ballot;
     message->round = outbox->epoch;
     message->slot = first;
@@ -151,6 +156,7 @@ static void commander_count_streak(struct commander *commander, const struct out
 
 static void commander_announce(struct commander *commander, struct outbox *outbox)
 {
+    assert(commander->sent + 1 >= commander->next);
     if (commander->is_prompt && commander->streak < STREAK_MAX)
         commander->origins = ALL_PEERS;
     commander_send_decision(commander, commander->origins, outbox);
@@ -183,6 +189,7 @@ static void commander_retry_member(const struct commander *commander, uint32_t m
         first++;
     if (first > commander->overdue)
         return;
+    assert(commander->overdue < commander->next);
     last = log_run(log, first, commander->overdue, outbox->config->message_bytes_max);
     for (decree_slot slot = first + 1; slot <= last; slot++)
         if ((*commander_votes(commander, slot) & (1u << member)) != 0)
@@ -192,6 +199,7 @@ static void commander_retry_member(const struct commander *commander, uint32_t m
 
 static void commander_retry(struct commander *commander, struct outbox *outbox)
 {
+    assert(commander->overdue <= commander->sent);
     for (uint32_t i = 0; i < outbox->members.count; i++)
         if (i != outbox->members.self && outbox_has_messages(outbox, 1))
             commander_retry_member(commander, i, outbox);
@@ -203,6 +211,7 @@ static void commander_retry(struct commander *commander, struct outbox *outbox)
  * room for all messages. */
 static bool commander_send_proposals(struct commander *commander, struct outbox *outbox)
 {
+    assert(commander->sent + 1 >= commander->log->first);
     while (commander->sent + 1 < commander->next) {
         decree_slot first = commander->sent + 1;
         decree_slot last = log_run(commander->log, first, commander->next - 1,
@@ -255,6 +264,7 @@ void commander_on_timer(struct commander *commander, struct outbox *outbox)
         commander->doublings++;
     commander->reached = decided;
     commander->retry = true;
+    assert(commander->doublings <= RETRY_DOUBLINGS_MAX);
     interval_ns = outbox->config->heartbeat_every_ns << commander->doublings;
     outbox_timer(outbox, TIMER_VOTE,
                  decided + 1 < commander->next ? outbox->now_ns + interval_ns : UINT64_MAX);

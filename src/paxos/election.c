@@ -79,6 +79,7 @@ static void election_lose_leader(struct election *election, struct outbox *outbo
                             ? election->yield_until_ns - outbox->now_ns
                             : 0;
 
+    assert(!ballot_is_bottom(election->leader));
     outbox_trace(outbox, DECREE_TRACE_LEADERLESS, election->leader.node, election->leader, 0, 0);
     election->leader = (struct decree_ballot){0};
     election->heard_ns = election->direct_ns = 0;
@@ -108,6 +109,10 @@ static void election_hear(struct election *election, const struct decree_message
     uint64_t heard_ns = outbox->now_ns - message->age_ns;
     bool direct = message->from == message->ballot.node;
 
+    assert(!ballot_is_bottom(message->ballot));
+    assert(message->ballot.node != outbox->config->self);
+    assert(message->age_ns < outbox->config->suspect_after_ns);
+    assert(message->age_ns < outbox->now_ns);
     if (!ballot_equal(message->ballot, election->leader)) {
         outbox_trace(outbox, DECREE_TRACE_FOLLOWING, message->from, message->ballot, 0, 0);
         election->leader = message->ballot;
@@ -126,6 +131,7 @@ static void election_hear(struct election *election, const struct decree_message
         election->via = message->from;
         election_scout_after(outbox->config->suspect_after_ns - message->age_ns, outbox);
     }
+    assert(election->direct_ns <= election->heard_ns);
 }
 
 static void election_take_heartbeat(struct election *election, const struct decree_message *message,
@@ -135,6 +141,8 @@ static void election_take_heartbeat(struct election *election, const struct decr
     bool silent = message->age_ns >= outbox->config->suspect_after_ns ||
                   message->age_ns >= outbox->now_ns;
 
+    assert(member < outbox->members.count);
+    assert(member != outbox->members.self);
     election_note_round(election, message->ballot);
     /* Ignore a heartbeat whose round is lower than the last one from this member, because it was
      * delayed. Do so for at most an election timeout, since a member of release 0.2.0 may really
@@ -185,6 +193,8 @@ void election_on_heartbeat_ack(struct election *election, const struct decree_me
     uint32_t member = membership_index(&outbox->members, message->from);
     bool returns = !ballot_is_bottom(message->ballot) && !election_can_lead(election, outbox);
 
+    assert(member < outbox->members.count);
+    assert(member != outbox->members.self);
     election_note_round(election, message->ballot);
     if (message->round > election->round || message->round <= election->acked_round[member])
         return;

@@ -3,6 +3,8 @@
  * give_way.h. */
 #include "give_way.h"
 
+#include <assert.h>
+
 #include "arithmetic.h"
 #include "core.h"
 #include "time_units.h"
@@ -38,6 +40,8 @@
 
 static uint64_t give_way_rest_ns(const struct decree_paxos *paxos)
 {
+    assert(paxos->give_way.times > 0);
+    assert(paxos->give_way.times <= DOUBLINGS_MAX + 1);
     return REST_ELECTIONS * paxos->config.suspect_after_ns << (paxos->give_way.times - 1);
 }
 
@@ -190,6 +194,8 @@ void give_way_on_relay(struct decree_paxos *paxos, const struct decree_message *
     uint32_t origin = membership_index(&paxos->outbox.members, first->origin);
     uint64_t bytes = 0, transit_ns;
 
+    assert(!paxos->leader.active);
+    assert(origin < paxos->outbox.members.count);
     for (uint32_t i = 0; i < propose->pvalue_count; i++)
         if (propose->pvalues[i].command.value != NULL)
             bytes += propose->pvalues[i].command.value->size;
@@ -271,6 +277,7 @@ static void give_way_follow_slot(struct decree_paxos *paxos)
     const struct commander *commander = &paxos->leader.commander;
     decree_slot slot = log->decided + 1;
 
+    assert(paxos->leader.active);
     if (slot < commander->first || slot >= commander->next) {
         give_way->slot = 0;
     } else if (slot != give_way->slot) {

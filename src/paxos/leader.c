@@ -12,6 +12,9 @@ void leader_adopt(struct leader *leader, const struct requests *performed, struc
     struct scout *scout = leader->scout;
 
     assert(!leader->active);
+    assert(scout->running);
+    assert(ballot_equal(leader->acceptor->promised, scout->ballot));
+    assert(scout->last <= scout->base + scout->window);
     leader->active = true;
     leader->closed = false;
     leader->ballot = scout->ballot;
@@ -59,9 +62,11 @@ static void leader_propose_next(struct leader *leader, const struct decree_comma
     struct membership next;
 
     assert(ballot_equal(leader->acceptor->promised, leader->ballot));
+    assert(!leader->closed);
     leader->closed = configuration_of(command, outbox->epoch, 0, &next);
     commander_proposed(&leader->commander);
     acceptor_on_p2a(leader->acceptor, &p2a, outbox);
+    assert(pvalue.slot <= leader->acceptor->log->last);
     if (origin != DECREE_MEMBERS_MAX)
         requests_mark(&leader->proposed, origin, command);
 }
@@ -73,11 +78,15 @@ bool leader_inherit(struct leader *leader, struct outbox *outbox)
 {
     static const struct decree_command noop = {0};
 
+    assert(leader->active);
+    assert(!leader->scout->running);
     while (leader->commander.next <= leader->inherit_last) {
         const struct decree_pvalue *found;
 
         if (!leader_has_room(leader, outbox))
             return false;
+        assert(ballot_equal(leader->scout->ballot, leader->ballot));
+        assert(leader->commander.next <= leader->scout->last);
         found = scout_pvalue(leader->scout, leader->commander.next);
         leader_propose_next(leader, found == NULL ? &noop : &found->command, outbox);
         if (leader->closed)

@@ -2,6 +2,8 @@
 /* leadership.c -- see leadership.h. */
 #include "leadership.h"
 
+#include <assert.h>
+
 #include "ballot.h"
 
 struct decree_ballot leadership_ballot(const struct decree_paxos *paxos)
@@ -74,6 +76,7 @@ void leadership_stop(struct decree_paxos *paxos, struct decree_ballot higher)
     paxos->succession = (struct succession){.decided = 0};
     if (!active && !paxos->scout.running)
         return;
+    assert(active != paxos->scout.running);
     scout_stop(&paxos->scout, &paxos->outbox);
     election_back_off(&paxos->election, higher, &paxos->outbox);
     if (active) {
@@ -86,6 +89,8 @@ void leadership_succeed(struct decree_paxos *paxos, struct decree_ballot last)
 {
     struct outbox *outbox = &paxos->outbox;
 
+    assert(!paxos->scout.running);
+    assert(membership_votes(&outbox->members));
     paxos->succession = (struct succession){last, paxos->log.decided,
                                             outbox->now_ns + paxos->config.suspect_after_ns};
     /* Phase 1 starts only after a quorum has answered a heartbeat. */
@@ -141,7 +146,10 @@ static void leadership_claim_ballot(struct decree_paxos *paxos)
                                  .round = outbox->epoch,
                                  .slot = paxos->scout.next[outbox->members.self]};
 
+    assert(paxos->scout.running && !paxos->scout.claimed);
+    assert(ballot_compare(p1a.ballot, paxos->acceptor.promised) > 0);
     acceptor_on_p1a(&paxos->acceptor, &p1a, &paxos->outbox);
+    assert(ballot_equal(paxos->acceptor.promised, p1a.ballot));
 }
 
 void leadership_scout(struct decree_paxos *paxos)
@@ -149,6 +157,10 @@ void leadership_scout(struct decree_paxos *paxos)
     struct decree_ballot ballot = {.round = paxos->acceptor.promised.round,
                                    .node = paxos->config.self};
 
+    assert(paxos->started && !paxos->passive);
+    assert(!paxos->leader.active);
+    assert(paxos->log.end == 0);
+    assert(membership_votes(&paxos->outbox.members));
     if (ballot.round < paxos->election.highest_round)
         ballot.round = paxos->election.highest_round;
     /* Loading a snapshot does not raise the promise, so configured_ballot may be higher. */

@@ -84,6 +84,8 @@ static void log_forget_first(struct log *log)
 
 static void log_double_ring(struct log *log)
 {
+    assert(log->ring <= log->capacity / 2);
+    assert(log->last < log->first + log->ring);
     for (decree_slot slot = log->first; slot <= log->last; slot++) {
         struct decree_pvalue *old = log_at(log, slot);
 
@@ -116,6 +118,7 @@ void log_accept(struct log *log, const struct decree_pvalue *pvalue)
     while (pvalue->slot >= log->first + log->ring)
         log_make_room(log);
     held = log_at(log, pvalue->slot);
+    assert(held->slot == 0 || held->slot == pvalue->slot);
     log->ahead_bytes = log->ahead_bytes - log_value_size(held) + log_value_size(pvalue);
     value_ref(pvalue->command.value);
     value_unref(held->command.value);
@@ -144,6 +147,7 @@ const struct decree_pvalue *log_deliver(struct log *log)
 
     assert(log->delivered < log->decided);
     next = log_at(log, ++log->delivered);
+    assert(log->ahead_bytes >= log_value_size(next));
     log->kept_bytes += log_value_size(next);
     log->ahead_bytes -= log_value_size(next);
     /* Prefetch a later value. The journal's thread has read it, so it is in the cache of another
@@ -155,6 +159,7 @@ const struct decree_pvalue *log_deliver(struct log *log)
 
 void log_trim(struct log *log, uint64_t bytes_max)
 {
+    assert(log->first <= log->delivered + 1);
     while (log->kept_bytes > bytes_max && log->first <= log->delivered &&
            log->first <= log->settled)
         log_forget_first(log);
@@ -178,6 +183,9 @@ void log_load(struct log *log, decree_slot slot)
     log->recorded = max_u64(log->recorded, slot);
     log->settled = max_u64(log->settled, slot);
     log->last = max_u64(log->last, slot);
+    assert(log->decided <= log->last);
+    assert(log->end == 0 || log->end == log->decided);
+    assert(log->last > slot || log->ahead_bytes == 0);
 }
 
 decree_slot log_run(const struct log *log, decree_slot slot, decree_slot last, uint64_t bytes_max)
@@ -186,6 +194,7 @@ decree_slot log_run(const struct log *log, decree_slot slot, decree_slot last, u
     decree_slot end = slot - 1;
     uint64_t bytes = 0;
 
+    assert(slot > 0);
     if (last > wrap)
         last = wrap;
     while (end < last && log_has(log, end + 1)) {

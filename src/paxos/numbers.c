@@ -25,6 +25,7 @@ static bool numbers_append(struct decree_paxos *paxos, uint64_t incarnation,
     struct decree_pvalue boot = {
         .command = {.origin = paxos->config.self, .incarnation = incarnation, .value = value}};
 
+    assert(paxos->started);
     if (outbox->record_count == outbox->records_max)
         return false;
     outbox_record(outbox, DECREE_RECORD_BOOT, &boot);
@@ -44,6 +45,7 @@ void numbers_start(struct decree_paxos *paxos)
 {
     struct numbers *numbers = &paxos->numbers;
 
+    assert(paxos->started && !paxos->speaking);
     numbers->recorded = paxos->replica.incarnation;
     numbers->round_end = (numbers->recorded + 1) << NUMBERS_ROUND_BITS;
     paxos->reads.batch = (numbers->recorded << NUMBERS_ROUND_BITS) + numbers->skipped_rounds;

@@ -332,6 +332,9 @@ void paxos_rest(struct decree_paxos *paxos)
     if (paxos->pages == NULL || paxos->outbox.held == NULL || !paxos_is_calm(paxos) ||
         paxos->log.last != paxos->log.settled)
         return;
+    assert(paxos->log.delivered == paxos->log.last);
+    assert(paxos->log.ahead_bytes == 0);
+    assert(paxos->replica.bytes == 0);
     outbox_release(&paxos->outbox);
     log_release(&paxos->log);
     paxos->log.first = paxos->log.last + 1;

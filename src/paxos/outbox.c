@@ -128,6 +128,7 @@ void outbox_hold(struct outbox *outbox, const struct held *held)
      * count as overdue, because nobody has asked the journal to sync them. */
     if (outbox->held_released == outbox->held_end)
         outbox->moved_at_ns = outbox->now_ns;
+    assert(held->type == DECREE_P1B || held->type == DECREE_P2B);
     last = outbox_held_at(outbox, outbox->held_end++);
     *last = *held;
     last->lsn = outbox->appended;
@@ -143,6 +144,8 @@ void outbox_persisted(struct outbox *outbox, decree_lsn lsn)
     outbox->moved_at_ns = outbox->now_ns;
     if (lsn < outbox->marked_lsn)
         return;
+    assert(outbox->durable_bytes <= outbox->marked_bytes);
+    assert(outbox->marked_bytes <= outbox->appended_bytes);
     outbox->durable_bytes = outbox->marked_bytes;
     outbox->marked_bytes = outbox->appended_bytes;
     outbox->marked_lsn = outbox->value_lsn;
@@ -156,12 +159,14 @@ const struct held *outbox_next_released(struct outbox *outbox)
 
     if (outbox->held_released == outbox->held_end || next->lsn > outbox->persisted)
         return NULL;
+    assert(outbox->held_released < outbox->held_end);
     outbox->held_released++;
     return next;
 }
 
 const struct held *outbox_next_leaving(struct outbox *outbox)
 {
+    assert(outbox->held_first <= outbox->held_released);
     while (outbox->held_first < outbox->held_released) {
         const struct held *next = outbox_held_at(outbox, outbox->held_first++);
 

@@ -152,6 +152,9 @@ static void core_start(struct decree_paxos *paxos)
     struct outbox *outbox = &paxos->outbox;
     struct decree_pvalue boot = {.command.incarnation = numbers_next_incarnation(paxos)};
 
+    assert(!paxos->leader.active && !paxos->scout.running);
+    assert(outbox->persisted == outbox->appended);
+    assert(paxos->replica.first == paxos->replica.next);
     paxos->started = true;
     paxos->replica.incarnation = boot.command.incarnation;
     outbox_record(outbox, DECREE_RECORD_BOOT, &boot);
@@ -213,6 +216,7 @@ static void core_settle_decided(struct decree_paxos *paxos)
     if (paxos->decide_lsn == 0 || paxos->decide_lsn > paxos->outbox.persisted)
         return;
     assert(paxos->decide_slot >= paxos->log.settled);
+    assert(paxos->decide_slot <= paxos->log.recorded);
     paxos->log.settled = paxos->decide_slot;
     paxos->decide_lsn = 0;
 }

@@ -14,6 +14,7 @@ int reads_add(struct reads *reads, uint64_t name, decree_node_id node)
 {
     if (reads->end - reads->first == reads->capacity)
         return DECREE_FULL;
+    assert(reads->end - reads->first < reads->capacity);
     *reads_at(reads, reads->end++) = (struct read){.name = name, .node = node, .batch = READS_OPEN};
     return 0;
 }
@@ -26,6 +27,7 @@ bool reads_wait(const struct reads *reads)
 uint64_t reads_close_batch(struct reads *reads)
 {
     assert(reads_wait(reads));
+    assert(reads->confirmed <= reads->open);
     reads->batch++;
     for (; reads->open < reads->end; reads->open++)
         reads_at(reads, reads->open)->batch = reads->batch;
@@ -35,6 +37,7 @@ uint64_t reads_close_batch(struct reads *reads)
 void reads_expect(struct reads *reads, uint64_t round, uint64_t batch, decree_slot slot)
 {
     assert(reads->round_count < READ_ROUNDS_MAX);
+    assert(reads->round_count == 0 || reads->rounds[reads->round_count - 1].slot <= slot);
     reads->rounds[reads->round_count++] = (struct read_round){
         .round = round, .batch = batch, .slot = slot};
 }
@@ -55,6 +58,7 @@ void reads_on_round(struct reads *reads, uint64_t round)
 void reads_confirm(struct reads *reads, uint64_t batch, decree_slot slot)
 {
     assert(reads->first <= reads->confirmed);
+    assert(reads->open <= reads->end);
     for (; reads->confirmed < reads->open; reads->confirmed++) {
         struct read *read = reads_at(reads, reads->confirmed);
 
@@ -79,6 +83,7 @@ bool reads_have_moved(const struct reads *reads)
 void reads_again(struct reads *reads)
 {
     assert(reads->first <= reads->confirmed);
+    assert(reads->confirmed <= reads->open);
     for (uint64_t position = reads->confirmed; position < reads->end; position++) {
         struct read *read = reads_at(reads, position);
 
@@ -95,6 +100,7 @@ static void reads_answer(const struct read *read, decree_slot delivered,
 {
     struct decree_message *message;
 
+    assert(read->batch == 0);
     if (read->node == READS_NOBODY)
         return;
     if (read->node == 0) {

@@ -36,6 +36,8 @@ static bool receive_next_page(const struct decree_paxos *paxos, struct decree_me
                             .ballot = page->ballot,
                             .slot = paxos->scout.next[paxos->outbox.members.self]};
 
+    assert(page->from == paxos->config.self);
+    assert(ballot_equal(page->ballot, paxos->scout.ballot));
     return acceptor_answer(&paxos->acceptor, &question, &paxos->outbox, page);
 }
 
@@ -168,6 +170,7 @@ static void receive_hand_over(struct decree_paxos *paxos, const struct decree_me
 
 void receive_own(struct decree_paxos *paxos, const struct decree_message *reply)
 {
+    assert(reply->from == paxos->config.self && reply->to == paxos->config.self);
     if (reply->type == DECREE_P1B)
         receive_own_p1b(paxos, reply);
     else
@@ -176,6 +179,7 @@ void receive_own(struct decree_paxos *paxos, const struct decree_message *reply)
 
 void receive_message(struct decree_paxos *paxos, const struct decree_message *message)
 {
+    assert(paxos->started);
     switch (message->type) {
     case DECREE_P1A:
         acceptor_on_p1a(&paxos->acceptor, message, &paxos->outbox);

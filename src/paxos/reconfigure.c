@@ -23,6 +23,9 @@ static void reconfigure(struct decree_paxos *paxos, const struct membership *nex
     struct outbox *outbox = &paxos->outbox;
     uint32_t before[DECREE_MEMBERS_MAX];
 
+    assert(!paxos->scout.running);
+    assert(next->count <= DECREE_MEMBERS_MAX);
+    assert(next->voters != 0);
     reconfigure_find_places(&outbox->members, next, before);
     requests_move(&paxos->replica.performed, before);
     requests_move(&paxos->leader.proposed, before);
@@ -82,6 +85,8 @@ static void reconfigure_live(struct decree_paxos *paxos, const struct membership
     bool leads_on = leader == paxos->config.self && membership_votes(next);
     struct decree_ballot last = leadership_ballot(paxos);
 
+    assert(paxos->log.end == 0);
+    assert(paxos->log.delivered == paxos->log.decided);
     if (paxos->leader.active && outbox_has_messages(outbox, DECREE_MEMBERS_MAX))
         commander_announce_all(&paxos->leader.commander,
                                outbox); /* The members that leave get this announcement too. */
@@ -114,6 +119,8 @@ bool reconfigure_if_due(struct decree_paxos *paxos)
 
     if (log->end == 0 || log->delivered < log->end)
         return false;
+    assert(log->delivered == log->end);
+    assert(log->decided == log->end);
     log->end = 0;
     paxos->replica.configured = NULL;
     /* replica_perform() has stored the value of slot log->end in replica.configured, even if the

@@ -31,6 +31,7 @@ int replica_propose(struct replica *replica, struct decree_value *value, uint64_
     const struct decree_config *config = outbox->config;
     struct decree_pvalue *proposal = replica_proposal_at(replica, replica->next);
 
+    assert(configures == 0 || configures == DECREE_CONFIGURES);
     if (configures == 0 && value->size > config->value_bytes_max)
         return DECREE_TOO_LARGE;
     if (replica->boot_lsn == 0 || replica->boot_lsn > outbox->persisted)
@@ -73,6 +74,7 @@ static uint32_t replica_run(const struct replica *replica, const struct decree_p
     uint64_t bytes = 0;
     uint32_t count = 0;
 
+    assert(first->command.sequence == replica->sent + 1);
     for (const struct decree_pvalue *p = first;
          p < wrap && count < left && p->command.value != NULL; p++) {
         bytes += p->command.value->size;
@@ -98,6 +100,7 @@ bool replica_forward(struct replica *replica, decree_node_id to, struct outbox *
         message->decided = replica->log->decided;
         assert(message->pvalue_count > 0);
         replica->sent += message->pvalue_count;
+        assert(replica->sent < replica->next);
         message->again = replica->sent <= replica->given;
     }
     return true;
@@ -105,6 +108,8 @@ bool replica_forward(struct replica *replica, decree_node_id to, struct outbox *
 
 void replica_anew(struct replica *replica, struct outbox *outbox)
 {
+    assert(replica->next - replica->first <= outbox->config->proposals_max);
+    assert(replica->first < replica->next || replica->bytes == 0);
     replica->given = replica->sent = replica->first - 1;
     replica->doublings = 0;
     replica_set_retry(replica, outbox);
@@ -112,6 +117,8 @@ void replica_anew(struct replica *replica, struct outbox *outbox)
 
 void replica_again(struct replica *replica, struct outbox *outbox)
 {
+    assert(replica->sent < replica->next);
+    assert(replica->doublings <= PROPOSAL_DOUBLINGS_MAX);
     if (replica->given < replica->sent)
         replica->given = replica->sent;
     replica->sent = replica->first - 1;
@@ -124,6 +131,7 @@ void replica_hint(struct replica *replica, struct decree_ballot ballot, decree_s
 {
     int order = ballot_compare(ballot, replica->hint);
 
+    assert(!ballot_is_bottom(ballot));
     if (order < 0 || (order == 0 && slot <= replica->hint_last))
         return;
     replica->hint = ballot;
@@ -154,6 +162,8 @@ static void replica_complete(struct replica *replica, const struct decree_comman
     proposal = replica_proposal_at(replica, command->sequence);
     if (proposal->command.value == NULL)
         return;
+    assert(proposal->command.sequence == command->sequence);
+    assert(replica->bytes >= proposal->command.value->size);
     replica->bytes -= proposal->command.value->size;
     value_unref(proposal->command.value);
     proposal->command.value = NULL;
@@ -209,6 +219,8 @@ bool replica_deliver(struct replica *replica, struct outbox *outbox)
 {
     struct log *log = replica->log;
 
+    assert(log->delivered <= log->decided);
+    assert(replica->configured == NULL);
     while (log->delivered < log->decided) {
         if (outbox->decision_count == OUTBOX_DECISIONS_MAX)
             return false;

@@ -2,6 +2,7 @@
 /* requests.c -- keeps sets of command ids, as a sliding window for each origin; see requests.h. */
 #include "requests.h"
 
+#include <assert.h>
 #include <string.h>
 
 static bool requests_bit(const struct requests *requests, const struct request_window *window,
@@ -65,6 +66,7 @@ void requests_mark(struct requests *requests, uint32_t member, const struct decr
 {
     struct request_window *window = &requests->windows[member];
 
+    assert(member < DECREE_MEMBERS_MAX);
     if (requests_incarnation(command) == window->incarnation &&
         command->sequence == window->low + 1 && window->low != UINT64_MAX &&
         !requests_bit(requests, window, command->sequence)) { /* the usual case */
@@ -87,6 +89,7 @@ void requests_mark(struct requests *requests, uint32_t member, const struct decr
         window->low++;
         requests_set_bit(requests, window, window->low, false);
     }
+    assert(window->incarnation == requests_incarnation(command));
     requests_set_bit(requests, window, command->sequence, true);
     requests_advance(requests, window);
 }
@@ -106,6 +109,7 @@ void requests_move(struct requests *requests, const uint32_t before[DECREE_MEMBE
         }
         while (taken[free_window - old])
             free_window++;
+        assert(free_window < old + DECREE_MEMBERS_MAX);
         requests->windows[i] = *free_window++;
         requests_reset(requests, &requests->windows[i], 0);
     }
@@ -113,6 +117,7 @@ void requests_move(struct requests *requests, const uint32_t before[DECREE_MEMBE
 
 void requests_copy(struct requests *requests, const struct requests *from)
 {
+    assert(requests->width == from->width);
     for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++) {
         struct request_window *to = &requests->windows[i];
 

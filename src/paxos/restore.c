@@ -2,6 +2,8 @@
 /* restore.c -- see restore.h. */
 #include "restore.h"
 
+#include <assert.h>
+
 #include "message.h"
 
 static int core_restore_decide(struct decree_paxos *paxos, decree_slot slot)
@@ -17,6 +19,7 @@ static int core_restore_decide(struct decree_paxos *paxos, decree_slot slot)
             return DECREE_FULL;
         log_decide(log, paxos->outbox.epoch);
     }
+    assert(log->recorded <= log->decided);
     log->recorded = log->settled = paxos->traced = log->decided;
     return 0;
 }
@@ -27,6 +30,8 @@ int core_restore(struct decree_paxos *paxos, const struct decree_record *record)
     const struct log *log = &paxos->log;
     int error = 0;
 
+    assert(!paxos->started);
+    assert(outbox->record_count == 0);
     if (record->type == DECREE_RECORD_FOREIGN)
         return 0;
     if (outbox->appended != 0 && record->lsn != outbox->appended + 1)

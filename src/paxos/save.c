@@ -195,6 +195,8 @@ static void core_load_members(struct decree_paxos *paxos, struct saved *saved)
 {
     struct requests *performed = &paxos->replica.performed;
 
+    assert(saved->proposals_max == performed->width);
+    assert(saved->member_count <= DECREE_MEMBERS_MAX);
     for (uint32_t i = 0; i < saved->member_count; i++) {
         uint32_t member = membership_index(&paxos->outbox.members, read_u32(&saved->members));
 
@@ -259,6 +261,7 @@ int core_load(struct decree_paxos *paxos, const uint8_t *data, size_t size)
         return error;
     paxos->catchup.is_guest = false;
     core_load_members(paxos, &saved);
+    assert(!paxos->leader.active && !paxos->scout.running);
     log_load(&paxos->log, saved.slot);
     if (paxos->decide_slot <= paxos->log.settled)
         paxos->decide_lsn = 0;
@@ -283,6 +286,8 @@ int core_rewrite(struct decree_paxos *paxos)
     if (log->delivered != log->decided || log->recorded != log->decided ||
         outbox->record_count + (log->last - log->delivered) + 2 > outbox->records_max)
         return DECREE_FULL;
+    assert(log->last - log->delivered <= log->window);
+    assert(log->end == 0);
     outbox_record(outbox, DECREE_RECORD_BOOT, &boot);
     if (!ballot_is_bottom(promise.ballot))
         outbox_record(outbox, DECREE_RECORD_PROMISE, &promise);

@@ -17,6 +17,7 @@ void scout_forget(struct scout *scout)
 {
     if (!scout->holding)
         return;
+    assert(scout->lowest <= scout->highest);
     for (uint32_t i = 0; i < scout->window && i <= scout->highest - scout->lowest; i++) {
         struct decree_pvalue *pvalue = scout_pvalue_at(scout, scout->lowest + i);
 
@@ -30,6 +31,7 @@ void scout_start(struct scout *scout, struct decree_ballot ballot, decree_slot d
                  struct outbox *outbox)
 {
     assert(!scout->running);
+    assert(!ballot_is_bottom(ballot));
     scout_forget(scout);
     scout->running = true;
     scout->claimed = false;
@@ -55,6 +57,8 @@ static void scout_send_p1a(struct scout *scout, uint32_t member, bool again, str
                                                     outbox->members.ids[member]);
 
     assert(scout->claimed);
+    assert(scout->running);
+    assert(scout->next[member] > 0);
     message->ballot = scout->ballot;
     message->round = outbox->epoch;
     message->slot = scout->next[member];
@@ -66,6 +70,7 @@ static void scout_send_p1a(struct scout *scout, uint32_t member, bool again, str
  * that has answered holds back its own phase 1 only while it keeps hearing from this scout. */
 static void scout_ask_missing(struct scout *scout, bool again, struct outbox *outbox)
 {
+    assert((scout->promised & (1u << outbox->members.self)) != 0);
     outbox_timer(outbox, TIMER_PREPARE, outbox->now_ns + outbox->config->heartbeat_every_ns);
     if (!outbox_has_messages(outbox, DECREE_MEMBERS_MAX))
         return;
@@ -88,6 +93,9 @@ static void scout_pmax(struct scout *scout, const struct decree_pvalue *pvalue)
 
     if (pvalue->slot <= scout->base)
         return;
+    assert(pvalue->slot <= scout->last);
+    assert(pvalue->slot <= scout->base + scout->window);
+    assert(best->slot == pvalue->slot || best->slot <= scout->base);
     if (best->slot == pvalue->slot && ballot_compare(best->ballot, pvalue->ballot) >= 0)
         return;
     decree_value_ref(pvalue->command.value);
@@ -108,6 +116,7 @@ static bool scout_page_fits(const struct scout *scout, const struct decree_messa
     decree_slot base = message->decided > scout->base ? message->decided : scout->base;
     decree_slot top = message->last;
 
+    assert(member < DECREE_MEMBERS_MAX);
     if (message->slot != scout->next[member] || (scout->promised & (1u << member)) != 0)
         return false;
     if (message->pvalue_count > 0 && message->pvalues[message->pvalue_count - 1].slot > top)
@@ -122,6 +131,8 @@ static bool scout_take_page(struct scout *scout, const struct decree_message *me
 {
     decree_slot covered = message->last;
 
+    assert(ballot_equal(message->ballot, scout->ballot));
+    assert((scout->promised & (1u << member)) == 0);
     if (message->decided > scout->base)
         scout->base = message->decided;
     if (message->last > scout->last)
@@ -153,6 +164,7 @@ bool scout_on_p1b(struct scout *scout, const struct decree_message *message, str
     if (membership_is_prepare_quorum(&outbox->members, scout->promised))
         return true;
     if (is_own) {
+        assert(!scout->claimed);
         scout->claimed = true;
         scout_ask_missing(scout, false, outbox);
     }

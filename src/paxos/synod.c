@@ -43,6 +43,8 @@ static void synod_set_value(struct decree_value **slot, struct decree_value *val
 static void synod_owe(struct decree_synod *synod, uint32_t member,
                       enum decree_synod_message_type type, struct decree_ballot ballot)
 {
+    assert(member < synod->members.count);
+    assert(ballot.node == synod->members.ids[member]);
     synod->owed[member] = (struct synod_answer){
         .type = type, .ballot = ballot, .version = synod->state.version};
 }
@@ -68,6 +70,8 @@ static void synod_try_later(struct decree_synod *synod);
 static void synod_on_accept(struct decree_synod *synod, uint32_t from, struct decree_ballot ballot,
                             struct decree_value *value)
 {
+    assert(!synod->state.decided);
+    assert(!ballot_is_bottom(ballot));
     if (ballot_compare(ballot, synod->state.promised) < 0) {
         synod_owe(synod, from, DECREE_SYNOD_REFUSED, ballot);
         return;
@@ -110,6 +114,7 @@ static void synod_try_later(struct decree_synod *synod)
 {
     uint64_t wait_ns = synod->backoff * synod->retry_after_ns;
 
+    assert(synod->backoff > 0 && synod->backoff <= BACKOFF_MAX);
     synod->retry_at_ns = synod->now_ns + wait_ns + prng_below(&synod->prng, wait_ns);
     if (synod->backoff < BACKOFF_MAX)
         synod->backoff *= 2;
@@ -152,6 +157,9 @@ static void synod_ask_for_votes(struct decree_synod *synod)
 {
     /* a node begins a ballot only after it has proposed or voted */
     assert(synod->best_value != NULL);
+    assert(synod->phase == SYNOD_PREPARING);
+    assert((synod->promised & (1u << synod->members.self)) != 0);
+    assert(synod->accepted == 0);
     synod->phase = SYNOD_ACCEPTING;
     synod->to_prepare = 0;
     synod->to_accept = membership_others(&synod->members);
@@ -163,6 +171,7 @@ static void synod_on_promise(struct decree_synod *synod, uint32_t from,
 {
     uint32_t claim = 1u << synod->members.self;
 
+    assert(!synod->state.decided);
     if (synod->phase != SYNOD_PREPARING || !ballot_equal(message->ballot, synod->ballot))
         return;
     if (from != synod->members.self && (synod->promised & claim) == 0)
@@ -181,6 +190,7 @@ static void synod_on_promise(struct decree_synod *synod, uint32_t from,
 static void synod_on_accepted(struct decree_synod *synod, uint32_t from,
                               struct decree_ballot ballot)
 {
+    assert(!synod->state.decided);
     if (synod->phase != SYNOD_ACCEPTING || !ballot_equal(ballot, synod->ballot))
         return;
     synod->accepted |= 1u << from;
@@ -200,6 +210,7 @@ static struct decree_synod_message synod_answer_now(const struct decree_synod *s
     const struct decree_synod_record *state = &synod->state;
     struct decree_synod_message message = {.type = answer->type, .ballot = answer->ballot};
 
+    assert(answer->type != DECREE_SYNOD_NONE);
     if (answer->type != DECREE_SYNOD_ACCEPTED && !ballot_equal(answer->ballot, state->promised)) {
         message.type = DECREE_SYNOD_REFUSED;
         message.ballot = state->promised;
@@ -286,6 +297,7 @@ static void synod_on_message(struct decree_synod *synod, const struct decree_syn
 {
     uint32_t from = membership_index(&synod->members, message->from);
 
+    assert(from < synod->members.count && from != synod->members.self);
     if (message->type == DECREE_SYNOD_LEARNED)
         synod->known |= 1u << from;
     if (synod->state.decided) {
@@ -446,6 +458,9 @@ void decree_synod_take(struct decree_synod *synod, struct decree_synod_effects *
 {
     bool changed = synod->state.version > synod->handed_out;
 
+    assert(synod->to_prepare == 0 || synod->phase == SYNOD_PREPARING);
+    assert(synod->to_accept == 0 || synod->phase == SYNOD_ACCEPTING);
+    assert((synod->to_tell | synod->to_inform) == 0 || synod->state.decided);
     synod->message_count = 0;
     for (uint32_t i = 0; i < synod->members.count; i++)
         if (i != synod->members.self)

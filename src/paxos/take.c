@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* take.c -- hands out the effects: proposes waiting commands, sends reads, delivers decisions, and
  * writes the messages that are due. */
+#include <assert.h>
+
 #include "core.h"
 #include "leadership.h"
 #include "reconfigure.h"
@@ -21,6 +23,8 @@ static bool core_pump_proposals(struct decree_paxos *paxos)
         return route == 0 || paxos->numbers.holds_proposals ||
                replica_forward(&paxos->replica, route, &paxos->outbox);
     }
+    assert(ballot_equal(leader->ballot, paxos->acceptor.promised));
+    assert(ballot_equal(leader->ballot, leader->commander.ballot));
     if (!leader_inherit(leader, &paxos->outbox))
         /* The log is full. The leader continues when decisions have made room. */
         return true;
@@ -73,6 +77,8 @@ static void core_record_decided(struct decree_paxos *paxos)
     if (paxos->log.recorded == paxos->log.decided ||
         paxos->outbox.record_count == paxos->outbox.records_max)
         return;
+    assert(paxos->log.settled <= paxos->log.recorded);
+    assert(paxos->log.recorded < paxos->log.decided);
     outbox_record(&paxos->outbox, DECREE_RECORD_DECIDE, &decided);
     paxos->log.recorded = paxos->log.decided;
     paxos->recorded_lsn = paxos->outbox.appended;
