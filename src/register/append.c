@@ -89,6 +89,7 @@ static bool append_was_tried(const struct operation *operation)
 
 static void append_hold_key(struct decree_registers *registers, struct operation *operation)
 {
+    assert(operation == operation->cell->appends.head);
     operation->cell->holds = false;
     operation->fresh = true;
     operation->step = STEP_FIRST;
@@ -124,6 +125,8 @@ static struct round_vote append_try(struct operation *operation, uint32_t place)
                                   .mark = mark_at_place(operation->mark, place),
                                   .value = operation->value};
 
+    assert(cell->holds);
+    assert(operation->round.phase == ROUND_IDLE);
     operation->tried = proposal.version;
     operation->held = operation->fresh ? (struct decree_ballot){0} : cell->hold;
     return proposal;
@@ -156,6 +159,7 @@ static void append_propose(struct decree_registers *registers, struct operation 
     uint32_t count = append_count_run(registers, operation);
     struct round_vote proposal;
 
+    assert(operation == cell->appends.head);
     operation->step = STEP_PROPOSE;
     if (count > 1) {
         append_propose_run(registers, operation, count);
@@ -172,6 +176,7 @@ static void append_conflict(struct decree_registers *registers, struct operation
     const struct round_vote *latest = &operation->seen;
     int error = operation_error_of(latest);
 
+    assert(operation->kind == DECREE_REGISTER_CAS || operation->kind == DECREE_REGISTER_DELETE);
     if (operation->kind == DECREE_REGISTER_DELETE)
         operation_finish(registers, operation, DECREE_NOT_FOUND, NULL);
     else if (error == DECREE_CORRUPT)
@@ -202,6 +207,7 @@ static void append_begin(struct decree_registers *registers, struct operation *o
 {
     struct cell *cell = operation->cell;
 
+    assert(operation == cell->appends.head);
     if (cell->holds && !operation->fresh && append_is_overtaken(cell))
         cell->holds = false;
     if (operation->tried != 0 && operation->tried <= cell->hold_latest) {
@@ -257,6 +263,9 @@ static struct round_vote append_find_chosen(const struct operation *operation,
 static void append_try_elsewhere(struct decree_registers *registers, struct operation *operation,
                                  struct operation *untried)
 {
+    assert(operation->tried != 0);
+    assert(operation->round.phase == ROUND_IDLE);
+    assert(!append_was_tried(untried));
     if (operation->step == STEP_PROPOSE)
         operation->cell->holds = false; /* another proposer competes */
     operation->step = STEP_FIRST;
@@ -310,6 +319,8 @@ static void append_go_on(struct decree_registers *registers, struct operation *f
     struct run *run = first->round.run;
     struct round_vote best = {.value = NULL};
 
+    assert(first == cell->appends.head);
+    assert(first->round.phase == ROUND_IDLE);
     round_vote_set(&best, &first->round.best);
     /* Take ownership of the run. Otherwise it would be freed with `first`, which may end before
      * the other appends are handled. */
@@ -335,6 +346,8 @@ static void append_on_held(struct decree_registers *registers, struct operation 
 {
     struct cell *cell = operation->cell;
 
+    assert(operation->fresh && !cell->holds);
+    assert(operation->round.ballot.node == registers->outbox.self);
     round_vote_set(&operation->seen, &operation->round.best);
     cell->hold = operation->round.ballot;
     cell->hold_latest = operation->seen.version;
@@ -347,6 +360,7 @@ static void append_on_held(struct decree_registers *registers, struct operation 
 
 static void append_on_peeked(struct decree_registers *registers, struct operation *operation)
 {
+    assert(operation->tried == 0 && !operation->peeked);
     operation->peeked = true;
     if (operation->round.best.value == NULL)
         append_conflict(registers, operation);
@@ -356,6 +370,7 @@ static void append_on_peeked(struct decree_registers *registers, struct operatio
 
 static void append_prepare_tried(struct decree_registers *registers, struct operation *operation)
 {
+    assert(operation->tried != 0);
     operation->step = STEP_SEAL;
     round_prepare(registers, operation->cell, &operation->round, operation->tried);
 }
@@ -366,6 +381,7 @@ static void append_prepare_tried(struct decree_registers *registers, struct oper
  * LOST instead. See HOLES at the head of this file. */
 static void append_on_looked(struct decree_registers *registers, struct operation *operation)
 {
+    assert(operation->tried != 0);
     if (round_vote_is_filled(&operation->round.best))
         append_go_on(registers, operation);
     else if (!registers->upgraded)
@@ -397,6 +413,9 @@ static void append_on_proposed(struct decree_registers *registers, struct operat
     bool may_be_overtaken = operation->in_run ||
                             (!operation->fresh && append_is_own(operation, best));
 
+    assert(operation->step == STEP_PROPOSE);
+    assert(best->decided);
+    assert(operation->tried != 0 && operation->tried <= best->version);
     if (may_be_overtaken && !ballot_equal(best->ballot, operation->round.ballot)) {
         operation->cell->holds = false;
         round_pause(registers, &operation->round);
@@ -413,6 +432,7 @@ static void append_on_outcome(struct decree_registers *registers, struct operati
 {
     bool looks = operation->step == STEP_LOOK || operation->step == STEP_SEAL;
 
+    assert(operation == operation->cell->appends.head);
     switch (outcome) {
     case ROUND_NOTHING:
     case ROUND_CHOSEN:

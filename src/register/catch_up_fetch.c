@@ -143,6 +143,8 @@ static int fetch_version(struct decree_registers *registers, struct cell *cell, 
                                               .ballot = chosen_in};
     struct operation *operation;
 
+    assert(registers->catch_up.fetch_count < CATCH_UP_FETCHES_MAX);
+    assert(!registers->catch_up.compacts);
     if (!ballot_is_bottom(chosen_in) &&
         register_acceptor_on_message(&registers->acceptor, cell, &decided) != 0)
         return DECREE_NOMEM;

@@ -24,6 +24,7 @@ static uint64_t cell_vote_bytes(const struct cell *cell, const struct decree_val
 
 static void cell_drop_value(struct cell *cell, struct decree_value *value)
 {
+    assert(*cell->kept_bytes >= cell_vote_bytes(cell, value));
     *cell->kept_bytes -= cell_vote_bytes(cell, value);
     decree_value_unref(value);
 }
@@ -154,6 +155,9 @@ struct cell_version *cell_make(struct cell *cell, uint64_t version)
     if (!cell_make_room(cell))
         return NULL;
     made = cell->versions + cell->start + rank;
+    assert(cell->start + cell->count < cell->room);
+    assert(rank == 0 || made[-1].version < version);
+    assert(rank == cell->count || made->version > version);
     memmove(made + 1, made, (cell->count - rank) * sizeof(*made));
     *made = (struct cell_version){.version = version};
     cell->count++;
@@ -200,6 +204,7 @@ void cell_vote(struct cell *cell, struct cell_version *version, struct decree_ba
 {
     assert(value != NULL);
     assert(!ballot_is_bottom(ballot));
+    assert(ballot_is_bottom(version->voted) == (version->value == NULL));
     decree_value_ref(value);
     *cell->kept_bytes += cell_vote_bytes(cell, value);
     if (version->version <= cell->chosen) {
@@ -227,6 +232,7 @@ void cell_decide(struct cell *cell, struct cell_version *version)
         cell->filled += cell_version_is_filled(at);
     if (version->version > cell->chosen)
         cell->chosen = version->version;
+    assert(cell->filled <= cell->count);
 }
 
 /* Shrinks the array of versions when three quarters of it are unused. */
@@ -255,6 +261,8 @@ void cell_compact(struct cell *cell, uint64_t first)
         cell->count--;
         *cell->kept_bytes -= ENTRY_BYTES;
     }
+    assert(cell->filled <= cell->count);
+    assert(cell->chosen == 0 || cell->count > 0);
     cell_shrink(cell);
     if (first > cell->first)
         cell->first = first;

@@ -2,6 +2,8 @@
 /* floor.c -- replaces the promises of many absent keys by one; see floor.h. */
 #include "floor.h"
 
+#include <assert.h>
+
 #include "ballot.h"
 #include "registers_core.h"
 
@@ -62,6 +64,7 @@ static bool floor_raise(struct decree_registers *registers, struct decree_ballot
         .kind = REGISTER_PROMISE, .key = floor_key(), .ballot = ballot};
     int error;
 
+    assert(!ballot_is_bottom(ballot) && ballot.round < FLOOR_ROUNDS);
     if (floor == NULL)
         return false;
     error = register_acceptor_adopt(&registers->acceptor, floor, &promise);

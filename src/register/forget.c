@@ -31,6 +31,7 @@ static void forget_on_outcome(struct decree_registers *registers, struct operati
                       operation->version < latest ? operation->version : latest);
         return;
     case ROUND_DONE:
+        assert(operation->step == STEP_LAST);
         operation_finish(registers, operation, 0, NULL);
         return;
     case ROUND_COMPACTED:

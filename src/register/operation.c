@@ -25,6 +25,8 @@ static bool operation_gets_latest(enum decree_register_operation kind, uint64_t 
 
 static void operation_list_add(struct operation_list *list, struct operation *operation)
 {
+    assert(operation->next == NULL);
+    assert((list->head == NULL) == (list->tail == NULL));
     operation->list = list;
     operation->previous = list->tail;
     if (list->tail != NULL)
@@ -38,6 +40,8 @@ static void operation_list_remove(struct operation *operation)
 {
     struct operation_list *list = operation->list;
 
+    assert((operation->previous == NULL) == (list->head == operation));
+    assert((operation->next == NULL) == (list->tail == operation));
     if (operation->previous != NULL)
         operation->previous->next = operation->next;
     else
@@ -51,6 +55,7 @@ static void operation_list_remove(struct operation *operation)
 void operation_move_before(struct operation *operation, struct operation *before)
 {
     assert(operation != before);
+    assert(before == NULL || before->list == operation->list);
     operation_list_remove(operation);
     operation->next = before;
     if (before == NULL) {
@@ -82,6 +87,7 @@ static void asker_free(struct decree_registers *registers, struct asker *asker)
 {
     struct operation *operation = asker->operation;
 
+    assert((asker->previous == NULL) == (operation->askers == asker));
     timer_stop(&registers->timers, &asker->deadline);
     if (asker->previous != NULL)
         asker->previous->next = asker->next;
@@ -271,6 +277,8 @@ struct operation *operation_add_resolution(struct decree_registers *registers, s
 void operation_on_outcome(struct decree_registers *registers, struct operation *operation,
                           enum round_outcome outcome)
 {
+    assert((outcome == ROUND_GOES_ON) == (operation->round.phase != ROUND_IDLE));
+    assert(outcome != ROUND_CHOSEN || operation->round.best.decided);
     if (outcome != ROUND_GOES_ON)
         operation->rules->on_outcome(registers, operation, outcome);
 }
@@ -350,6 +358,7 @@ static void operation_leave(struct decree_registers *registers, struct operation
     struct cell *cell = operation->cell;
     bool was_getting = operation == cell->getting;
 
+    assert(operation->askers == NULL);
     if (was_getting)
         cell->getting = cell->get_next;
     if (was_getting || operation == cell->get_next)
@@ -368,6 +377,7 @@ static void operation_answer_all(struct decree_registers *registers, struct oper
 {
     if (operation->askers == NULL) {
         assert(operation_is_append(operation));
+        assert(registers->open > 0);
         registers->open--;
     }
     while (operation->askers != NULL)

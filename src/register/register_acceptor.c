@@ -105,12 +105,15 @@ static int register_promise(const struct register_acceptor *acceptor, struct cel
                                                        ballot);
     uint64_t number;
 
+    assert(ballot_compare(ballot, cell->promised) > 0);
+    assert(wide || version != 0);
     if (!wide && alone == NULL)
         return DECREE_NOMEM;
     number = register_append(acceptor, &record);
     if (number == 0)
         return DECREE_NOMEM;
     cell_promise(cell, alone, wide, ballot);
+    assert(number > cell->record);
     cell->record = number;
     return 0;
 }
@@ -148,6 +151,9 @@ static int register_vote(const struct register_acceptor *acceptor, struct cell *
         cell, wide ? REGISTER_VOTE : REGISTER_LATE_VOTE, version->version, message->ballot);
     uint64_t number;
 
+    assert(version->version == message->version);
+    assert(!version->decided);
+    assert(!ballot_equal(version->voted, message->ballot));
     record.mark = message->mark;
     record.value = message->value->data;
     record.value_size = message->value->size;
@@ -156,6 +162,7 @@ static int register_vote(const struct register_acceptor *acceptor, struct cell *
         return DECREE_NOMEM;
     cell_promise(cell, version, wide, message->ballot);
     cell_vote(cell, version, message->ballot, message->mark, message->value);
+    assert(number > cell->record);
     cell->record = number;
     if (!mark_is_blank(message->mark))
         changes_add(acceptor->changes, cell, version->version);
@@ -181,6 +188,8 @@ static void register_confirm(const struct register_acceptor *acceptor, const str
                                              .version = message->version,
                                              .ballot = message->ballot};
 
+    assert(version->version == message->version);
+    assert(version->decided || ballot_equal(version->voted, message->ballot));
     if (version->decided && message->from != 0) {
         answer.type = DECREE_REGISTER_DECIDED;
         answer.ballot = version->voted;
@@ -214,6 +223,7 @@ static int register_decide_vote(const struct register_acceptor *acceptor, struct
     struct register_record record = register_record_of(cell, REGISTER_DECIDED, version->version,
                                                        version->voted);
 
+    assert(!version->decided);
     if (message->from != message->to && register_append(acceptor, &record) == 0)
         return DECREE_NOMEM;
     cell_decide(cell, version);
@@ -234,6 +244,8 @@ static int register_learn_value(const struct register_acceptor *acceptor, struct
     record.value_size = message->value->size;
     if (version == NULL || register_append(acceptor, &record) == 0)
         return DECREE_NOMEM;
+    assert(!version->decided);
+    assert(ballot_compare(version->voted, message->ballot) < 0);
     cell_vote(cell, version, message->ballot, message->mark, message->value);
     cell_decide(cell, version);
     changes_add(acceptor->changes, cell, version->version);
@@ -262,6 +274,7 @@ static int register_on_decided(const struct register_acceptor *acceptor, struct 
         error = register_learn_value(acceptor, cell, message);
     if (error != 0)
         return error;
+    assert(message->version <= cell->chosen);
     *acceptor->losses += mark_is(cell_find(cell, message->version)->mark, MARK_LOSS);
     register_keep_few(acceptor, cell);
     return 0;
@@ -382,6 +395,9 @@ static int register_forget(const struct register_acceptor *acceptor, struct cell
 
     if (number == 0)
         return DECREE_NOMEM;
+    assert(chosen->decided);
+    assert(first > cell->forgotten);
+    assert(number > cell->record);
     cell_compact(cell, first);
     cell->forgotten = first;
     cell->record = number;

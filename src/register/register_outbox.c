@@ -188,6 +188,8 @@ static void register_outbox_post(struct register_outbox *outbox,
 {
     assert(!outbox->taken);
     assert(outbox->message_count < outbox->message_room);
+    assert(outbox->message_count < outbox->name_room);
+    assert(queued->message.to != outbox->self);
     outbox->names[outbox->message_count] = queued->name;
     outbox->messages[outbox->message_count++] = queued->message;
 }
@@ -218,6 +220,7 @@ void register_outbox_reply(struct register_outbox *outbox, struct decree_value *
 {
     struct queued_message queued = queued_message_make(name, message);
 
+    assert(record <= outbox->appended);
     queued.message.from = outbox->self;
     if (record <= outbox->persisted) {
         register_outbox_pass_on(outbox, &queued);
@@ -247,6 +250,7 @@ bool register_outbox_release_held(struct register_outbox *outbox)
         outbox->held.items[outbox->held.first].record > outbox->persisted)
         return false;
     (void)message_queue_take(&outbox->held, &queued);
+    assert(queued.bytes <= outbox->appended_bytes);
     if (queued.bytes > outbox->durable_bytes)
         outbox->durable_bytes = queued.bytes;
     register_outbox_pass_on(outbox, &queued);

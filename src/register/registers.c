@@ -292,6 +292,7 @@ static int registers_restore(struct decree_registers *registers,
     struct register_record record;
     int error;
 
+    assert(!registers->started);
     if (restored->value == NULL || restored->number != outbox->appended + 1 ||
         !register_record_decode(restored->value, &record))
         return DECREE_CORRUPT;
@@ -307,6 +308,7 @@ static int registers_start(struct decree_registers *registers)
     struct register_record salvage = {.kind = REGISTER_SALVAGE};
     uint64_t last = registers->incarnation;
 
+    assert(!registers->started && !registers->speaks);
     if (last >= INCARNATION_MAX || registers->incarnation_min > INCARNATION_MAX)
         return DECREE_INVALID;
     if (registers->acceptor.in_doubt && !registers_append(registers, &salvage))
@@ -324,6 +326,8 @@ static int registers_start(struct decree_registers *registers)
          * earlier record may be in the damaged journal. */
         registers->fence_recorded = 0;
     }
+    assert(registers->incarnation > last && registers->incarnation <= INCARNATION_MAX);
+    assert(registers->boot > registers->outbox.persisted);
     registers->started = true;
     return 0;
 }
@@ -470,6 +474,8 @@ void decree_registers_take(struct decree_registers *registers,
     rewrite_some(registers);
     registers_sync_salvaged(registers);
     wanted = outbox->wanted > registers->boot ? outbox->wanted : registers->boot;
+    assert(outbox->persisted <= outbox->appended);
+    assert(wanted <= outbox->appended);
     register_outbox_show_answers(outbox);
     *ret_effects = (struct decree_register_effects){
         .records = outbox->records,

@@ -53,6 +53,8 @@ void registers_tidy_cell(struct decree_registers *registers, struct cell *cell)
 {
     if (!cell_is_empty(cell))
         return;
+    assert(cell->getting == NULL && cell->get_next == NULL);
+    assert((cell->previous == NULL) == (registers->newest_cell == cell));
     hash_table_remove(&registers->cells, &cell->entry);
     if (registers->rewrite.cell == cell)
         registers->rewrite = (struct rewrite){.cell = cell->next};
@@ -96,6 +98,7 @@ bool registers_append_fence(struct decree_registers *registers)
 {
     struct register_record record = {.kind = REGISTER_FENCE, .era = registers->fence};
 
+    assert(registers->fence_recorded <= registers->fence);
     if (!register_outbox_reserve(&registers->outbox) || !registers_append(registers, &record))
         return false;
     registers->fence_recorded = registers->fence;

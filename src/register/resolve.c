@@ -33,6 +33,8 @@ void resolve_end(struct decree_registers *registers, struct operation *operation
     copy->resolutions[place] = copy->resolutions[--copy->resolution_count];
     if (copy->due_ns == UINT64_MAX)
         copy->due_ns = 0;
+    assert(operation->askers == NULL);
+    assert(registers->open > 0);
     registers->open--;
     operation_free(registers, operation);
 }

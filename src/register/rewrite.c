@@ -57,6 +57,7 @@ static bool rewrite_version(struct decree_registers *registers, const struct cel
     struct register_record promise = register_record_of(cell, REGISTER_PROMISE, version->version,
                                                         version->promised);
 
+    assert(registers->rewrite.begun && registers->rewrite.cell == cell);
     if (version->version != registers->rewrite.chosen && !rewrite_vote(registers, cell, version))
         return false;
     return ballot_compare(version->promised, version->voted) <= 0 ||
@@ -87,6 +88,8 @@ static bool rewrite_cell(struct decree_registers *registers, const struct cell *
 /* Works like rewrite_cell(), and notes that the key's compaction has a record. */
 static bool rewrite_key(struct decree_registers *registers, struct cell *cell)
 {
+    assert(cell->forgotten <= cell->first);
+    assert(cell->first == 1 || cell->first <= cell->chosen);
     if (!rewrite_cell(registers, cell))
         return false;
     /* No answer may report the compaction before its record is durable. */

@@ -164,6 +164,8 @@ static void round_send_run_accepts(struct decree_registers *registers, const str
 {
     const struct run *run = round->run;
 
+    assert(round->phase == ROUND_ACCEPT);
+    assert(run->begin < run->end && run->end <= run->count);
     for (uint32_t i = run->begin; i < run->end; i++) {
         message->number = i + 1 == run->end ? round->number : 0;
         message->version = run->first + i;
@@ -273,6 +275,7 @@ void round_release(struct decree_registers *registers, struct round *round)
 void round_query(struct decree_registers *registers, struct cell *cell, struct round *round,
                  uint64_t version)
 {
+    assert(round->phase == ROUND_IDLE);
     round_forget_answers(round);
     round_begin(registers, cell, round, ROUND_QUERY, version);
 }
@@ -298,6 +301,7 @@ static struct decree_ballot round_new_ballot(const struct decree_registers *regi
 void round_prepare(struct decree_registers *registers, struct cell *cell, struct round *round,
                    uint64_t version)
 {
+    assert(round->phase == ROUND_IDLE);
     round_forget_answers(round);
     round->ballot = round_new_ballot(registers, cell, version);
     round_begin(registers, cell, round, ROUND_PREPARE, version);
@@ -321,6 +325,8 @@ static void round_begin_accept(struct decree_registers *registers, struct cell *
 {
     assert(proposal->value != NULL);
     assert(proposal->version > 0);
+    assert(!proposal->decided);
+    assert(proposal->ballot.node == registers->outbox.self);
     round_vote_set(&round->best, proposal);
     round->ballot = proposal->ballot;
     round->below = below;
@@ -331,6 +337,7 @@ static void round_begin_accept(struct decree_registers *registers, struct cell *
 void round_propose(struct decree_registers *registers, struct cell *cell, struct round *round,
                    const struct round_vote *proposal, struct decree_ballot below)
 {
+    assert(round->phase == ROUND_IDLE);
     round_set_run(round, NULL);
     round_begin_accept(registers, cell, round, proposal, below);
 }
@@ -348,6 +355,8 @@ void round_propose_mark(struct decree_registers *registers, struct cell *cell, s
 void round_propose_run(struct decree_registers *registers, struct cell *cell, struct round *round,
                        struct run *run, struct decree_ballot below)
 {
+    assert(round->phase == ROUND_IDLE);
+    assert(run->begin == 0 && run->end == run->count);
     round_set_run(round, run);
     round_begin_accept(registers, cell, round, &run->versions[run->end - 1].vote, below);
 }
@@ -357,6 +366,8 @@ void round_compact(struct decree_registers *registers, struct cell *cell, struct
 {
     assert(round->best.value != NULL);
     assert(version <= round->best.version);
+    assert(round->phase == ROUND_IDLE);
+    assert(round->best.decided);
     round_set_run(round, NULL);
     round->agreed = 0;
     round->deletes = mark_is(round->best.mark, MARK_DELETION);
@@ -370,6 +381,7 @@ static void round_measure(struct decree_registers *registers, const struct round
 {
     uint64_t trip_ns = registers->now_ns - round->began_ns;
 
+    assert(round->phase == ROUND_PREPARE || round->phase == ROUND_ACCEPT);
     if (trip_ns > registers->retry_after_ns)
         trip_ns = registers->retry_after_ns;
     registers->trip_ns = (registers->trip_ns * (TRIP_WEIGHT - 1) + trip_ns) / TRIP_WEIGHT;
@@ -428,6 +440,7 @@ static void round_restart(struct decree_registers *registers, struct cell *cell,
 static enum round_outcome round_end(struct decree_registers *registers, struct round *round,
                                     enum round_outcome outcome)
 {
+    assert(round->phase != ROUND_IDLE && round->phase != ROUND_PAUSE);
     timer_stop(&registers->timers, &round->timer);
     round_leave_table(registers, round);
     round->phase = ROUND_IDLE;
@@ -439,6 +452,7 @@ static enum round_outcome round_end(struct decree_registers *registers, struct r
 enum round_outcome round_wake(struct decree_registers *registers, struct cell *cell,
                               struct round *round)
 {
+    assert(round->phase != ROUND_IDLE);
     timer_stop(&registers->timers, &round->timer);
     if (round->phase == ROUND_PAUSE) {
         round->phase = ROUND_IDLE;
@@ -464,6 +478,7 @@ void round_announce(struct decree_registers *registers, struct cell *cell)
                                               .version = cell->unannounced,
                                               .ballot = cell->unannounced_ballot};
 
+    assert(cell->announce_timer.place == 0 || registers->announce_timers > 0);
     if (cell->unannounced != 0)
         round_send(registers, cell, membership_others(&registers->outbox.members), &message);
     cell->unannounced = 0;
@@ -482,6 +497,8 @@ static void round_announce_later(struct decree_registers *registers, struct cell
     bool follows = cell->unannounced + 1 == vote->version &&
                    ballot_equal(round->below, cell->unannounced_ballot);
 
+    assert(vote->decided);
+    assert(ballot_equal(vote->ballot, round->ballot));
     if (!follows)
         round_announce(registers, cell);
     cell->unannounced = vote->version;
@@ -526,6 +543,9 @@ static enum round_outcome round_choose(struct decree_registers *registers, struc
     struct decree_register_message message = round_decision(&round->best);
     bool voted_now = round->phase == ROUND_ACCEPT && !round->best.decided;
 
+    assert(!round->stale);
+    assert(round->phase == ROUND_QUERY || round->phase == ROUND_PREPARE ||
+           round->phase == ROUND_ACCEPT);
     timer_stop(&registers->timers, &round->timer);
     round_leave_table(registers, round);
     round->best.decided = true;
@@ -586,6 +606,7 @@ static enum round_outcome round_conclude_run(struct decree_registers *registers,
     uint32_t last = run->count - 1;
     const struct run_version *versions = run->versions;
 
+    assert(round->ballot.node == registers->outbox.self);
     run_drop_orphans(run);
     while (round->version == 0 && last > 0 && !round_vote_is_filled(&versions[last].vote) &&
            !versions[last].compacted)
@@ -618,6 +639,7 @@ static enum round_outcome round_gather_run(struct decree_registers *registers, s
     struct run_version *version = run_find(round->run, message->version);
     struct round_vote vote = round_vote_in(message);
 
+    assert(round->phase == ROUND_PREPARE);
     if (version == NULL || round_knows_version(registers, round, version))
         return ROUND_GOES_ON;
     if (message->first > round->first)
@@ -640,6 +662,8 @@ static enum round_outcome round_conclude(struct decree_registers *registers, str
 {
     struct round_vote *best = &round->best;
 
+    assert(round->run == NULL);
+    assert((round->agreed & ~round->answered) == 0);
     if (!round_vote_is_filled(best))
         return round_end(registers, round, ROUND_NOTHING);
     if (!best->decided && mark_follows(best->mark)) {
@@ -667,6 +691,7 @@ static enum round_outcome round_gather(struct decree_registers *registers, struc
                                        struct round *round, uint32_t bit,
                                        const struct decree_register_message *message)
 {
+    assert(round->phase == ROUND_QUERY || round->phase == ROUND_PREPARE);
     if (round->run != NULL)
         return round_gather_run(registers, cell, round, bit, message);
     if (round->version != 0 && message->version != round->version)
@@ -692,6 +717,9 @@ static enum round_outcome round_count_vote(struct decree_registers *registers, s
                                            struct round *round, uint32_t bit,
                                            const struct decree_register_message *message)
 {
+    assert(round->best.version == round->version);
+    assert(ballot_equal(round->best.ballot, round->ballot));
+    assert(!round->best.decided);
     if (message->version != round->version || !ballot_equal(message->ballot, round->ballot))
         return ROUND_GOES_ON;
     round->agreed |= bit;
@@ -707,6 +735,7 @@ static enum round_outcome round_count_compacted(struct decree_registers *registe
                                                 struct round *round, uint32_t bit,
                                                 const struct decree_register_message *message)
 {
+    assert(round->best.decided && round->version <= round->best.version);
     if (message->first < round->version)
         return ROUND_GOES_ON;
     round->agreed |= bit;
@@ -778,6 +807,7 @@ enum round_outcome round_on_answer(struct decree_registers *registers, struct ce
     uint32_t bit = 1u << membership_index(&registers->outbox.members, message->from);
 
     assert(message->number == round->number);
+    assert(round->phase != ROUND_IDLE && round->phase != ROUND_PAUSE);
     if (round->stale)
         return ROUND_GOES_ON;
     switch (message->type) {

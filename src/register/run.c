@@ -84,6 +84,8 @@ void run_select(struct run *run, uint32_t last, struct decree_ballot ballot)
     struct round_vote *first;
 
     assert(last < run->count);
+    assert(!run->versions[last].vote.decided);
+    assert(!ballot_is_bottom(ballot));
     run->begin = last;
     run->end = last + 1;
     while (run_depends_on_below(run, run->begin))

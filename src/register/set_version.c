@@ -27,6 +27,7 @@ static void set_begin(struct decree_registers *registers, struct operation *oper
                                                             : operation->seen.version;
     bool may_jump = registers->upgraded && operation->version > known + 1;
 
+    assert(operation->kind == DECREE_REGISTER_SET && operation->version != 0);
     operation->step = may_jump ? STEP_LOOK : STEP_FIRST;
     round_prepare(registers, cell, &operation->round, may_jump ? 0 : operation->version);
 }
@@ -38,6 +39,7 @@ static void set_propose(struct decree_registers *registers, struct operation *op
                                   .mark = operation->mark,
                                   .value = operation->value};
 
+    assert(operation->step != STEP_PROPOSE);
     operation->step = STEP_PROPOSE;
     round_propose(registers, operation->cell, &operation->round, &proposal,
                   (struct decree_ballot){0});
@@ -66,6 +68,7 @@ static void set_on_chosen(struct decree_registers *registers, struct operation *
     const struct round_vote *best = &operation->round.best;
     int error = operation_error_of(best);
 
+    assert(operation->step == STEP_FIRST || operation->step == STEP_PROPOSE);
     if (error != 0)
         operation_finish(registers, operation, error, NULL);
     else
