@@ -73,6 +73,8 @@ static size_t appender_pad(struct fs_appender *appender, size_t first, size_t us
     uint64_t offset = appender->buffer_offset;
     bool is_filled = offset + bytes <= appender->filled_end;
 
+    assert(first <= used);
+    assert(offset % FS_BLOCK_BYTES == 0);
     appender->skipped = 0;
     if (is_filled && used - first >= FS_SECTORS_BYTES_MIN) {
         appender->skipped = first / appender->unit * appender->unit;
@@ -82,6 +84,7 @@ static size_t appender_pad(struct fs_appender *appender, size_t first, size_t us
         bytes = FS_AHEAD_BYTES;
     }
     assert(bytes <= appender->buffer_bytes);
+    assert(used <= bytes);
     appender->write_end = offset + bytes;
     memset(appender->buffer + used, 0, bytes - used);
     return bytes - appender->skipped;
@@ -93,6 +96,8 @@ static void appender_advance(struct fs_appender *appender, size_t used)
 {
     size_t done = used / FS_BLOCK_BYTES * FS_BLOCK_BYTES;
 
+    assert(appender->begun_bytes == 0);
+    assert(appender->buffer_offset + used <= appender->write_end);
     if (appender->write_end > appender->filled_end)
         appender->filled_end = appender->write_end;
     if (done == 0)

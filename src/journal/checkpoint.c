@@ -45,6 +45,7 @@ static void checkpoint_header_write(const struct checkpoint_header *header, uint
 {
     struct writer writer;
 
+    assert(header->first_lsn > 0);
     writer_init(&writer, data, CHECKPOINT_HEADER_BYTES);
     write_u64(&writer, MAGIC);
     write_u32(&writer, header->is_local ? CHECKPOINT_VERSION_LOCAL : CHECKPOINT_VERSION);
@@ -285,6 +286,9 @@ static int writer_put_piece(struct checkpoint_writer *writer, const uint8_t *dat
     struct writer sum_writer;
     int result;
 
+    assert(writer->stage == CHECKPOINT_COMPLETE);
+    assert(size > 0 && size <= CHECKPOINT_PIECE_BYTES);
+    assert(writer->header.bytes % CHECKPOINT_PIECE_BYTES == 0);
     writer->header.digest = checksum(data, size, writer->header.digest);
     writer_init(&sum_writer, sum, sizeof(sum));
     write_u64(&sum_writer, writer->header.digest);
@@ -308,6 +312,7 @@ int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data,
                           struct store_error *ret_error)
 {
     assert(writer->stage == CHECKPOINT_COMPLETE);
+    assert(writer->filled < CHECKPOINT_PIECE_BYTES);
     if (writer->at == CHECKPOINT_PIECES_AT && writer->filled == 0)
         writer->header.is_local = has_local_mark(data, size);
     while (size > 0) {
@@ -364,6 +369,8 @@ static int writer_check(struct checkpoint_writer *writer, struct store_error *er
     size_t size = 1;
     int result = 0;
 
+    assert(writer->cached == 0);
+    assert(writer->check.header.number == writer->header.number);
     writer_uncache(writer, writer->check.file);
     for (uint64_t bytes = 0; result == 0 && size > 0 && bytes < CACHED_BYTES_MAX; bytes += size)
         result = checkpoint_reader_piece(&writer->check, writer->checked++, &data, &size, error);
@@ -378,6 +385,8 @@ static int writer_name(struct checkpoint_writer *writer, struct store_error *err
     char name[FS_NAME_MAX], from[FS_PATH_MAX], to[FS_PATH_MAX];
     int result;
 
+    assert(writer->cached == 0);
+    assert(writer->check.is_open && writer->checked > 0);
     fs_path(from, writer->place.directory, CHECKPOINT_NEW_NAME);
     checkpoint_name(name, writer->header.number);
     fs_path(to, writer->place.directory, name);
@@ -391,6 +400,7 @@ static int writer_name(struct checkpoint_writer *writer, struct store_error *err
 
 static void writer_close(struct checkpoint_writer *writer)
 {
+    assert(writer->stage != CHECKPOINT_NONE);
     writer->place.fs->ops->close(writer->place.fs, writer->file);
     checkpoint_reader_close(&writer->check);
     writer->stage = CHECKPOINT_NONE;
@@ -424,6 +434,7 @@ static void writer_free(struct checkpoint_writer *writer, uint64_t read_number)
     struct fs *fs = writer->place.fs;
     uint64_t bytes;
 
+    assert(writer->header.number > 1);
     if (read_number == UINT64_MAX || read_number == writer->header.number - 1 ||
         fs->ops->size(fs, writer->file, &bytes) != 0 || bytes <= FREED_BYTES_MAX ||
         fs->ops->shrink(fs, writer->file, bytes - FREED_BYTES_MAX) != 0 ||

@@ -129,6 +129,8 @@ static void journal_order(const struct disk_journal *journal, uint64_t frame_byt
     uint64_t bytes = GROWTH * journal->segment_size, bytes_min = segment_bytes_min(journal);
     uint64_t needed = whole_units(SEGMENT_FRAMES_AT + frame_bytes);
 
+    assert(!journal->ordered);
+    assert(journal->segment_last == journal->segment);
     if (bytes < bytes_min)
         bytes = bytes_min;
     if (bytes > journal->segment_bytes)
@@ -137,6 +139,7 @@ static void journal_order(const struct disk_journal *journal, uint64_t frame_byt
         bytes = needed;
     if (bytes_min < needed)
         bytes_min = needed;
+    assert(bytes_min <= bytes);
     *ret_order = (struct segment_order){.fs = journal->fs,
                                         .directory = journal->directory,
                                         .incarnation = journal->identity.incarnation,
@@ -165,6 +168,7 @@ bool disk_journal_order_segment(struct disk_journal *journal, struct segment_ord
 void disk_journal_order_done(struct disk_journal *journal, bool made)
 {
     assert(journal->ordered);
+    assert(journal->segment_last == journal->segment);
     journal->ordered = false;
     if (made)
         journal->segment_last++;
@@ -192,6 +196,8 @@ static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
     uint64_t size;
     int file, result;
 
+    assert(journal->dirty_end == 0);
+    assert(journal->segments.first + journal->segments.count == journal->segment + 1);
     if ((result = disk_journal_sync(journal, error)) != 0)
         return result;
     if (journal->segment_last == journal->segment) {
@@ -215,6 +221,8 @@ static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
     if (fs->ops->uncache != NULL)
         fs->ops->uncache(fs, journal->file);
     fs->ops->close(fs, journal->file);
+    assert(journal->synced_lsn == journal->written_lsn);
+    assert(journal->segment < journal->segment_last);
     journal->file = file;
     journal->segment++;
     segment_table_add(&journal->segments, journal->segment, journal->written_lsn + 1, size);
@@ -230,6 +238,7 @@ static int journal_repair(struct disk_journal *journal, struct store_error *erro
     int result;
 
     assert(journal->dirty_end > journal->offset);
+    assert(!journal->frame_is_refused);
     result = fs_write_zeros(journal->fs, journal->file, size, journal->offset);
     if (result != 0)
         return journal_fail(journal, result, "write zeros to", error);
@@ -257,6 +266,9 @@ static void journal_advance(struct disk_journal *journal, const struct decree_re
     const struct frame *frame = &journal->frame;
     uint64_t position = disk_journal_position(journal);
 
+    assert(!journal->dead);
+    assert(frame->record_count > 0);
+    assert(journal->offset + frame->bytes <= journal->segment_size);
     for (uint32_t i = 0; i < frame->record_count; i++)
         disk_journal_note_record(journal, &records[i], position + frame->offsets[i]);
     journal->chain = chain;
@@ -272,6 +284,10 @@ static int journal_build_frame(struct disk_journal *journal, const struct decree
                                        .synced = journal->synced,
                                        .previous = journal->chain};
 
+    assert(!journal->dead);
+    assert(journal->dirty_end == 0 && !journal->frame_is_refused);
+    assert(journal->offset % FRAME_ALIGNMENT == 0);
+    assert(journal->segment != journal->damaged_segment);
     journal->frame.salt = disk_journal_salt(journal, journal->segment);
     return frame_build(&journal->frame, records, header, journal->identity.incarnation,
                        disk_journal_position(journal), &journal->frame_chain);
@@ -357,6 +373,7 @@ static uint32_t journal_resume_refused(struct disk_journal *journal, uint32_t co
     if (!is_refused || count < journal->frame.record_count ||
         !journal_fits(journal, journal->frame.bytes))
         return count;
+    assert(journal->dirty_end == journal->offset + journal->frame.bytes);
     journal->dirty_end = 0;
     return journal->frame.record_count;
 }
@@ -401,6 +418,7 @@ int disk_journal_begin(struct disk_journal *journal, const struct decree_record 
     struct frame *frame = &journal->frame;
 
     assert(records[0].lsn == journal->written_lsn + 1);
+    assert(journal->recovered);
     if (!journal_is_ready(journal))
         return DECREE_FULL;
     frame_plan(frame, records, count, FS_BEGIN_BYTES_MAX);
@@ -434,6 +452,8 @@ int disk_journal_end(struct disk_journal *journal, const struct decree_record *r
     if (result != 0)
         return DECREE_IO;
     assert(!journal->has_cached_frames);
+    assert(journal->appender_segment == journal->segment);
+    assert(journal->synced_lsn == journal->written_lsn);
     journal_advance(journal, records, journal->frame_chain);
     *ret_count = journal->frame.record_count;
     return disk_journal_sync(journal, &unused);
@@ -481,6 +501,8 @@ int disk_journal_write_seal(struct disk_journal *journal)
 
     if (position_segment(journal->synced) != journal->segment || journal->sealed >= journal->synced)
         return 0;
+    assert(!journal->dead);
+    assert(position_offset(journal->synced) <= journal->offset);
     seal_encode(journal->identity.incarnation, journal->segment, journal->synced, seal);
     result = fs_write_all(journal->fs, journal->file, seal, sizeof(seal), SEGMENT_SEAL_AT);
     if (result == 0)

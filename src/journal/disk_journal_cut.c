@@ -125,6 +125,7 @@ static bool delete_segment(struct fs *fs, const char *path)
 
 static void forget_dropped(struct disk_journal *journal)
 {
+    assert(journal->segments.first + journal->segments.count == journal->segment + 1);
     /* If the file that is open for fetches has been deleted, close it. Otherwise its disk space
      * would not be freed. */
     if (journal->window.segment != 0 && journal->window.segment < journal->segments.first)
@@ -149,6 +150,8 @@ void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_byte
     if (!first_may_go(journal, tail_bytes) || !first_is_reusable(journal) ||
         order->bytes != journal->segment_bytes)
         return;
+    assert(journal->segments.first < journal->segment);
+    assert(order->number == journal->segment_last + 1);
     disk_journal_path(journal, journal->segments.first, path);
     fs_path(new_path, journal->directory, SEGMENT_NEW_NAME);
     order->reuses = fs->ops->rename(fs, path, new_path) == 0;
@@ -189,6 +192,7 @@ uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, u
 
         if (!first_may_go(journal, tail_bytes) || !first_may_go(journal, tail_bytes + spare_bytes))
             break;
+        assert(segments->first < journal->segment);
         disk_journal_path(journal, segments->first, path);
         if (!delete_segment(journal->fs, path))
             break;

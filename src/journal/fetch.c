@@ -154,6 +154,8 @@ static int fetch_record(struct disk_journal *journal, uint64_t position,
     size_t size;
     int result;
 
+    assert(position_offset(position) >= SEGMENT_FRAMES_AT + DISK_FRAME_HEADER_BYTES);
+    assert(position < disk_journal_position(journal));
     if ((result = window_open(journal, position_segment(position), error)) != 0)
         return result;
     if ((result = window_ensure(journal, start, CHAIN_BYTES + RECORD_BYTES_MAX, error)) != 0)

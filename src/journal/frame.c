@@ -140,6 +140,8 @@ int frame_build(struct frame *frame, const struct decree_record *records,
     assert(frame->record_count > 0);
     if (!frame_reserve(frame, records))
         return DECREE_NOMEM;
+    assert(frame->bytes > DISK_FRAME_HEADER_BYTES);
+    assert(frame->record_count <= frame->offsets_capacity);
     header.record_count = frame->record_count;
     header.body_bytes = (uint32_t)(frame->bytes - DISK_FRAME_HEADER_BYTES);
     frame->piece_count = 0;
@@ -168,6 +170,7 @@ void frame_pad(struct frame *frame, uint64_t offset)
     static const uint8_t zeros[SEGMENT_UNIT];
     size_t used = (size_t)((offset + frame->bytes) % SEGMENT_UNIT);
 
+    assert(frame->piece_count > 0);
     if (used > 0)
         frame_add_piece(frame, zeros, SEGMENT_UNIT - used);
 }

@@ -58,6 +58,8 @@ static void collect_from_writer(struct journal_driver *driver, const struct job 
                     now_ns - job->u.sync.batch_ns, job->u.sync.count);
     if (driver->jobs.answer == NULL)
         return;
+    assert(job->type == JOB_FETCH || job->type == JOB_SEND);
+    assert(*driver->answers_end == NULL);
     *driver->answers_end = driver->jobs.answer;
     driver->answers_end = &driver->jobs.answer->next;
     driver->jobs.answer = NULL;
@@ -93,6 +95,7 @@ uint64_t driver_work(struct journal_driver *driver, enum worker worker)
     bool was_stuck = schedule->trouble.is_stuck;
     uint64_t now_ns;
 
+    assert(worker != WORKER_OWNER);
     driver->executor.unlock(driver);
     jobs_run(&driver->jobs, job);
     now_ns = driver_now_ns(driver);
@@ -131,6 +134,7 @@ static void held_release(struct journal_driver *driver, decree_lsn up_to)
         value_unref(driver->held[count++].value);
     }
     driver->held_count -= count;
+    assert(driver->held_count > 0 || driver->held_bytes == 0);
     if (count > 0 && driver->held_count > 0)
         memmove(driver->held, driver->held + count, driver->held_count * sizeof(*driver->held));
 }
@@ -161,6 +165,7 @@ static void port_append(struct journal *journal, const struct decree_record *rec
         driver->held[driver->held_count++] = (struct held_value){lsn + 1 + i, value_ref(value)};
         driver->held_bytes += value->size;
     }
+    assert(driver->held_count <= driver->held_capacity);
 }
 
 /* Notes how long a direct write has blocked the owner's thread, and warns if that was too long.
@@ -358,6 +363,8 @@ bool driver_poll(struct journal_driver *driver)
     }
     atomic_store_explicit(&driver->has_news, false, memory_order_relaxed);
     schedule_take_news(&driver->schedule, &news);
+    assert(news.synced >= driver->delivered);
+    assert(news.synced <= driver->schedule.appended);
     answers = driver->answers;
     has_answers = answers != NULL;
     driver->answers = NULL;

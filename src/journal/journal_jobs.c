@@ -241,6 +241,7 @@ static int run_write(struct journal_jobs *jobs, struct job *job)
         return 0;
     result = disk_journal_write(jobs->disk, records, job->u.write.count, &outcome->count,
                                 &job->error);
+    assert(result != 0 || outcome->count <= job->u.write.count);
     jobs_watch_segments(jobs, 0);
     if (result == 0)
         jobs_watch_frame(jobs);
@@ -262,6 +263,7 @@ static int run_sync(struct journal_jobs *jobs, struct job *job)
 
 bool jobs_begin_direct(struct journal_jobs *jobs, struct job *job)
 {
+    assert(job->type == JOB_DIRECT);
     job->outcome.result = disk_journal_begin(jobs->disk, job->u.write.records, job->u.write.count,
                                              jobs->options.wake_descriptor);
     return job->outcome.result != 0;
@@ -271,6 +273,7 @@ bool jobs_end_direct(struct journal_jobs *jobs, struct job *job, bool wait)
 {
     struct job_outcome *outcome = &job->outcome;
 
+    assert(job->type == JOB_DIRECT);
     outcome->result = disk_journal_end(jobs->disk, job->u.write.records, wait, &outcome->count);
     if (outcome->count == 0)
         return outcome->result != 0;
@@ -400,6 +403,7 @@ static void run_fetch(struct journal_jobs *jobs, struct job *job)
     struct journal_answer *answer = answer_new(fetch->to, slots);
 
     assert(job->u.fetch.after <= disk_journal_written_lsn(jobs->disk));
+    assert(jobs->answer == NULL);
     if (answer != NULL && read_slots(jobs, job, answer, slots)) {
         job->outcome.count = answer->count;
         jobs->answer = answer;
@@ -433,6 +437,7 @@ static int run_send(struct journal_jobs *jobs, struct job *job)
     const uint8_t *data;
     size_t size;
 
+    assert(jobs->answer == NULL);
     if (!is_open ||
         (result = checkpoint_reader_piece(&jobs->sending, index, &data, &size, &job->error)) != 0) {
         logger_write(jobs->options.logger, is_open ? DECREE_LOG_ERROR : DECREE_LOG_WARN,
@@ -477,6 +482,7 @@ static int run_checkpoint(struct journal_jobs *jobs, struct job *job)
     struct checkpoint_writer *writer = &jobs->checkpoint;
     int result = 0;
 
+    assert((job->type == JOB_PIECE) == (order->piece != NULL));
     if (order->first) {
         checkpoint_writer_abandon(writer);
         result = checkpoint_writer_open(writer, &jobs->place, &job->error);
@@ -541,6 +547,7 @@ static int job_run(struct journal_jobs *jobs, struct job *job)
         break;
     case JOB_ORDER_SEGMENT:
         jobs_watch_segments(jobs, 0);
+        assert(!jobs->segment.is_open);
         jobs->segment = (struct segment_maker){.is_open = false};
         job->outcome.is_complete = disk_journal_order_segment(jobs->disk, &jobs->segment.order);
         if (job->outcome.is_complete && job->u.cut.spare_bytes > 0)

@@ -223,6 +223,8 @@ static void swap_lists(struct journal_schedule *schedule)
 {
     struct record_list batch = schedule->batch;
 
+    assert(schedule->batch_written == 0);
+    assert(schedule->batch.count == 0 || schedule->queued.count == 0);
     schedule->batch = schedule->queued;
     schedule->queued = batch;
 }
@@ -231,6 +233,7 @@ static void swap_lists(struct journal_schedule *schedule)
  * `queued`. The writer reads `batch` without the lock, so the owner appends only to `queued`. */
 static void give_records(struct journal_schedule *schedule, struct job *job)
 {
+    assert(schedule->failure.code == 0);
     if (schedule->batch.count == 0) {
         swap_lists(schedule);
         if (schedule->synced == schedule->written) {
@@ -238,9 +241,12 @@ static void give_records(struct journal_schedule *schedule, struct job *job)
             schedule->batch_ns = job->began_ns;
         }
     }
+    assert(schedule->batch_written < schedule->batch.count);
     job->u.write.records = schedule->batch.records + schedule->batch_written;
     job->u.write.count = schedule->batch.count - schedule->batch_written;
     job->u.write.has_order = schedule->segment.state >= SEGMENT_FILLING;
+    assert(job->u.write.records[0].lsn == schedule->written + 1);
+    assert(schedule->written + job->u.write.count + schedule->queued.count == schedule->appended);
 }
 
 /* Notes a successful write, and asks for the next segment if the journal wants it. If making a
@@ -248,6 +254,7 @@ static void give_records(struct journal_schedule *schedule, struct job *job)
 static void note_written(struct journal_schedule *schedule, const struct job_outcome *outcome,
                          uint64_t now_ns)
 {
+    assert(outcome->count > 0);
     schedule->written += outcome->count;
     schedule->written_bytes += outcome->bytes;
     schedule->batch_written += outcome->count;
@@ -283,6 +290,8 @@ static void note_pace(struct journal_schedule *schedule, uint64_t now_ns)
 static void note_synced(struct journal_schedule *schedule, const struct job_outcome *outcome,
                         uint64_t now_ns)
 {
+    assert(schedule->batch.count == 0);
+    assert(schedule->synced < schedule->written);
     schedule->synced = schedule->written;
     schedule->synced_ns = now_ns;
     schedule->is_unsealed = true;
@@ -294,7 +303,10 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
 {
     const struct job_outcome *outcome = &job->outcome;
 
+    assert(!is_lent(schedule));
+    assert(schedule->batch_written + job->u.write.count == schedule->batch.count);
     if (outcome->lacks_segment) {
+        assert(schedule->segment.state >= SEGMENT_FILLING);
         schedule->segment.is_awaited = true;
         wake(schedule, WORKER_SEGMENTS);
     } else if (outcome->result == 0) {
@@ -353,6 +365,7 @@ struct job *schedule_flush(struct journal_schedule *schedule, uint64_t now_ns)
         wake(schedule, WORKER_WRITER);
         return NULL;
     }
+    assert(schedule->workers[WORKER_WRITER].job.type == JOB_NONE);
     job->type = JOB_DIRECT;
     job->began_ns = now_ns;
     give_records(schedule, job);
@@ -371,6 +384,8 @@ bool schedule_note_wait(struct journal_schedule *schedule, uint64_t began_ns, ui
  * repeats it, and so finds out whether the error is fatal. */
 static void done_direct(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
 {
+    assert(schedule->synced == schedule->written);
+    assert(job->u.write.count == schedule->batch.count);
     if (job->outcome.result == 0) {
         schedule->direct_refusals = 0;
         note_written(schedule, &job->outcome, now_ns);
@@ -411,6 +426,8 @@ static bool segment_hurries(const struct journal_schedule *schedule)
  * that makes segments may be gone, so the order counts as failed. */
 static void done_order(struct journal_schedule *schedule, const struct job *job)
 {
+    assert(schedule->segment.state == SEGMENT_WANTED);
+    assert(!schedule->segment.is_awaited);
     schedule->segment.state = SEGMENT_NONE;
     schedule->segment.is_missed = schedule->segment.is_missed && job->outcome.is_complete;
     if (!job->outcome.is_complete)
@@ -424,6 +441,7 @@ static void done_fill(struct journal_schedule *schedule, const struct job *job, 
 {
     uint64_t rest_ns = least(now_ns - job->began_ns, REST_MAX_NS);
 
+    assert(schedule->segment.state == SEGMENT_FILLING);
     schedule->segment.filled = job->outcome.bytes;
     schedule->segment.due_ns = now_ns + (rest_ns > REST_MIN_NS ? rest_ns : REST_MIN_NS);
     if (job->type == JOB_FILL && job->outcome.result == 0 && !job->outcome.is_complete)
@@ -465,6 +483,7 @@ bool schedule_has_kept_members(const struct journal_schedule *schedule)
 
 static void done_members(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
 {
+    assert(job->u.members.after <= schedule->synced);
     if (job->outcome.result == 0) {
         decree_value_unref(job->u.members.members.contents);
         return;
@@ -562,6 +581,7 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
         schedule_give_cut(schedule, job);
         break;
     case JOB_TAKE_SEGMENT:
+        assert(schedule->workers[WORKER_SEGMENTS].job.type != JOB_FILL);
         job->u.is_made = schedule->segment.state == SEGMENT_MADE;
         schedule->segment.state = SEGMENT_NONE;
         schedule->segment.is_awaited = schedule->segment.is_missed = false;
@@ -570,6 +590,7 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
         give_records(schedule, job);
         break;
     case JOB_SYNC:
+        assert(schedule->failure.code == 0);
         job->u.sync.batch_ns = schedule->batch_ns;
         job->u.sync.count = schedule->written - schedule->synced;
         break;
@@ -578,6 +599,7 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
         schedule->members = (struct members_order){.after = 0};
         break;
     case JOB_FETCH:
+        assert(schedule->fetch_count > 0);
         job->u.fetch = schedule->fetches[0];
         memmove(schedule->fetches, schedule->fetches + 1,
                 --schedule->fetch_count * sizeof(job->u.fetch));
@@ -644,6 +666,8 @@ struct job *schedule_next(struct journal_schedule *schedule, enum worker worker,
     uint64_t until_ns = NEVER;
 
     assert(worker != WORKER_OWNER && job->type == JOB_NONE);
+    assert(schedule->synced <= schedule->written);
+    assert(schedule->written <= schedule->appended);
     /* After a failure, only JOB_FAIL runs (rule 3 in journal_schedule.h). */
     if (worker == WORKER_WRITER && schedule->failure.code != 0)
         end = JOB_FAIL + 1;
@@ -675,6 +699,7 @@ void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64
     struct job *job = &schedule->workers[worker].job;
 
     assert(job->type != JOB_NONE);
+    assert((worker == WORKER_OWNER) == (job->type == JOB_DIRECT));
     if (job->outcome.result != 0 && job->type != JOB_DIRECT && job->error.fatal)
         fail(schedule, &job->error);
     switch (job->type) {
@@ -682,6 +707,7 @@ void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64
         done_direct(schedule, job, now_ns);
         break;
     case JOB_FAIL:
+        assert(schedule->failure.code != 0 && !schedule->is_dead);
         schedule->failure = job->outcome.result != 0 ? job->error : schedule->failure;
         schedule->is_dead = schedule->trouble.is_news = true;
         wake_owner(schedule);

@@ -59,6 +59,7 @@ void schedule_give_send(struct journal_schedule *schedule, struct job *job)
 {
     struct send_order *order = &job->u.send;
 
+    assert(schedule->send_count > 0);
     *order = schedule->sends[0];
     memmove(schedule->sends, schedule->sends + 1, --schedule->send_count * sizeof(*order));
     order->reopens = !is_sending(schedule, job->began_ns) ||
@@ -102,6 +103,7 @@ void schedule_permit(struct journal_schedule *schedule)
 
 void schedule_done_permit(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
 {
+    assert(schedule->wants_permit && !schedule->state.is_permitted);
     schedule->wants_permit = false;
     schedule->state.is_permitted = job->outcome.result == 0;
     schedule->permit_ns = now_ns + PERMIT_AGAIN_SECONDS * schedule->limits.second_ns;
@@ -146,6 +148,8 @@ void schedule_give_checkpoint(struct journal_schedule *schedule, struct job *job
     const struct job *writers = &schedule->workers[WORKER_WRITER].job;
     bool may_open = writers->type == JOB_SEND && writers->u.send.reopens;
 
+    assert(schedule->failure.code == 0 && !schedule->is_stopping);
+    assert(!schedule->checkpoint.is_news);
     job->u.checkpoint = schedule->checkpoint.order;
     job->u.checkpoint.read_number = may_open || schedule->checkpoint.is_cancelled
                                         ? UINT64_MAX
@@ -158,6 +162,8 @@ void schedule_done_checkpoint(struct journal_schedule *schedule, const struct jo
     const struct job_outcome *outcome = &job->outcome;
     bool rests = outcome->has_flushed && now_ns < schedule->synced_ns + QUIET_NS;
 
+    assert(job->type == schedule->checkpoint.type);
+    assert(!schedule->checkpoint.is_news);
     schedule->checkpoint.due_ns = now_ns + (rests ? least(now_ns - job->began_ns, REST_MAX_NS) : 0);
     schedule->checkpoint.is_named = outcome->is_named;
     if (job->type == JOB_FINISH && outcome->result == 0 && !outcome->is_complete)
@@ -175,6 +181,7 @@ void schedule_done_checkpoint(struct journal_schedule *schedule, const struct jo
  * checkpoint before any fetch finds slots missing. */
 void schedule_take_report(struct journal_schedule *schedule, struct schedule_news *news)
 {
+    assert(schedule->checkpoint.type == JOB_NONE);
     schedule->checkpoint.is_news = false;
     news->report = schedule->checkpoint.error;
     news->checkpoint_bytes = schedule->checkpoint.bytes;
@@ -230,6 +237,7 @@ uint64_t schedule_spares_end_ns(const struct journal_schedule *schedule)
 
 void schedule_give_cut(struct journal_schedule *schedule, struct job *job)
 {
+    assert(schedule->failure.code == 0);
     job->u.cut = schedule->cut;
     schedule_give_tail(schedule, job);
     if (job->type == JOB_MAKE_ROOM || job->began_ns >= schedule_spares_end_ns(schedule))

@@ -216,6 +216,8 @@ static int restore_frame(struct recovery *recovery, const struct frame_found *fo
 {
     struct reader reader;
 
+    assert(found->header.first_lsn == recovery->next_lsn);
+    assert(found->body_at + found->header.body_bytes <= recovery->scan.bytes);
     reader_init(&reader, recovery->data + found->body_at, found->header.body_bytes);
     for (uint32_t i = 0; i < found->header.record_count; i++) {
         uint64_t offset = (uint64_t)(reader.at - recovery->data);
@@ -259,6 +261,8 @@ static int follow_chain(struct recovery *recovery)
             recovery->mark = found.header.synced;
         if ((result = restore_frame(recovery, &found)) != 0)
             return result;
+        assert(recovery->next_lsn == found.header.first_lsn + found.header.record_count);
+        assert(found.end > offset);
         recovery->chain = found.chain;
         offset = found.end;
     }
@@ -272,6 +276,8 @@ static int look_at_segment(struct recovery *recovery, uint64_t number)
 
     if (result != 0)
         return result;
+    assert(recovery->scan.number == number);
+    assert(position_segment(recovery->end) < number);
     if (!segment_table_reserve(&recovery->journal->segments, number))
         return store_error_set(recovery->error, DECREE_NOMEM, 0, "out of memory for recovery");
     if (number == recovery->first || segment_scan_continues(&recovery->scan, SEGMENT_FRAMES_AT,
@@ -399,6 +405,8 @@ static int mend_rest(struct recovery *recovery, int file, uint64_t offset)
     segment_scan_rest(&recovery->scan, offset, &used_end, &mark);
     if (used_end == offset)
         return 0;
+    assert(offset < used_end && used_end <= recovery->scan.bytes);
+    assert(position_make(recovery->scan.number, offset) >= recovery->end);
     recovery->journal->dropped_bytes += used_end - offset;
     result = fs_write_zeros(recovery->journal->fs, file, used_end - offset, offset);
     if (result == 0)
@@ -415,6 +423,7 @@ static int mend_unused(struct recovery *recovery, uint64_t number)
     char path[FS_PATH_MAX];
     int file, result;
 
+    assert(number <= recovery->journal->segment_last);
     if ((result = load_segment(recovery, number)) != 0)
         return result;
     disk_journal_path(recovery->journal, number, path);
@@ -464,6 +473,8 @@ static int open_last(struct recovery *recovery)
     journal->segment = position_segment(recovery->end);
     journal->offset = position_offset(recovery->end);
     journal->chain = recovery->chain;
+    assert(journal->segment <= journal->segment_last);
+    assert(journal->offset >= SEGMENT_FRAMES_AT);
     disk_journal_path(journal, journal->segment, path);
     result = journal->fs->ops->open(journal->fs, path, FS_OPEN_WRITE, &journal->file);
     if (result != 0) {
@@ -483,6 +494,8 @@ static int mend(struct recovery *recovery)
     bool is_durable = journal->spares_syncs && journal->is_new;
     int result;
 
+    assert(recovery->end_state == FRAME_NONE);
+    assert(recovery->mark <= recovery->end);
     if ((result = open_last(recovery)) != 0)
         return result;
     for (uint64_t number = journal->segment + 1; number <= position_segment(recovery->junk_end);
@@ -592,6 +605,7 @@ static int remove_leftovers(const struct recovery *recovery)
 
     if (result != 0)
         return fs_fail(recovery->error, result, "sync directory", directory);
+    assert(recovery->first <= position_segment(recovery->end));
     segment_remove_unfinished(fs, directory);
     checkpoint_remove_unfinished(fs, directory);
     fs_remove_numbered(fs, directory, CHECKPOINT_ENDING, recovery->journal->checkpoint);

@@ -58,6 +58,7 @@ static int segment_sync(const struct segment_maker *maker, struct store_error *e
 
 static void segment_close(struct segment_maker *maker)
 {
+    assert(maker->is_open);
     maker->order.fs->ops->close(maker->order.fs, maker->file);
     maker->is_open = false;
     free(maker->edges);
@@ -76,6 +77,7 @@ static int segment_begin(struct segment_maker *maker, struct store_error *error)
 
     assert(order->bytes > SEGMENT_FRAMES_AT);
     assert(order->bytes <= SEGMENT_BYTES_MAX);
+    assert(!maker->is_open && !order->reuses);
     fs_path(path, order->directory, SEGMENT_NEW_NAME);
     maker->bytes = order->bytes;
     for (;;) {
@@ -105,6 +107,7 @@ static int segment_write_zeros(struct segment_maker *maker, uint64_t bytes_max,
                      : fs_write_zeros(fs, maker->file, size, maker->filled);
 
     maker->filled += size;
+    assert(maker->filled <= maker->bytes);
     if (result == 0)
         return 0;
     segment_fail(maker, result, "write zeros to", error);
@@ -135,6 +138,8 @@ static int segment_complete(struct segment_maker *maker, struct store_error *err
     struct fs *fs = order->fs;
     int result;
 
+    assert(maker->is_open);
+    assert(maker->filled == maker->bytes || maker->is_reserved || order->reuses);
     segment_header_encode(&header, data);
     if ((result = fs_write_all(fs, maker->file, data, sizeof(data), 0)) != 0)
         return segment_fail(maker, result, "write", error);
@@ -189,6 +194,7 @@ static int reuse_read_edges(struct segment_maker *maker, uint64_t bytes, struct 
     struct fs *fs = maker->order.fs;
 
     assert(bytes % SEGMENT_EDGE_UNIT == 0);
+    assert(maker->filled < maker->bytes);
     while (maker->filled < end) {
         size_t size = end - maker->filled < READ_BYTES ? (size_t)(end - maker->filled) : READ_BYTES;
         ssize_t got = fs_read_all(fs, maker->file, data, size, maker->filled);
@@ -214,6 +220,8 @@ static int reuse_complete(struct segment_maker *maker, struct store_error *error
     uint64_t file_bytes;
     int result;
 
+    assert(maker->order.reuses);
+    assert(maker->filled <= maker->bytes);
     if ((result = fs->ops->size(fs, maker->file, &file_bytes)) != 0 ||
         (file_bytes != maker->bytes && file_bytes != maker->bytes + size))
         return segment_fail(maker, result != 0 ? result : -EIO, "reuse", error);

@@ -46,6 +46,8 @@ static bool slot_index_grow_low(struct slot_index *index, decree_slot slot)
     uint32_t count = 64;
     uint64_t *chunk;
 
+    assert(index->first_chunk == 0);
+    assert(slot < SLOT_INDEX_CHUNK_SLOTS);
     while (count <= slot)
         count *= 4;
     if ((chunk = realloc(index->chunks[0], count * sizeof(*chunk))) == NULL)
