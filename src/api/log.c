@@ -31,8 +31,6 @@ struct log_subscriptions {
     bool is_closed;
 };
 
-/* These implement decree_log_subscribe() and decree_log_unsubscribe(). */
-
 /* A subscription looks up at most this many items each time it takes the board's lock. */
 #define RUN_ITEMS 64u
 /* After a failed allocation, a subscription sleeps this long before it tries again. */

@@ -296,9 +296,11 @@ static void init_parse_member(struct cluster_spec *cluster, char *text, struct a
     const char *name = strsep(&text, "=");
     struct cluster_member member = {0};
 
-    if (text == NULL)
+    if (text == NULL) {
         argp_error(state, "expected NAME=HOST, such as n1=10.0.0.1, not '%s'",
                    tls_words_of(name).text);
+        return;
+    }
     cert_arguments_check_name(name, true, state);
     if (strcasecmp(name, FIRST_CLIENT) == 0)
         argp_error(state,

@@ -293,8 +293,8 @@ static bool misses_registers(struct host_start *start, const struct decree_recor
     const struct decree_value *bytes = record->pvalue.command.value;
     struct register_record decoded;
 
-    if (LIBRARY_HAS_REGISTERS || start->options.without_registers ||
-        record->type != DECREE_RECORD_FOREIGN || bytes == NULL)
+    if (bytes == NULL || LIBRARY_HAS_REGISTERS || start->options.without_registers ||
+        record->type != DECREE_RECORD_FOREIGN)
         return false;
     if (!register_record_decode(bytes, &decoded) || register_record_has_key(decoded.kind))
         start->needs_registers = true;

@@ -3,8 +3,6 @@
  * note what has happened, and relayed_run() acts on it. */
 #include "relayed_call.h"
 
-#include "relayed_call.h"
-
 #include <stdio.h>
 
 #include "auth_state.h"
