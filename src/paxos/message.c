@@ -36,7 +36,7 @@ const char *decree_trace_name(enum decree_trace_type type)
 static bool message_command_is_sane(const struct decree_command *command)
 {
     if (command->origin == 0)
-        return command->value == NULL;
+        return command->value == NULL && !configuration_is(command);
     return command->value != NULL &&
            (!configuration_is(command) || command->value->size <= CONFIGURATION_BYTES_MAX);
 }

@@ -153,6 +153,8 @@ bool scout_on_p1b(struct scout *scout, const struct decree_message *message, str
     if (!scout->running || !ballot_equal(message->ballot, scout->ballot) ||
         !scout_page_fits(scout, message, member))
         return false;
+    if (!is_own && !scout->claimed)
+        return false; /* No peer has been asked yet. */
     scout->moved_ns = outbox->now_ns;
     if (!scout_take_page(scout, message, member)) {
         /* This node sends itself no request: receive_own_p1b() fetches its next page. */

@@ -120,6 +120,11 @@ static struct decree_value *history_known_value(const struct operation *operatio
     return known != NULL && known->decided && mark_has_value(known->mark) ? known->value : NULL;
 }
 
+static void history_end_at_loss(struct decree_registers *registers, struct operation *operation)
+{
+    operation_finish(registers, operation, operation->found_count > 0 ? 0 : DECREE_CORRUPT, NULL);
+}
+
 /* Adds versions to the history, from operation->at on, until one needs a question to the
  * members. */
 static void history_walk(struct decree_registers *registers, struct operation *operation)
@@ -129,6 +134,10 @@ static void history_walk(struct decree_registers *registers, struct operation *o
     while (operation->at <= operation->seen.version) {
         struct decree_value *value = history_known_value(operation, operation->at);
 
+        if (value == NULL && operation->at == operation->seen.version) {
+            history_end_at_loss(registers, operation);
+            return;
+        }
         if (value == NULL) {
             operation->round.refusals = 0;
             operation_stop_contending(registers, operation);
@@ -163,8 +172,7 @@ static void history_on_chosen(struct decree_registers *registers, struct operati
         return;
     }
     if (operation->step != STEP_FIRST && mark_is(best->mark, MARK_LOSS)) {
-        operation_finish(registers, operation, operation->found_count > 0 ? 0 : DECREE_CORRUPT,
-                         NULL);
+        history_end_at_loss(registers, operation);
         return;
     }
     if (operation->step == STEP_FIRST) {

@@ -259,16 +259,17 @@ static int register_on_decided(const struct register_acceptor *acceptor, struct 
                                const struct decree_register_message *message)
 {
     struct cell_version *version = cell_find(cell, message->version);
+    bool is_own_vote = version != NULL && ballot_compare(version->voted, message->ballot) >= 0;
     int error;
 
     if (message->version < cell->first || (version != NULL && version->decided))
         return 0; /* nothing new */
-    if (mark_is_blank(message->mark))
+    if (mark_is_blank(message->mark) || (is_own_vote && mark_is_blank(version->mark)))
         return 0; /* a placeholder vote ("blank" in mark.h) is never decided */
     if (message->value == NULL &&
         (version == NULL || !ballot_equal(version->voted, message->ballot)))
         return 0; /* the message names a ballot only, and this node has no vote in it */
-    if (version != NULL && ballot_compare(version->voted, message->ballot) >= 0)
+    if (is_own_vote)
         error = register_decide_vote(acceptor, cell, version, message);
     else
         error = register_learn_value(acceptor, cell, message);

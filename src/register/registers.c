@@ -127,6 +127,9 @@ static bool registers_vote_is_sane(const struct decree_registers *registers,
 {
     if (message->value != NULL && !registers_value_fits(registers, message))
         return false;
+    /* Version 0 has no vote. But a refusal for all versions shows the latest vote under that number. */
+    if (message->value != NULL && message->version == 0 && message->type != DECREE_REGISTER_REFUSED)
+        return false;
     return ballot_is_bottom(message->voted) == (message->value == NULL);
 }
 

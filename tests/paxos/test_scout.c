@@ -56,6 +56,20 @@ static void test_a_quorum_of_complete_answers_adopts(void **state)
     decree_paxos_close(paxos);
 }
 
+static void test_an_answer_before_the_question_counts_not(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+    struct decree_pvalue vote = alone_pvalue(alone_ballot(1, 2), 1, 1);
+
+    (void)state;
+    scout_start(&paxos->scout, alone_ballot(5, 1), 0, &paxos->outbox);
+    assert_false(give(paxos, page(2, 1, 2, &vote, 1)));
+    assert_false(give(paxos, page(3, 1, 0, NULL, 0)));
+    assert_int_equal(paxos->scout.promised, 0);
+    assert_int_equal(alone_count(paxos, DECREE_P1A), 0);
+    decree_paxos_close(paxos);
+}
+
 static void test_other_ballots_and_refusals_count_not(void **state)
 {
     struct decree_paxos *paxos = scouting(3, NULL);
@@ -324,6 +338,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_quorum_of_complete_answers_adopts),
+        cmocka_unit_test(test_an_answer_before_the_question_counts_not),
         cmocka_unit_test(test_other_ballots_and_refusals_count_not),
         cmocka_unit_test(test_pages_are_asked_for_until_the_last_slot),
         cmocka_unit_test(test_the_highest_ballot_wins_a_slot_in_any_order),

@@ -4,7 +4,7 @@ register_bed_dep = declare_dependency(link_with: register_bed, include_directori
   dependencies: register_dep)
 
 unit_tests += {'folder': 'register', 'suite': 'register', 'name': 'register-@0@',
-  'names': ['backup', 'catch_up', 'contention', 'marks', 'members', 'numbers', 'parts', 'registers',
+  'names': ['backup', 'catch_up', 'contention', 'lies', 'marks', 'members', 'numbers', 'parts', 'registers',
     'rules', 'runs'], 'needs': [register_bed_dep, engine_dep]}
 unit_tests += {'folder': 'register', 'suite': 'register', 'program': 'register_no_memory', 'name': 'register-@0@', 'timeout': 120,
   'names': ['no_memory'],

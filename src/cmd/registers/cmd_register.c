@@ -332,7 +332,7 @@ static const struct client_part verbs[] = {
      .doc =
          "Deletes the register KEY with all its versions. Prints 1, or 0 if the register does not exist.\v"
          "The deletion takes the next version number, and later sets continue behind it. So an old number never "
-         "matches in cas. All members must run release 0.3.0 or a later one.\n"
+         "matches in cas.\n"
          "\n"
          "Examples:\n"
          "  decree register del color"},

@@ -19,8 +19,6 @@ static const struct register_error {
     {DECREE_COMPACTED, GRPC_OUT_OF_RANGE, "this version is compacted and cannot be read"},
     {DECREE_CORRUPT, GRPC_DATA_LOSS,
      "the value of this version was damaged at all members, and is lost; set a new version"},
-    {DECREE_VERSION, GRPC_FAILED_PRECONDITION,
-     "a member is not known to run release 0.3.0 or a later one; upgrade or start all members"},
     {DECREE_CONFLICT, GRPC_ALREADY_EXISTS, "this version already has another value"},
     {DECREE_INVALID, GRPC_INVALID_ARGUMENT,
      "a register's key must have 1 to 4096 bytes, and its version must be below 2^62"},
