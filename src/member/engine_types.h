@@ -176,6 +176,8 @@ struct engine_progress {
     /* The member has come back with another data directory, and must be replaced. */
     bool emptied;
     bool is_old_release; /* The member was last heard with a release before 0.4.0. */
+    bool
+        lacks_part; /* The peer was last heard with a build that lacks a part (engine_members.h). */
     /* This voter's state has differed from this node's, and no majority has settled that; see
      * OBJECTIONS in engine_compare.h. */
     bool differs;

@@ -21,6 +21,8 @@
     X(leads_first, 4096u)         \
     X(leads_last, 8192u)          \
     X(is_stalled, 16384u)         \
+    X(lacks_part, 1u << 18)       \
+    X(holds_registers, 1u << 19)  \
     X(agrees, 1u << 20)           \
     X(is_before_oldest, 1u << 21) \
     X(recognises, 1024u)          \

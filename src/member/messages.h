@@ -41,6 +41,7 @@
  *     16   wants_renewal
  *
  *     64, 256, 512, 2^17      all four are set from release 0.4.0 on; else is_old_release
+ *     2^18, 2^19              lacks_part, holds_registers
  *
  * If the sender's machine has versions, the flags also have (from commit f5ac819d):
  *
@@ -101,10 +102,11 @@ struct greeting_mark { /* how far a node's journal has come */
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
     bool is_old_release; /* The sender runs a release before 0.4.0, and is refused. */
     bool can_load, has_registers;
+    bool holds_registers; /* The sender stores at least one register. */
     /* The sender's machine implements machine_exchange.h. */
     bool can_exchange;
-    bool is_fresh;                /* see standing.h */
-    bool is_volatile, lacks_base; /* see engine_members.h */
+    bool is_fresh;                            /* see standing.h */
+    bool is_volatile, lacks_base, lacks_part; /* see engine_members.h */
     /* The sender has lost records. It asks the leader for a new configuration, in which its lost
      * votes do not matter; see RENEWAL in member_repair.h. */
     bool wants_renewal;

@@ -27,6 +27,7 @@
 #include "failpoint_port.h"
 #include "host_store.h"
 #include "kv_auth.h"
+#include "kv_extension.h"
 #include "line_server.h"
 #include "log_service.h"
 #include "machines.h"
@@ -233,6 +234,7 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .force_new_cluster = options->settings.force_new_cluster,
                                           .has_base = member->begins_with_base,
                                           .lacks_base = member->lacks_base,
+                                          .lacks_part = kv_extension == NULL,
                                           .public_id = backend_cluster_id(member->token),
                                           .rank = member_rank(options->settings.lead),
                                           .on_roster = on_member_roster,

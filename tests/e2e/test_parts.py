@@ -126,9 +126,17 @@ def test_a_migration_is_refused_wherever_it_comes_from(sides, monkeypatch, tmp_p
     present.terminate()
     start(present, DECREE)
     wait_until(lambda: has_caught_up(present, first), 60, "the member is back")
-    away.terminate()
     cluster.endpoints = first.endpoint
+    for words in (["--from", sides.url, "--check"], ["--cancel"]):
+        assert "built without the part 'migration'" in sides.migrate(*words, status=1)
+    present.terminate()
+    start(present, whole)
+    sides.migrate("--from", sides.url, "--check")  # This waits until the peers know of the whole build.
+    present.terminate()
+    away.terminate()
+    cluster.wait_for_leader()
     sides.migrate("--from", sides.url)
+    start(present, DECREE)
     assert_stops(present, "migration")  # at a command in the log
 
     second.terminate()

@@ -65,6 +65,18 @@ def test_it_adds_a_member_of_the_whole_library_and_they_swap_their_data(smallest
         assert run("./small", "n2", f"{n1},{n2}", "join", input="c\n") == "3\n"
 
 
+def test_the_last_voter_with_registers_stays_until_its_successor_has_them(smallest):
+    run("cc", "-o", "small", HERE / "parent/member.c", *smallest)
+    whole = BUILD / "tests/link/member"
+    n1, n2 = (f"n{number}=127.0.0.1:{port}" for number, port in enumerate(free_ports(2), 1))
+    with started(whole, "n1", n1) as first:
+        assert [ask(first, "register"), ask(first, f"only {n2}")] == ["version 1", "added"]
+        with started("./small", "n2", f"{n1},{n2}", "join") as second:
+            assert [ask(second, "a"), ask(second, "settle 3000")] == ["1", "changing"]
+        with started(whole, "n2", f"{n1},{n2}", "join") as second:
+            assert [ask(second, "settle 60000"), ask(second, "register")] == ["settled", "version 2"]
+
+
 def test_options_and_data_that_need_a_missing_part_are_refused_by_name(smallest):
     run("cc", "-o", "small", HERE / "use_part.c", *smallest)
     whole = BUILD / "tests/link/use_part"

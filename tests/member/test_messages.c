@@ -127,10 +127,16 @@ static void flags_keep_their_bits(void **state)
     static const struct {
         uint64_t flags;
         struct greeting greeting;
-    } cases[] = {{1, {.asks = true}},           {2, {.can_load = true}},
-                 {4, {.has_registers = true}},  {8, {.is_fresh = true}},
-                 {16, {.wants_renewal = true}}, {32, {.lacks_base = true}},
-                 {128, {.is_volatile = true}},  {1024, {.recognises = true}}};
+    } cases[] = {{1, {.asks = true}},
+                 {2, {.can_load = true}},
+                 {4, {.has_registers = true}},
+                 {8, {.is_fresh = true}},
+                 {16, {.wants_renewal = true}},
+                 {32, {.lacks_base = true}},
+                 {128, {.is_volatile = true}},
+                 {1024, {.recognises = true}},
+                 {262144, {.lacks_part = true}},
+                 {524288, {.holds_registers = true}}};
     const uint64_t of_0_3 = 64 + 256 + 512, of_0_4 = of_0_3 + 131072;
 
     (void)state;

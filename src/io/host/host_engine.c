@@ -204,6 +204,8 @@ int host_open_engine(struct host *host, const struct host_start *start)
         .is_volatile = host->common.disk == NULL,
         .machine_slot = start->run.machine_slot,
         .lacks_base = options->members.lacks_base,
+        .lacks_part = options->members.lacks_part ||
+                      (!LIBRARY_HAS_REGISTERS && !options->without_registers),
         .saves_slots = options->members.saves_slots,
         .rank = options->members.rank,
         .compares = true,

@@ -166,10 +166,12 @@ void host_on_difference(void *context, enum engine_difference difference, decree
                  host->name, peer);
         break;
     case ENGINE_PEER_WITHOUT_REGISTERS:
-        log_warn(host->logger, "peer_without_registers",
-                 "node=%s peer=%s reason=\"the peer has the option without_registers, so the "
-                 "registers need their quorums among the other voters\"",
-                 host->name, peer);
+        log_warn(
+            host->logger, "peer_without_registers",
+            "node=%s peer=%s reason=\"the peer has the option without_registers, so the "
+            "registers need their quorums among the other voters\" hint=\"a build without the part "
+            "'registers' has that effect too; a change to too many such voters does not end while registers are stored\"",
+            host->name, peer);
         break;
     case ENGINE_NEEDS_LOAD:
         log_error(host->logger, "cannot_catch_up",

@@ -80,7 +80,7 @@ struct request *request_new_proposal(struct request_queue *queue, uint32_t size,
                                      void *argument);
 
 /* Makes a request from a copy of a register's request. Returns NULL when out of memory. */
-struct request *request_new_register(const struct decree_register_request *request,
+struct request *request_new_register(const struct decree_register_request *given,
                                      decree_register_done *answered, void *argument);
 
 /* Calls the request's completion with this error. */

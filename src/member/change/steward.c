@@ -168,14 +168,16 @@ bool steward_holds_commands(struct steward *steward)
 
 /* Returns true if enough voters have copied the log and the registers after a change of voters. A
  * voter that runs without registers normally does not count, because it has no copy of them. It
- * counts only if so few voters have registers that the registers cannot work at all. */
+ * counts only if so few voters have registers that the registers cannot work at all.
+ * Stored registers are lost then, so an option must have asked for that, and not only a build. */
 static bool steward_has_moved(const struct steward *steward)
 {
     const struct roster *roster = &steward->view->standing.roster;
     uint32_t voters = roster_set(roster, ROSTER_VOTER),
              before = roster_set(roster, ROSTER_WAS_VOTER);
     uint32_t need = roster_quorums_need(roster->quorums, membership_size(voters));
-    uint32_t moved = 0, applied = 0, without = 0;
+    uint32_t moved = 0, applied = 0, without = 0, lacking = 0;
+    bool has_stored = false;
 
     assert((roster->flags & ROSTER_MOVING) != 0);
     for (uint32_t i = 0; i < roster->count; i++) {
@@ -186,7 +188,11 @@ static bool steward_has_moved(const struct steward *steward)
         moved |= (greeting->moved_era == roster->era ? 1u : 0u) << i;
         applied |= (greeting->applied_epoch == roster->epoch ? 1u : 0u) << i;
         without |= (greeting->has_registers ? 0u : 1u) << i;
+        lacking |= (greeting->lacks_part ? 1u : 0u) << i;
+        has_stored = has_stored || greeting->holds_registers;
     }
+    if (has_stored && voters != before && membership_size(voters & ~(without & lacking)) < need)
+        return false;
     if (membership_size(voters & ~without) < need ||
         membership_size(before & ~without) < roster_quorums_need(roster->quorums_before, 0))
         return membership_size(voters & (moved | (applied & ~without))) >= need;

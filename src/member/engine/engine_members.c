@@ -420,6 +420,9 @@ static struct greeting members_describe(const struct engine *engine)
     return (struct greeting){.can_load = view->can_load,
                              .can_exchange = view->can_exchange,
                              .has_registers = engine->registers.core != NULL,
+                             .holds_registers = engine->registers.core != NULL &&
+                                                registers_kept_bytes(engine->registers.core) > 0,
+                             .lacks_part = engine->config.lacks_part,
                              .is_fresh = view->standing.fresh,
                              .is_volatile = view->is_volatile,
                              .lacks_base = view->lacks_base,

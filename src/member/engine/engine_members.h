@@ -40,6 +40,9 @@ struct engine_members_config {
      * (ROSTER_HAS_BASE), because a checkpoint has replaced it. So its machine begins empty. If
      * that checkpoint is lost, the node needs a peer's checkpoint. */
     bool lacks_base;
+    /* This build cannot take some data of a whole one: a library lacks the registers, or a server
+     * the store's extension. */
+    bool lacks_part;
     /* If set, a cluster of one member writes no roster to the log until its members change. That
      * saves a slot, and the member has no peer to recognise. */
     bool saves_slots;

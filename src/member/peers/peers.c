@@ -216,6 +216,7 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
     progress.heard = peer->heard_ns != 0 &&
                      peers->view->now_ns - peer->heard_ns < peers->view->election_ns;
     progress.emptied = progress.emptied && !progress.heard;
+    progress.lacks_part = peer->greeting.lacks_part;
     progress.run = peer->greeting.mark.run;
     progress.in_doubt = peer->greeting.doubt != 0;
     progress.declines_lead = progress.heard && peer->declines_lead;

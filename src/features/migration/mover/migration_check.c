@@ -321,9 +321,9 @@ static void check_target(struct migration_check *check)
     if (room->alarms > 0)
         report(check, FINDING_OBSTACLE, "decree has an alarm; see `decree alarm list`");
     if (!room->all_can_migrate)
-        report(
-            check, FINDING_OBSTACLE,
-            "a member of decree has not started yet, or runs a release before 0.4.0; start or upgrade all members");
+        report(check, FINDING_OBSTACLE,
+               "a member of decree has not started yet, runs a release before 0.4.0, "
+               "or is built without the part 'migration'; start or upgrade all members");
 }
 
 bool migration_check_run(struct migration_check *check)

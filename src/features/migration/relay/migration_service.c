@@ -24,6 +24,17 @@ static char *loose(const char *text)
     return (char *)(uintptr_t)text;
 }
 
+/* Returns true if a member is built without this feature, so that any order would stop it. */
+static bool a_member_lacks_the_part(struct backend *backend)
+{
+    const struct roster *roster = backend->ops->roster(backend);
+
+    for (uint32_t i = 0; roster != NULL && i < roster->count; i++)
+        if (backend->ops->progress(backend, roster->members[i].id).lacks_part)
+            return true;
+    return false;
+}
+
 /* The fence needs the cluster's identity. A member of release 0.3.0 lacks some commands of a
  * migration. This member refuses it, but a member of 0.4.0 would pass them on. */
 static bool all_can_migrate(struct backend *backend)
@@ -59,7 +70,7 @@ static Decree__V1__MigrationRoom describe_room(const struct grpc_call *call)
     room.leases = stats.leases;
     room.alarms = alarm_count;
     room.has_users = kv_user_at(call_kv(call), 0, &user);
-    room.all_can_migrate = all_can_migrate(backend);
+    room.all_can_migrate = all_can_migrate(backend) && !a_member_lacks_the_part(backend);
     return room;
 }
 
@@ -160,6 +171,11 @@ static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder
             "decree: only FOLLOW and BACK have a source, with 1 to 64 URLs and at most 1 MiB");
     else if (call_relay(call)->port.context == NULL)
         grpc_fail(call, GRPC_UNIMPLEMENTED, "decree: this server cannot migrate");
+    else if (kv_migration(call_kv(call))->attempt == 0 &&
+             a_member_lacks_the_part(call_backend(call)))
+        grpc_fail(
+            call, GRPC_FAILED_PRECONDITION,
+            "decree: a member is built without the part 'migration'; give all members a build that has it");
     else if (((begins && kv_migration(call_kv(call))->attempt == 0) ||
               order->kind == DECREE__V1__MIGRATION_ORDER__KIND__ABANDON) &&
              !all_can_migrate(call_backend(call)))
