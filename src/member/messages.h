@@ -41,7 +41,7 @@
  *     16   wants_renewal
  *
  *     64, 256, 512, 2^17      all four are set from release 0.4.0 on; else is_old_release
- *     2^18, 2^19              lacks_part, holds_registers
+ *     2^18, 2^19              lacks_part, holds_registers (from commit 2649a295)
  *
  * If the sender's machine has versions, the flags also have (from commit f5ac819d):
  *
