@@ -37,19 +37,20 @@
 #define GRPC_PATH_BYTES_MAX 127u
 #define GRPC_ROOM_BYTES 5u /* gRPC puts a prefix of this size before each message. */
 
+struct grpc_call;
 struct grpc_server;
 struct grpc_head;
 struct grpc_method;
 struct grpc_token;
 struct grpc_wire;
+struct kv_result;
 
 /* The state of a call that waits for its turn in a fair queue (fair_queue.h). Such a call needs no
  * grpc_keep(), because it leaves the queue when it ends. The server's own timeout does not end the
  * call as long as the queue keeps serving others. */
 struct grpc_turn {
     struct fair_ticket ticket;
-    /* The function that continues the call. The service casts it to this type, and back. */
-    void (*then)(void);
+    void (*then)(struct grpc_call *call); /* continues the call when its turn has come */
     /* When the call's write was proposed. It is set only with is_heavy, which says that the call's
      * connection writes so much that it is throttled (write_shares.h). */
     uint64_t began_ns;
@@ -70,9 +71,12 @@ struct grpc_call {
     /* The function that sends the answer once the client has read enough of the earlier ones. It is
      * NULL if no answer waits for that. */
     void (*answer)(struct grpc_call *call);
-    /* A service that keeps the call may store its continuation here, cast to this type. The gRPC
-     * layer never calls it. */
-    void (*then)(void);
+    /* The continuation of a call that a service keeps. The gRPC layer never calls it. */
+    union {
+        void (*read)(struct grpc_call *call);
+        void (*applied)(struct grpc_call *call, const struct kv_result *outcome);
+        void (*completed)(struct grpc_call *call, int error, const struct kv_result *result);
+    } then;
     bool is_local;     /* the call comes from inside the process */
     bool own_deadline; /* the deadline is the server's own, not the client's */
     bool has_token;
@@ -106,10 +110,10 @@ struct grpc_call {
     /* The stream's handler waits for room to send. */
     bool wants_writable;
     struct list_link stream_link; /* links the call into the server's list of open streams */
-    /* The value of the counter *grpc_options.spoils when the call began. The server's owner
+    /* The value of the counter *grpc_options.invalidations when the call began. The server's owner
      * raises that counter after a read of damaged data, for example. So if it has risen, this
      * call's answer may be invalid. */
-    uint64_t spoils;
+    uint64_t invalidations;
     uint64_t client_key; /* of a local call, whose peer lacks the name in the certificate */
     uint64_t timeout_ms;
     uint64_t started_ms;
@@ -180,10 +184,10 @@ struct grpc_options {
      * the call is answered or its client has gone. */
     void (*dismiss)(struct grpc_call *call);
     /* The owner raises this counter when answers under way may have become invalid, as after a read
-     * of damaged data. If it has risen since a call began, spoil() is called before the call's next
+     * of damaged data. If it has risen since a call began, on_invalidation() is called before the call's next
      * message leaves, and may fail the call. Both may be NULL. */
-    const uint64_t *spoils;
-    void (*spoil)(struct grpc_call *call);
+    const uint64_t *invalidations;
+    void (*on_invalidation)(struct grpc_call *call);
     uint32_t message_bytes_max;  /* the largest request; default 2 MiB */
     uint32_t request_timeout_ms; /* the server's own deadline, except for streams; default 7000 */
     /* This limits the unsent messages of a stream, to 1 MiB by default. A single message may be

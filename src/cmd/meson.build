@@ -6,29 +6,28 @@ cmd_rooms = [include_directories('.', 'auth', 'cert', 'check', 'children', 'comp
 cmd_sources = [
   'command_feature.c', 'command_hints.c', 'commands.c', 'exit_status.c',
   'auth/auth_part.c', 'auth/auth_print.c', 'auth/cmd_auth.c', 'auth/cmd_role.c', 'auth/cmd_user.c', 'auth/new_password.c',
-  'cert/cert_arguments.c', 'cert/cert_holder.c', 'cert/cert_init.c', 'cert/cert_issue.c', 'cert/cert_print.c',
-  'cert/cert_rotate.c', 'cert/cert_store.c', 'cert/cmd_cert.c',
+  'cert/cert_subject.c',
+  'cert/cert_store.c', 'cert/cmd_cert.c',
   'check/check_tally.c', 'check/cmd_check.c',
   'children/pid_file.c', 'children/run_folder.c',
   'completions/cmd_completion.c', 'completions/completion_words.c',
   'demo/cmd_demo.c', 'demo/demo_cluster.c', 'demo/demo_load.c',
   'folder/base_file.c', 'folder/base_store.c', 'folder/etcd_file.c', 'folder/etcd_folder.c', 'folder/etcd_snapshot.c',
   'folder/file_store.c', 'folder/folder_layout.c', 'folder/folder_remains.c', 'folder/folder_salvage.c',
-  'folder/given_snapshot.c', 'folder/lost_commands.c', 'folder/recovery_trial.c', 'folder/snapshot_annex.c',
+  'folder/given_snapshot.c', 'folder/lost_commands.c', 'folder/recovery_trial.c', 'folder/snapshot_extras.c',
   'folder/snapshot_target.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c', 'keys/key_request.c',
-  'lab/cmd_lab.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_session.c',
   'maintenance/cmd_alarm.c', 'maintenance/cmd_defrag.c', 'maintenance/cmd_endpoint.c', 'maintenance/cmd_hash.c',
   'maintenance/cmd_move_leader.c', 'maintenance/cmd_snapshot.c', 'maintenance/cmd_status.c', 'maintenance/endpoint_health.c',
-  'maintenance/etcdutl.c', 'maintenance/restore_arguments.c', 'maintenance/snapshot_convert.c',
-  'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c', 'maintenance/snapshot_series.c',
+  'maintenance/etcdutl.c', 'maintenance/snapshot_convert.c',
+  'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
   'maintenance/snapshot_status.c',
-  'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c', 'members/member_hints.c',
+  'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_hints.c',
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
   'mirror/cmd_make_mirror.c',
   'options/busy_port.c', 'options/client_access.c', 'options/client_connection.c', 'options/client_hints.c',
-  'options/client_options.c', 'options/command_line.c', 'options/command_words.c', 'options/duration.c',
+  'options/client_options.c', 'options/client_task.c', 'options/command_line.c', 'options/command_words.c', 'options/duration.c',
   'options/each_endpoint.c', 'options/etcdctl_name.c', 'options/go_flags.c', 'options/input.c', 'options/line_words.c',
   'options/number.c', 'options/password_input.c', 'options/range_arguments.c', 'options/user_program.c',
   'print/go_quote.c', 'print/message_fields.c', 'print/message_json.c', 'print/output.c', 'print/output_finish.c',
@@ -36,14 +35,19 @@ cmd_sources = [
   'registers/cmd_register.c',
   'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/etcd_config_file.c', 'serve/etcd_lines.c', 'serve/etcd_urls.c',
   'serve/flag_rows.c', 'serve/log_file.c', 'serve/log_outputs.c', 'serve/replica_marks.c', 'serve/replica_start.c',
-  'serve/serve_arguments.c', 'serve/serve_flags.c', 'serve/serve_folder.c', 'serve/serve_members.c', 'serve/serve_security.c',
-  'serve/serve_settings.c', 'serve/shared_flags.c', 'serve/srv_members.c', 'serve/tls_flags.c',
-  'sim/cmd_sim.c', 'sim/finding.c', 'sim/finding_folder.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c', 'sim/soak.c',
-  'sim/soak_arguments.c', 'sim/soak_plan.c', 'sim/soak_report.c', 'sim/soak_worker.c',
+  'serve/serve_arguments.c', 'serve/serve_flags.c', 'serve/serve_security.c',
+  'serve/serve_settings.c', 'serve/shared_flags.c', 'serve/tls_flags.c',
   'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',
   'watch/cmd_watch.c',
 ]
-cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_dep, yaml_dep, thread_dep, argp_dep, features_cmd_needs,
+cmd_sim_sources = [
+  'sim/cmd_sim.c', 'sim/finding.c', 'sim/sim_proto_wire.c', 'sim/soak.c',
+  'sim/soak_plan.c', 'sim/soak_worker.c',
+]
+cmd_sources += has['simulator'] ? cmd_sim_sources : []
+cmd_sources += has['lab'] ? 'lab/cmd_lab.c' : []
+cmd_sim_dep = has['simulator'] ? sim_etcd_dep : sim_etcd_dep.partial_dependency(kwargs: only_headers)
+cmd_dependencies = [client_dep, server_dep, cmd_sim_dep, journal_dep, jansson_dep, yaml_dep, thread_dep, argp_dep, features_cmd_needs,
   meson.get_compiler('c').find_library('m', required: false)]
 
 # All but main() and the pages is a library, so that the tests can have it too.

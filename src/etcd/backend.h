@@ -33,7 +33,7 @@ enum backend_role {
     BACKEND_GONE      /* The member was removed from the cluster. */
 };
 
-struct annex_source;
+struct extras_source;
 struct host_metrics;
 struct member_memory;
 
@@ -68,18 +68,18 @@ struct backend {
     /* Counts how often the store was replaced by one with a later revision. Services that keep
      * revisions or leases between turns check this number for a change. */
     uint64_t store_changes;
-    /* The total cost (write_cost.h) of the applied commands. `pleas` counts those commands that ask
+    /* The total cost (write_cost.h) of the applied commands. `throttles` counts those commands that ask
      * the members to slow down greedy clients (write_shares.h). */
-    uint64_t applied_cost, pleas;
+    uint64_t applied_cost, throttles;
     /* The numbers of leases that were granted, revoked and expired. An expired lease also counts as
      * revoked. */
     uint64_t leases_granted, leases_revoked, leases_expired;
     /* The source from which a snapshot reads the member's ordered log and registers. It is NULL
      * if the member has neither. */
-    const struct annex_source *annex;
+    const struct extras_source *extras;
     /* Counts the reads that have met a damaged value (kv_mend.h). It is NULL if the store has no
      * files. */
-    const uint64_t *spoiled_reads;
+    const uint64_t *damaged_reads;
     struct member_memory *memory; /* The member's memory budget, or NULL if it has none. */
     /* Reads the node's metrics. Returns false if there is no node now. It is NULL for a backend
      * that never has a node. */
@@ -187,20 +187,6 @@ struct backend_ops {
      * now. */
     const struct roster *(*roster)(struct backend *backend);
     struct engine_progress (*progress)(struct backend *backend, decree_node_id member);
-
-    /* Returns true if all members support users and roles. An older release would skip the commands
-     * about users. If a member may run one, this returns false and sets *ret_name to its name.
-     *
-     * It also returns false, with *ret_name NULL, if the cluster has no identity yet, because older
-     * releases are not locked out until then. */
-    bool (*all_know_users)(struct backend *backend, const char **ret_name);
-
-    /* Returns true if all members are known to run a release whose HashKV computes the same hash as
-     * etcd. */
-    bool (*all_hash_as_etcd)(struct backend *backend);
-
-    /* Returns true if all members certainly run a release after 0.3.0. */
-    bool (*all_are_after_0_3)(struct backend *backend);
 
     /* Asks for a change of members, as engine_change() does. It sets change->strict and
      * change->learners_max from the server's settings. Errors, without a call of done: FULL, NOMEM,

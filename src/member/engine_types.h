@@ -23,7 +23,7 @@ enum engine_difference {
     /* The peer needs this node's checkpoint. This node does not send it, because its state differs
      * from a voter's and may be wrong. */
     ENGINE_WITHHOLDS,
-    ENGINE_ABSTAINS, /* the peer needs this node's state, which is damaged; see abstention.h */
+    ENGINE_ABSTAINS, /* the peer needs this node's state, which is damaged; see vote_pause.h */
     /* A new cluster cannot begin, because this node and the peer support no common version of the
      * state machine. */
     ENGINE_NO_COMMON_VERSION
@@ -175,6 +175,9 @@ struct engine_progress {
     bool in_doubt; /* The member has lost records, and does not vote until it is repaired. */
     /* The member has come back with another data directory, and must be replaced. */
     bool emptied;
+    bool is_old_release; /* The member was last heard with a release before 0.4.0. */
+    bool
+        lacks_part; /* The peer was last heard with a build that lacks a part (engine_members.h). */
     /* This voter's state has differed from this node's, and no majority has settled that; see
      * OBJECTIONS in engine_compare.h. */
     bool differs;

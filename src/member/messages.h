@@ -40,7 +40,8 @@
  *     8    is_fresh           2048   can_exchange
  *     16   wants_renewal
  *
- *     64, 256, 512, 2^17      one for each feature level, from FEATURES_USERS up to the sender's
+ *     64, 256, 512, 2^17      all four are set from release 0.4.0 on; else is_old_release
+ *     2^18, 2^19              lacks_part, holds_registers (from commit 2649a295)
  *
  * If the sender's machine has versions, the flags also have (from commit f5ac819d):
  *
@@ -49,7 +50,7 @@
  *     bits 32 to 47           its oldest version
  *     bits 48 to 63           its newest version
  *
- * MESSAGES OF STREAMS (taker.h) go only to peers that greet with can_exchange. Numbers are little-endian, and struct
+ * MESSAGES OF STREAMS (state_receiver.h) go only to peers that greet with can_exchange. Numbers are little-endian, and struct
  * stream_message explains the fields.
  *
  *      0  8  XXH3 of all bytes after these, seed 0
@@ -99,12 +100,13 @@ struct greeting_mark { /* how far a node's journal has come */
 };
 
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
-    enum feature_level level;
+    bool is_old_release; /* The sender runs a release before 0.4.0, and is refused. */
     bool can_load, has_registers;
+    bool holds_registers; /* The sender stores at least one register. */
     /* The sender's machine implements machine_exchange.h. */
     bool can_exchange;
-    bool is_fresh;                /* see standing.h */
-    bool is_volatile, lacks_base; /* see engine_members.h */
+    bool is_fresh;                            /* see standing.h */
+    bool is_volatile, lacks_base, lacks_part; /* see engine_members.h */
     /* The sender has lost records. It asks the leader for a new configuration, in which its lost
      * votes do not matter; see RENEWAL in member_repair.h. */
     bool wants_renewal;
@@ -252,7 +254,7 @@ struct packed piece_pack(decree_node_id to, const struct journal_piece *piece);
 /* Returns false if the piece is invalid. Its value is borrowed from the message. */
 bool piece_unpack(const struct decree_message *message, struct journal_piece *piece);
 
-/* ---- a state transfer as a stream; see taker.h ---- */
+/* ---- a state transfer as a stream; see state_receiver.h ---- */
 
 #define STREAM_HEAD_BYTES 42u
 /* A message of a state transfer has at most this many bytes in its body. */

@@ -1,21 +1,305 @@
 /* SPDX-License-Identifier: MIT */
 /* member_plan.c -- decree member replace, set, settle and status. A command asks for a change only
  * if the cluster is not making that change already, so it can be repeated. */
+#include <inttypes.h>
+#include <signal.h>
 #include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <uv.h>
 
 #include "commands.h"
 #include "member_commands.h"
 #include "member_hints.h"
 #include "member_print.h"
+#include "output_finish.h"
 
 #define PROBE_TIMEOUT_MS 2000u
 
-static int plan_show(const struct member_arguments *arguments, const struct client *client,
+/* ---- following a change ---- */
+
+/* This section shows the progress of a change of members (a "plan") until the members are
+ * stable.
+ *
+ * The reports on the members come from one server at a time. The command moves to the next
+ * server if the present one may be cut off: it knows no leader, or its report is older than the
+ * previous server's. The command also learns further servers from the reports, because a plan
+ * may remove all servers that the user has named.
+ */
+
+/* The next server is asked when one has been silent, or without a leader, for this long. */
+#define SILENCE_MS 2000u
+/* The command gives up when no server has answered for this long, unless --timeout is given. */
+#define UNREACHABLE_MS 15000u
+#define RETRY_NS 50000000
+/* If the output is no terminal, the members' lag is printed at most this often. */
+#define LAG_LINE_MS 2000u
+
+struct follow {
+    const struct member_arguments *arguments;
+    const Decree__V1__MembersReport *plan, *latest;
+    /* This owns the latest report from a server. It is NULL while `latest` is still the first
+     * report, `plan`. */
+    Decree__V1__MembersReport *received;
+    char servers[2 * ENDPOINTS_MAX][ENDPOINT_NAME_BYTES + sizeof("http://")];
+    size_t server_count;
+    uint64_t began_ms, heard_ms, useful_ms, lag_ms;
+    bool in_words, on_terminal;
+    bool has_shown, has_open_line;
+};
+
+static volatile sig_atomic_t follow_signal;
+
+static void follow_on_signal(int number)
+{
+    follow_signal = number;
+}
+
+static uint64_t follow_now_ms(void)
+{
+    return uv_hrtime() / 1000000;
+}
+
+static void follow_add_server(struct follow *follow, const char *address)
+{
+    if (strncmp(address, "http://", strlen("http://")) == 0)
+        address += strlen("http://");
+    for (size_t i = 0; i < follow->server_count; i++)
+        if (strcmp(follow->servers[i], address) == 0)
+            return;
+    if (follow->server_count < sizeof(follow->servers) / sizeof(follow->servers[0]))
+        snprintf(follow->servers[follow->server_count++], sizeof(follow->servers[0]), "%s",
+                 address);
+}
+
+static void follow_learn_servers(struct follow *follow, const Decree__V1__MembersReport *report)
+{
+    for (size_t i = 0; i < report->n_members; i++)
+        for (size_t k = 0; k < report->members[i]->n_client_urls; k++)
+            follow_add_server(follow, report->members[i]->client_urls[k]);
+}
+
+/* ---- the screen ---- */
+
+static bool follow_has_news(const struct follow *follow, const Decree__V1__MembersReport *report)
+{
+    const Decree__V1__MembersReport *before = follow->latest;
+
+    if (!follow->has_shown || before->epoch != report->epoch ||
+        before->n_members != report->n_members)
+        return true;
+    for (size_t i = 0; i < report->n_members; i++)
+        if (!member_is(before->members[i], report->members[i]->state))
+            return true;
+    return false;
+}
+
+static void follow_erase_line(struct follow *follow)
+{
+    if (follow->has_open_line)
+        fputs("\r\033[K", stdout);
+    follow->has_open_line = false;
+}
+
+static bool follow_is_lagging(const Decree__V1__MemberReport *member)
+{
+    return member_is(member, "behind") && member->behind > 0 && member_will_vote(member);
+}
+
+static bool follow_lag_is_due(const struct follow *follow, const Decree__V1__MembersReport *report)
+{
+    for (size_t i = 0; i < report->n_members && !report_is(report, "stable"); i++)
+        if (follow_is_lagging(report->members[i]))
+            return follow->on_terminal || follow_now_ms() - follow->lag_ms >= LAG_LINE_MS;
+    return false;
+}
+
+/* Prints how far the members lag behind. On a terminal, the next report overwrites this line. */
+static void follow_print_lag(struct follow *follow, const Decree__V1__MembersReport *report)
+{
+    const char *separator = "Commands left to catch up: ";
+
+    for (size_t i = 0; i < report->n_members; i++) {
+        if (!follow_is_lagging(report->members[i]))
+            continue;
+        printf("%s%" PRIu64 " for %s", separator, report->members[i]->behind,
+               member_label(report->members[i]));
+        separator = ", ";
+    }
+    follow->has_open_line = follow->on_terminal;
+    if (!follow->on_terminal)
+        putchar('\n');
+}
+
+static void follow_show(struct follow *follow, const Decree__V1__MembersReport *report)
+{
+    bool lag_is_due = follow_lag_is_due(follow, report);
+
+    if (follow->in_words) {
+        follow_erase_line(follow);
+        member_print_news(follow->has_shown ? follow->latest : NULL, report);
+        if (lag_is_due)
+            follow_print_lag(follow, report);
+    } else if (lag_is_due || follow_has_news(follow, report)) {
+        (void)output_answer(follow->arguments->task.settings.format, &report->base);
+    }
+    if (lag_is_due)
+        follow->lag_ms = follow_now_ms();
+    follow->has_shown = true;
+    fflush(stdout);
+}
+
+/* ---- waiting ---- */
+
+static bool follow_is_late(const struct follow *follow)
+{
+    return follow->arguments->wait_ms != 0 &&
+           follow_now_ms() - follow->began_ms >= follow->arguments->wait_ms;
+}
+
+static bool follow_is_over(const struct follow *follow)
+{
+    return report_is(follow->latest, "stable") || follow_signal != 0 || follow_is_late(follow) ||
+           output_reader_has_left();
+}
+
+static bool follow_take(void *context, Decree__V1__MembersReport *report)
+{
+    struct follow *follow = context;
+
+    if (report->cluster_id != follow->plan->cluster_id || report->epoch < follow->latest->epoch) {
+        report_free(report);
+        return false;
+    }
+    follow_learn_servers(follow, report);
+    follow_show(follow, report);
+    report_free(follow->received);
+    follow->latest = follow->received = report;
+    follow->heard_ms = follow_now_ms();
+    if (report->leader_id != 0)
+        follow->useful_ms = follow->heard_ms;
+    return !follow_is_over(follow) && follow->heard_ms - follow->useful_ms < SILENCE_MS;
+}
+
+static void follow_server(struct follow *follow, const char *address)
+{
+    struct client_settings settings = follow->arguments->task.settings;
+    struct client *client;
+
+    settings.chosen = address;
+    if (client_connect(&settings, &client) != EXIT_OK)
+        return;
+    follow->useful_ms = follow_now_ms();
+    (void)client_members_observe(client, SILENCE_MS, follow_take, follow);
+    client_free(client);
+}
+
+static void follow_servers(struct follow *follow)
+{
+    uint64_t timeout_ms = follow->arguments->task.settings.timeout_ms;
+
+    do {
+        for (size_t i = 0; i < follow->server_count && !follow_is_over(follow); i++)
+            follow_server(follow, follow->servers[i]);
+        if (follow_is_over(follow))
+            return;
+        nanosleep(&(struct timespec){.tv_nsec = RETRY_NS}, NULL);
+    } while (follow_now_ms() - follow->heard_ms < (timeout_ms != 0 ? timeout_ms : UNREACHABLE_MS));
+}
+
+/* ---- the end ---- */
+
+static bool follow_has_succeeded(const struct follow *follow)
+{
+    const Decree__V1__MembersReport *plan = follow->plan, *end = follow->latest;
+
+    for (size_t i = 0; i < plan->n_members; i++) {
+        const Decree__V1__MemberReport *planned = plan->members[i];
+        const Decree__V1__MemberReport *member = report_find_id(end, planned->id);
+
+        if ((member_will_leave(planned) && member != NULL) ||
+            (member_is(planned, "joining") && (member == NULL || !member_votes(member))))
+            return false;
+    }
+    return end->prepare_quorum == plan->next_prepare_quorum &&
+           end->vote_quorum == plan->next_vote_quorum;
+}
+
+static int follow_end_stable(const struct follow *follow)
+{
+    if (!follow_has_succeeded(follow))
+        return command_fail(
+            EXIT_FAILED,
+            "decree member: the change was called off, or another one took its place; see `decree member status`\n");
+    if (follow->in_words) {
+        member_print_done(follow->latest);
+        member_hint_revoke_leaving(follow->plan);
+    }
+    return EXIT_OK;
+}
+
+static int follow_end_early(const struct follow *follow)
+{
+    if (follow_signal != 0)
+        command_error("decree member: interrupted\n");
+    else if (follow_is_late(follow))
+        command_error("decree member: the change is not complete within --wait-timeout\n");
+    else if (output_reader_has_left())
+        return EXIT_OK;
+    else
+        command_error(
+            "decree member: no known member answers; name the new ones with --endpoints\n");
+    member_print_pending(stderr, follow->latest);
+    if (follow_signal != 0)
+        raise(follow_signal); /* die by the signal, so that a calling shell script stops too */
+    return EXIT_UNAVAILABLE;
+}
+
+/* Shows the progress of a change of members until it ends. `plan` is the report with which the
+ * server has answered the request for the change. */
+static int member_follow(const struct member_arguments *arguments,
+                         const Decree__V1__MembersReport *plan)
+{
+    struct sigaction action = {.sa_handler = follow_on_signal,
+                               .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
+    struct follow follow = {.arguments = arguments, .plan = plan, .latest = plan};
+    enum output_format format = arguments->task.settings.format;
+    struct endpoints given;
+    int status = client_endpoints(&arguments->task.settings, &given);
+
+    if (status != EXIT_OK)
+        return status;
+    follow.in_words = format == OUTPUT_DEFAULT || format == OUTPUT_SIMPLE;
+    follow.on_terminal = follow.in_words && isatty(STDOUT_FILENO);
+    follow.began_ms = follow.heard_ms = follow_now_ms();
+    follow_add_server(&follow, client_endpoint(arguments->task.client));
+    for (size_t i = 0; i < given.count; i++)
+        follow_add_server(&follow, given.items[i].url);
+    follow_learn_servers(&follow, plan);
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+    /* Open the stream of reports before showing the plan. The plan has the commands that start
+     * the new members, so the operator could otherwise start them before the stream sees it. */
+    follow_servers(&follow);
+    if (!follow.has_shown)
+        follow_show(&follow, plan);
+    follow_erase_line(&follow);
+    fflush(stdout);
+    status = report_is(follow.latest, "stable") ? follow_end_stable(&follow)
+                                                : follow_end_early(&follow);
+    report_free(follow.received);
+    return status;
+}
+
+/* ---- asking for a change ---- */
+
+static int plan_show(const struct member_arguments *arguments,
                      const Decree__V1__MembersReport *plan)
 {
     if (!arguments->no_wait || report_is(plan, "stable"))
-        return member_follow(arguments, client, plan);
-    if (!output_answer(arguments->settings.format, &plan->base)) {
+        return member_follow(arguments, plan);
+    if (!output_answer(arguments->task.settings.format, &plan->base)) {
         member_print_news(NULL, plan);
         member_print_pending(stdout, plan);
         member_hint_revoke_leaving(plan);
@@ -23,16 +307,16 @@ static int plan_show(const struct member_arguments *arguments, const struct clie
     return EXIT_OK;
 }
 
-/* Shows the server's answer to a request for a change of members, and frees `plan`. */
-static int plan_show_answer(const struct member_arguments *arguments, const struct client *client,
-                            enum grpc_status code, Decree__V1__MembersReport *plan)
+/* Asks for a change of members, and shows the server's answer. */
+static int plan_ask(struct member_arguments *arguments, const ProtobufCMessage *request)
 {
-    int status = code == GRPC_OK ? plan_show(arguments, client, plan)
-                                 : client_failure(client, code);
+    struct client_task *task = &arguments->task;
+    enum grpc_status code = client_task_try(task, request);
+    int status = code == GRPC_OK ? plan_show(arguments, (const void *)task->response)
+                                 : client_failure(task->client, code);
 
     if (code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED)
         fprintf(stderr, "The change may have begun. It is safe to run the same command again.\n");
-    report_free(plan);
     return status;
 }
 
@@ -85,12 +369,9 @@ static bool set_is_planned(const struct member_arguments *arguments,
                (arguments->sets_quorums ? arguments->vote_quorum : report->vote_quorum);
 }
 
-static int plan_set(struct member_arguments *arguments, struct client *client,
-                    const Decree__V1__MembersReport *report)
+static int plan_set(struct member_arguments *arguments, const Decree__V1__MembersReport *report)
 {
     Decree__V1__MembersSetRequest request = DECREE__V1__MEMBERS_SET_REQUEST__INIT;
-    Decree__V1__MembersReport *plan = NULL;
-    enum grpc_status code;
 
     for (uint32_t i = 0; i < arguments->spec.count; i++) {
         const struct cluster_member *entry = &arguments->spec.members[i];
@@ -101,13 +382,12 @@ static int plan_set(struct member_arguments *arguments, struct client *client,
         plan_warn_of_scheme(plan_find_staying(report, entry), entry);
     }
     if (set_is_planned(arguments, report))
-        return plan_show(arguments, client, report);
+        return plan_show(arguments, report);
     request.members = arguments->list;
     request.sets_quorums = arguments->sets_quorums;
     request.prepare_quorum = arguments->prepare_quorum;
     request.vote_quorum = arguments->vote_quorum;
-    code = client_members_set(client, &request, &plan);
-    return plan_show_answer(arguments, client, code, plan);
+    return plan_ask(arguments, &request.base);
 }
 
 /* ---- replace ---- */
@@ -134,32 +414,27 @@ static bool replace_finds_running(struct client_settings settings,
     return runs;
 }
 
-static int replace_ask(const struct member_arguments *arguments, struct client *client,
-                       const Decree__V1__MemberReport *old)
+static int replace_ask(struct member_arguments *arguments, const Decree__V1__MemberReport *old)
 {
     Decree__V1__MembersReplaceRequest request = DECREE__V1__MEMBERS_REPLACE_REQUEST__INIT;
-    Decree__V1__MembersReport *plan = NULL;
-    enum grpc_status code;
 
     request.id = old->id;
     if (arguments->list != NULL)
         request.member = arguments->list;
-    code = client_members_replace(client, &request, &plan);
-    return plan_show_answer(arguments, client, code, plan);
+    return plan_ask(arguments, &request.base);
 }
 
 /* Shows a replacement that is planned or complete already. */
-static int replace_show(const struct member_arguments *arguments, const struct client *client,
+static int replace_show(const struct member_arguments *arguments,
                         const Decree__V1__MembersReport *report)
 {
     const struct cluster_member *entry = &arguments->spec.members[0];
 
     plan_warn_of_scheme(plan_find_staying(report, entry), entry);
-    return plan_show(arguments, client, report);
+    return plan_show(arguments, report);
 }
 
-static int plan_replace(struct member_arguments *arguments, struct client *client,
-                        const Decree__V1__MembersReport *report)
+static int plan_replace(struct member_arguments *arguments, const Decree__V1__MembersReport *report)
 {
     const Decree__V1__MemberReport *old = report_find(report, arguments->member), *successor = NULL;
     struct cluster_member *entry = &arguments->spec.members[0];
@@ -176,20 +451,20 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
     if (old == NULL) {
         fprintf(stderr, "decree member: %s is not a member, and %s is one already\n",
                 arguments->member, entry->name);
-        return replace_show(arguments, client, report);
+        return replace_show(arguments, report);
     }
     if (member_will_leave(old) && successor != NULL)
-        return member_is(successor, "emptied") ? replace_ask(arguments, client, successor)
-                                               : replace_show(arguments, client, report);
+        return member_is(successor, "emptied") ? replace_ask(arguments, successor)
+                                               : replace_show(arguments, report);
     if (member_will_leave(old)) {
         command_error("decree member: another change removes %s already\n", member_label(old));
         member_print_pending(stderr, report);
         return EXIT_FAILED;
     }
-    if (successor != old || !replace_finds_running(arguments->settings, old))
-        return replace_ask(arguments, client, old);
+    if (successor != old || !replace_finds_running(arguments->task.settings, old))
+        return replace_ask(arguments, old);
     if (arguments->list != NULL) /* the member has this address already */
-        return replace_show(arguments, client, report);
+        return replace_show(arguments, report);
     return command_fail(
         EXIT_FAILED,
         "decree member: %s is running, and has its data. To discard them, stop it first. To move it, "
@@ -199,53 +474,53 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
 
 /* ---- status ---- */
 
-static int plan_status(struct member_arguments *arguments, struct client *client,
-                       const Decree__V1__MembersReport *report)
+static int plan_status(struct member_arguments *arguments, const Decree__V1__MembersReport *report)
 {
-    enum output_format format = arguments->settings.format;
+    enum output_format format = arguments->task.settings.format;
 
     if (arguments->wait)
-        return member_follow(arguments, client, report);
+        return member_follow(arguments, report);
     if (format != OUTPUT_TABLE && output_answer(format, &report->base))
         return EXIT_OK;
     return member_print_status(report, format == OUTPUT_SIMPLE);
 }
 
-static int plan_run(struct member_arguments *arguments, struct client *client, bool linearizable,
-                    int (*run)(struct member_arguments *arguments, struct client *client,
-                               const Decree__V1__MembersReport *report))
+static void plan_run(struct client_task *task, bool linearizable,
+                     int (*run)(struct member_arguments *arguments,
+                                const Decree__V1__MembersReport *report))
 {
     Decree__V1__MembersReport *report = NULL;
-    enum grpc_status code = client_members_status(client, linearizable, &report);
-    int status = code == GRPC_OK ? run(arguments, client, report) : client_failure(client, code);
+    enum grpc_status code = client_members_status(task->client, linearizable, &report);
 
+    if (client_task_check(task, code))
+        task->status = run((void *)task, report);
     if (code == GRPC_UNIMPLEMENTED)
         fprintf(stderr, "This server is etcd, or a release of decree without this command.\n");
     report_free(report);
-    return status;
 }
 
-int member_run_set(struct member_arguments *arguments, struct client *client)
+void member_run_set(struct client_task *task)
 {
-    return plan_run(arguments, client, true, plan_set);
+    plan_run(task, true, plan_set);
 }
 
-int member_run_replace(struct member_arguments *arguments, struct client *client)
+void member_run_replace(struct client_task *task)
 {
-    return plan_run(arguments, client, true, plan_replace);
+    plan_run(task, true, plan_replace);
 }
 
-int member_run_settle(struct member_arguments *arguments, struct client *client)
+void member_run_settle(struct client_task *task)
 {
+    struct member_arguments *arguments = (void *)task;
     Decree__V1__MembersSettleRequest request = DECREE__V1__MEMBERS_SETTLE_REQUEST__INIT;
-    Decree__V1__MembersReport *plan = NULL;
-    enum grpc_status code = client_members_settle(client, &request, &plan);
 
     arguments->no_wait = true;
-    return plan_show_answer(arguments, client, code, plan);
+    task->status = plan_ask(arguments, &request.base);
 }
 
-int member_run_status(struct member_arguments *arguments, struct client *client)
+void member_run_status(struct client_task *task)
 {
-    return plan_run(arguments, client, arguments->wait, plan_status);
+    const struct member_arguments *arguments = (void *)task;
+
+    plan_run(task, arguments->wait, plan_status);
 }

@@ -196,29 +196,6 @@ static int change_members(struct backend *backend, struct roster_change *change,
     return note_full(backend, engine_change(engine, change, timeout_ns, done, argument));
 }
 
-static bool backend_all_know_users(struct backend *backend, const char **ret_name)
-{
-    const struct engine *engine = backend_engine(backend);
-
-    *ret_name = NULL;
-    return engine != NULL && engine_level(engine, ret_name) >= FEATURES_USERS &&
-           engine_roster(engine)->identity != 0;
-}
-
-static bool backend_all_are_after_0_3(struct backend *backend)
-{
-    const struct engine *engine = backend_engine(backend);
-
-    return engine != NULL && engine_started_level(engine) >= FEATURES_0_4;
-}
-
-static bool backend_all_hash_as_etcd(struct backend *backend)
-{
-    const struct engine *engine = backend_engine(backend);
-
-    return engine != NULL && engine_started_level(engine) >= FEATURES_0_3;
-}
-
 static bool room(struct backend *backend, size_t size)
 {
     return kv_quota_room(&kv_backend_of(backend)->quota, size);
@@ -269,9 +246,6 @@ static const struct backend_ops ops = {.propose = propose,
                                        .change_members = change_members,
                                        .ask_register = ask_register,
                                        .call_acceptor = call_acceptor,
-                                       .all_know_users = backend_all_know_users,
-                                       .all_hash_as_etcd = backend_all_hash_as_etcd,
-                                       .all_are_after_0_3 = backend_all_are_after_0_3,
                                        .room = room,
                                        .is_in_pace = is_in_pace,
                                        .has_disk_room = has_disk_room,
@@ -338,17 +312,17 @@ void kv_backend_stop_at_value(const struct kv_backend *backend)
 
     folder->disk.report(folder->disk.context,
                         &(struct slab_event){.kind = SLAB_VALUE_NEEDED,
-                                             .file = folder->spoiled.slab->file->number,
-                                             .error = folder->spoiled.read_error,
-                                             .key = folder->spoiled.key});
+                                             .file = folder->last_damaged.slab->file->number,
+                                             .error = folder->last_damaged.read_error,
+                                             .key = folder->last_damaged.key});
 }
 
 /* Handles a command that needs a damaged value, on a sole member. The member stops, unless it
  * was started with --accept-damaged-values. Only commands that were in the journal already get
- * here, because kv_files_spoil() checks new ones before they are proposed. */
+ * here, because kv_files_meets_damage() checks new ones before they are proposed. */
 static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
-    if (backend->losses.stores == NULL || backend->stores.port.folder->spoiled.read_error != 0)
+    if (backend->losses.stores == NULL || backend->stores.port.folder->last_damaged.read_error != 0)
         kv_backend_stop_at_value(backend);
     kv_losses_accept(&backend->losses, data, size, &backend->result);
 }
@@ -373,6 +347,9 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
         return EXCHANGE_HELD;
     if (backend->mending.is_held)
         stop_at_damage(backend);
+    if (backend->result.error == KV_MALFORMED && size > 1 && data[1] == COMMAND_EXTENSION &&
+        kv_extension == NULL)
+        backend->stores.port.stop(kv_extension_left_out);
     if (backend->result.error == KV_MALFORMED)
         note_skipped(backend, slot);
     if (size > 1 && data[1] == COMMAND_EXTENSION && kv_custody(backend->stores.kv)->needs_store)
@@ -388,7 +365,7 @@ int kv_backend_init(struct kv_backend *backend, const struct kv_store_port *stor
                                    .undecided_bytes_max = UINT64_MAX};
     kv_backend_set_quota(backend, 0);
     if (stores->folder != NULL)
-        backend->base.spoiled_reads = &stores->folder->spoiled_reads;
+        backend->base.damaged_reads = &stores->folder->damaged_reads;
     return kv_stores_init(&backend->stores, stores, memory->logger);
 }
 
@@ -427,8 +404,8 @@ static uint64_t tend_folder(struct kv_backend *backend)
     return 0;
 }
 
-/* Returns true if peers can repair the store, so that a command may wait for that. Peers of
- * earlier releases cannot. In a cluster with such peers the member stops instead. Its
+/* Returns true if peers can repair the store, so that a command may wait for that. Peers
+ * without streams cannot. In a cluster with such peers the member stops instead. Its
  * checkpoints then hold the whole store, so the restart writes the slab files again. */
 static bool can_be_mended(struct kv_backend *backend)
 {

@@ -1,13 +1,80 @@
 /* SPDX-License-Identifier: MIT */
 /* host_engine.c -- derives the settings of the engine, for its log and its registers, from the
  * options of the host. */
+#include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "engine_cores.h"
+#include "fs_util.h"
 #include "host_inside.h"
+#include "library_parts.h"
 #include "random_seed.h"
+#include "register_backup.h"
 #include "spinner.h"
 #include "time_units.h"
 #include "user_transport.h"
+
+static bool host_has_registers(const struct host_options *options)
+{
+    return LIBRARY_HAS_REGISTERS && !options->without_registers;
+}
+
+/* ---- the registers of a restored member ---- */
+
+/* The registers are part of the restored state (the base). Each start loads them from the base
+ * before it reads the journal, until the first checkpoint replaces the base. From then on the
+ * journal has the registers, because each checkpoint writes all of them to the journal again.
+ */
+
+#define PORTION_BYTES ((size_t)256 << 10)
+
+static int seed_from_file(struct fs *fs, int file, struct register_seeding *seeding,
+                          uint8_t *portion)
+{
+    struct register_totals totals;
+
+    for (uint64_t at = 0;;) {
+        ssize_t size = fs_read_all(fs, file, portion, PORTION_BYTES, at);
+        int error = size < 0 ? DECREE_IO : 0;
+
+        if (size == 0)
+            return register_seeding_end(seeding, &totals) ? 0 : DECREE_CORRUPT;
+        if (error == 0)
+            error = register_seeding_add(seeding, portion, (size_t)size);
+        if (error != 0)
+            return error;
+        at += (uint64_t)size;
+    }
+}
+
+/* Loads the registers that a restored member begins with, after the engine is opened. Errors: IO,
+ * NOMEM, CORRUPT, VERSION. */
+static int host_seed_registers(struct host *host, const struct host_options *options)
+{
+    struct register_seeding *seeding;
+    char path[FS_PATH_MAX];
+    uint8_t *portion;
+    int file, error;
+
+    if (!options->members.has_base || options->members.lacks_base || !host_has_registers(options) ||
+        options->data_dir == NULL)
+        return 0;
+    fs_path(path, options->data_dir, REGISTER_BACKUP_NAME);
+    error = host->fs->ops->open(host->fs, path, FS_OPEN_READ, &file);
+    if (error != 0)
+        return error == -ENOENT ? 0 : DECREE_IO;
+    seeding = register_seeding_new(engine_register_core(host->engine));
+    portion = malloc(PORTION_BYTES);
+    error = seeding == NULL || portion == NULL ? DECREE_NOMEM
+                                               : seed_from_file(host->fs, file, seeding, portion);
+    free(portion);
+    register_seeding_free(seeding);
+    host->fs->ops->close(host->fs, file);
+    return error;
+}
+
+/* ---- the settings ---- */
 
 /* A node without a disk keeps this much of the log, because its peers can catch up only from
  * its memory. */
@@ -34,7 +101,7 @@ uint32_t host_register_bytes_max(const struct host_options *options)
     uint32_t bytes = smaller(options->value_bytes_max, REGISTER_VALUE_BYTES_MAX);
     uint32_t frame_bytes = frame_bytes_max(options);
 
-    if (options->without_registers)
+    if (!host_has_registers(options))
         return 0;
     if (frame_bytes != 0 && frame_bytes < 2 * REGISTER_OVERHEAD_BYTES)
         return smaller(bytes, frame_bytes / 2);
@@ -83,7 +150,7 @@ static int open_engine(struct host *host, const struct host_options *options,
                  .scout_on_demand = options->scout_on_demand,
                  .trace = host_on_trace,
                  .context = host},
-        .registers = options->without_registers ? NULL : &registers,
+        .registers = host_has_registers(options) ? &registers : NULL,
         .members = changing,
         .vote_bytes_max = options->memory.vote_bytes,
         .machine = options->machine,
@@ -137,6 +204,8 @@ int host_open_engine(struct host *host, const struct host_start *start)
         .is_volatile = host->common.disk == NULL,
         .machine_slot = start->run.machine_slot,
         .lacks_base = options->members.lacks_base,
+        .lacks_part = options->members.lacks_part ||
+                      (!LIBRARY_HAS_REGISTERS && !options->without_registers),
         .saves_slots = options->members.saves_slots,
         .rank = options->members.rank,
         .compares = true,

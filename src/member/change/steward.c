@@ -2,6 +2,7 @@
 /* steward.c -- proposes changes of the roster, which is the list of members; see steward.h. */
 #include "steward.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -112,7 +113,7 @@ static bool steward_may_found(const struct steward *steward)
     for (uint32_t i = 0; i < steward->peers->count; i++) {
         const struct peer *peer = &steward->peers->all[i];
 
-        if (peer->is_member && (peer->state == PEER_UNKNOWN || peer->state == PEER_OLD_RELEASE))
+        if (peer->is_member && peer_is_unheard(peer))
             all = false;
     }
     return !steward->view->is_volatile &&
@@ -147,7 +148,7 @@ static bool steward_may_be_first(const struct steward *steward)
 }
 
 /* If the program's machine has only one version, commands do not wait to learn which versions
- * the peers can run. The peers may run a release that sends no greetings. */
+ * the peers can run. */
 bool steward_holds_commands(struct steward *steward)
 {
     const struct view *view = steward->view;
@@ -167,15 +168,18 @@ bool steward_holds_commands(struct steward *steward)
 
 /* Returns true if enough voters have copied the log and the registers after a change of voters. A
  * voter that runs without registers normally does not count, because it has no copy of them. It
- * counts only if so few voters have registers that the registers cannot work at all. */
+ * counts only if so few voters have registers that the registers cannot work at all.
+ * Stored registers are lost then, so an option must have asked for that, and not only a build. */
 static bool steward_has_moved(const struct steward *steward)
 {
     const struct roster *roster = &steward->view->standing.roster;
     uint32_t voters = roster_set(roster, ROSTER_VOTER),
              before = roster_set(roster, ROSTER_WAS_VOTER);
     uint32_t need = roster_quorums_need(roster->quorums, membership_size(voters));
-    uint32_t moved = 0, applied = 0, without = 0;
+    uint32_t moved = 0, applied = 0, without = 0, lacking = 0;
+    bool has_stored = false;
 
+    assert((roster->flags & ROSTER_MOVING) != 0);
     for (uint32_t i = 0; i < roster->count; i++) {
         const struct greeting *greeting = steward_greeting(steward, roster->members[i].id);
 
@@ -184,7 +188,11 @@ static bool steward_has_moved(const struct steward *steward)
         moved |= (greeting->moved_era == roster->era ? 1u : 0u) << i;
         applied |= (greeting->applied_epoch == roster->epoch ? 1u : 0u) << i;
         without |= (greeting->has_registers ? 0u : 1u) << i;
+        lacking |= (greeting->lacks_part ? 1u : 0u) << i;
+        has_stored = has_stored || greeting->holds_registers;
     }
+    if (has_stored && voters != before && membership_size(voters & ~(without & lacking)) < need)
+        return false;
     if (membership_size(voters & ~without) < need ||
         membership_size(before & ~without) < roster_quorums_need(roster->quorums_before, 0))
         return membership_size(voters & (moved | (applied & ~without))) >= need;
@@ -198,6 +206,7 @@ static bool steward_renew(struct steward *steward)
     struct roster *next = &steward->next;
     bool due = false;
 
+    assert((next->flags & ROSTER_MOVING) == 0);
     for (uint32_t i = 0; i < next->count; i++) {
         struct roster_member *member = &next->members[i];
         const struct greeting *greeting = steward_greeting(steward, member->id);
@@ -266,6 +275,8 @@ static void change_on_effect(struct steward *steward, struct change_request *req
 {
     uint64_t until_ns = steward->view->now_ns + HANDOVER_NS;
 
+    assert(request == steward->requests);
+    assert(!request->hands_over);
     request->hands_over = request->change.kind == ROSTER_REMOVE &&
                           roster_set(&steward->view->standing.roster, ROSTER_REMOVED) != 0;
     if (!request->hands_over)
@@ -280,6 +291,7 @@ static void change_on_decided(void *argument, int error, decree_slot slot, void 
 
     (void)slot;
     (void)result;
+    assert(steward->proposing);
     steward->proposing = steward->begins_switch = false;
     steward->out->wants |= WANT_TURN;
     if (steward->requests == NULL || !steward->requests->is_proposed)
@@ -297,6 +309,7 @@ static void change_on_read(void *argument, int error, decree_slot slot, void *re
 
     (void)slot;
     (void)result;
+    assert(steward->reading);
     steward->reading = false;
     steward->out->wants |= WANT_TURN;
     if (error == 0 && steward->requests != NULL && steward->requests->is_reading)
@@ -311,19 +324,12 @@ static bool change_propose(struct steward *steward)
     struct decree_event event = {.type = DECREE_EVENT_CONFIGURE, .u.configure = command};
 
     assert(!steward->proposing);
+    assert(view_takes_part(steward->view));
+    assert(steward->next.epoch == steward->view->standing.roster.epoch + 1);
     steward->proposing = command != NULL &&
                          log_core_propose(steward->log, &event, change_on_decided, steward) == 0;
     decree_value_unref(command);
     return steward->proposing;
-}
-
-static bool change_hears_old_release(const struct steward *steward)
-{
-    for (uint32_t i = 0; i < steward->peers->count; i++)
-        if (steward->peers->all[i].state == PEER_OLD_RELEASE &&
-            peers_progress(steward->peers, steward->peers->all[i].id).heard)
-            return true;
-    return false;
 }
 
 /* Handles a request that the checks against the roster have refused. This node's roster may be
@@ -363,13 +369,12 @@ static void change_try(struct steward *steward, struct change_request *request, 
 {
     bool accepted;
 
+    assert(request == steward->requests);
+    assert(!request->is_proposed);
     request->was_first = true;
     (void)steward_draft(steward);
-    accepted = change_hears_old_release(steward)
-                   ? roster_refuse(&request->outcome, ROSTER_REFUSED_OLD_RELEASE)
-                   : roster_change_apply(&steward->next, &request->change,
-                                         peers_health(steward->peers), steward->prng,
-                                         &request->outcome);
+    accepted = roster_change_apply(&steward->next, &request->change, peers_health(steward->peers),
+                                   steward->prng, &request->outcome);
     steward->leaving = accepted ? change_leaving_seats(&steward->next) : 0;
     if (!accepted)
         change_on_refused(steward, request);
@@ -429,6 +434,7 @@ void steward_turn(struct steward *steward, const struct greeting *own)
         steward->view->applied_epoch == ROSTER_EPOCH_MAX)
         return;
     decree_paxos_status(steward->log->paxos, &status);
+    assert(steward->view->applied <= status.decided);
     steward->own = own;
     if (steward->requests != NULL && !steward->requests->is_proposed &&
         !steward->requests->hands_over)

@@ -2,6 +2,7 @@
 /* register_core.c -- tracks the open requests of the registers' core; see register_core.h. */
 #include "register_core.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "register_members.h"
@@ -36,8 +37,6 @@ int register_core_step(struct register_core *registers, struct decree_register_e
 
     assert(!registers->view->is_busy);
     event->now_ns = registers->view->now_ns;
-    registers_allow_runs(registers->core, registers->view->level >= FEATURES_0_2);
-    registers_set_upgraded(registers->core, registers->view->level >= FEATURES_0_3);
     error = decree_registers_step(registers->core, event);
     /* The next turn must take the core's effects after a successful step. It must also do so after
      * the first FULL error in a row, because taking the effects makes room in the core. */
@@ -60,14 +59,16 @@ int register_core_restore(struct register_core *registers, struct decree_value *
 {
     struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_RESTORE};
 
+    assert(!registers->view->is_started);
+    assert(registers->lsns->registers_appended > 0); /* this record is counted already */
     if (registers->core == NULL)
         return 0;
     if (value == NULL)
         return DECREE_CORRUPT;
-    event.u.restore.number = registers->lsns->foreign;
+    event.u.restore.number = registers->lsns->registers_appended;
     event.u.restore.value = value;
-    registers->records = registers->lsns->foreign;
-    registers->persisted = registers->lsns->foreign_persisted;
+    registers->records = registers->lsns->registers_appended;
+    registers->persisted = registers->lsns->registers_persisted;
     return register_core_step(registers, &event);
 }
 
@@ -103,7 +104,7 @@ void register_core_step_due(struct register_core *registers)
         struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_PERSISTED};
         int error;
 
-        event.u.persisted = registers->persisted = registers->lsns->foreign_persisted;
+        event.u.persisted = registers->persisted = registers->lsns->registers_persisted;
         error = register_core_step(registers, &event);
         assert(error == 0);
         (void)error;
@@ -117,6 +118,7 @@ bool register_core_take(struct register_core *registers,
 {
     uint64_t now_ns = registers->view->now_ns;
 
+    assert(!registers->view->is_busy);
     if (!lsn_map_has_room(registers->lsns))
         return false;
     registers->stepped = false;
@@ -140,6 +142,7 @@ static void register_core_reply(struct register_core *registers,
     if (call.done == NULL || call.number != reply->number)
         return; /* the call was reported as lost */
     place->done = NULL;
+    assert(registers->calls_open > 0);
     registers->calls_open--;
     call.done(call.argument, 0, reply);
 }
@@ -147,6 +150,7 @@ static void register_core_reply(struct register_core *registers,
 void register_core_answer(struct register_core *registers,
                           const struct decree_register_effects *effects)
 {
+    assert(registers->view->is_busy);
     for (uint32_t i = 0; i < effects->message_count; i++)
         if (effects->messages[i].to == 0)
             register_core_reply(registers, &effects->messages[i]);
@@ -160,6 +164,7 @@ void register_core_answer(struct register_core *registers,
         registers->waiters[answer->name] = (struct register_waiter){
             .next_free = registers->waiters_free};
         registers->waiters_free = (uint32_t)answer->name;
+        assert(registers->waiters_open > 0);
         registers->waiters_open--;
         waiter.done(waiter.argument, answer);
     }
@@ -192,15 +197,16 @@ int register_core_request(struct register_core *registers,
 
     assert(registers->view->is_started);
     assert(done != NULL);
-    if (request->operation == DECREE_REGISTER_DELETE && registers->view->level < FEATURES_0_3)
-        return DECREE_VERSION;
     if (!register_core_find_place(registers))
         return registers->waiters == NULL ? DECREE_NOMEM : DECREE_FULL;
     event.u.request.name = registers->waiters_free;
     error = register_core_step(registers, &event);
     if (error != 0)
         return error;
+    assert(registers->waiters_free < registers->waiters_used);
+    assert(registers->waiters_open < registers->waiters_used);
     place = &registers->waiters[registers->waiters_free];
+    assert(place->done == NULL);
     registers->waiters_free = place->next_free;
     *place = (struct register_waiter){.done = done, .argument = argument, .next_free = NO_WAITER};
     registers->waiters_open++;
@@ -232,6 +238,7 @@ int register_core_call(struct register_core *registers,
     error = register_core_step(registers, &event);
     if (error != 0)
         return error;
+    assert(lost.done != NULL || registers->calls_open < CALLS_MAX);
     *place = (struct register_call){done, argument, ++registers->calls_numbered,
                                     registers->view->now_ns};
     if (lost.done == NULL)
@@ -247,12 +254,18 @@ int register_core_open(struct register_core *registers,
                        const struct decree_registers_config *config)
 {
     struct decree_registers_config core = *config;
+    int error;
 
     if (core.requests_max == 0)
         core.requests_max = REQUESTS_MAX_DEFAULT;
     registers->waiters_max = core.requests_max;
     registers->waiters_free = NO_WAITER;
-    return decree_registers_open(&registers->core, &core);
+    error = decree_registers_open(&registers->core, &core);
+    if (error != 0)
+        return error;
+    registers_allow_runs(registers->core, true);
+    registers_set_upgraded(registers->core, true);
+    return 0;
 }
 
 void register_core_rest(struct register_core *registers)

@@ -3,7 +3,9 @@
  * out their effects. Each file in this list calls only the files below it:
  *
  *     engine_open.c      opens, restores, starts and closes; returns state
- *     engine.c           messages, requests and turns of the cores
+ *     engine_receive.c   what the transport and the journal report
+ *     engine.c           requests, and the turn
+ *     engine_send.c      the messages of the cores
  *     engine_machine.c   a machine on disk
  *     engine_checkpoints.c   checkpoints, and the state that goes between members
  *     engine_room.c      a disk that has no room for the peers' commands
@@ -16,23 +18,23 @@
 #define DECREE_MEMBER_ENGINE_INSIDE_H
 
 #include "abilities.h"
-#include "abstention.h"
 #include "applier.h"
 #include "arithmetic.h"
+#include "backlog.h"
 #include "compare.h"
 #include "engine_members.h"
 #include "follow.h"
-#include "giver.h"
-#include "holder.h"
 #include "member_repair.h"
 #include "preference.h"
 #include "saver.h"
 #include "scrubber.h"
 #include "shortage.h"
 #include "stall.h"
+#include "state_receiver.h"
+#include "state_sender.h"
 #include "steward.h"
-#include "taker.h"
 #include "transfer.h"
+#include "vote_pause.h"
 
 /* The round trips to one peer. Only one heartbeat is timed at once. */
 struct round_trips {
@@ -134,10 +136,10 @@ struct engine {
     struct stall stall;
     bool has_lost_file; /* The journal has reported JOURNAL_FILE_LOST. */
     struct repair repair;
-    struct giver giver;
-    struct taker taker;
-    struct holder holder;
-    struct abstention abstention;
+    struct state_sender sender;
+    struct state_receiver receiver;
+    struct backlog backlog;
+    struct vote_pause vote_pause;
     struct shortage shortage;
     struct applier *applier; /* NULL: the machine is in memory */
     uint64_t room_ns;        /* the last time that the applier's queue had room */
@@ -172,14 +174,14 @@ static inline bool engine_is_about_the_past(enum decree_message_type type)
  * to that state's slot. */
 static inline bool engine_takes_state(const struct engine *engine)
 {
-    return engine->taker.taking.state != TAKER_NONE &&
-           engine->taker.taking.need != TAKER_NEEDS_PART;
+    return engine->receiver.incoming.state != RECEIVER_NONE &&
+           engine->receiver.incoming.need != RECEIVER_NEEDS_PART;
 }
 
 /* Returns true while a peer's state is on its way, so that this node need not ask for slots. */
 static inline bool engine_gets_state(const struct engine *engine)
 {
-    return transfer_is_moving(&engine->transfer) || taker_is_moving(&engine->taker);
+    return transfer_is_moving(&engine->transfer) || state_receiver_is_moving(&engine->receiver);
 }
 
 /* Returns false while a machine on disk has no state in its files that a restart could use. For a
@@ -189,13 +191,33 @@ static inline bool engine_has_state(const struct engine *engine)
     return engine->applier == NULL || applier_is_whole(engine->applier);
 }
 
-/* ---- engine.c ---- */
+/* Returns true if the engine takes no command now. is_own says that the command comes from this
+ * member's program, and not from a peer. */
+static inline bool engine_refuses_commands(const struct engine *engine, bool is_own)
+{
+    return (engine->refuses_peers && !is_own) ||
+           (engine->applier != NULL && !applier_has_room(engine->applier, is_own));
+}
+
+/* ---- engine_receive.c ---- */
 
 /* Fills in the sinks to which the journal and the transport report. */
 void engine_connect_sinks(struct engine *engine);
 
+/* ---- engine.c ---- */
+
 /* Applies the decisions, and completes the proposals that were made here. */
 void engine_apply(struct engine *engine, const struct decree_effects *effects);
+
+/* ---- engine_send.c ---- */
+
+/* Sends and flushes the messages of both cores. of_registers may be NULL. */
+void engine_send_messages(struct engine *engine, const struct decree_effects *effects,
+                          const struct decree_register_effects *of_registers);
+
+/* Returns true if this member would stall the cluster by taking the lead. A leader decides nothing
+ * before it has all earlier slots, and it needs disk space for new commands. */
+bool engine_cannot_lead(const struct engine *engine);
 
 /* ---- engine_machine.c ---- */
 
@@ -217,18 +239,21 @@ void engine_turn_transfer(struct engine *engine);
 void engine_turn_streams(struct engine *engine);
 
 /* Finishes or abandons the receipt of a peer's state, if new commands would conflict with it; see
- * taker_make_way(). Call this before decisions are applied. */
+ * state_receiver_make_way(). Call this before decisions are applied. */
 void engine_make_way(struct engine *engine);
 
-/* These two are called while commands wait for a repair of the machine (holder.h). */
-void engine_turn_holder(struct engine *engine);
-uint64_t engine_holder_wake_at(const struct engine *engine);
+/* These two are called while commands wait for a repair of the machine (backlog.h). */
+void engine_turn_backlog(struct engine *engine);
+uint64_t engine_backlog_wake_at(const struct engine *engine);
 
 /* These offer this node's state to a peer. engine_offer_checkpoint() is for a peer that lacks slots
  * which the journal has dropped. engine_offer_base() is for one that lacks the restored state with
  * which the cluster began. */
 void engine_offer_checkpoint(struct engine *engine, decree_node_id to);
 void engine_offer_base(struct engine *engine, decree_node_id to);
+
+/* Offers this node's state to lagging peers, if no peer objects to it any more. */
+void engine_end_withholding(struct engine *engine);
 
 /* engine_on_checkpoint_message() handles a peer's CHECKPOINT or CHECKPOINT_ASK. The other two are
  * callbacks of the journal. */
@@ -280,15 +305,14 @@ void members_on_configuration(struct engine *engine, const struct decree_value *
 void members_on_load(struct engine *engine);
 
 void members_on_note(struct engine *engine, const struct decree_message *message);
-void members_on_heartbeat(struct engine *engine, const struct decree_message *heartbeat);
 
 /* Ends the node if its data directory is an old copy. That shows when the log has commands from a
  * start of this node that its journal does not know (marks.h). */
 void members_check_twin(struct engine *engine);
 
-/* Returns true if all members run a release that can read the checksum over all commands in a
- * checkpoint (loader.h). */
-bool members_know_sums(struct engine *engine);
+/* Returns true if all members have greeted this one at some time. Until then its checkpoints have
+ * their first form (loader.h), because it may be alone among peers whose release it refuses. */
+bool members_have_met(struct engine *engine);
 
 /* Advances the parts that depend on the roster, after the cores' effects are carried out. It has
  * nothing to do before members_wake_at(), unless one of them waits for something. */

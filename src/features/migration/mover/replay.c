@@ -67,8 +67,6 @@
 #define WINDOW_BYTES ((size_t)48 << 10)
 #define COMPARES_MAX 3u
 #define RUN_MIN 64u
-/* Members of the release 0.3.0 delay each write by at most this time. */
-#define DELAY_MS_MAX 512u
 /* decree's writers stay slowed through errors for this long after etcd's last progress. An error
  * after that time ends the slowing, which is of no use while etcd applies nothing. */
 #define LIMIT_KEPT_MS 15000u
@@ -141,7 +139,7 @@ static void portion_find_place(struct portion *portion)
 static void look_at_changes(void *argument, const struct member_view *view)
 {
     struct portion *portion = argument;
-    uint64_t spoiled = kv_spoiled_reads(view->kv);
+    uint64_t damaged = kv_damaged_reads(view->kv);
     struct kv_change change;
 
     if (!portion->is_pinned) {
@@ -162,7 +160,7 @@ static void look_at_changes(void *argument, const struct member_view *view)
         if (!portion->is_over)
             portion_take(portion, &change);
     }
-    portion->is_spoiled |= kv_spoiled_reads(view->kv) != spoiled;
+    portion->is_damaged |= kv_damaged_reads(view->kv) != damaged;
     if (portion->is_over)
         kv_unpin(portion->walk.kv);
 }
@@ -177,7 +175,7 @@ static bool portion_read(struct mover *mover, struct portion *portion)
         return false;
     if (portion->bytes.failed || portion->last_key.failed)
         return mover_fail_memory(mover);
-    if (portion->is_spoiled)
+    if (portion->is_damaged)
         return mover_fail(mover, MOVER_TRIES_AGAIN,
                           "a slab file of this member is damaged; see its log");
     if (portion->is_lost || portion->main == 0)
@@ -683,11 +681,7 @@ static uint64_t delay_of(const struct mover *mover)
 {
     uint64_t gap_us = mover->work.pace.gap_us;
 
-    if (gap_us == 0)
-        return 0;
-    if (mover_has_new_peers(mover))
-        return MIGRATION_GAP | gap_us;
-    return gap_us / 100 < DELAY_MS_MAX ? gap_us / 100 : DELAY_MS_MAX;
+    return gap_us == 0 ? 0 : MIGRATION_GAP | gap_us;
 }
 
 bool replay_limit_ahead(struct mover *mover)
