@@ -174,6 +174,8 @@ static void watch_judge(struct file_watch *watch, struct watched_file *file, int
                         const struct fs_stamp *stamp)
 {
     const char *harm = watched_file_harm(file, result, stamp);
+    bool has_no_copy = (file->flags & FILE_MAPPED) != 0 && result == 0 &&
+                       stamp->id == file->stamp.id;
 
     file->is_missing = harm != NULL;
     if (result == 0 && harm == NULL) {
@@ -183,7 +185,8 @@ static void watch_judge(struct file_watch *watch, struct watched_file *file, int
         return;
     }
     if (file->last_check == 0)
-        file->last_check = watch->checks + FILE_WATCH_PATIENCE;
+        file->last_check = watch->checks +
+                           (has_no_copy ? FILE_WATCH_MAPPED_PATIENCE : FILE_WATCH_PATIENCE);
     if (watch->checks >= file->last_check || (harm != NULL && (file->flags & FILE_RENEWABLE) == 0))
         watch_note_loss(watch, file, harm, result);
     else if (harm != NULL)

@@ -26,6 +26,8 @@
 
 /* For this many checks, a file may wait to be written again, or its disk may answer with errors. */
 #define FILE_WATCH_PATIENCE 30u
+/* A file with FILE_MAPPED waits only this long after a change in place. Peers may have the bytes. */
+#define FILE_WATCH_MAPPED_PATIENCE 5u
 
 enum file_watch_flag {
     FILE_OPTIONAL = 1, /* The file is not added if it does not exist. */
@@ -35,7 +37,9 @@ enum file_watch_flag {
     FILE_RENEWABLE = 4,
     /* The first block may change, so it is no sample. FILE_OPEN implies this. */
     FILE_CHANGING = 8,
-    FILE_SEALED = 16 /* The second block, which has the seal of a segment, is a sample too. */
+    FILE_SEALED = 16, /* The second block, which has the seal of a segment, is a sample too. */
+    /* The owner's only copy is a mapping, so a change in place takes that copy too. */
+    FILE_MAPPED = 32
 };
 
 struct file_sample {

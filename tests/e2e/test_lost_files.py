@@ -96,7 +96,7 @@ def check_harm(member, harm, path):
     # No start needs these. If that is wrong, the restart below fails.
     is_unneeded = path.name in ("events", "spare") or (path.name == "lock" and (harm is truncate or "wal" in path.parts)) or (
         harm is overwrite and path.name in ("lock", "synced"))
-    # A truncated slab file cannot be written again, and takes half a minute to count as lost.
+    # A truncated slab file cannot be written again.
     is_renewed = path.suffix == ".checkpoint" or (path.suffix == ".slabs" and harm is not truncate)
     start(member)
     harm(path)
@@ -108,7 +108,7 @@ def check_harm(member, harm, path):
         member.kill()
         assert start(member).client.delete(b"after", timeout=60).deleted == 1 and values(member) == ALL
     else:
-        wait_until(lambda: member.process.poll() is not None or "file_lost" in member.text(), 120, f"the member misses {path}")
+        wait_until(lambda: member.process.poll() is not None or "file_lost" in member.text(), 25, f"the member misses {path}")
         try:
             assert f'reason="{path}' in member.text()
             assert_stopped(member)

@@ -129,7 +129,7 @@ static int open_numbered(const struct slab_files *files, uint64_t number, int fl
     if ((flags & O_CREAT) != 0)
         fs_owner_inherit(path);
     file_watch_add(files->watch, files->options.directory, name_in(path),
-                   FILE_RENEWABLE | FILE_CHANGING);
+                   FILE_RENEWABLE | FILE_MAPPED | FILE_CHANGING);
     return file;
 }
 
