@@ -391,6 +391,10 @@ static void test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender(void *
     send_state(bed, 3, 1000);
     assert_int_equal(bed->asked, 3);
     assert_int_equal(bed->pieces, 1); /* the transfer goes on where it was */
+    report(bed, 0);
+    run(bed, 4 * SECOND);
+    send_state(bed, 2, 2000);
+    assert_int_equal(bed->pieces, 2); /* With another size it is not equal, whatever its digest. */
     close_bed(bed);
 }
 

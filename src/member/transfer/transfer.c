@@ -94,7 +94,8 @@ static void transfer_take(struct transfer *transfer, struct decree_value *piece)
 
 static bool transfer_knows(const struct transfer *transfer, const struct journal_piece *piece)
 {
-    return transfer->from != 0 && transfer->digest == piece->digest;
+    return transfer->from != 0 && transfer->digest == piece->digest &&
+           transfer->bytes == piece->bytes;
 }
 
 bool transfer_wants(struct transfer *transfer, const struct journal_piece *piece)
