@@ -291,6 +291,11 @@ bool budget_account_is_idle(const struct budget_account *account)
            account->bytes[BUDGET_GRANTED] == 0 && !account_awaits_grant(account);
 }
 
+static bool budget_has_spare_room(const struct client_budget *budget, size_t bytes)
+{
+    return client_budget_unsent(budget) + bytes < budget->limits.answer_bytes / 4 * 3;
+}
+
 /* The last quarter of the memory is only for connections below their share of a 16th, in each pool. */
 bool budget_account_may_send(const struct budget_account *account, enum budget_pool pool,
                              size_t bytes)
@@ -300,7 +305,7 @@ bool budget_account_may_send(const struct budget_account *account, enum budget_p
 
     return own == 0 ||
            (own < limits->connection_answer_bytes &&
-            (client_budget_unsent(account->budget) + bytes < 12 * part ||
+            (budget_has_spare_room(account->budget, bytes) ||
              own < account_share(account, pool, account_share(account->parent, pool, part))));
 }
 
@@ -445,6 +450,15 @@ void budget_claim_set_unsent(struct budget_claim *claim, size_t bytes, int64_t w
 {
     budget_claim_set(claim, pool_of_unsent(bytes, window, is_stream),
                      bytes > BUDGET_FREE_BYTES ? bytes : 0);
+    claim->is_still = false;
+}
+
+void budget_claim_check_unread(struct budget_claim *claim)
+{
+    if (claim->is_still && claim->pool == BUDGET_BLOCKED &&
+        budget_has_spare_room(claim->account->budget, 0))
+        budget_claim_set(claim, BUDGET_UNREAD, claim->bytes);
+    claim->is_still = true;
 }
 
 /* The pieces of an answer can be made at any time, so they do not run ahead of the window. */

@@ -17,7 +17,7 @@
  *     ANSWERS            unsent answers of unary calls
  *     BLOCKED            the same, if they exceed the window of their stream
  *     EVENTS             unsent messages of streams
- *     UNREAD             the same, if they exceed the window of their stream
+ *     UNREAD             the same, if they exceed the window of their stream; also answers that nobody reads
  *
  * The last four have a limit of their own.
  *
@@ -114,6 +114,7 @@ struct budget_claim {
     budget_ready *ready; /* NULL unless the claim waits */
     size_t bytes, wanted_bytes;
     enum budget_pool pool, wanted_pool;
+    bool is_still; /* Nothing of its answer was sent since budget_claim_check_unread(). */
 };
 
 void client_budget_init(struct client_budget *budget, struct budget_limits limits);
@@ -182,6 +183,10 @@ bool budget_claim_admit(struct budget_claim *claim, size_t expected_bytes);
 /* Counts the unsent bytes of a call. `window` is what its client is ready to take of them. */
 void budget_claim_set_unsent(struct budget_claim *claim, size_t bytes, int64_t window,
                              bool is_stream);
+
+/* Call this once a second for an answer whose window is used up. If nobody reads it, it stops
+ * holding up the other answers of its connection, as far as the port has memory for that. */
+void budget_claim_check_unread(struct budget_claim *claim);
 
 /* Returns true if a call with unsent bytes may add more. */
 bool budget_claim_may_add(const struct budget_claim *claim, size_t bytes, int64_t window,

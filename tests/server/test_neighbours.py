@@ -78,6 +78,16 @@ def test_an_answer_that_its_stream_can_take_passes_unread_answers(server):
         wait_for_data(connection, 43)
 
 
+def test_an_answer_beyond_its_window_passes_unread_answers_too(server):
+    get = body(messages.RangeRequest(key=b"large"))
+    put_large(server)
+    with Connection(server.port) as connection:
+        connection.send(window(0) + b"".join(h2.request(id, RANGE, get) for id in range(1, 43, 2)))
+        wait_for_data(connection, 41)
+        connection.send(window(41))
+        assert connection.wait_for_end(41)["grpc-status"] == "0"
+
+
 def test_streams_and_reads_pass_writes_that_have_no_room(start):
     with Connection(start("held=1", "room=1", "timeout=60000").port) as connection:
         connection.send(h2.request(1) + h2.request(3) + h2.request(5, "/grpc.health.v1.Health/Watch", h2.message(b"")))

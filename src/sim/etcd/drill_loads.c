@@ -194,6 +194,28 @@ static void load_run(struct load_port *port)
     }
 }
 
+/* A connection asks for one large answer after another, and reads none. Each round is a second. */
+static void load_leave_unread(struct load_port *port, struct load_connection *connection,
+                              size_t bytes)
+{
+    unsigned made = 0;
+    size_t unsent;
+
+    for (unsigned round = 0; round < 2 * LOAD_WATCHES; round++) {
+        if (made < LOAD_WATCHES &&
+            budget_account_answer_room(&connection->account, LOAD_WINDOW_BYTES) >= bytes)
+            budget_claim_set_unsent(&connection->watches[made++], bytes, 0, false);
+        for (unsigned i = 0; i < made; i++)
+            budget_claim_check_unread(&connection->watches[i]);
+    }
+    unsent = client_budget_unsent(&port->budget);
+    drill_expect(port->drill, unsent > LOAD_MEMORY_BYTES / 4 && unsent <= LOAD_MEMORY_BYTES / 2,
+                 "answers wait behind %zu unread bytes; expected that only near the port's limit",
+                 unsent);
+    for (unsigned i = 0; i < made; i++)
+        budget_claim_release(&connection->watches[i]);
+}
+
 void drill_loads(struct drill *drill)
 {
     struct load_port *port = model_new(&drill->heap, sizeof(*port));
@@ -209,6 +231,7 @@ void drill_loads(struct drill *drill)
         (struct budget_limits){LOAD_MEMORY_BYTES, LOAD_MEMORY_BYTES / 2, LOAD_MEMORY_BYTES / 16});
     for (unsigned i = 0; i < port->count; i++)
         load_connect(port, i, large_bytes);
+    load_leave_unread(port, &port->connections[0], large_bytes);
     load_run(port); /* The shares are judged only after the flood's beginning. */
     load_run(port);
     drill_expect(drill,

@@ -270,10 +270,22 @@ static void flow_refuse_stalled(struct http2_connection *connection)
     }
 }
 
+static void flow_check_unread(struct http2_connection *connection)
+{
+    struct list_link *blocked = &connection->sending[HTTP2_SEND_BLOCKED];
+
+    for (struct list_link *link = blocked->next; link != blocked; link = link->next)
+        budget_claim_check_unread(&list_owner(link, struct http2_stream, send_link)->unsent);
+    if (!list_alone(&connection->large))
+        http2_server_note_dirty(connection->server, connection);
+}
+
 void http2_flow_check(struct http2_connection *connection)
 {
     if (connection->closing || connection->failed)
         return;
+    if (connection->account.bytes[BUDGET_BLOCKED] > 0)
+        flow_check_unread(connection);
     if (flow_is_stalled(connection)) {
         flow_refuse_stalled(connection);
     } else if (flow_is_narrow(connection) && budget_account_is_idle(&connection->account) &&
