@@ -155,6 +155,14 @@ soak:
 	ninja -C $(BUILD)-release decree
 	exec $(BUILD)-release/decree sim $(if $(TIME),--for $(TIME),--forever) $(SIM_OPTIONS)
 
+# The long checks of a release: docs/internals/tests.md. PARTS names some of them. Their state is in build-release-checks.
+# That name does not depend on BUILD, so that no pattern of `make clean` matches it.
+.PHONY: release-checks
+release-checks:
+	scripts/install-deps build test
+	test -f $(BUILD)-release/build.ninja || meson setup $(BUILD)-release $(RELEASE) $(MESON_OPTIONS)
+	exec python3 -B tests/release/run.py --build $(BUILD)-release $(PARTS)
+
 # The share of the lines that plain seeds of `decree sim --etcd` enter.
 sim-coverage: SEEDS ?= 1..300
 sim-coverage:

@@ -9,3 +9,5 @@ test('scripts-run-tests', import('python').find_installation(), suite: ['scripts
   args: [files('test_run_tests.py'), files('../../scripts/run-tests')])
 test('scripts-steps', import('python').find_installation(), suite: 'scripts', timeout: 60,
   args: [files('test_steps.py'), files('../../.ci/steps.sh')])
+test('scripts-release', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 60,
+  args: ['-B', files('../release/test_judge.py')])
