@@ -54,10 +54,9 @@ def test_endpoint_status_of_the_listed_members(shared):
 
 def test_endpoint_status_as_a_table(shared):
     table = etcdctl(shared.endpoints, "endpoint", "status", "-w", "table")
-    rows = [line for line in table.splitlines() if "127.0.0.1" in line]
-    assert len(rows) == 3
-    assert sum(" true " in row.split("|")[5] for row in rows) == 1, table
-    assert [row.split("|")[1].strip() for row in rows] == [node.endpoint for node in shared.nodes]
+    head, *rows = [[cell.strip() for cell in line.split("|")] for line in table.replace("│", "|").splitlines() if "|" in line]
+    assert sum(row[head.index("IS LEADER")] == "true" for row in rows) == 1, table
+    assert [row[1] for row in rows] == [node.endpoint for node in shared.nodes]
 
 
 def test_endpoint_health(shared):

@@ -131,26 +131,41 @@ def test_checks_name_each_obstacle_and_change_nothing(sides):
     assert sides.state()["serves"] == "etcd"
 
 
-@pytest.mark.thorough
-def test_an_etcd_with_another_port_for_http(sides):
-    """Debian 12's etcd lacks --listen-client-http-urls, so a proxy takes HTTP/1 away from its client port."""
-    class OnlyGrpc(socketserver.BaseRequestHandler):
+@contextlib.contextmanager
+def proxy_to_etcd(sides, breaks):
+    """Yields a URL. A connection to it ends at the first bytes for which breaks() is true."""
+    class Handler(socketserver.BaseRequestHandler):
         def handle(self):
             with contextlib.suppress(OSError), socket.create_connection(tuple(sides.address.split(":"))) as etcd:
                 other = {etcd: self.request, self.request: etcd}
-                while (data := (ready := select.select(other, [], [])[0][0]).recv(1 << 16)) and not data.startswith(b"GET /"):
+                while (data := (ready := select.select(other, [], [])[0][0]).recv(1 << 16)) and not breaks(data):
                     other[ready].sendall(data)
 
-    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), OnlyGrpc) as proxy:
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler) as proxy:
         proxy.daemon_threads = True
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
-        grpc, http = (f"http://127.0.0.1:{port}" for port in (proxy.server_address[1], *free_ports(1)))
+        yield f"http://127.0.0.1:{proxy.server_address[1]}"
+        proxy.shutdown()
+
+
+@pytest.mark.thorough
+def test_a_limit_of_etcd_that_could_not_be_tried_is_named(sides):
+    sides.start().start_etcd()
+    assert "--max-" not in sides.migrate("--from", sides.url, "--check")
+    with proxy_to_etcd(sides, lambda data: bytes(4000) in data) as url:
+        assert "warning: compare etcd's --max-request-bytes" in sides.migrate("--from", url, "--check", status=None)
+
+
+@pytest.mark.thorough
+def test_an_etcd_with_another_port_for_http(sides):
+    """Debian 12's etcd lacks --listen-client-http-urls, so a proxy takes HTTP/1 away from its client port."""
+    with proxy_to_etcd(sides, lambda data: data.startswith(b"GET /")) as grpc:
+        http = f"http://127.0.0.1:{free_ports(1)[0]}"
         sides.start().start_etcd("--listen-metrics-urls", http, "--advertise-client-urls", grpc)
         assert "--listen-client-http-urls, add those URLs to --from" in sides.migrate("--from", grpc, "--check", status=None)
         sides.migrate("--from", f"{http},{grpc}")
         sides.client.put(b"a", b"passed on")
         assert "decree serves" in sides.migrate("--cut-over")
-        proxy.shutdown()
 
 
 @pytest.mark.thorough

@@ -278,7 +278,9 @@ def test_a_folder_of_etcds_restore_and_a_database_that_waits_to_replace_db(membe
 
 
 def test_files_from_the_middle_of_a_compaction(member, tmp_path):
-    one = member().as_etcd("--experimental-compaction-batch-limit", "1").serves()
+    usage = run(program("etcd"), "--help")
+    flag = re.search("--(experimental-)?compaction-batch-limit", usage.stdout + usage.stderr)[0]
+    one = member().as_etcd(flag, "1").serves()
     puts = [messages.RequestOp(request_put=messages.PutRequest(key=b"%d" % i, value=b"a longer value")) for i in range(128)]
     for _ in range(20):
         call(one.client, "KV", "Txn", "Txn", success=puts)

@@ -223,8 +223,9 @@ static bool measure(struct migration_check *check, struct etcd_size *size)
  * limits. The txn changes nothing, because its compare demands a negative version, and so always
  * fails. Its ops are deletions, because a put could make a nearly full etcd raise its NOSPACE
  * alarm. */
-static bool takes_txn(struct remote *remote, size_t bytes, size_t op_count)
+static bool takes_txn(struct migration_check *check, size_t bytes, size_t op_count)
 {
+    struct remote *remote = check->remote;
     Etcdserverpb__Compare never = ETCDSERVERPB__COMPARE__INIT, *compares = &never;
     Etcdserverpb__DeleteRangeRequest deletion = ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
     Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT, *ops[PROBED_OPS_MAX];
@@ -243,7 +244,15 @@ static bool takes_txn(struct remote *remote, size_t bytes, size_t op_count)
     txn.n_compare = 1;
     txn.success = ops;
     txn.n_success = op_count;
-    is_taken = deletion.key.data != NULL && remote_tell(remote, &txn.base);
+    remote->timeout_ms = COUNT_MS;
+    is_taken = deletion.key.data != NULL ? remote_tell(remote, &txn.base)
+                                         : remote_fail(remote, "decree is out of memory");
+    remote->timeout_ms = 0;
+    if (!is_taken && remote->status != GRPC_INVALID_ARGUMENT &&
+        !remote_says(remote, "larger than max"))
+        report(check, FINDING_WARNING,
+               "compare etcd's %s with decree's, because its trial failed: %s",
+               op_count > 1 ? "--max-txn-ops" : "--max-request-bytes", remote->text);
     free(deletion.key.data);
     return is_taken;
 }
@@ -261,13 +270,12 @@ static void check_requests(struct migration_check *check)
         ops = check->members[i].room->txn_ops < ops->room->txn_ops ? &check->members[i] : ops;
     }
     if (bytes->room->request_bytes < PROBED_BYTES_MAX &&
-        takes_txn(check->remote, (size_t)bytes->room->request_bytes + 1, 1))
+        takes_txn(check, (size_t)bytes->room->request_bytes + 1, 1))
         report(check, FINDING_OBSTACLE,
                "etcd takes requests above the %" PRIu64 " bytes that %s takes; give decree etcd's "
                "--max-request-bytes",
                bytes->room->request_bytes, bytes->name);
-    if (ops->room->txn_ops < PROBED_OPS_MAX &&
-        takes_txn(check->remote, 1, (size_t)ops->room->txn_ops + 1))
+    if (ops->room->txn_ops < PROBED_OPS_MAX && takes_txn(check, 1, (size_t)ops->room->txn_ops + 1))
         report(check, FINDING_OBSTACLE,
                "etcd takes txns above the %" PRIu64 " ops that %s takes; give decree etcd's "
                "--max-txn-ops",
