@@ -222,6 +222,16 @@ def test_a_header_with_a_forbidden_character_resets_only_its_call(server):
     assert b"odd" not in Web(server).get("/metrics")[1]
 
 
+def test_a_forbidden_character_is_also_found_in_the_table_of_headers(server):
+    """The field enters the table as a trailer, whose last byte has a frame of its own."""
+    head, field = h2.request_fields(h2.PUT), b"\x40" + h2.text("client-api-version") + h2.text("odd\n")
+    with h2.Connection(server.port) as connection:
+        connection.send(h2.frame(h2.HEADERS, h2.END_HEADERS, 1, head) + h2.frame(h2.HEADERS, h2.END_STREAM, 1, field[:-1]) +
+                        h2.frame(h2.CONTINUATION, h2.END_HEADERS, 1, field[-1:]) +
+                        h2.frame(h2.HEADERS, h2.END_HEADERS | h2.END_STREAM, 3, head + b"\xbe"))
+        assert connection.wait_for(lambda _, __, id, ___: id == 3)[-1] == (h2.RST_STREAM, 0, 3, b"\0\0\0\1")
+
+
 def test_versions_without_end(server):
     choice = random.Random(1)
     with h2.Connection(server.port) as connection:

@@ -156,6 +156,7 @@ struct http2_connection {
     bool greeted;
     bool block_ends_stream;  /* the arriving headers end their stream */
     bool block_is_malformed; /* one of them has a character that HTTP/2 forbids */
+    bool has_had_malformed;  /* so such a field may be in HPACK's table */
     bool has_wider_windows;  /* SETTINGS in this read have enlarged the windows */
     /* The client has sent GOAWAY, so the connection closes with its last stream. */
     bool is_told_to_go;

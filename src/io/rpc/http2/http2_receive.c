@@ -82,15 +82,21 @@ static void on_headers_frame(struct http2_connection *connection, const struct h
     }
 }
 
-static void on_field(struct http2_stream *stream, const nghttp2_nv *field)
+/* A field from HPACK's table was checked when it entered the table. `stream` may be NULL. */
+static void on_field(struct http2_connection *connection, struct http2_stream *stream,
+                     const nghttp2_nv *field, bool is_from_table)
 {
-    struct http2_connection *connection = stream->connection;
+    bool is_valid = (is_from_table && !connection->has_had_malformed) ||
+                    (nghttp2_check_header_name(field->name, field->namelen) &&
+                     nghttp2_check_header_value(field->value, field->valuelen));
 
+    connection->has_had_malformed |= !is_valid;
+    if (stream == NULL)
+        return;
     http2_limit_header(stream, field->namelen + field->valuelen);
     if (stream->has_head || connection->broken)
         return;
-    if (nghttp2_check_header_name(field->name, field->namelen) &&
-        nghttp2_check_header_value(field->value, field->valuelen))
+    if (is_valid)
         stream->handler->header(stream, field->name, field->namelen, field->value, field->valuelen);
     else
         connection->block_is_malformed = true;
@@ -142,9 +148,10 @@ static void on_block(struct http2_connection *connection, const struct http2_eve
                                        "the headers of a request cannot be decoded");
             return;
         }
+        /* A field of one byte is an index. But a piece's first byte may end a longer field. */
+        if (flags & NGHTTP2_HD_INFLATE_EMIT)
+            on_field(connection, stream, &field, at > 0 && taken == 1);
         at += (size_t)taken;
-        if ((flags & NGHTTP2_HD_INFLATE_EMIT) && stream != NULL)
-            on_field(stream, &field);
     } while (flags == NGHTTP2_HD_INFLATE_EMIT && !connection->broken);
     if (!event->is_last || connection->broken)
         return;
