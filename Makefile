@@ -195,6 +195,10 @@ deb:
 	scripts/install-deps build deb
 	scripts/make-deb $(BUILD)-deb
 
+dist:
+	scripts/install-deps build deb dist
+	scripts/make-dist $(BUILD)-dist
+
 # The packages and the container file, on each supported release of Debian. It needs root.
 deb-check:
 	scripts/bare-debian bookworm tests/packages/check
@@ -220,7 +224,7 @@ format:
 	scripts/format
 
 clean:
-	rm -rf $(BUILD) $(APART) $(BUILD)-lint $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb $(BUILD)-cross $(BUILD)-mutation $(BUILD)-guest
+	rm -rf $(BUILD) $(APART) $(BUILD)-lint $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb $(BUILD)-dist $(BUILD)-cross $(BUILD)-mutation $(BUILD)-guest
 	rm -rf build-ci build-ci-*
 	rm -f decree_*.deb libdecree*.deb python3-decree_*.deb
 
@@ -231,4 +235,4 @@ $(BUILD)/build.ninja:
 $(APART)/build.ninja:
 	meson setup $(APART) -Ddebug=false -Dc_args=-g1 -Dunits=false -Dtests=enabled $(MESON_OPTIONS)
 
-.PHONY: all demo lab test test-all slow model mutation cross cross-quick asan tsan fuzz fuzz-setup bench soak sim-coverage install install-steps uninstall deb deb-check guest lint format clean
+.PHONY: all demo lab test test-all slow model mutation cross cross-quick asan tsan fuzz fuzz-setup bench soak sim-coverage install install-steps uninstall deb dist deb-check guest lint format clean

@@ -100,7 +100,7 @@ endforeach
 
 # ---- other libraries ----
 
-uv_dep = dependency('libuv', version: '>=1.44')
+uv_dep = dependency(get_option('prefer_static') ? ['libuv-static', 'libuv'] : 'libuv', version: '>=1.44')
 xxhash_dep = dependency('libxxhash', required: false) # only its header is used
 if not xxhash_dep.found()
   cc.has_header('xxhash.h', required: true)
@@ -215,6 +215,9 @@ if with_program
   subdir('src/server')
   subdir('web/ui')
   subdir('src/cmd')
+  if '-static-pie' in get_option('c_link_args')
+    cmd_dependencies += declare_dependency(sources: files('packaging/static/any_linux.c'), link_args: '-Wl,--wrap=dlopen')
+  endif
   decree_exe = executable('decree', cmd_main, version_header, pages_c, link_with: cmd_lib, include_directories: cmd_rooms,
     dependencies: cmd_dependencies, link_args: os_program_args, install: true)
   # Scripts that were written for earlier releases run the program as build/cmd/decree.

@@ -18,24 +18,26 @@ def output(*command: object, cwd: Path | None = None) -> str:
 
 
 @functools.cache
-def mirror() -> str:
-    """Returns the address, release and component of the machine's Debian."""
+def mirrors(with_updates: bool) -> list[str]:
+    """Returns the address, suite and component of the machine's Debian. Not every architecture has the suites of updates."""
     if shutil.which("apt-get") is None:
         raise Unavailable("this is not a Debian system")
     lines = output("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME) $(COMPONENT)", "Created-By: Packages",
-                   "Label: Debian", "Component: main").splitlines()
+                   "Origin: Debian", "Component: main").splitlines()
     releases = [line for line in lines if "-" not in line.split()[1]]  # skip the suites with updates and backports
     if not releases:
         raise Unavailable("apt knows no mirror of Debian; run apt-get update")
-    return releases[0]
+    updates = [releases[0].split()[1] + ending for ending in ("-updates", "-security") if with_updates]
+    return [releases[0], *sorted({line for line in lines if line.split()[1] in updates})]
 
 
 class Archive:
     """The packages of one architecture, or the sources if the architecture is "source". Nothing counts as installed."""
 
-    def __init__(self, cache: Path, architecture: str) -> None:
+    def __init__(self, cache: Path, architecture: str, with_updates: bool = False) -> None:
         self.folder = cache / "apt" / architecture
         self.architecture = architecture
+        self.with_updates = with_updates
         self.has_lists = False
 
     def apt(self, *arguments: str, cwd: Path | None = None) -> str:
@@ -50,7 +52,7 @@ class Archive:
             for name in ("lists", "archives"):
                 (self.folder / name / "partial").mkdir(parents=True, exist_ok=True)
             kind = "deb-src" if self.architecture == "source" else "deb"
-            (self.folder / "sources.list").write_text(f"{kind} {mirror()}\n")
+            (self.folder / "sources.list").write_text("".join(f"{kind} {line}\n" for line in mirrors(self.with_updates)))
             if subprocess.run([*command, "update", "--error-on=any"]).returncode != 0:
                 raise Unavailable(f"the mirror of Debian has no list for {self.architecture}")
             self.has_lists = True
@@ -68,8 +70,9 @@ class Archive:
         self.apt("download", *packages, cwd=downloads)
         for package in downloads.iterdir():
             subprocess.run(["bash", "-o", "pipefail", "-c", 'dpkg-deb --fsys-tarfile "$0" | '
-                            'tar -x --keep-directory-symlink --no-same-owner --exclude=./usr/share/doc --exclude=lto1 -C "$1"',
-                            package, root], check=True)
+                            'tar -x --keep-directory-symlink --no-same-owner -C "$1"', package, root], check=True)
+            with open(root / "versions", "a", encoding="utf-8") as versions:
+                versions.write(output("dpkg-deb", "--show", package))
         shutil.rmtree(downloads)
         for folder, folders, files in os.walk(root):  # an absolute link would lead out of the root
             for link in (Path(folder, name) for name in folders + files):

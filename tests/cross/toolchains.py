@@ -30,7 +30,7 @@ MACHINES = {  # The keys are Debian's names of architectures.
     "powerpc": Machine("powerpc-linux-gnu", "ppc", "big", "qemu-ppc"),
 }
 LIBRARIES = ["libc6-dev", "libatomic1", "libuv1-dev", "libnghttp2-dev", "libprotobuf-c-dev", "libjansson-dev", "libxxhash-dev",
-             "libssl-dev", "zlib1g-dev", "libcrypt-dev", "libyaml-dev", "libcmocka-dev"]
+             "libssl-dev", "zlib1g-dev", "libzstd-dev", "libcrypt-dev", "libyaml-dev", "libcmocka-dev"]
 
 
 @dataclass
@@ -66,7 +66,7 @@ def cross_file(root: Path, machine: Machine, binaries: dict[str, list[str]], pro
     return ["--cross-file", str(root / "cross.ini")]
 
 
-def foreign(cache: Path, architecture: str) -> Toolchain:
+def foreign(cache: Path, architecture: str, with_updates: bool = False) -> Toolchain:
     """Returns Debian's cross compiler with the libraries of that architecture. Debian has only the C library for powerpc."""
     machine, root = MACHINES[architecture], cache / architecture / "root"
     native = output("dpkg", "--print-architecture").strip() if shutil.which("dpkg") else ""
@@ -78,11 +78,11 @@ def foreign(cache: Path, architecture: str) -> Toolchain:
         tools = Archive(cache, native)
         # Unpack only the packages for the target. The host libraries that these tools need came with this machine's own gcc.
         names = [name for name in tools.with_dependencies(f"gcc-{machine.triple}", f"libc6-dev-{architecture}-cross")
-                 if machine.triple in name or name.startswith("libgcc-") and name.endswith("-cross")
+                 if machine.triple in name or name.startswith(("gcc-", "libgcc-")) and "-cross" in name
                  or architecture == "powerpc" and name.startswith(("libc6-", "linux-", "libatomic")) and name.endswith("-cross")]
         tools.unpack(names, root)
         if architecture != "powerpc":
-            libraries = Archive(cache, architecture)
+            libraries = Archive(cache, architecture, with_updates)
             parser = "libllhttp-dev" if Path("/usr/include/llhttp.h").exists() else "libhttp-parser-dev"
             libraries.unpack(libraries.with_dependencies(*LIBRARIES, parser), root)
         (root / "whole").touch()
