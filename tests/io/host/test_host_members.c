@@ -321,7 +321,7 @@ static int set_up(void **state)
             .network = peer_network_find(*state),
             .machine = {node, count_command, state_begin, state_save, state_save_end, state_begin,
                         state_load, state_load_end, NULL},
-            .heartbeat_ms = 25,
+            .heartbeat_ms = 100, /* One thread runs all hosts, also under a sanitizer. */
             .election_ms = 500,
         };
         assert_int_equal(cluster_spec_parse(&node->options.cluster, list, false, node->text), 0);
