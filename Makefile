@@ -126,9 +126,11 @@ asan:
 	test -f $(BUILD)-asan/build.ninja || meson setup $(BUILD)-asan $(ASAN)
 	UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 $(RUN_TESTS) $(BUILD)-asan --timeout-multiplier 4 --no-suite bench --no-suite e2e --no-suite go --no-suite mutants --no-suite tidy --no-suite ui --no-suite unsanitized $(TEST_OPTIONS)
 
+# Each test gets a processor. With less, its nodes miss their heartbeats under this sanitizer, and spend their time on elections.
 tsan:
 	scripts/install-deps build test
 	test -f $(BUILD)-tsan/build.ninja || meson setup $(BUILD)-tsan -Db_sanitize=thread -Db_lundef=false
+	MESON_TESTTHREADS=$${MESON_TESTTHREADS:-$$(nproc)} \
 	TSAN_OPTIONS=suppressions=$(CURDIR)/tests/tsan.supp $(RUN_TESTS) $(BUILD)-tsan --suite threads --timeout-multiplier 4 $(TEST_OPTIONS)
 
 fuzz: fuzz-setup
