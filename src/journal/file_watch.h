@@ -26,7 +26,8 @@
 
 /* For this many checks, a file may wait to be written again, or its disk may answer with errors. */
 #define FILE_WATCH_PATIENCE 30u
-/* A file with FILE_MAPPED waits only this long after a change in place. Peers may have the bytes. */
+/* A truncated file with FILE_MAPPED counts as lost after this many checks. Until then, its owner
+ * may get the missing bytes from peers. */
 #define FILE_WATCH_MAPPED_PATIENCE 5u
 
 enum file_watch_flag {
@@ -38,7 +39,7 @@ enum file_watch_flag {
     /* The first block may change, so it is no sample. FILE_OPEN implies this. */
     FILE_CHANGING = 8,
     FILE_SEALED = 16, /* The second block, which has the seal of a segment, is a sample too. */
-    /* The owner's only copy is a mapping, so a change in place takes that copy too. */
+    /* The owner reads the file through mmap(), so it has no copy of bytes that are cut off. */
     FILE_MAPPED = 32
 };
 

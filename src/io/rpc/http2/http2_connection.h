@@ -156,8 +156,9 @@ struct http2_connection {
     bool greeted;
     bool block_ends_stream;  /* the arriving headers end their stream */
     bool block_is_malformed; /* one of them has a character that HTTP/2 forbids */
-    bool has_had_malformed;  /* so such a field may be in HPACK's table */
-    bool has_wider_windows;  /* SETTINGS in this read have enlarged the windows */
+    /* The client has sent a malformed header before, so HPACK's table may still hold one. */
+    bool has_had_malformed;
+    bool has_wider_windows; /* SETTINGS in this read have enlarged the windows */
     /* The client has sent GOAWAY, so the connection closes with its last stream. */
     bool is_told_to_go;
     bool is_dismissed; /* the server has sent its last GOAWAY, and takes no new stream */

@@ -148,7 +148,8 @@ static void on_block(struct http2_connection *connection, const struct http2_eve
                                        "the headers of a request cannot be decoded");
             return;
         }
-        /* A field of one byte is an index. But a piece's first byte may end a longer field. */
+        /* Only a reference to HPACK's table is one byte long. The first byte of this piece does not
+         * count, because it may be the end of a longer field from the piece before. */
         if (flags & NGHTTP2_HD_INFLATE_EMIT)
             on_field(connection, stream, &field, at > 0 && taken == 1);
         at += (size_t)taken;
