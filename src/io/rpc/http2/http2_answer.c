@@ -78,14 +78,23 @@ static void drop_sent(struct http2_stream *stream)
     stream->out_sent = 0;
 }
 
+/* Returns true if the stream already waits to be sent, and its claim has room for `size` more. */
+static bool is_counted(const struct http2_stream *stream, size_t size)
+{
+    size_t unsent = stream->out.size - stream->out_sent;
+
+    return unsent > 0 && unsent + size <= stream->unsent.bytes;
+}
+
 int http2_answer_room(struct http2_stream *stream, size_t size, size_t unsent_bytes_max,
                       uint8_t **ret_room)
 {
     size_t unsent = stream->out.size - stream->out_sent;
 
     if (unsent > 0 && (unsent + size > unsent_bytes_max ||
-                       !budget_claim_may_add(&stream->unsent, size, http2_send_window(stream),
-                                             http2_is_lasting(stream)))) {
+                       (!is_counted(stream, size) &&
+                        !budget_claim_may_add(&stream->unsent, size, http2_send_window(stream),
+                                              http2_is_lasting(stream))))) {
         stream->wants_room = true;
         return DECREE_FULL;
     }
@@ -97,12 +106,16 @@ int http2_answer_room(struct http2_stream *stream, size_t size, size_t unsent_by
 
 void http2_answer_more(struct http2_stream *stream, size_t size)
 {
+    bool was_counted = is_counted(stream, size);
+
     assert(stream->begun);
     assert(!stream->answered);
     byte_buffer_grew(&stream->out, size);
     stream->connection->answer_bytes += size;
     stream->connection->server->counters.answer_bytes += size;
-    go_on(stream);
+    stream->connection->control_frames = 0;
+    if (!was_counted)
+        go_on(stream);
 }
 
 void http2_answer_end(struct http2_stream *stream, const struct http2_field *trailers,

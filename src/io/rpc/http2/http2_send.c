@@ -14,6 +14,8 @@
  */
 #include "http2_connection.h"
 
+#include "arithmetic.h"
+
 /* An answer with this many unsent bytes counts as BULK. */
 #define BULK_ANSWER_BYTES ((size_t)256 << 10)
 
@@ -23,14 +25,18 @@ static size_t unsent_bytes(const struct http2_stream *stream)
 }
 
 /* The size of a web answer is not known before it is made. So it counts as within its window, and
- * web requests wait for each other, but not for blocked answers of gRPC. */
+ * web requests wait for each other, but not for blocked answers of gRPC.
+ *
+ * A lasting stream also counts room for its next events, so that most of them need no accounting. */
 static void count_unsent(struct http2_stream *stream)
 {
     bool is_lasting = http2_is_lasting(stream);
     int64_t window = stream->web_call != NULL && !is_lasting ? INT64_MAX
                                                              : http2_send_window(stream);
+    size_t bytes = unsent_bytes(stream);
+    size_t room = is_lasting && bytes > BUDGET_FREE_BYTES ? min_u64(bytes, BUDGET_SMALL_BYTES) : 0;
 
-    budget_claim_set_unsent(&stream->unsent, unsent_bytes(stream), window, is_lasting);
+    budget_claim_set_unsent(&stream->unsent, bytes + room, window + (int64_t)room, is_lasting);
 }
 
 void http2_send_note(struct http2_stream *stream)
