@@ -44,6 +44,13 @@ def need_sandbox():
         raise unittest.SkipTest("this test needs ports and mounts of its own; run it under tests/e2e/sandbox.py")
 
 
+def need_preload(variable):
+    """Returns the library that this variable names, as a value for LD_PRELOAD. The static program would ignore it."""
+    if b"INTERP" not in subprocess.check_output(["readelf", "--program-headers", os.environ["DECREE"]]):
+        raise unittest.SkipTest("this test injects its fault with LD_PRELOAD, and the program is static")
+    return os.environ[variable]
+
+
 def unshare_or_skip(flags, user_flag):
     """Returns the command that makes these namespaces, or else ends the whole test as skipped.
 

@@ -12,6 +12,7 @@ import threading
 
 import pytest
 
+from needs import need_preload
 from nodes import DECREE
 from test_backup import SECONDS, Follower, begin_anew, follower, histories, put  # noqa: F401
 from test_backup_faults import YEAR, flip_bit, run
@@ -293,7 +294,7 @@ def test_an_unreadable_file_is_no_damage(two_snapshots, follower):  # noqa: F811
 def test_status_names_a_clock_that_is_ahead(two_snapshots, follower, tmp_path):  # noqa: F811
     (tmp_path / "clock").write_text(str(-YEAR))
     done = subprocess.run([DECREE, "backup", "status", follower.folder], capture_output=True, text=True, check=False,
-                          env=dict(os.environ, LD_PRELOAD=os.environ["WRONG_CLOCK"], WRONG_CLOCK_FILE=str(tmp_path / "clock")))
+                          env=dict(os.environ, LD_PRELOAD=need_preload("WRONG_CLOCK"), WRONG_CLOCK_FILE=str(tmp_path / "clock")))
     assert done.returncode == 1 and "hours ahead, so the clock" in done.stdout
 
 

@@ -15,6 +15,7 @@ import subprocess
 
 import pytest
 
+from needs import need_preload
 from nodes import DECREE
 from test_backup import SECONDS, Follower, follower, histories, put  # noqa: F401
 from test_checkpoint import SMALL_JOURNAL, write
@@ -202,7 +203,7 @@ class World:
     def start_follower(self):
         if self.follower.process is None:
             self.follower.start(self.node.endpoint, "--keep", self.choice.choice(["1ms", "2s", "1h"]), "--full-every",
-                                self.choice.choice(["1s", "1h"]), LD_PRELOAD=os.environ["WRONG_CLOCK"],
+                                self.choice.choice(["1s", "1h"]), LD_PRELOAD=need_preload("WRONG_CLOCK"),
                                 WRONG_CLOCK_FILE=str(self.folder / "clock"))
 
     def wrong_clock(self):

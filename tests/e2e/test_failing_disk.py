@@ -11,19 +11,19 @@ import pytest
 
 import rpc
 from marks import thorough
+from needs import need_preload
 from nodes import DECREE
 from ports import free_ports
 from test_refusals import expect_row
 from test_slab_files import ALL, SMALL_JOURNAL, compact, fill, slab_bytes, slab_files, values
 from wait import wait_until
 
-SHIM = os.environ["FAILING_DISK"]
 EXT4, FUSE, BTRFS, OVERLAYFS = "0xef53", "0x65735546", "0x9123683e", "0x794c7630"
 
 
 def start(cluster, *arguments, **variables):
     node = cluster.nodes[0]
-    node.serve("--name", node.name, "--cluster", cluster.spec, *arguments, LD_PRELOAD=SHIM, **variables)
+    node.serve("--name", node.name, "--cluster", cluster.spec, *arguments, LD_PRELOAD=need_preload("FAILING_DISK"), **variables)
     return node
 
 
@@ -108,7 +108,8 @@ def test_a_failed_sync_ends_a_synod(tmp_path):
     own, *others = (f":{port}" for port in free_ports(3))
     with subprocess.Popen([DECREE, "synod", f"-self={own}", f"-others={','.join(others)}", f"-path={tmp_path}/data", "-first=tea",
                            "-timeout=0", "--json"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          env=dict(os.environ, LD_PRELOAD=SHIM, DISK_TRIGGER=str(tmp_path / "fail"))) as process:
+                          env=dict(os.environ, LD_PRELOAD=need_preload("FAILING_DISK"),
+                                   DISK_TRIGGER=str(tmp_path / "fail"))) as process:
         try:
             assert process.stdout.readline()
             (tmp_path / "fail").write_text(str(errno.ENODATA))

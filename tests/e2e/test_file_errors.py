@@ -15,6 +15,7 @@ import pytest
 
 import rpc
 from etcd_files import database, put
+from needs import need_preload
 from nodes import DECREE
 from test_backup import follower  # noqa: F401
 from wait import wait_until
@@ -44,7 +45,7 @@ class Member:
             self.fault.write_text(f"{number} {operation}\n")
         open(self.node.log, "w").close()
         self.node.client.close()
-        self.node.serve("--name", self.node.name, "--cluster", self.cluster.spec, *FLAGS, LD_PRELOAD=os.environ["FILE_ERRORS"],
+        self.node.serve("--name", self.node.name, "--cluster", self.cluster.spec, *FLAGS, LD_PRELOAD=need_preload("FILE_ERRORS"),
                         FILES_FOLDER=self.node.data, FILES_LIST=str(self.list), FILES_FAULT=str(self.fault),
                         FILES_LOST=str(self.lost))
         return self.logs(" serving ")
@@ -154,12 +155,12 @@ def test_a_restore_succeeds_only_after_the_sync_of_each_slab_file(tmp_path):
     source, data, fault, listed = (tmp_path / name for name in ("source", "data", "fault", "list"))
     source.write_bytes(database(key=[put(2 + i, b"%d" % i, bytes(1 << 20), 2 + i, 1) for i in range(40)]))
     command = [DECREE, "snapshot", "restore", source, "--data", data]
-    environment = dict(os.environ, LD_PRELOAD=os.environ["FILE_ERRORS"], FILES_FOLDER=str(data), FILES_LIST=str(listed),
+    environment = dict(os.environ, LD_PRELOAD=need_preload("FILE_ERRORS"), FILES_FOLDER=str(data), FILES_LIST=str(listed),
                        DECREE_MEMORY_LIMIT="128MiB")
 
     # Only the first file's sync fails, which the restore has postponed.
     fault.write_text(str(errno.EIO))
-    failing = dict(environment, LD_PRELOAD=os.environ["FAILING_DISK"], DISK_TRIGGER=str(fault), DISK_FILES="00000001.slabs")
+    failing = dict(environment, LD_PRELOAD=need_preload("FAILING_DISK"), DISK_TRIGGER=str(fault), DISK_FILES="00000001.slabs")
     failed = subprocess.run(command, env=failing, capture_output=True, text=True, timeout=120)
     assert failed.returncode == 74 and os.strerror(errno.EIO) in failed.stderr and "damage" not in failed.stderr, failed.stderr
     assert os.listdir(data) == ["base.snapshot.part"]
@@ -178,7 +179,7 @@ def test_a_backup_can_neither_write_nor_delete_its_new_file(make_cluster, follow
     node, fault = cluster.nodes[0], tmp_path / "fault"
     node.kill()
     fault.write_text(f"{errno.EIO} unlink 00000001.changes\n")
-    follower.start(node.endpoint, LD_PRELOAD=os.environ["FILE_ERRORS"], FILES_FOLDER=str(follower.folder),
+    follower.start(node.endpoint, LD_PRELOAD=need_preload("FILE_ERRORS"), FILES_FOLDER=str(follower.folder),
                    FILES_FAULT=str(fault))
     follower.says("trying again")
     limits = resource.getrlimit(resource.RLIMIT_FSIZE)

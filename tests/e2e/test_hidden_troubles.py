@@ -2,7 +2,6 @@
 """test_hidden_troubles.py -- `decree diagnose` names troubles that stop nothing at once, and is quiet without them."""
 import contextlib
 import ctypes
-import os
 import signal
 import socket
 import struct
@@ -13,6 +12,7 @@ import pytest
 
 from certificates import Authority
 from client_commands import Commands
+from needs import need_preload
 from nodes import DECREE, STEADY, WITH_PARENT
 from ports import free_ports
 from slow_lines import Lines
@@ -86,7 +86,7 @@ def test_clocks_and_settings_that_differ(make_cluster, tmp_path):
     n1, n2, n3 = cluster.nodes
     (tmp_path / "shift").write_text("-90")
     n1.start(cluster.spec, ["--heartbeat-interval", "100", "--quota-backend-bytes", "0"])  # These mean the defaults.
-    n2.serve("--name", "n2", "--cluster", cluster.spec, LD_PRELOAD=os.environ["WRONG_CLOCK"],
+    n2.serve("--name", "n2", "--cluster", cluster.spec, LD_PRELOAD=need_preload("WRONG_CLOCK"),
              WRONG_CLOCK_FILE=str(tmp_path / "shift"))
     n3.start(cluster.spec, ["--max-txn-ops", "5"])
     cluster.wait_for_leader()

@@ -19,6 +19,7 @@ import rpc
 from callers import ENDED, OK, PASSWORD, READ, Caller, outcome
 from certificates import Authority
 from client_commands import SECONDS, TIMEOUTS, Commands, Running, environment
+from needs import need_preload
 from nodes import DECREE
 from ports import free_ports
 from registers import load_messages
@@ -76,7 +77,7 @@ def troubled(make_cluster, tmp_path):
         (tmp_path / f"{node.name}.ms").write_text("0")
         node.serve("--name", node.name, "--cluster", cluster.spec, *CALM,
                    *(["--listen-peer-urls", f"http://127.0.0.1:{behind}"] if node.name == "n3" else []),
-                   LD_PRELOAD=os.environ["FAILING_DISK"], DISK_MAGIC=FUSE, DISK_DELAY=str(tmp_path / f"{node.name}.ms"))
+                   LD_PRELOAD=need_preload("FAILING_DISK"), DISK_MAGIC=FUSE, DISK_DELAY=str(tmp_path / f"{node.name}.ms"))
     cluster.wait_for_leader()
     yield cluster
     cluster.close()

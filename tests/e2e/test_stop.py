@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: MIT
 """test_stop.py -- SIGTERM ends a node with 0, under load too, and starting again finds everything."""
 import re
-import os
 import signal
 import subprocess
 from types import SimpleNamespace
@@ -9,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from load import Load
+from needs import need_preload
 from nodes import DECREE
 from wait import wait_until
 
@@ -26,7 +26,7 @@ def test_a_signal_ends_a_node_with_0(single, number):
 def test_a_stop_waits_for_no_name_server(make_cluster, transport):
     node = make_cluster(1).nodes[0]
     node.serve("--name", node.name, "--cluster", f"{node.name}={node.peer},n2=n2.test:1", "--transport", transport,
-               LD_PRELOAD=os.environ["SILENT_RESOLVER"])
+               LD_PRELOAD=need_preload("SILENT_RESOLVER"))
     wait_until(lambda: all(text in node.text_of_log() for text in ["ready", "n2.test hangs"]), 60, "it runs, and a lookup hangs")
     assert node.terminate() == 0 and " stopped " in node.text_of_log()
 
@@ -34,7 +34,7 @@ def test_a_stop_waits_for_no_name_server(make_cluster, transport):
 def test_a_replica_that_looks_up_its_own_name_stops(make_cluster):
     node = make_cluster(1).nodes[0]
     node.serve("--name=db-0", f"--auto-join=db-{{n}}=db-{{n}}.test:{node.peer_port}", "--replicas=3",
-               LD_PRELOAD=os.environ["SILENT_RESOLVER"])
+               LD_PRELOAD=need_preload("SILENT_RESOLVER"))
     wait_until(lambda: "db-0.test hangs" in node.text_of_log(), 60, "the lookup hangs")
     assert node.terminate() == 0
 
@@ -42,7 +42,7 @@ def test_a_replica_that_looks_up_its_own_name_stops(make_cluster):
 def test_localhost_needs_no_resolver(make_cluster):
     node = make_cluster(1).nodes[0]
     node.serve("--cluster", f"{node.name}={node.peer}", "--name", node.name, "--listen-metrics-urls", "http://localhost:0",
-               LD_PRELOAD=os.environ["SILENT_RESOLVER"])
+               LD_PRELOAD=need_preload("SILENT_RESOLVER"))
     wait_until(lambda: "ready name=" in node.text_of_log() or not node.is_running(), 60, "the start ends")
     assert node.is_running(), node.text_of_log()
 

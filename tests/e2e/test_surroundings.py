@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from needs import need_preload
 from nodes import DECREE, WITH_PARENT
 from wait import wait_until
 
@@ -99,7 +100,8 @@ def test_a_failed_member_ends_although_nobody_reads_why(tmp_path):
 # ---- threads and signals ----
 
 def test_no_request_needs_a_new_thread(etcd, etcdctl, tmp_path):
-    member = etcd(1, "--audit-log=audit", "--bcrypt-cost=4", LD_PRELOAD=os.environ["NO_THREADS"], THREADS_TRIGGER="full").serves()
+    member = etcd(1, "--audit-log=audit", "--bcrypt-cost=4", LD_PRELOAD=need_preload("NO_THREADS"),
+                  THREADS_TRIGGER="full").serves()
     (tmp_path / "full").touch()
     value = base64.b64encode(bytes(200_000)).decode()
     post("kv/put", key="YQ==", value=value)
@@ -115,7 +117,7 @@ def test_no_request_needs_a_new_thread(etcd, etcdctl, tmp_path):
 @pytest.mark.thorough
 def test_a_start_with_few_threads_works_or_says_why(etcd):
     for count in range(30):
-        member = etcd(1, LD_PRELOAD=os.environ["NO_THREADS"], THREADS_MAX=str(count))
+        member = etcd(1, LD_PRELOAD=need_preload("NO_THREADS"), THREADS_MAX=str(count))
         wait_until(lambda: member.process.poll() is not None or "ready name=" in member.log, SECONDS, "the start is over")
         if member.process.poll() is None:
             break
@@ -148,7 +150,7 @@ def test_without_a_thread_a_peer_is_found_without_a_name_server(etcd, hosts, tmp
     hosts("127.0.0.1 two.test")
     cluster = TWO.replace("127.0.0.1:7002", "two.test:7002")
     flags = [cluster, "--initial-advertise-peer-urls=http://two.test:7002", "--listen-peer-urls=http://127.0.0.1:7002"]
-    etcd(1, cluster, LD_PRELOAD=os.environ["NO_THREADS"], THREADS_TRIGGER="full")
+    etcd(1, cluster, LD_PRELOAD=need_preload("NO_THREADS"), THREADS_TRIGGER="full")
     second = etcd(2, *flags).serves()
     (tmp_path / "full").touch()
     hosts("")
