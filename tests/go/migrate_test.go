@@ -277,6 +277,7 @@ func (m *move) kill(phase string, ofEtcd bool, order ...string) {
 	leader := m.decree.leader(m.t)
 	count := func() int { text, _ := os.ReadFile(leader.log); return strings.Count(string(text), "migration phase="+phase) }
 	before, command := count(), m.command(order...)
+	command.Stdout, command.Stderr = os.Stdout, os.Stdout
 	if err := command.Start(); err != nil {
 		m.t.Fatal(err)
 	}
