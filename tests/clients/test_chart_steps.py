@@ -85,6 +85,7 @@ class Operator:
         self.town, town.on_sync, town.on_job = town, self.check, self.check_job
         self.permitted = None  # restore or recover
         self.may_found = False  # from the request until its job ends
+        self.older_jobs = []  # These ran before that request, and do not use it up if they do nothing.
         self.beginnings, self.founders = 0, set()  # the count of foundings, restores and recoveries; the containers that founded
         self.identities, self.name, self.writes = [], None, 0
         self.backups, self.numbers = {}, itertools.count(1)  # the name of the store in each file
@@ -95,7 +96,7 @@ class Operator:
     def check_job(self, task, pod):
         if task == "found":
             self.check_foundings()
-            self.may_found = False
+            self.may_found &= pod in self.older_jobs and pod.log() == ""
         if "is now the only member" in pod.log() or "Restored '" in pod.log():
             assert self.permitted == task, f"the job {task} has acted, although nobody has asked for it"
             self.permitted, self.beginnings = None, self.beginnings + 1
@@ -144,14 +145,15 @@ class Operator:
 
     def deploy(self, verb, values, request):
         """A request counts from the start of the command, because a job may act before helm ends."""
-        before = self.permitted, self.may_found
+        before = self.permitted, self.may_found, self.older_jobs
+        self.older_jobs = list(self.town.jobs.values()) if request == "found" else self.older_jobs
         self.permitted, self.may_found = request, self.may_found or request == "found"
         words = ["--reuse-values", "--set", values] if verb == "upgrade" else ["--set", f"{self.values},{values}"]
         has_succeeded = self.run("helm", verb, "db", self.chart, *words, *self.flags)
         revisions = [it.rpartition(".v")[2] for it in self.town.api.names(SECRETS) if it.startswith("sh.helm.release.")]
         revision = max(map(int, revisions), default=0)
         if revision == self.revision:  # the chart has refused
-            self.permitted, self.may_found = before
+            self.permitted, self.may_found, self.older_jobs = before
         self.revision = revision
         return has_succeeded
 
