@@ -90,6 +90,7 @@ def begin_anew(cluster):
 @pytest.fixture
 def follower(tmp_path):
     made = Follower(tmp_path)
+    made.log.touch()
     yield made
     made.kill()
     print(made.log.read_text())
