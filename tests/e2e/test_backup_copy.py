@@ -107,3 +107,12 @@ def test_only_old_files_that_the_folder_has_dropped_are_deleted(backup, node, tm
     (backup.folder / "00000002.snapshot").unlink()
     copy(backup)
     assert before - set(contents(tmp_path / "copy")) == {"00000001.changes", "00000001.snapshot"}
+
+
+def test_the_installed_script_finds_its_program_with_the_path_of_cron(backup, tmp_path):
+    for source, place in (DECREE, "bin/decree"), (SOURCE / "packaging/copy-backup", "share/decree/copy-backup"):
+        (tmp_path / place).parent.mkdir(parents=True)
+        (tmp_path / place).symlink_to(source)
+    subprocess.run([tmp_path / place, backup.folder, f":local:{tmp_path}/copy"], check=True, timeout=300,
+                   env={"PATH": f"/usr/bin:/bin:{os.path.dirname(shutil.which('rclone'))}", "RCLONE_CONFIG": os.devnull})
+    decree("backup", "verify", tmp_path / "copy")
