@@ -67,7 +67,7 @@ WITH_SPARES = [*CLUSTER, "## Preparing new machines"]
 STORIES = {
     "all_is_lost_but_the_copy": [
         *WITH_BACKUP, "curl -sf http://10.0.0.2:2381/metrics | grep '^etcd_server_quota_backend_bytes 4'",
-        STORAGE, "## 6. A copy in object storage",
+        STORAGE, "## 6. A copy in object storage", "## Restoring from the copy",  # The rehearsal leaves its files behind.
         "decree put late yes; eventually backup_has late; ssh root@10.0.0.9 systemctl start decree-backup-copy",
         "ssh root@10.0.0.9 'systemctl stop decree-backup && rm -r /var/lib/decree-backup'",
         "for i in 1 2 3; do lose_disk $i; ssh root@10.0.0.$i rm -r /etc/decree /etc/default/decree; done; rm -r certs",
