@@ -8,6 +8,8 @@ static struct letter letters[LETTERS_MAX];
 static uint32_t letters_sent, letters_delivered;
 uint64_t now_ns;
 void (*on_letter)(struct letter *letter);
+void (*on_open)(struct engine_config *config, struct engine_members_config *members);
+void (*on_record)(struct node *node, const struct decree_record *record);
 
 /* ---- the journal and the transport ---- */
 
@@ -19,7 +21,9 @@ static const struct journal_sink *sink_of(struct journal *journal)
 static void append(struct journal *journal, const struct decree_record *records, uint32_t count,
                    decree_lsn sync_lsn)
 {
-    (void)records, (void)sync_lsn;
+    (void)sync_lsn;
+    for (uint32_t i = 0; on_record != NULL && i < count; i++)
+        on_record((struct node *)journal, &records[i]);
     sink_of(journal)->persisted(sink_of(journal)->context,
                                 ((struct node *)journal)->records += count);
 }
@@ -31,7 +35,7 @@ static void fetch(struct journal *journal, const struct decree_fetch *wanted)
 
 static void permit_checkpoints(struct journal *journal)
 {
-    (void)journal;
+    ((struct node *)journal)->may_cut = true;
 }
 
 static bool wants_checkpoint(struct journal *journal, bool is_needed)
@@ -43,6 +47,7 @@ static void write_checkpoint(struct journal *journal, struct decree_value *piece
 {
     struct node *node = (struct node *)journal;
 
+    assert_true(node->may_cut);
     assert_true(first && piece->size <= sizeof(node->checkpoint));
     memcpy(node->checkpoint, piece->data, node->checkpoint_bytes = piece->size);
     node->has_order = true;
@@ -116,6 +121,7 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     if (node->is_damaged)
         return EXCHANGE_HELD;
     assert_int_equal(data[0], (uint8_t)node->commands++);
+    node->is_damaged = node->commands == node->damaged_at;
     return NULL;
 }
 
@@ -415,6 +421,8 @@ void open_engine(struct node *node)
                      .is_damaged = has_rot,
                      .mend_begin = mend_begin}};
 
+    if (on_open != NULL)
+        on_open(&config, &members);
     assert_int_equal(engine_open(&node->engine, &config), 0);
     engine_set_now(node->engine, now_ns);
 }
@@ -434,7 +442,8 @@ int start_all(void **state)
     memset(nodes, 0, sizeof(nodes));
     now_ns = SECOND_NS;
     on_letter = NULL;
-    n5->is_released = n5->is_cut_off = *state == &n5->is_released;
+    n5->is_released = *state == &n5->is_released;
+    n5->is_cut_off = n5->is_released || *state == &n5->is_cut_off;
     n5->leads_first = *state == &n5->leads_first;
     n5->machine_slot = *state == &n5->machine_slot ? 1000 : 0;
     n5->vote_bytes_max = *state == &n5->vote_bytes_max ? 1 : 0;
@@ -461,6 +470,8 @@ int stop_all(void **state)
         assert_int_equal(node->open_gives, 0);
     }
     deliver_all(true);
+    on_open = NULL;
+    on_record = NULL;
     return 0;
 }
 

@@ -45,6 +45,8 @@ struct node {
     /* It sends its state only to a peer that has said that it accepts damage. */
     bool has_lost_value;
     bool accepts_damage, leads_first;
+    bool may_cut;        /* The engine has permitted checkpoints. */
+    uint64_t damaged_at; /* if not 0, the machine finds damage after this many commands */
     unsigned vote_pauses;
     bool has_order, has_finish, wants_checkpoint, has_local, saves_locally, is_failing;
     unsigned gives, open_gives, takes, whole_takes, checkpoints, pieces_read;
@@ -65,6 +67,9 @@ extern struct node nodes[NODES];
 extern struct node *const n4, *const n5;
 extern uint64_t now_ns;
 extern void (*on_letter)(struct letter *letter); /* may be NULL */
+/* These may be NULL too. A test sets them before start_all(). */
+extern void (*on_open)(struct engine_config *config, struct engine_members_config *members);
+extern void (*on_record)(struct node *node, const struct decree_record *record);
 
 void deliver(const struct decree_message *message);
 void run(uint64_t duration_ns);
@@ -79,7 +84,8 @@ void open_engine(struct node *node);
 /* The setup for cmocka. If *state points to n5->is_released, n5 acts as an earlier release
  * without local checkpoints, and begins cut off. If it points to n5->machine_slot, n5's machine
  * begins at slot 1000. If it points to n5->vote_bytes_max, one vote fills n5's memory. If it
- * points to n5->leads_first, n5 has the highest rank. */
+ * points to n5->leads_first, n5 has the highest rank. If it points to n5->is_cut_off, n5 begins
+ * cut off. */
 int start_all(void **state);
 
 int stop_all(void **state);

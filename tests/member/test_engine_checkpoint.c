@@ -32,6 +32,7 @@ struct bed {
     decree_node_id asked; /* the peer that was last asked for a piece */
     unsigned saves, loads, pieces, finishes;
     unsigned announced;
+    unsigned cleanups;    /* how often the machine was allowed to delete its earlier states */
     uint64_t duration_ns; /* of the checkpoint that was announced last */
 };
 
@@ -165,6 +166,11 @@ static int load_end(void *context, void *load, bool accept)
     return 0;
 }
 
+static void clean_up(void *context)
+{
+    ((struct bed *)context)->cleanups++;
+}
+
 /* ---- the bed ---- */
 
 static void on_checkpoint(void *context, decree_slot slot, uint64_t bytes, uint64_t duration_ns)
@@ -184,6 +190,7 @@ static struct bed *open_bed(void)
     struct engine_config config = {.core = core,
                                    .registers = &registers,
                                    .hooks = {.context = bed, .on_checkpoint = on_checkpoint},
+                                   .exchange = {.on_checkpoint = clean_up},
                                    .machine = {.context = bed,
                                                .apply = apply,
                                                .save_begin = save_begin,
@@ -419,6 +426,28 @@ static void test_the_owner_hears_only_of_a_durable_checkpoint(void **state)
     }
 }
 
+/* A crash before that moment would need the earlier state. */
+static void test_a_machine_keeps_its_earlier_state_until_a_checkpoint_is_durable(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 4; i++) {
+        bool is_own = i / 2, succeeds = i % 2;
+        struct bed *bed = open_bed();
+
+        bed->wants_checkpoint = is_own;
+        if (!is_own)
+            send_state(bed, 2, 0);
+        run(bed, 2 * SECOND);
+        report(bed, 0);
+        run(bed, 3 * SECOND);
+        assert_int_equal(bed->finishes, 1);
+        assert_int_equal(bed->cleanups, 0);
+        report(bed, succeeds ? 0 : DECREE_IO);
+        assert_int_equal(bed->cleanups, succeeds);
+        close_bed(bed);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -428,6 +457,7 @@ int main(void)
         cmocka_unit_test(test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender),
         cmocka_unit_test(test_a_machine_that_is_ahead_of_the_core_is_not_saved),
         cmocka_unit_test(test_the_owner_hears_only_of_a_durable_checkpoint),
+        cmocka_unit_test(test_a_machine_keeps_its_earlier_state_until_a_checkpoint_is_durable),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -573,6 +573,104 @@ static void the_lead_returns_to_a_higher_rank_only_when_it_is_not_declined(void 
     RUN_UNTIL(leader_of(&nodes[0]) == 5);
 }
 
+static void a_member_whose_commands_wait_gives_no_state(void **state)
+{
+    (void)state;
+    nodes[1].is_damaged = nodes[2].is_damaged = n4->is_damaged = n5->is_damaged = true;
+    propose(3);
+    run(SECOND_NS);
+    nodes[0].is_cut_off = n5->is_failing = true;
+    run(3 * SECOND_NS);
+    assert_true(n5->takes > 0 && n5->is_damaged);
+    nodes[0].is_cut_off = false;
+    RUN_UNTIL(has_caught_up(n5));
+}
+
+static void waiting_commands_keep_their_order_through_many_repairs(void **state)
+{
+    (void)state;
+    n5->is_damaged = true;
+    for (unsigned count = 1; count < 10; count++) {
+        propose(6);
+        n5->damaged_at += count;
+        n5->is_damaged = false;
+        RUN_UNTIL(n5->is_damaged);
+    }
+    n5->can_mend = true;
+    RUN_UNTIL(has_caught_up(n5));
+    assert_int_equal(n5->takes, 0);
+}
+
+static void a_late_member_saves_a_state_although_it_has_not_met_all_peers(void **state)
+{
+    (void)state;
+    n4->is_cut_off = true;
+    assert_false(n5->may_cut);
+    (void)begin_stream();
+    RUN_UNTIL(has_caught_up(n5));
+}
+
+static void on_changed(void *argument, int error, const struct roster_outcome *outcome)
+{
+    assert_int_equal(error, 0);
+    assert_int_equal(outcome->refusal, ROSTER_ACCEPTED);
+    *(bool *)argument = true;
+}
+
+/* Returns true if the other voters have copied the member's data before the answer. */
+static bool remove_member(decree_node_id id)
+{
+    const struct roster_change change = {.kind = ROSTER_REMOVE, .target_id = id};
+    static bool is_done;
+
+    is_done = false;
+    assert_int_equal(engine_change(nodes[0].engine, &change, 20 * SECOND_NS, on_changed, &is_done),
+                     0);
+    RUN_UNTIL(is_done);
+    return roster_find(engine_roster(nodes[0].engine), id) == NULL;
+}
+
+static void lose_greetings_of_n2(struct letter *letter)
+{
+    letter->is_lost = letter->message.from == 2 && peer_message_is_greeting(&(struct peer_message){
+                                                       PEER_PAXOS, {.paxos = &letter->message}});
+}
+
+static void a_removal_succeeds_and_is_complete_when_a_quorum_has_copied(void **state)
+{
+    (void)state;
+    nodes[1].is_cut_off = n4->is_cut_off = true; /* so that neither leads */
+    propose(1);
+    nodes[1].is_cut_off = false;
+    on_letter = lose_greetings_of_n2;
+    assert_false(remove_member(5));
+    on_letter = NULL;
+    RUN_UNTIL(engine_roster(nodes[0].engine)->count == NODES - 1);
+}
+
+static void removed_members_do_not_raise_the_quorum_for_giving_up(void **state)
+{
+    (void)state;
+    assert_true(remove_member(3) && remove_member(4));
+    propose(2);
+    n5->wants_checkpoint = true;
+    RUN_UNTIL(stuck_n5_gives_up());
+}
+
+static void a_member_that_has_lost_a_file_begins_no_ballot(void **state)
+{
+    struct node *node = leader_of(n5) == 5 ? n4 : n5;
+    const struct journal_sink *sink = engine_journal_sink(node->engine);
+    decree_lsn records = node->records;
+
+    (void)state;
+    sink->trouble(sink->context, JOURNAL_FILE_LOST, "a segment is gone");
+    engine_campaign(node->engine);
+    propose(1);
+    run(3 * SECOND_NS);
+    assert_int_equal(node->records, records);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -614,6 +712,14 @@ int main(void)
         cmocka_unit_test_prestate_setup_teardown(
             a_full_member_does_not_count_on_one_without_memory_for_votes, start_all, stop_all,
             &nodes[4].vote_bytes_max),
+        CASE(a_member_whose_commands_wait_gives_no_state),
+        CASE(waiting_commands_keep_their_order_through_many_repairs),
+        cmocka_unit_test_prestate_setup_teardown(
+            a_late_member_saves_a_state_although_it_has_not_met_all_peers, start_all, stop_all,
+            &nodes[4].is_cut_off),
+        CASE(a_removal_succeeds_and_is_complete_when_a_quorum_has_copied),
+        CASE(removed_members_do_not_raise_the_quorum_for_giving_up),
+        CASE(a_member_that_has_lost_a_file_begins_no_ballot),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: MIT */
+/* test_engine_programs.c -- tests engines whose program changes: it gets a flaw, or loses an ability. */
+#include "stream_bed.h"
+
+#include "abilities.h"
+#include "engine_compare.h"
+
+#define RECORDS_MAX 256u
+
+static struct {
+    struct decree_record records[RECORDS_MAX]; /* the journal of n5 */
+    uint32_t count;
+    uint64_t clock_ns, digest_ns;
+    uint64_t flawed_from; /* The state of n5 is wrong after this many commands. */
+} bed;
+
+static uint64_t digest(void *context)
+{
+    const struct node *node = context;
+
+    bed.clock_ns += bed.digest_ns;
+    return 1 + node->commands + (node == n5 && node->commands >= bed.flawed_from);
+}
+
+static uint64_t clock_ns(void *context)
+{
+    (void)context;
+    return bed.clock_ns;
+}
+
+static void set_digest(struct node *node)
+{
+    engine_set_checks(node->engine, &(struct engine_checks){
+                                        .context = node, .digest = digest, .clock_ns = clock_ns});
+}
+
+static void keep_record(struct node *node, const struct decree_record *record)
+{
+    if (node != n5)
+        return;
+    assert_true(bed.count < RECORDS_MAX);
+    bed.records[bed.count++] = *record;
+    decree_value_ref(record->pvalue.command.value);
+}
+
+static void configure(struct engine_config *config, struct engine_members_config *members)
+{
+    (void)config;
+    members->compares = true;
+}
+
+static int set_up(void **state)
+{
+    bed.digest_ns = 0;
+    bed.flawed_from = UINT64_MAX;
+    on_open = configure;
+    on_record = keep_record;
+    (void)start_all(state);
+    for (struct node *node = nodes; node < nodes + NODES; node++)
+        set_digest(node);
+    run(SECOND_NS);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)stop_all(state);
+    while (bed.count > 0)
+        decree_value_unref(bed.records[--bed.count].pvalue.command.value);
+    return 0;
+}
+
+static int replay_n5(void)
+{
+    struct journal_members kept = {.contents = NULL};
+    int error = 0;
+
+    engine_close(n5->engine);
+    n5->commands = 0;
+    open_engine(n5);
+    set_digest(n5);
+    for (uint32_t i = 0; i < bed.count && error == 0; i++)
+        error = engine_restore(n5->engine, &bed.records[i]);
+    if (error == 0)
+        error = engine_prepare(n5->engine, &kept);
+    decree_value_unref(kept.contents);
+    return error;
+}
+
+/* With a slow digest the replay reads ahead, so the last note comes before its state. */
+static void a_replay_finds_each_flaw_up_to_the_last_note(void **state)
+{
+    (void)state;
+    propose(8);
+    run(SECOND_NS);
+    engine_set_checks(n5->engine, &(struct engine_checks){.digest = NULL});
+    propose(2);
+    run(SECOND_NS);
+    for (bed.digest_ns = 0; bed.digest_ns <= SECOND_NS; bed.digest_ns += SECOND_NS)
+        for (bed.flawed_from = 1; bed.flawed_from <= 10; bed.flawed_from++)
+            assert_int_equal(replay_n5(), bed.flawed_from <= 8 ? DECREE_CLOSED : 0);
+}
+
+static void a_wrongly_loaded_state_ends_its_member_at_once(void **state)
+{
+    (void)state;
+    bed.flawed_from = 1;
+    n5->is_cut_off = n5->waits = true;
+    propose(20); /* so few that one message holds all samples */
+    n5->is_cut_off = false;
+    run(SECOND_NS); /* The digests of the peers arrive. */
+    n5->waits = false;
+    RUN_UNTIL(n5->commands == 20);
+    n5->is_cut_off = true;
+    RUN_UNTIL(has_caught_up(n5));
+    assert_int_equal(engine_fate(n5->engine), ENGINE_FATE_DIVERGED);
+}
+
+/* Tries all sequences of four heartbeats from two peers. */
+static void a_journal_is_cut_only_if_the_latest_program_of_each_peer_can_load(void **state)
+{
+    static struct view view;
+
+    (void)state;
+    view.seats = roster_seat_bit(1) | roster_seat_bit(2);
+    for (unsigned story = 0; story < 256; story++) {
+        struct abilities abilities = {.view = &view};
+        bool can_load[2] = {false, false};
+
+        for (unsigned shift = 0; shift < 8; shift += 2) {
+            unsigned peer = story >> shift & 1;
+            struct decree_message heartbeat = {.type = DECREE_HEARTBEAT, .from = peer + 1};
+
+            can_load[peer] = (story >> shift & 2) != 0;
+            heartbeat_extra_pack((struct heartbeat_extra){.can_load = can_load[peer]}, &heartbeat);
+            abilities_on_heartbeat(&abilities, &heartbeat, NULL);
+            assert_int_equal(abilities_permit_cut(&abilities), can_load[0] && can_load[1]);
+        }
+    }
+}
+
+#define PROGRAM_CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        PROGRAM_CASE(a_replay_finds_each_flaw_up_to_the_last_note),
+        PROGRAM_CASE(a_wrongly_loaded_state_ends_its_member_at_once),
+        cmocka_unit_test(a_journal_is_cut_only_if_the_latest_program_of_each_peer_can_load),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
