@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_snapshot_test.c -- users and roles in snapshots and images. */
+/* auth_snapshot_test.c -- users and roles in snapshots and images, and wrong entries behind right
+ * checksums. */
+#include <string.h>
+
 #include "auth_help.h"
 #include "image.h"
 #include "snapshot_format.h"
@@ -151,12 +154,82 @@ static void damage_behind_right_checksums_leaves_no_store_without_root(void **st
     assert_true(loaded > 0); /* a flip in a password's hash cannot be noticed */
 }
 
+/* The bits of all entries are flipped in turn, and the checksums are made to fit. The store has no
+ * users or roles, because their entries have unused fields, which a store does not keep. */
+static void an_entry_is_refused_or_kept_but_never_dropped(void **state)
+{
+    struct kv *kv = kv_new(NULL);
+    uint8_t whole[SNAPSHOT_UNIT], flipped[SNAPSHOT_UNIT];
+    struct chunk_head head;
+
+    (void)state;
+    OK(put(kv, "a", "1").error);
+    OK(as_server(
+        kv, (struct command){.op = COMMAND_MEMBER, .u.member = {.id = 7, .name = text("n1")}}));
+    OK(as_server(kv, (struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {1, 60}}));
+    OK(as_server(kv, (struct command){.op = COMMAND_ALARM, .u.alarm = {7, ALARM_CORRUPT, true}}));
+    assert_int_equal(finish_snapshot(snapshot_writer_new(kv)), sizeof(whole));
+    memcpy(whole, bytes, sizeof(whole));
+    kv_free(kv);
+    for (size_t at = SNAPSHOT_HEADER_BYTES; at < sizeof(whole); at += head.bytes) {
+        assert_true(snapshot_chunk_read(whole + at, &head));
+        at += SNAPSHOT_CHUNK_HEAD_BYTES;
+        for (uint32_t i = 0; i < 8 * head.bytes; i++) {
+            memcpy(bytes, whole, sizeof(whole));
+            bytes[at + i / 8] ^= (uint8_t)(1u << i % 8);
+            mend_checksums(sizeof(whole));
+            memcpy(flipped, bytes, sizeof(flipped));
+            kv = load_snapshot(sizeof(flipped));
+            if (kv == NULL)
+                continue;
+            assert_int_equal(finish_snapshot(snapshot_writer_new(kv)), sizeof(flipped));
+            assert_memory_equal(bytes, flipped, sizeof(flipped));
+            kv_free(kv);
+        }
+    }
+}
+
+static bool is_auth_entry(struct command command, uint64_t since, uint64_t revision)
+{
+    size_t size = command_size(&command);
+    struct writer writer;
+    struct reader reader;
+
+    writer_init(&writer, bytes, sizeof(bytes));
+    write_u32(&writer, (uint32_t)size);
+    command_encode(&command, write_space(&writer, size), size);
+    write_u64(&writer, since);
+    reader_init(&reader, bytes, (size_t)(writer.at - bytes));
+    return snapshot_auth_read(&reader, revision, &command.u.auth, &since);
+}
+
+static void only_commands_that_build_users_and_roles_are_entries(void **state)
+{
+    (void)state;
+    for (enum auth_action action = AUTH_ENABLE; action < AUTH_LOGIN; action++) {
+        struct command auth = {.op = COMMAND_AUTH,
+                               .u.auth = {.action = action, .permission.access = AUTH_READ}};
+        struct command other = {.op = COMMAND_COMPACT, .u.compact = action};
+        bool builds = action == AUTH_ENABLE || action == AUTH_ROLE_ADD ||
+                      action == AUTH_ROLE_GRANT || action == AUTH_USER_GRANT_ROLE;
+
+        for (uint64_t since = 0; since <= 4; since++) {
+            assert_int_equal(is_auth_entry(auth, since, 3), action == AUTH_USER_ADD
+                                                                ? since == 2 || since == 3
+                                                                : builds && since == 0);
+            assert_false(is_auth_entry(other, since, 3));
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_hold_the_users_of_their_beginning),
         cmocka_unit_test(the_version_rises_with_the_first_change),
         cmocka_unit_test(damage_behind_right_checksums_leaves_no_store_without_root),
+        cmocka_unit_test(an_entry_is_refused_or_kept_but_never_dropped),
+        cmocka_unit_test(only_commands_that_build_users_and_roles_are_entries),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

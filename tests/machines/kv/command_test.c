@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "change_bytes.h"
 #include "command.h"
 #include "kv_help.h"
 #include "prng.h"
@@ -294,6 +295,31 @@ static void the_first_key_of_a_command_is_found(void **state)
     assert_first_key(&txn, "compared");
 }
 
+/* Backups and migrations carry changes in this form. The first revision with a change is 2. */
+static void only_a_change_that_a_store_can_have_is_read(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4 * 4 * 4 * 2 * 2; i++) {
+        int created = i % 4, modified = i / 4 % 4, version = i / 16 % 4;
+        bool has_key = i / 64 % 2 == 1, deletes = i / 128 == 1;
+        bool puts = version == 1 ? created == modified : version > 1 && created <= modified;
+        bool is_possible = has_key && (deletes ? modified >= 2 : puts && created >= 2);
+        struct kv_change change = {
+            {text(has_key ? "k" : ""), text("v"), created, modified, version, 7}, 3, deletes};
+        struct writer writer;
+        struct reader reader;
+        uint8_t data[64];
+
+        writer_init(&writer, data, sizeof(data));
+        kv_change_write(&writer, &change);
+        for (size_t size = 0; data + size <= writer.at; size++) {
+            reader_init(&reader, data, size);
+            assert_int_equal(kv_change_read(&reader, &change),
+                             is_possible && data + size == writer.at);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -307,6 +333,7 @@ int main(void)
         cmocka_unit_test(every_part_of_a_command_is_refused),
         cmocka_unit_test(any_bytes_are_read_without_harm),
         cmocka_unit_test(the_first_key_of_a_command_is_found),
+        cmocka_unit_test(only_a_change_that_a_store_can_have_is_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

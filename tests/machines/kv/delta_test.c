@@ -359,6 +359,33 @@ static void a_reader_in_slices_keeps_its_moment(void **state)
     kv_free(receiver);
 }
 
+/* The member serves its clients between the calls, however many bytes have arrived at once. */
+static void a_delta_is_taken_in_slices(void **state)
+{
+    struct kv *sender = store_new(0), *receiver = store_new(10);
+    struct byte_buffer delta = {0};
+    struct delta_loader *loader;
+    unsigned adds = 0, switches = 0;
+
+    (void)state;
+    put_many(sender, 300, 1);
+    put_many(receiver, 300, 1);
+    put_many(sender, 300, 2);
+    write_delta(sender, receiver, false, &delta);
+    loader = delta_loader_new(receiver);
+    for (size_t at = 0; at < delta.size && delta_loader_fault(loader) == NULL; adds++)
+        at += delta_loader_add(loader, delta.data + at, delta.size - at);
+    while (delta_loader_check(loader)) {}
+    while (delta_loader_switch(loader))
+        switches++;
+    assert_in_range(adds, 20, 100);
+    assert_in_range(switches, 20, 100);
+    delta_loader_free(loader);
+    byte_buffer_release(&delta);
+    kv_free(sender);
+    kv_free(receiver);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -367,6 +394,7 @@ int main(void)
         cmocka_unit_test(a_store_with_another_past_refuses_a_delta),
         cmocka_unit_test(a_compacted_put_without_its_tombstone_does_not_count),
         cmocka_unit_test(a_reader_in_slices_keeps_its_moment),
+        cmocka_unit_test(a_delta_is_taken_in_slices),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -218,6 +218,41 @@ static void memory_does_not_grow_with_the_compacted_history(void **state)
     kv_free(kv);
 }
 
+static void the_next_command_frees_a_large_result(void **state)
+{
+    struct command reads[200];
+    struct kv *kv = kv_new(NULL);
+    uint64_t before;
+
+    (void)state;
+    for (size_t i = 0; i < 200; i++)
+        reads[i] = (struct command){.op = COMMAND_RANGE, .u.range.key = text("a")};
+    (void)put(kv, "a", "1");
+    before = kv->allocator.bytes;
+    (void)apply(kv, &(struct command){.op = COMMAND_TXN,
+                                      .u.txn = {.success = reads, .success_count = 200}});
+    assert_true(kv->allocator.bytes > before);
+    (void)delete_range(kv, "b", "");
+    assert_in_range(kv->allocator.bytes, 0, before);
+    kv_free(kv);
+}
+
+/* A member frees a replaced store while it serves its clients. */
+static void many_leases_are_freed_in_slices(void **state)
+{
+    struct heap heap = {.calls_left = UINT32_MAX};
+    struct kv *kv = kv_new(&(struct kv_options){.context = &heap, .resize = heap_resize});
+    unsigned slices = 0;
+
+    (void)state;
+    for (int64_t id = 1; id <= 20000; id++)
+        (void)apply(kv, &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, 60}});
+    for (uint64_t all = heap.bytes, before = all; kv_free_some(kv); before = heap.bytes, slices++)
+        assert_in_range(before - heap.bytes, 0, all / 4);
+    assert_in_range(slices, 4, 100);
+    assert_null(heap.blocks);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -226,6 +261,8 @@ int main(void)
         cmocka_unit_test(ten_revisions_cost_no_more_each),
         cmocka_unit_test(an_empty_store_costs_little),
         cmocka_unit_test(memory_does_not_grow_with_the_compacted_history),
+        cmocka_unit_test(the_next_command_frees_a_large_result),
+        cmocka_unit_test(many_leases_are_freed_in_slices),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -214,6 +214,29 @@ static struct member *member_without_files(bool is_compacted)
     return member;
 }
 
+/* A flip can give a record an impossible revision, which must not get into the new store. The index
+ * is built anew, so damage there puts no key in doubt. */
+static void damage_records_and_index(struct member *member)
+{
+    uint8_t *data = member->durable.data;
+    struct kv_bytes saved = {data, member->durable.size};
+    struct report report;
+
+    for (size_t at = IMAGE_HEADER_BYTES, size; at < saved.size; at += size) {
+        unsigned kind = data[at + 4];
+
+        size = image_get_u32(data + at);
+        at += IMAGE_CHUNK_HEAD_BYTES;
+        for (size_t i = 0; kind >= IMAGE_RECORDS && i < 8 * size;
+             i += kind == IMAGE_RECORDS ? 1 : 65) {
+            data[at + i / 8] ^= (uint8_t)(1u << i % 8);
+            (void)salvage(member, saved, false, &report);
+            data[at + i / 8] ^= (uint8_t)(1u << i % 8);
+            assert_int_equal(report.named_count > 0 || report.last_lost > 0, kind == IMAGE_RECORDS);
+        }
+    }
+}
+
 static void damage_image(struct member *member)
 {
     struct image_writer *writer = image_writer_new(member->plain);
@@ -226,6 +249,7 @@ static void damage_image(struct member *member)
     }
     image_writer_free(writer);
     assert_in_range(damage_each_byte(member, &member->durable, false), 1, KEYS - 1);
+    damage_records_and_index(member);
     end(member);
 }
 

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "slab_member.h"
+#include "slab_read.h"
 
 static struct {
     /* These bytes of a mapping could not be read, and show zeros. It is NULL if all are
@@ -96,6 +97,39 @@ static void a_read_error_keeps_its_errno_and_ends_with_its_cause(void **state)
         assert_int_equal(member->bed.folder.unread_slabs, 0);
         if (!is_rotten)
             assert_same_at_rest(member);
+        member_free(member);
+    }
+}
+
+/* Makes a read fail. The second read succeeds, fails or gives wrong bytes, as `outcome` says. */
+static void fail_with_outcome(const uint8_t *bytes, int outcome)
+{
+    fail_to_read(bytes, slab_errno(outcome));
+    if (outcome == SLAB_BAD_SOURCE)
+        memset(unread.lost, 0, sizeof(unread.lost));
+}
+
+static void each_check_tells_a_read_error_from_damage(void **state)
+{
+    static const int outcomes[] = {0, EIO, SLAB_BAD_SOURCE};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(outcomes) / sizeof(outcomes[0]); i++) {
+        struct member *member = member_with_a_file();
+        const struct slab_file *file = use_failing_reads(member);
+        const struct slab_table *table = &member->kv->store.slabs[0].filed->table;
+        struct slab_origin origin = {&member->bed.folder.disk, file->number};
+        struct slab_item item;
+
+        assert_int_equal(slab_read_item(origin, table, 6, &item), 0);
+        fail_with_outcome(item.record.value.data, outcomes[i]);
+        assert_int_equal(slab_check_value(origin, &item), outcomes[i]);
+        fail_with_outcome(item.head.data, outcomes[i]);
+        assert_int_equal(slab_read_item(origin, table, 6, &item), outcomes[i]);
+        fail_with_outcome(table->bytes, outcomes[i]);
+        assert_int_equal(slab_check_order(origin, table), outcomes[i]);
+        fail_with_outcome(file->mapped, outcomes[i]);
+        assert_int_equal(slab_check_header(origin, file->mapped), outcomes[i]);
         member_free(member);
     }
 }
@@ -242,16 +276,38 @@ static void a_list_is_wanted_until_one_that_began_later_is_durable(void **state)
     member_free(member);
 }
 
+/* The member writes nothing after its start, as on a disk that such files have filled. */
+static void a_start_deletes_the_files_that_no_checkpoint_names(void **state)
+{
+    struct member *member = member_with_a_file();
+    uint64_t before = folder_bytes(member);
+
+    (void)state;
+    put_number(member, 9, 200, 0);
+    for (; !member->is_saved; rest(member))
+        save_some(member);
+    member->is_saved = false;
+    cut_power(member);
+    assert_true(folder_bytes(member) > before);
+    start(member);
+    rest(member);
+    assert_int_equal(folder_bytes(member), before);
+    assert_same(member);
+    member_free(member);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_read_that_fails_once_is_repeated_wherever_it_is),
         cmocka_unit_test(a_read_error_keeps_its_errno_and_ends_with_its_cause),
+        cmocka_unit_test(each_check_tells_a_read_error_from_damage),
         cmocka_unit_test(what_the_disk_cannot_read_is_not_given_up),
         cmocka_unit_test(a_rewrite_checks_what_it_copies),
         cmocka_unit_test(an_image_fails_if_a_page_has_turned_into_zeros_meanwhile),
         cmocka_unit_test(a_tight_disk_frees_small_values_with_the_room_that_it_has),
         cmocka_unit_test(a_list_is_wanted_until_one_that_began_later_is_durable),
+        cmocka_unit_test(a_start_deletes_the_files_that_no_checkpoint_names),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

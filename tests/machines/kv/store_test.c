@@ -237,6 +237,23 @@ static void a_slab_has_a_bounded_number_of_records(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+/* Watches need this search all the time. The test gives the first record a late revision, so a
+ * search from the beginning of the slab would stop there. */
+static void the_search_for_a_recent_revision_skips_old_records(void **state)
+{
+    static const uint8_t value[200];
+    struct record record = {.key = {value, 1}, .value = {value, sizeof(value)}, .version = 1};
+    struct store *store = &((struct fixture *)*state)->store;
+    uint64_t last = 0;
+
+    for (int64_t revision = 2; revision <= 100; revision++) {
+        record.revision.main = record.create_revision = revision;
+        last = store_append(store, &record);
+    }
+    (void)kv_record_write(store->slabs[store->slab_count - 1].bytes, &record);
+    assert_int_equal(store_seek(store, 100), last);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -247,6 +264,8 @@ int main(void)
         TEST(a_record_may_be_larger_than_a_slab),
         TEST(a_slab_has_a_bounded_number_of_records),
         cmocka_unit_test(revisions_order_by_main_then_sub),
+        cmocka_unit_test_setup_teardown(the_search_for_a_recent_revision_skips_old_records, set_up,
+                                        tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
