@@ -206,6 +206,20 @@ static void test_a_new_question_goes_at_once_and_a_lost_one_after_a_pause(void *
     assert_int_equal(run_ticks(bed), 0);
 }
 
+static void test_a_node_is_behind_until_its_fetched_versions_are_durable(void **state)
+{
+    struct bed *bed = *state;
+
+    set_without_node_3(bed, 3);
+    bed->nodes[3].hangs = true;
+    (void)run_ticks(bed);
+    assert_int_equal(bed->nodes[3].sync_number, bed->nodes[3].journal_count);
+    assert_int_equal(catch_up_progress(bed->nodes[1].registers, 3).behind, 3);
+    bed->nodes[3].hangs = false;
+    (void)run_ticks(bed);
+    assert_caught_up(bed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -220,6 +234,8 @@ int main(void)
                                         close_bed),
         cmocka_unit_test_setup_teardown(
             test_a_new_question_goes_at_once_and_a_lost_one_after_a_pause, open_bed, close_bed),
+        cmocka_unit_test_setup_teardown(
+            test_a_node_is_behind_until_its_fetched_versions_are_durable, open_bed, close_bed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -122,6 +122,19 @@ static void test_an_outsider_cannot_use_up_the_versions(void **state)
     decree_value_unref(accept.value);
 }
 
+/* A higher incarnation would not fit into a ballot, so the node would repeat old ballots. */
+static void test_a_damaged_node_starts_only_if_an_incarnation_is_left(void **state)
+{
+    struct bed *bed = *state;
+
+    bed_crash(bed, 1);
+    bed_doubt(bed, 1);
+    bed->nodes[1].incarnation = (UINT64_C(1) << INCARNATION_BITS) - 2;
+    assert_int_equal(bed_start(bed, 1), 0);
+    bed_crash(bed, 1);
+    assert_int_equal(bed_start(bed, 1), DECREE_INVALID);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -131,6 +144,8 @@ int main(void)
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(late_rounds_last_for_a_century, setup, teardown),
         cmocka_unit_test(test_an_outsider_cannot_use_up_the_versions),
+        cmocka_unit_test_setup_teardown(test_a_damaged_node_starts_only_if_an_incarnation_is_left,
+                                        setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,8 +11,11 @@
 
 #include <cmocka.h>
 
+#include "floor.h"
 #include "prng.h"
 #include "register_bed.h"
+#include "register_record.h"
+#include "registers_core.h"
 
 static struct bed *open_bed(const struct decree_registers_config *config)
 {
@@ -361,6 +364,61 @@ static void test_every_request_is_answered(void **state)
     }
 }
 
+static void test_a_client_that_uses_the_key_of_the_floor_blocks_only_low_rounds(void **state)
+{
+    struct bed *bed = open_bed(NULL);
+    struct decree_register_message high = outsider(DECREE_REGISTER_PREPARE, FLOOR_ROUNDS + 9, NULL);
+
+    (void)state;
+    high.key = (struct decree_register_key){(const uint8_t *)FLOOR_KEY, sizeof(FLOOR_KEY) - 1};
+    assert_int_equal(ask(bed, high, true), DECREE_REGISTER_PROMISE);
+    for (uint64_t round = FLOOR_ROUNDS - 1; round <= FLOOR_ROUNDS; round++)
+        assert_int_equal(ask(bed, outsider(DECREE_REGISTER_PREPARE, round, NULL), true),
+                         round < FLOOR_ROUNDS ? DECREE_REGISTER_REFUSED : DECREE_REGISTER_PROMISE);
+    close_bed(bed);
+}
+
+/* A damaged journal overlaps the new one, so records come back twice and out of order. This tries
+ * all sequences of three records from four rounds. The value of round 3 is chosen. */
+static void test_the_decision_or_else_the_newest_vote_survives_any_replay(void **state)
+{
+    static const enum register_record_kind kinds[] = {REGISTER_VOTE, REGISTER_LATE_VOTE,
+                                                      REGISTER_LEARNED, REGISTER_VOTE};
+    static const uint8_t values[] = "abcc";
+    struct decree_registers_config config = {
+        .self = 1, .members = (decree_node_id[]){1, 2, 3}, .member_count = 3};
+
+    (void)state;
+    for (unsigned sequence = 0; sequence < 4 * 4 * 4; sequence++) {
+        struct decree_registers *registers;
+        const struct cell_version *version;
+        unsigned best = 0;
+
+        assert_int_equal(decree_registers_open(&registers, &config), 0);
+        registers_doubt(registers, 1);
+        for (unsigned place = 0; place < 3; place++) {
+            unsigned i = (sequence >> 2 * place) % 4;
+            struct decree_value *record = register_record_encode(
+                &(struct register_record){.kind = kinds[i],
+                                          .key = bed_key("k"),
+                                          .version = 1,
+                                          .ballot = {i + 1, 2},
+                                          .value = &values[i],
+                                          .value_size = 1});
+
+            assert_int_equal(registers_salvage(registers, record), 0);
+            decree_value_unref(record);
+            if (kinds[i] == REGISTER_LEARNED || (kinds[best] != REGISTER_LEARNED && i > best))
+                best = i;
+        }
+        version = cell_find(registers_find_cell(registers, bed_key("k")), 1);
+        assert_int_equal(version->voted.round, best + 1);
+        assert_int_equal(version->value->data[0], values[best]);
+        assert_int_equal(version->decided, kinds[best] == REGISTER_LEARNED);
+        decree_registers_close(registers);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -377,6 +435,8 @@ int main(void)
         cmocka_unit_test(test_records_that_contradict_each_other_are_refused),
         cmocka_unit_test(test_a_message_without_sense_is_ignored),
         cmocka_unit_test(test_every_request_is_answered),
+        cmocka_unit_test(test_a_client_that_uses_the_key_of_the_floor_blocks_only_low_rounds),
+        cmocka_unit_test(test_the_decision_or_else_the_newest_vote_survives_any_replay),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
