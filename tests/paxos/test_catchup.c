@@ -281,6 +281,40 @@ static void test_further_heartbeats_do_not_delay_the_question(void **state)
     decree_paxos_close(paxos);
 }
 
+static int offer(struct decree_paxos *paxos, enum decree_event_type type,
+                 const struct decree_pvalue *pvalues, uint32_t count)
+{
+    struct decree_event event = {.type = type,
+                                 .now_ns = paxos->outbox.now_ns,
+                                 .u.fetched = {.pvalues = pvalues, .count = count}};
+
+    return decree_paxos_step(paxos, &event);
+}
+
+static void test_a_repair_takes_no_malformed_decisions_or_votes(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+    struct decree_pvalue good = alone_pvalue(alone_ballot(1, 2), 1, 1);
+    struct decree_pvalue bad[] = {good, good, good}, gap[] = {good, good};
+
+    (void)state;
+    bad[0].ballot = alone_ballot(0, 0);
+    bad[1].ballot.round = UINT64_MAX;
+    bad[2].command.value = NULL;
+    gap[1].slot = 3;
+    for (enum decree_event_type type = DECREE_EVENT_LEARN; type <= DECREE_EVENT_ADOPT; type++) {
+        for (size_t i = 0; i < 3; i++)
+            assert_int_equal(offer(paxos, type, &bad[i], 1), DECREE_INVALID);
+        assert_int_equal(offer(paxos, type, &good, 0), DECREE_INVALID);
+        assert_int_equal(offer(paxos, type, gap, 2), DECREE_INVALID);
+    }
+    assert_int_equal(paxos->outbox.record_count, 0);
+    assert_int_equal(offer(paxos, DECREE_EVENT_LEARN, &good, 1), 0);
+    assert_int_equal(offer(paxos, DECREE_EVENT_LEARN, &gap[1], 1), DECREE_INVALID);
+    assert_int_equal(paxos->log.decided, 1);
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -296,6 +330,7 @@ int main(void)
         cmocka_unit_test(test_the_last_slot_of_a_snapshot_is_not_read_from_the_journal),
         cmocka_unit_test(test_a_fetch_ends_after_a_window_or_before_the_slots_in_memory),
         cmocka_unit_test(test_further_heartbeats_do_not_delay_the_question),
+        cmocka_unit_test(test_a_repair_takes_no_malformed_decisions_or_votes),
     };
 
     return cmocka_run_group_tests_name("catchup", tests, NULL, NULL);

@@ -322,7 +322,10 @@ static void test_a_scout_gets_more_time_until_a_leader_lasts(void **state)
     (void)state;
     assert_int_equal(beats_until_it_scouts(paxos), 3);
     assert_int_equal(beats_until_it_scouts(paxos), 6);
-    beat(paxos, 2, alone_ballot(3, 2), 0); /* it had won, but is deposed now */
+    for (int i = 0; i < 10; i++) { /* It has won, but leads for less than an election timeout. */
+        beat(paxos, 2, alone_ballot(3, 2), 0);
+        pass(paxos, BEAT);
+    }
     assert_int_equal(beats_until_it_scouts(paxos), 10);
     assert_int_equal(beats_until_it_scouts(paxos), 10);
     for (int i = 0; i <= 10; i++) {
@@ -445,6 +448,20 @@ static void test_requests_are_relayed_only_straight_to_the_leader_and_never_back
     decree_paxos_close(paxos);
 }
 
+/* A peer may have run for longer than this node's clock. */
+static void test_a_report_from_before_the_clock_began_is_ignored(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+
+    (void)state;
+    paxos->outbox.now_ns = BEAT;
+    for (uint64_t age_ns = BEAT + 1; age_ns >= BEAT - 1; age_ns--) {
+        beat(paxos, 2, alone_ballot(5, 3), age_ns);
+        assert_int_equal(hears(paxos), age_ns < BEAT);
+    }
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -466,6 +483,7 @@ int main(void)
         cmocka_unit_test(test_no_two_seeds_wait_alike),
         cmocka_unit_test(test_only_a_node_with_a_quorum_and_without_a_leader_scouts),
         cmocka_unit_test(test_requests_are_relayed_only_straight_to_the_leader_and_never_back),
+        cmocka_unit_test(test_a_report_from_before_the_clock_began_is_ignored),
     };
 
     return cmocka_run_group_tests_name("election", tests, NULL, NULL);
