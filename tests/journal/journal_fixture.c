@@ -109,7 +109,8 @@ int fixture_lock(struct fixture *fixture)
                                            .member_id = 1,
                                            .segment_bytes = FIXTURE_SEGMENT_BYTES +
                                                             fixture->extra_bytes,
-                                           .value_bytes_max = FIXTURE_VALUE_MAX};
+                                           .value_bytes_max = FIXTURE_VALUE_MAX,
+                                           .spares_syncs = fixture->spares_syncs};
 
     assert(fixture->journal == NULL);
     fixture->restored = 0;

@@ -26,6 +26,7 @@ struct fixture {
     struct disk_journal *journal;
     uint32_t value_max;
     uint64_t extra_bytes; /* After the next open, new segments are larger by this much. */
+    bool spares_syncs;    /* for the next open */
     decree_lsn restored;  /* highest lsn given back by the last open, each asserted to be right */
     decree_lsn refuse;    /* the restore of this lsn answers CORRUPT */
     struct store_error error;

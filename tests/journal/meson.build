@@ -6,7 +6,7 @@ journal_test_dep = declare_dependency(link_with: journal_test_lib, include_direc
 
 unit_tests += {'folder': 'journal', 'suite': 'journal',
   'names': ['burst', 'checkpoint', 'cut', 'cut_tables', 'faults', 'fetch', 'format', 'fs_direct', 'fs_trial', 'identity',
-    'members_file', 'reuse', 'salvage', 'schedule', 'segment_maker'], 'needs': journal_test_dep}
+    'members_file', 'reuse', 'salvage', 'schedule', 'segment_maker', 'upkeep'], 'needs': journal_test_dep}
 unit_tests += {'folder': 'journal', 'suite': 'journal', 'priority': 1, 'names': ['recovery']}
 unit_tests += {'folder': 'journal', 'suite': 'journal', 'marks': 'threads',
   'names': ['journal_checkpoints', 'journal_direct', 'journal_thread']}

@@ -519,6 +519,46 @@ static void test_a_segment_in_a_second_directory_is_deleted_without_descriptors(
     fake_disk_free(disk);
 }
 
+static const char *failing_directory;
+
+static int sync_unless_failing(struct fs *fs, const char *path)
+{
+    (void)fs;
+    return strcmp(path, failing_directory) == 0 ? -EIO : 0;
+}
+
+/* Otherwise a power failure could take the name of a segment, and its votes with it. */
+static void test_names_are_durable_only_if_both_directories_are_synced(void **state)
+{
+    static const char *const directories[] = {"data", "fast", "other"};
+    struct fs inner = {&(struct fs_ops){.sync_directory = sync_unless_failing}};
+    struct fs_split split;
+    struct fs *fs = fs_split_init(&split, &inner, "data", "fast");
+
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        failing_directory = directories[i];
+        assert_int_equal(fs->ops->sync_directory(fs, "data"), i < 2 ? -EIO : 0);
+        assert_int_equal(fs->ops->sync_directory(fs, "other"), i < 2 ? 0 : -EIO);
+    }
+}
+
+/* A process with many journals would otherwise sync their parent once for each at every start. */
+static void test_a_journal_that_spares_syncs_makes_its_directory_once(void **state)
+{
+    struct fixture fixture;
+
+    (void)state;
+    fixture_init(&fixture, 1, VALUE_MAX);
+    fixture.spares_syncs = true;
+    for (int start = 0; start < 2; start++) {
+        assert_int_equal(fixture_open(&fixture), 0);
+        assert_int_equal(fixture.disk->counts[FAKE_MAKE_DIRECTORY], 1);
+        fixture_close(&fixture);
+    }
+    fixture_release(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -537,6 +577,8 @@ int main(void)
         cmocka_unit_test(test_a_directory_that_cannot_be_opened_is_no_failed_sync),
         cmocka_unit_test(test_a_cut_without_descriptors_knows_of_its_checkpoint),
         cmocka_unit_test(test_a_segment_in_a_second_directory_is_deleted_without_descriptors),
+        cmocka_unit_test(test_names_are_durable_only_if_both_directories_are_synced),
+        cmocka_unit_test(test_a_journal_that_spares_syncs_makes_its_directory_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

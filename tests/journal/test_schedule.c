@@ -419,6 +419,37 @@ static void test_a_tail_that_a_peer_needs_no_more_is_cut_at_once(void **state)
     (void)sleeps(WORKER_WRITER);
 }
 
+/* A member relies on this answer before it acts on the contents of the file "members". */
+static void test_the_members_count_as_kept_only_after_their_write(void **state)
+{
+    (void)state;
+    schedule_members(&schedule, &(struct journal_members){.contents = decree_value_copy("m", 1)});
+    assert_false(schedule_has_kept_members(&schedule));
+    fail_job(WORKER_WRITER, JOB_MEMBERS, EMFILE, false);
+    assert_false(schedule_has_kept_members(&schedule));
+    now_ns += 1000 * MS;
+    succeed(JOB_SEAL);
+    (void)take(WORKER_WRITER, JOB_MEMBERS);
+    assert_false(schedule_has_kept_members(&schedule));
+    done(WORKER_WRITER);
+    assert_true(schedule_has_kept_members(&schedule));
+    append(true);
+    fail_job(WORKER_WRITER, JOB_WRITE, EIO, true);
+    assert_false(schedule_has_kept_members(&schedule));
+}
+
+static void test_a_repeated_request_for_a_sync_costs_no_second_flush(void **state)
+{
+    (void)state;
+    append(true);
+    assert_true(schedule.flush_is_due);
+    assert_non_null(schedule_flush(&schedule, now_ns));
+    for (decree_lsn lsn = 0; lsn <= schedule.appended; lsn++) {
+        assert_true(schedule_append(&schedule, NULL, 0, lsn, now_ns));
+        assert_false(schedule.flush_is_due);
+    }
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -439,6 +470,8 @@ int main(void)
         STORY(test_a_segment_that_a_start_finds_missing_gets_no_zeros),
         STORY(test_cuts_go_on_with_pauses_until_one_frees_nothing),
         STORY(test_a_tail_that_a_peer_needs_no_more_is_cut_at_once),
+        STORY(test_the_members_count_as_kept_only_after_their_write),
+        STORY(test_a_repeated_request_for_a_sync_costs_no_second_flush),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

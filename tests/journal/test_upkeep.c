@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: MIT */
+/* test_upkeep.c -- tests the journal's care of its files: which troubles it notices and reports,
+ * and how much it uses the disk for that. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "checksum.h"
+#include "file_watch.h"
+#include "format.h"
+#include "fs_direct.h"
+#include "journal_fixture.h"
+#include "journal_jobs.h"
+
+#define SEGMENT "0000000001.journal"
+
+static struct fixture fixture;
+static struct journal_jobs jobs;
+static struct file_watch watch;
+static uint64_t warnings, stamps;
+
+static void count_warning(void *context, enum decree_log_level level, const char *event,
+                          const char *details)
+{
+    (void)context, (void)level, (void)event, (void)details;
+    warnings++;
+}
+
+/* Every file exists, and has a new time at each look. */
+static int stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stamp)
+{
+    (void)fs, (void)path;
+    *ret_stamp = (struct fs_stamp){.modified_ns = ++stamps};
+    return 0;
+}
+
+static int begin(void **state)
+{
+    static const struct logger logger = {.level = DECREE_LOG_WARN, .write = count_warning};
+    static const struct fs_ops ops = {.stamp = stamp};
+    static struct fs stamper = {&ops};
+    struct schedule_start start;
+
+    (void)state;
+    fixture_init(&fixture, 1, FIXTURE_VALUE_MAX);
+    assert_int_equal(fixture_open(&fixture), 0);
+    assert_int_equal(fixture_append(&fixture, 8), 0);
+    jobs_init(&jobs, fixture.journal, &(struct journal_thread_options){.logger = &logger}, false,
+              &start);
+    file_watch_init(&watch, &stamper);
+    watch.sample_fs = &fixture.disk->fs;
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    file_watch_release(&watch);
+    jobs_release(&jobs);
+    fixture_release(&fixture);
+    return 0;
+}
+
+/* All operations of this kind fail with system_errno, unless that is 0. The operator must get one
+ * warning for a failed job, and none otherwise. */
+static struct job_outcome run(struct job job, enum fake_op op, int system_errno)
+{
+    fixture_fail_from(&fixture, system_errno != 0);
+    fixture.disk->fail_op = op;
+    fixture.disk->fail_errno = system_errno;
+    warnings = 0;
+    jobs_run(&jobs, &job);
+    assert_int_equal(job.outcome.result != 0, system_errno != 0);
+    assert_int_equal(warnings, system_errno != 0);
+    return job.outcome;
+}
+
+/* A damaged checkpoint is written again. Otherwise a peer would wait for it for ever. */
+static void test_an_unreadable_checkpoint_is_damaged_unless_resources_are_lacking(void **state)
+{
+    const struct job send = {.type = JOB_SEND, .u.send = {.to = 2, .reopens = true}};
+
+    (void)state;
+    assert_int_equal(fixture_checkpoint(&fixture, 100, 0), 0);
+    assert_true(run(send, FAKE_OPEN, EIO).is_damaged);
+    assert_true(run(send, FAKE_READ, EIO).is_damaged);
+    assert_false(run(send, FAKE_OPEN, EMFILE).is_damaged);
+    assert_false(run(send, FAKE_READ, ENOMEM).is_damaged);
+}
+
+static void test_a_new_segment_brings_a_warning_only_if_it_fails(void **state)
+{
+    const struct job fill = {.type = JOB_FILL, .u.fill.bytes = FS_BLOCK_BYTES};
+
+    (void)state;
+    assert_true(run((struct job){.type = JOB_ORDER_SEGMENT}, FAKE_WRITE, 0).is_complete);
+    (void)run(fill, FAKE_WRITE, 0);
+    (void)run(fill, FAKE_WRITE, ENOSPC);
+}
+
+/* Somebody copies an old segment over the current one. The next direct write then puts the last
+ * block back, with both of its frames, so only the block before it shows the loss. */
+static void test_an_old_copy_is_noticed_although_its_last_block_is_right(void **state)
+{
+    uint8_t *data = fake_disk_file(fixture.disk, FIXTURE_DIRECTORY "/" SEGMENT)->seen;
+
+    (void)state;
+    file_watch_add(&watch, FIXTURE_DIRECTORY, SEGMENT, FILE_OPEN);
+    for (size_t i = 0; i < 4; i++) {
+        size_t at = SEGMENT_FRAMES_AT + i * FS_BLOCK_BYTES / 2;
+
+        memset(data + at, 'x', 8);
+        file_watch_expect(&watch, FIXTURE_DIRECTORY, SEGMENT,
+                          (struct file_sample){at, checksum(data + at, 8, 0), 8, true});
+        assert_int_equal(file_watch_check(&watch, 1, &fixture.error), 0);
+    }
+    memset(data + SEGMENT_FRAMES_AT, 0, FS_BLOCK_BYTES);
+    assert_int_equal(file_watch_check(&watch, 1, &fixture.error), DECREE_IO);
+    assert_non_null(strstr(fixture.error.text, "was overwritten"));
+}
+
+static void test_a_check_looks_at_few_files_and_at_none_twice(void **state)
+{
+    (void)state;
+    for (unsigned count = 0; count < 6; count++) {
+        stamps = 0;
+        assert_int_equal(file_watch_check(&watch, 3, &fixture.error), 0);
+        assert_int_equal(stamps, count < 3 ? count : 3);
+        file_watch_add(&watch, FIXTURE_DIRECTORY, &"abcdef"[count], FILE_OPEN);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            test_an_unreadable_checkpoint_is_damaged_unless_resources_are_lacking, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_new_segment_brings_a_warning_only_if_it_fails, begin,
+                                        end),
+        cmocka_unit_test_setup_teardown(
+            test_an_old_copy_is_noticed_although_its_last_block_is_right, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_check_looks_at_few_files_and_at_none_twice, begin,
+                                        end),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
