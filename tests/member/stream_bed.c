@@ -72,6 +72,12 @@ static void keep_members(struct journal *journal, const struct journal_members *
     (void)journal, (void)members;
 }
 
+static bool has_kept_members(struct journal *journal)
+{
+    (void)journal;
+    return true;
+}
+
 static void keep_tail(struct journal *journal, uint64_t bytes)
 {
     ((struct node *)journal)->tail_bytes = bytes;
@@ -106,6 +112,7 @@ static const struct journal_ops journal_ops = {.append = append,
                                                .finish_checkpoint = finish_checkpoint,
                                                .read_checkpoint = read_checkpoint,
                                                .keep_members = keep_members,
+                                               .has_kept_members = has_kept_members,
                                                .keep_tail = keep_tail};
 static const struct transport_ops transport_ops = {.send = send_message, .flush = flush};
 static struct transport transport = {&transport_ops};

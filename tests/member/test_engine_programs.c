@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* test_engine_programs.c -- tests engines whose program changes: it gets a flaw, or loses an ability. */
+/* test_engine_programs.c -- tests engines whose program changes: it gets a flaw, a new version, or loses an ability. */
 #include "stream_bed.h"
 
 #include "abilities.h"
 #include "engine_compare.h"
+#include "engine_machine.h"
 
 #define RECORDS_MAX 256u
 
@@ -45,7 +46,7 @@ static void keep_record(struct node *node, const struct decree_record *record)
 
 static void configure(struct engine_config *config, struct engine_members_config *members)
 {
-    (void)config;
+    config->versions.machine = (struct decree_machine_versions){.oldest = 1, .newest = 2};
     members->compares = true;
 }
 
@@ -116,6 +117,24 @@ static void a_wrongly_loaded_state_ends_its_member_at_once(void **state)
     assert_int_equal(engine_fate(n5->engine), ENGINE_FATE_DIVERGED);
 }
 
+/* n5 has no room for a further proposal. */
+static void a_switch_is_under_way_only_if_it_is_proposed(void **state)
+{
+    struct decree_value *value = decree_value_copy("c", 1);
+    static int outcome;
+
+    (void)state;
+    n4->is_cut_off = n5->is_cut_off = true;
+    while (engine_propose(n5->engine, value, on_done, &outcome) == 0)
+        engine_turn(n5->engine);
+    decree_value_unref(value);
+    engine_await(n4->engine, 2, true);
+    engine_await(n5->engine, 2, true);
+    run(SECOND_NS / 4);
+    assert_true(engine_switch_progress(n4->engine, 2).is_under_way);
+    assert_false(engine_switch_progress(n5->engine, 2).is_under_way);
+}
+
 /* Tries all sequences of four heartbeats from two peers. */
 static void a_journal_is_cut_only_if_the_latest_program_of_each_peer_can_load(void **state)
 {
@@ -139,6 +158,25 @@ static void a_journal_is_cut_only_if_the_latest_program_of_each_peer_can_load(vo
     }
 }
 
+static void lose_greetings(struct letter *letter)
+{
+    letter->is_lost = peer_message_is_greeting(
+                          &(struct peer_message){PEER_PAXOS, {.paxos = &letter->message}}) &&
+                      letter->message.from == (leader_of(n5) == 5 ? 4 : 5);
+}
+
+static void a_lost_agreement_to_a_switch_is_soon_repeated(void **state)
+{
+    (void)state;
+    on_letter = lose_greetings;
+    engine_await(nodes[0].engine, 2, true);
+    run(SECOND_NS / 2);
+    assert_int_equal(engine_roster(nodes[0].engine)->next_version, 2);
+    on_letter = NULL;
+    run(SECOND_NS * 2 / 5);
+    assert_true(engine_switch_progress(nodes[0].engine, 2).is_done);
+}
+
 #define PROGRAM_CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -146,6 +184,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         PROGRAM_CASE(a_replay_finds_each_flaw_up_to_the_last_note),
         PROGRAM_CASE(a_wrongly_loaded_state_ends_its_member_at_once),
+        PROGRAM_CASE(a_switch_is_under_way_only_if_it_is_proposed),
+        PROGRAM_CASE(a_lost_agreement_to_a_switch_is_soon_repeated),
         cmocka_unit_test(a_journal_is_cut_only_if_the_latest_program_of_each_peer_can_load),
     };
 

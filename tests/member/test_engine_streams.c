@@ -601,6 +601,35 @@ static void waiting_commands_keep_their_order_through_many_repairs(void **state)
     assert_int_equal(n5->takes, 0);
 }
 
+static void a_repair_does_not_wait_for_a_member_without_the_port(void **state)
+{
+    (void)state;
+    n5->is_cut_off = false;
+    run(2 * SECOND_NS);
+    for (unsigned i = 0; i < 2 * NODES; i++) {
+        n4->is_damaged = n4->can_mend = true;
+        run(SECOND_NS / 2);
+        assert_false(n4->is_damaged);
+    }
+}
+
+/* The breaks end at different times between two repeated requests. */
+static void a_rival_does_not_replace_a_sender_that_answers_again(void **state)
+{
+    decree_node_id rival = begin_stream() == n4 ? 1 : 4;
+
+    (void)state;
+    n5->waits = true;
+    for (unsigned halves = 8; halves < 12; halves++) {
+        n5->is_cut_off = true;
+        run(halves * SECOND_NS / 2);
+        n5->is_cut_off = false;
+        for (uint64_t end_ns = now_ns + 2 * SECOND_NS; now_ns < end_ns; run(STEP_NS))
+            offer_to_n5(rival);
+        assert_int_equal(n5->takes, 1);
+    }
+}
+
 static void a_late_member_saves_a_state_although_it_has_not_met_all_peers(void **state)
 {
     (void)state;
@@ -714,6 +743,10 @@ int main(void)
             &nodes[4].vote_bytes_max),
         CASE(a_member_whose_commands_wait_gives_no_state),
         CASE(waiting_commands_keep_their_order_through_many_repairs),
+        cmocka_unit_test_prestate_setup_teardown(
+            a_repair_does_not_wait_for_a_member_without_the_port, start_all, stop_all,
+            &nodes[4].is_released),
+        CASE(a_rival_does_not_replace_a_sender_that_answers_again),
         cmocka_unit_test_prestate_setup_teardown(
             a_late_member_saves_a_state_although_it_has_not_met_all_peers, start_all, stop_all,
             &nodes[4].is_cut_off),
