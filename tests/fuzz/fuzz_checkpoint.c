@@ -10,14 +10,15 @@
 #include "holdback_state.h"
 #include "log_state.h"
 #include "machines.h"
+#include "register_record.h"
 #include "sample_node.h"
 #include "sample_store.h"
 
 enum part { STANDING, CONTENTS, REGISTERS, CORE, IMAGE, LOG, BROADCAST, MACHINES, PARTS };
 
 #define SAVE_BYTES (128u << 10)
-/* This is an incarnation, as a varint, after which the registers allow only one more start. */
-#define LAST_INCARNATION "\xfe\xff\xff\x07"
+/* After this incarnation, the registers allow only one more start. */
+#define LAST_INCARNATION 0xfffffeu
 
 static size_t portion_for(size_t size)
 {
@@ -247,9 +248,24 @@ static bool take_part(void *context, unsigned kind, const uint8_t *data, size_t 
     return true;
 }
 
-/* The node must be able to start from the folder that it has written itself. */
-static bool start_on_folder(struct sample_node *node, bool is_last_start)
+/* Returns true if a counter of the registers has reached the end of its range. For a version, a
+ * real client would need 2^62 sets to get there. */
+static bool has_last_number(const struct node_folder *folder)
 {
+    struct register_record record;
+
+    for (size_t i = 0; i < folder->journal.count; i++)
+        if (register_record_decode(folder->journal.records[i].pvalue.command.value, &record) &&
+            (record.incarnation == LAST_INCARNATION || record.version == INT64_MAX))
+            return true;
+    return false;
+}
+
+/* The node must be able to start from the folder that it has written itself. */
+static bool start_on_folder(struct sample_node *node)
+{
+    bool is_last_start = has_last_number(&node->folder);
+
     if (!node_start(node))
         return false;
     (void)node_step(node, STEP_CHECKPOINT, NULL, 0);
@@ -269,8 +285,7 @@ bool fuzz_take(const uint8_t *data, size_t size)
     node_init(&node, NULL);
     is_accepted = fuzz_each_part(data, size, take_part, &node.folder);
     if (node.folder.checkpoint.size > 0)
-        is_accepted &= start_on_folder(
-            &node, memmem(data, size, LAST_INCARNATION, strlen(LAST_INCARNATION)) != NULL);
+        is_accepted &= start_on_folder(&node);
     node_release(&node);
     return is_accepted;
 }
