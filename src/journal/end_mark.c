@@ -72,8 +72,8 @@ int end_mark_read(const struct directory *directory, const char *name, uint64_t 
     return 0;
 }
 
-void end_mark_open(struct end_mark_file *file, struct fs *fs, const char *directory,
-                   uint64_t incarnation)
+int end_mark_open(struct end_mark_file *file, struct fs *fs, const char *directory,
+                  uint64_t incarnation)
 {
     char path[FS_PATH_MAX];
     int opened, result;
@@ -85,19 +85,24 @@ void end_mark_open(struct end_mark_file *file, struct fs *fs, const char *direct
         result = fs->ops->open(fs, path, FS_OPEN_CREATE, &opened);
     if (result == 0)
         *file = (struct end_mark_file){.fs = fs, .file = opened, .incarnation = incarnation};
+    return result;
 }
 
-void end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs)
+int end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs)
 {
     uint8_t data[FILE_BYTES] = {0};
+    int result;
 
     if (file->fs == NULL)
-        return;
+        return -EBADF;
     end_mark_encode(mark, file->incarnation, data);
     end_mark_encode(mark, file->incarnation, data + FS_SECTOR_BYTES);
-    if (fs_write_all(file->fs, file->file, data, sizeof(data), 0) == 0 &&
-        (!syncs || file->fs->ops->sync(file->fs, file->file) == 0))
+    result = fs_write_all(file->fs, file->file, data, sizeof(data), 0);
+    if (result == 0 && syncs)
+        result = file->fs->ops->sync(file->fs, file->file);
+    if (result == 0)
         file->durable_segment = position_segment(mark.synced);
+    return result;
 }
 
 void end_mark_write(struct end_mark_file *file, struct end_mark mark)
@@ -107,7 +112,7 @@ void end_mark_write(struct end_mark_file *file, struct end_mark mark)
     if (file->fs == NULL)
         return;
     if (position_segment(mark.synced) != file->durable_segment) {
-        end_mark_write_both(file, mark, true);
+        (void)end_mark_write_both(file, mark, true);
         return;
     }
     end_mark_encode(mark, file->incarnation, data);

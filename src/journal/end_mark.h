@@ -16,6 +16,7 @@
  * A mark is written only after the journal is durable up to it, so it never claims too much. At worst, a mark
  * that is old, torn or missing lets a loss go unnoticed. Failed writes of marks are therefore ignored. There is
  * one case in which a mark is required: in a directory with slab files and no checkpoint (recovery.c).
+ * So an empty journal opens only if it can write its first mark.
  */
 #ifndef DECREE_STORE_END_MARK_H
 #define DECREE_STORE_END_MARK_H
@@ -43,16 +44,17 @@ struct end_mark_file {
 int end_mark_read(const struct directory *directory, const char *name, uint64_t incarnation,
                   struct end_mark *ret_mark);
 
-/* Opens the file "synced", and makes it if it is missing. The caller syncs the directory. */
-void end_mark_open(struct end_mark_file *file, struct fs *fs, const char *directory,
-                   uint64_t incarnation);
+/* Opens the file "synced", and makes it if it is missing. The caller syncs the directory.
+ * Returns 0 or a negative errno. */
+int end_mark_open(struct end_mark_file *file, struct fs *fs, const char *directory,
+                  uint64_t incarnation);
 
 /* Overwrites the first copy of the mark, without a sync. But for the first mark since the file was
  * opened, and the first in a new segment, it writes and syncs both copies. */
 void end_mark_write(struct end_mark_file *file, struct end_mark mark);
 
-/* Writes both copies of the mark, and syncs them if `syncs` is set. */
-void end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs);
+/* Writes both copies of the mark, and syncs them if `syncs` is set. Returns 0 or a negative errno. */
+int end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs);
 
 void end_mark_close(struct end_mark_file *file);
 

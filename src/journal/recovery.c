@@ -492,7 +492,7 @@ static int mend(struct recovery *recovery)
     /* If disk_journal_open() has just created the directory, all of its files are synced
      * already. */
     bool is_durable = journal->spares_syncs && journal->is_new;
-    int result;
+    int result, marked;
 
     assert(recovery->end_state == FRAME_NONE);
     assert(recovery->mark <= recovery->end);
@@ -506,15 +506,20 @@ static int mend(struct recovery *recovery)
         return result;
     if (!is_durable && (result = disk_journal_sync_file(journal, recovery->error)) != 0)
         return result;
-    end_mark_open(&journal->end_mark, journal->fs, journal->directory,
-                  journal->identity.incarnation);
+    marked = end_mark_open(&journal->end_mark, journal->fs, journal->directory,
+                           journal->identity.incarnation);
     result = is_durable ? 0 : journal->fs->ops->sync_directory(journal->fs, journal->directory);
     if (result != 0)
         return fs_fail(recovery->error, result, "sync directory", journal->directory);
     journal->written_lsn = recovery->next_lsn - 1;
     journal->synced_lsn = journal->written_lsn;
     journal->synced = recovery->end;
-    end_mark_write_both(&journal->end_mark, disk_journal_end_mark(journal), !journal->spares_syncs);
+    if (marked == 0)
+        marked = end_mark_write_both(&journal->end_mark, disk_journal_end_mark(journal),
+                                     !journal->spares_syncs);
+    if (marked != 0 && journal->written_lsn == 0) /* see check_no_later_state() */
+        return fs_fail(recovery->error, marked, "write the file " END_MARK_NAME " in",
+                       journal->directory);
     if ((result = disk_journal_write_seal(journal)) != 0)
         return fs_fail(recovery->error, result, "write the seal in", journal->directory);
     return journal->spares_syncs ? 0 : disk_journal_sync_file(journal, recovery->error);

@@ -2,6 +2,7 @@
 /* test_recovery.c -- after any damage the journal gives back all, or a torn tail less, or says
  * CORRUPT; what it gives back is what was written (the fixture asserts each record).
  */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -54,19 +55,24 @@ static void test_an_empty_journal_opens_again_and_again(void **state)
     fixture_release(&fixture);
 }
 
+static void add_slab_file(struct fs *fs)
+{
+    int file;
+
+    assert_int_equal(
+        fs->ops->open(fs, FIXTURE_DIRECTORY "/0000000000000001.slabs", FS_OPEN_CREATE, &file), 0);
+    fs->ops->close(fs, file);
+}
+
 /* Opens a copy that has a slab file, but no end mark. */
 static int open_beside_slab_file(const struct fixture *fixture)
 {
     struct fixture copy;
-    struct fs *fs;
-    int file, result;
+    int result;
 
     copy_init(fixture, &copy);
     copy.loads = true;
-    fs = &copy.disk->fs;
-    assert_int_equal(
-        fs->ops->open(fs, FIXTURE_DIRECTORY "/0000000000000001.slabs", FS_OPEN_CREATE, &file), 0);
-    fs->ops->close(fs, file);
+    add_slab_file(&copy.disk->fs);
     result = fixture_open(&copy);
     if (result == 0)
         fixture_close(&copy);
@@ -90,6 +96,33 @@ static void test_slab_files_need_an_end_mark_except_in_a_folder_of_the_first_rel
     fixture_close(&fixture);
     assert_int_equal(open_beside_slab_file(&fixture), DECREE_CORRUPT);
     fixture_release(&fixture);
+}
+
+/* A new member may write slab files, and be killed, before its journal's first sync. */
+static void test_no_failure_in_the_first_start_makes_a_folder_look_damaged(void **state)
+{
+    bool has_failed = true;
+
+    (void)state;
+    for (uint64_t n = 1; has_failed; n++) {
+        struct fixture fixture;
+
+        fixture_init(&fixture, n, SMALL);
+        fixture.loads = true;
+        fixture.disk->fail_at = n;
+        fixture.disk->fail_errno = ENOSPC;
+        if (fixture_open(&fixture) != 0)
+            assert_int_equal(fixture_open(&fixture), 0);
+        has_failed = fixture.disk->count >= n;
+        fake_disk_heal(fixture.disk);
+        assert_int_equal(disk_journal_permit_checkpoints(fixture.journal, &fixture.error), 0);
+        assert_int_equal(fixture_write(&fixture, 1), 0);
+        add_slab_file(&fixture.disk->fs);
+        fixture_kill(&fixture);
+        if (fixture_open(&fixture) != 0)
+            fail_msg("after operation %d: %s", (int)n, fixture.error.text);
+        fixture_release(&fixture);
+    }
 }
 
 static void test_reopening_goes_on_where_it_was(void **state)
@@ -514,6 +547,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_empty_journal_opens_again_and_again),
         cmocka_unit_test(test_slab_files_need_an_end_mark_except_in_a_folder_of_the_first_release),
+        cmocka_unit_test(test_no_failure_in_the_first_start_makes_a_folder_look_damaged),
         cmocka_unit_test(test_reopening_goes_on_where_it_was),
         cmocka_unit_test(test_what_was_written_but_not_synced_survives_a_kill),
         cmocka_unit_test(test_recovery_writes_again_what_a_failed_sync_left),

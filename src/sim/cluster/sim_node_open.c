@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "arithmetic.h"
-#include "directory.h"
 #include "random_range.h"
 #include "replay_check.h"
 #include "sim_exchange.h"
@@ -337,22 +336,6 @@ static int node_restore(void *context, const struct decree_record *record)
     return engine_restore(node_of(context)->engine, record);
 }
 
-/* Returns true if injected write errors have left the file "synced" empty. That file records how
- * far the journal was durable (end_mark.h). A crash alone cannot leave it empty. */
-static bool node_failed_to_mark(struct sim_node *node)
-{
-    struct fs *fs = disk_fs(node->disk);
-    uint64_t bytes = 1;
-    int file;
-
-    if (node->cluster->options->write_fails == 0 ||
-        fs->ops->open(fs, SIM_FOLDER "/" END_MARK_NAME, FS_OPEN_READ, &file) != 0)
-        return false;
-    (void)fs->ops->size(fs, file, &bytes);
-    fs->ops->close(fs, file);
-    return bytes == 0;
-}
-
 /* Handles an event of the start. When the start sets files aside, the power may fail after any
  * step of that.
  *
@@ -368,8 +351,7 @@ static void node_on_start_event(void *context, enum start_event event, uint64_t 
         sim_tally_on_loaded(node);
     if (event != START_SETS_DAMAGE_ASIDE && event != START_SETS_ALL_ASIDE)
         return;
-    if (event == START_SETS_DAMAGE_ASIDE &&
-        (node->member.folder == SIM_FOLDER_DAMAGED || node_failed_to_mark(node)))
+    if (event == START_SETS_DAMAGE_ASIDE && node->member.folder == SIM_FOLDER_DAMAGED)
         sim_trace_put(node->cluster->trace, node->cluster->world->now_ns, node->id, "IN DOUBT");
     else if (event == START_SETS_DAMAGE_ASIDE)
         sim_member_on_refusal(node, &((struct node_start *)context)->run.plan.refusal);
