@@ -517,7 +517,9 @@ static int mend(struct recovery *recovery)
     if (marked == 0)
         marked = end_mark_write_both(&journal->end_mark, disk_journal_end_mark(journal),
                                      !journal->spares_syncs);
-    if (marked != 0 && journal->written_lsn == 0) /* see check_no_later_state() */
+    /* An empty journal may have no earlier mark. If it ran without one, and crashed before its first
+     * sync, check_no_later_state() could take the directory for damaged. */
+    if (marked != 0 && journal->written_lsn == 0)
         return fs_fail(recovery->error, marked, "write the file " END_MARK_NAME " in",
                        journal->directory);
     if ((result = disk_journal_write_seal(journal)) != 0)
