@@ -6,6 +6,7 @@ again and again, so it begins only with the first case, and leaves them out. No 
 """
 import gc
 import os
+import signal
 import sys
 
 
@@ -18,6 +19,8 @@ class LateCollector:
 
 if __name__ == "__main__":
     gc.disable()
+    # A script's background job ignores Ctrl-C, and the programs under test would inherit that.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     import pytest
     sys.exit(pytest.main(["-q", "-rA", "--show-capture=stdout", "-p", "no:cacheprovider", *sys.argv[1:]], [LateCollector]))

@@ -25,7 +25,7 @@ class Member:
         self.client = rpc.Client(self.endpoint)
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
-                [*WITH_PARENT, "env", "--default-signal=INT", command, "--name", self.name, "--data-dir", self.data,
+                [*WITH_PARENT, command, "--name", self.name, "--data-dir", self.data,
                  "--listen-client-urls", f"http://{self.endpoint}", "--advertise-client-urls", f"http://{self.endpoint}",
                  "--listen-peer-urls", self.url,
                  "--initial-advertise-peer-urls", self.url, "--heartbeat-interval", "20", "--election-timeout", "200",

@@ -229,7 +229,7 @@ def test_ctrl_c_leaves_no_half_restore_that_would_start(one, large):
     restore, part = [DECREE, "snapshot", "restore", large, "--data-dir", one.data], one.data / "member/base.snapshot.part"
     for _ in range(50):  # repeat until the signal arrives while the restore writes
         shutil.rmtree(one.data, ignore_errors=True)
-        with subprocess.Popen(["env", "--default-signal=INT", *restore], stderr=subprocess.DEVNULL) as process:
+        with subprocess.Popen(restore, stderr=subprocess.DEVNULL) as process:
             with contextlib.suppress(FileNotFoundError):
                 while process.poll() is None and not list(part.parent.glob("*.slabs")):
                     pass
