@@ -112,8 +112,10 @@ def check_harm(member, harm, path):
         try:
             assert f'reason="{path}' in member.text()
             assert_stopped(member)
-        except (AssertionError, OSError):  # A store ends if it cannot read its keys, also after it has logged a loss.
-            if harm is not truncate or member.process.wait(60) != 74:
+        except (AssertionError, OSError):
+            # A store ends if it cannot read its keys, also after it has logged a loss. If its scrubber finds that first, the
+            # status says that the folder cannot be repaired.
+            if harm is not truncate or member.process.wait(60) != (78 if "state_damaged" in member.text() else 74):
                 raise
     member.kill()
     if harm is mount_over:
