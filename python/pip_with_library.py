@@ -60,11 +60,14 @@ def build_library(folder: Path) -> bytes:
 
 def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
     with tempfile.TemporaryDirectory() as folder:
-        library = build_library(Path(folder))
+        files = {f"decree/{SONAME}": build_library(Path(folder))}
+        # The library contains the code of this header, whose first comment is its licence.
+        comment, end, _ = Path(folder, "xxhash.h").read_bytes().partition(b"*/\n")
+        files[f"{pip_backend.NAME}.dist-info/LICENSE.xxhash"] = comment + end
     platform = sysconfig.get_platform().replace("-", "_").replace(".", "_")
     wheel_directory = os.path.abspath(wheel_directory)
     with contextlib.chdir(SOURCE / "python"):
-        return pip_backend.write_wheel(wheel_directory, {**pip_backend.read_files(), f"decree/{SONAME}": library}, platform)
+        return pip_backend.write_wheel(wheel_directory, pip_backend.read_files() | files, platform)
 
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:

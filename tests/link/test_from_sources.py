@@ -89,5 +89,7 @@ def test_pip_installs_the_repository_with_the_library_inside(tmp_path, monkeypat
     program = "import decree; print(decree.Log().append(b''), decree._library.library()._name)"
     library, = tmp_path.glob("venv/lib/*/site-packages/decree/libdecree.so.0")
     assert run("venv/bin/python", "-c", program, cwd=tmp_path) == f"1 {library}\n"
+    notice, = tmp_path.glob("venv/lib/*/site-packages/decree-*.dist-info/LICENSE.xxhash")
+    assert "Redistributions in binary form" in notice.read_text()
     assert needed(library) >= {"uv", "ssl"} and exported(library) == exported(BUILD / "libdecree.so")
     assert lacks(library, optimised=False) == []
