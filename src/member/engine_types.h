@@ -185,8 +185,8 @@ struct engine_progress {
     /* The member would not take the lead now, because it receives a peer's state, or its disk has no
      * room. This is set only for peers. */
     bool declines_lead;
-    bool cannot_vote; /* The peer's last answer to a heartbeat said that it casts no votes now. */
-    uint64_t run;     /* This changes with each start of a peer. It is 0 if it is unknown. */
+    bool cannot_vote;      /* The peer has just said that it casts no votes now. */
+    uint64_t run;          /* This changes with each start of a peer. It is 0 if it is unknown. */
     enum engine_rank rank; /* its priority for leading, as it has last reported */
     decree_slot applied;
     /* The number of register versions that the member has not confirmed; see

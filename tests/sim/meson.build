@@ -130,6 +130,7 @@ foreach seed : [
     '1125599', # A member with a wrong checksum of its commands took a state that its core had passed.
     '1212460', # The faults ended while the leader still held the objection of a restarted member.
     '945304245528', # A new member could not write the file "synced", and took its folder for damaged after a crash.
+    '945304298130', # Behind a link that was cut in one direction, a member counted as unable to vote for ever.
 ]
   test('sim-etcd-seed-' + seed, simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seed', seed])
 endforeach

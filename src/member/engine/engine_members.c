@@ -239,8 +239,6 @@ struct engine_progress engine_progress(const struct engine *engine, decree_node_
     progress.is_stalled = is_self && stall_is_on(&engine->stall);
     progress.emptied |= is_self && engine->has_lost_file;
     progress.differs = compare_has_objection(&engine->compare, member);
-    progress.cannot_vote = !is_self && progress.heard &&
-                           (engine->not_voting & roster_seat_bit(member)) != 0;
     progress.rank = preference_rank_of(&engine->preference, member);
     if (is_self ? core != NULL : members_list_for(engine, peers_find(&engine->peers, member))) {
         struct catch_up_progress lists = catch_up_progress(core, member);

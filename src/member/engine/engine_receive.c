@@ -39,7 +39,8 @@ static void engine_note_received(struct engine *engine, const struct decree_mess
         return;
     engine->counters.received[message->type]++;
     if (message->type == DECREE_HEARTBEAT_ACK) {
-        peers_on_ack(&engine->peers, message->from, (message->count & ACK_DECLINES_LEAD) != 0);
+        peers_on_ack(&engine->peers, message->from, (message->count & ACK_DECLINES_LEAD) != 0,
+                     (message->count & ACK_CANNOT_VOTE) != 0);
         engine->not_voting &= ~roster_seat_bit(message->from);
         if ((message->count & ACK_CANNOT_VOTE) != 0)
             engine->not_voting |= roster_seat_bit(message->from);

@@ -168,12 +168,16 @@ void peers_on_heartbeat(struct peers *peers, const struct decree_message *heartb
         peers_refuse_release(peers, peer);
 }
 
-void peers_on_ack(struct peers *peers, decree_node_id id, bool declines_lead)
+void peers_on_ack(struct peers *peers, decree_node_id id, bool declines_lead, bool cannot_vote)
 {
     uint32_t index = peers_index(peers, id);
 
-    if (index < peers->count)
-        peers->all[index].declines_lead = declines_lead;
+    if (index >= peers->count)
+        return;
+    peers->all[index].declines_lead = declines_lead;
+    peers->all[index].cannot_vote_until_ns = cannot_vote
+                                                 ? peers->view->now_ns + peers->view->election_ns
+                                                 : 0;
 }
 
 void peers_on_unreachable(struct peers *peers, decree_node_id id)
@@ -220,6 +224,7 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
     progress.run = peer->greeting.mark.run;
     progress.in_doubt = peer->greeting.doubt != 0;
     progress.declines_lead = progress.heard && peer->declines_lead;
+    progress.cannot_vote = progress.heard && peers->view->now_ns < peer->cannot_vote_until_ns;
     progress.applied = peer->applied;
     progress.caught_up = progress.heard && !progress.in_doubt &&
                          peer->greeting.applied_epoch >= roster_added_in(member) &&

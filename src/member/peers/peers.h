@@ -37,6 +37,9 @@ struct peer {
     bool needs_answer;
     /* The peer's last answer to a heartbeat said that it would not take the lead now. */
     bool declines_lead;
+    /* An answer that the peer cannot vote holds until this time. It has to expire, because a peer
+     * that gets no heartbeats is still heard, but cannot take that answer back. */
+    uint64_t cannot_vote_until_ns;
     bool says_emptied; /* see engine_note_emptied() */
     /* The latest roster lists the peer as a founder that has never started. */
     bool is_unstarted_founder;
@@ -121,7 +124,7 @@ void peers_tick(struct peers *peers);
 void peers_hear(struct peers *peers);
 
 void peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat);
-void peers_on_ack(struct peers *peers, decree_node_id id, bool declines_lead);
+void peers_on_ack(struct peers *peers, decree_node_id id, bool declines_lead, bool cannot_vote);
 void peers_on_unreachable(struct peers *peers, decree_node_id id);
 
 /* See engine_note_emptied(). */
