@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_engine_stalls.c -- an engine reports a stall while its commands cannot be decided, and only then. */
+#include "give_way.h"
 #include "stream_bed.h"
 
 static enum decree_message_type lost_type;
@@ -74,11 +75,36 @@ static void an_idle_leader_is_stalled_if_its_quorum_is_too_far_behind(void **sta
     propose(1);
 }
 
+static void let_n5_refuse_votes(struct letter *letter)
+{
+    if (letter->message.type == DECREE_HEARTBEAT_ACK && letter->message.from == 5)
+        letter->message.count |= ACK_CANNOT_VOTE;
+}
+
+static void cut_from_n4_to_n5(struct letter *letter)
+{
+    letter->is_lost = letter->message.from == 4 && letter->message.to == 5;
+}
+
+static void a_peer_cannot_vote_only_while_it_keeps_saying_so(void **state)
+{
+    (void)state;
+    let_first_node_lead();
+    on_letter = let_n5_refuse_votes;
+    RUN_UNTIL(engine_progress(n4->engine, 5).cannot_vote);
+    for (uint64_t end_ns = now_ns + 3 * SECOND_NS; now_ns < end_ns; run(STEP_NS))
+        assert_true(engine_progress(n4->engine, 5).cannot_vote);
+    on_letter = cut_from_n4_to_n5;
+    RUN_UNTIL(!engine_progress(n4->engine, 5).cannot_vote);
+    assert_true(engine_progress(n4->engine, 5).heard);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(members_whose_commands_cannot_be_decided_are_stalled),
         CASE(an_idle_leader_is_stalled_if_its_quorum_is_too_far_behind),
+        CASE(a_peer_cannot_vote_only_while_it_keeps_saying_so),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
