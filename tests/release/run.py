@@ -19,6 +19,7 @@ from pathlib import Path
 from judge import BATCH_SEEDS, Record, verdict
 
 SOURCE = Path(__file__).resolve().parents[2]
+PYTHON = "/usr/bin/python3"  # It has the modules of Debian's packages, which the first one in PATH may lack.
 PARTS = {"seeds": (100_000, "seeds"), "mutation": (300, "changes"), "fuzz": (600, "seconds"), "endurance": (3600, "seconds"),
          "slow": (1, "runs"), "guest": (1, "runs")}
 COMMANDS = {
@@ -82,7 +83,7 @@ def run_piece(piece: str, amount: int, records: list[Record], tree: str, options
     log = options.folder / f"{len(records) + 1:04}-{piece}.log"
     print(f"{piece}: running; the output goes to {log}", flush=True)
     command = COMMANDS[part].format(build=shlex.quote(str(options.build)), folder=shlex.quote(str(options.folder)),
-                                    python=shlex.quote(sys.executable), name=name, seed=seed, amount=amount)
+                                    python=PYTHON, name=name, seed=seed, amount=amount)
     has_passed, is_interrupted = execute(command, log)
     is_changed = tree_hash() != tree
     if piece == "seeds" or not is_interrupted:
