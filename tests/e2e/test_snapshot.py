@@ -2,12 +2,14 @@
 """test_snapshot.py -- a cluster is saved, lost, and restored as a new one: all of it, by etcdctl and decree; and what must not
 work."""
 import bz2
+import ctypes
 import gzip
 import hashlib
 import json
 import lzma
 import os
 import shutil
+import struct
 import subprocess
 
 import pytest
@@ -256,6 +258,36 @@ def test_a_bump_tells_clients_that_have_seen_more(single, tmp_path, closing):
     for options in (["--bump-revision", "5"], ["--mark-compacted"], ["--bump-revision", "x", "--mark-compacted"],
                     ["--bump-revision"]):
         decree("snapshot", "restore", tmp_path / "file", "--data", tmp_path / "none", *options, status=64)
+
+
+def snapshot_with(revision=10, lease_stamp=0, auth_revision=2, version=2):
+    """Returns a snapshot with one key and these counters, in the format of snapshot.h."""
+    def checksum(data, seed):
+        return xxh3(data, ctypes.c_size_t(len(data)), ctypes.c_uint64(seed))
+
+    def varint(number):
+        return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
+
+    xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
+    xxh3.restype = ctypes.c_uint64
+    data = b"decreeK\n" + struct.pack("<5Q32x2Q24x", 2, 512, revision, 10, lease_stamp, 1, auth_revision)
+    last = checksum(data, 0)
+    data += struct.pack("<Q", last)
+    record = b"\4\11\1a\3" + varint(version) + b"\1b"
+    for kind, entry in (4, record), (5, bytes(512 - len(data) - 2 * 24 - len(record))):
+        head = struct.pack("<IIQ", len(entry), 1, kind)
+        last = checksum(entry, checksum(head, last))
+        data += head + struct.pack("<Q", last) + entry
+    return data + hashlib.sha256(data).digest()
+
+
+@pytest.mark.parametrize("counter", ["revision", "lease_stamp", "auth_revision", "version"])
+def test_no_cluster_begins_with_a_counter_that_cannot_grow(tmp_path, counter):
+    file = tmp_path / "file"
+    file.write_bytes(snapshot_with(**{counter: (1 << 61) + 1}))
+    assert "no room to grow" in decree("snapshot", "restore", file, "--data", tmp_path / "new", status=64)
+    file.write_bytes(snapshot_with(**{counter: 1 << 61}))
+    decree("snapshot", "restore", file, "--data", tmp_path / "new")
 
 
 def test_as_etcd_calls_it(single, tmp_path, closing):

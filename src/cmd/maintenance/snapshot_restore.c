@@ -630,7 +630,12 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
         restoring->salvaged = kv;
     else
         base_file_take_store(restoring->base, kv);
-    if (kv_revision(kv) > REVISION_MAX - restoring->bump)
+    if (!snapshot_can_grow(&summary.header))
+        error = sentence_fail(
+            restoring->sentence, DECREE_INVALID,
+            "'%.500s' has a revision or another counter above 2^61, which leaves no room to grow; restore another snapshot",
+            restoring->file);
+    else if (kv_revision(kv) > REVISION_MAX - restoring->bump)
         error = sentence_fail(restoring->sentence, DECREE_INVALID,
                               "--bump-revision would exceed the highest possible revision");
     if (error == 0) {

@@ -118,7 +118,12 @@ struct snapshot_header {
     uint64_t member_count, alarm_count, lease_count, record_count;
     uint64_t auth_revision, auth_count; /* In version 1 of the format, these are 1 and 0. */
     int64_t keyless;
+    int64_t highest_version; /* This is not stored. A reader finds it in the records. */
 };
+
+/* Returns true if each counter of a completely read snapshot is in the lower half of its range.
+ * Only then may a cluster begin from it, since a store that outgrows the range cannot be loaded. */
+bool snapshot_can_grow(const struct snapshot_header *header);
 
 struct snapshot_lease {
     int64_t id, granted, remaining;

@@ -71,6 +71,14 @@ static bool header_makes_sense(const struct snapshot_header *header, uint32_t ve
            header->leases_begun <= header->lease_stamp;
 }
 
+bool snapshot_can_grow(const struct snapshot_header *header)
+{
+    const int64_t half = SNAPSHOT_NUMBER_MAX / 2;
+
+    return header->revision <= half && header->highest_version <= half &&
+           header->lease_stamp <= (uint64_t)half && header->auth_revision <= (uint64_t)half;
+}
+
 enum snapshot_error snapshot_header_read(const uint8_t *data, struct snapshot_header *ret_header,
                                          const char **ret_reason)
 {

@@ -140,6 +140,8 @@ static void read_record(struct snapshot_reader *reader, struct reader *entries)
     }
     reader->last_main = record.revision.main;
     reader->last_sub = record.revision.sub;
+    if (record.version > reader->header.highest_version)
+        reader->header.highest_version = record.version;
     change.pair = (struct kv_pair){.key = record.key,
                                    .value = record.value,
                                    .create_revision = record.create_revision,
