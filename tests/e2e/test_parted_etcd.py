@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: MIT
 """test_parted_etcd.py -- both ways of moving compare the members of a real etcd, and the choices that they offer work."""
 import re
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from types import SimpleNamespace
+from urllib.request import urlopen
 
 import pytest
 
@@ -65,6 +69,31 @@ def test_a_live_move_stops_until_one_side_is_removed(parted, new):
     assert "Mend that failure" in run(DECREE, "migrate", "--status", "--endpoints", new.endpoint).stdout
     wait_until(lambda: "not found" in b.etcdctl("member", "remove", odd).stderr, 60, "a is removed")
     assert "warning" not in migrate(new, b, "--cut-over")
+    assert order_at(new) == b"it is paid"
+
+
+def test_a_cut_over_waits_for_an_active_peer_only_while_it_is_a_member(three, new):
+    """etcd sometimes goes on calling a removed peer active. Here, the metrics of a always do."""
+    class StaleMetrics(BaseHTTPRequestHandler):
+        def do_GET(self):
+            with urlopen(f"http://{a.endpoint}/metrics", timeout=20) as answer:
+                page = answer.read() + f'etcd_network_active_peers{{Remote="{gone}"}} 1\n'.encode()
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(page)))
+            self.end_headers()
+            self.wfile.write(page)
+
+    a, _, c = start(three)
+    gone = f"{c.client.member_list().header.member_id:x}"
+    c.stop()
+    wait_until(lambda: a.etcdctl("put", "order", "it is paid").returncode == 0, 60, "two members write")
+    with ThreadingHTTPServer(("127.0.0.1", 0), StaleMetrics) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        old = SimpleNamespace(endpoint=f"127.0.0.1:{server.server_port},{a.endpoint}")
+        assert f"{c.endpoint}: cannot read /metrics" in migrate(new, old, "--cut-over", status=1)
+        wait_until(lambda: "not found" in a.etcdctl("member", "remove", gone).stderr, 60, "c is removed")
+        migrate(new, old, "--cut-over")
+        server.shutdown()
     assert order_at(new) == b"it is paid"
 
 

@@ -94,16 +94,27 @@ static int64_t count_calls(struct watched_member *member, const struct metrics_p
     return calls > 0 ? calls : 0;
 }
 
+/* etcd's metrics can list a removed member as connected until a restart. `list` may be NULL. */
+static bool is_removed(const Etcdserverpb__MemberListResponse *list, uint64_t id)
+{
+    for (size_t i = 0; list != NULL && i < list->n_members; i++)
+        if (list->members[i]->id == id)
+            return false;
+    return list != NULL;
+}
+
 /* Returns true if the metrics of every connected member of etcd were read. Each /metrics page lists
  * its member's peers, and each of these peers must have given a page too. */
 static bool has_seen_all(struct other_clients *clients, const struct metrics_page *pages,
-                         size_t count)
+                         size_t count, const Etcdserverpb__MemberListResponse *list)
 {
     for (size_t i = 0; i < count; i++)
-        for (size_t k = 0; k < pages[i].peer_count; k++)
-            if (watched(clients, pages[i].peers[k]) == NULL ||
-                !watched(clients, pages[i].peers[k])->runs)
+        for (size_t k = 0; k < pages[i].peer_count; k++) {
+            const struct watched_member *peer = watched(clients, pages[i].peers[k]);
+
+            if ((peer == NULL || !peer->runs) && !is_removed(list, pages[i].peers[k]))
                 return false;
+        }
     return count > 0;
 }
 
@@ -113,11 +124,11 @@ static bool look_at_members(struct mover *mover, const char **ret_busy)
     struct other_clients *clients = &mover->work.clients;
     struct metrics_page pages[METRICS_PEERS_MAX + 1] = {{0}};
     size_t count = 0;
+    bool is_complete = false;
 
     for (size_t i = 0; i < clients->count; i++)
         clients->members[i].runs = false;
-    for (size_t url = 0; url < mover->remote.url_count && !has_seen_all(clients, pages, count);
-         url++) {
+    for (size_t url = 0; url < mover->remote.url_count && !is_complete; url++) {
         struct watched_member *member;
 
         if (!read_page(mover, url, &pages[count]))
@@ -135,12 +146,18 @@ static bool look_at_members(struct mover *mover, const char **ret_busy)
         member->url = url;
         if (count_calls(member, &pages[count++]) > 0)
             *ret_busy = mover->remote.urls[url];
+        is_complete = has_seen_all(clients, pages, count, NULL);
+    }
+    if (!is_complete && count > 0) {
+        Etcdserverpb__MemberListResponse *list = remote_members(&mover->remote);
+
+        is_complete = has_seen_all(clients, pages, count, list);
+        remote_free(list);
     }
     /* The member that the mover is connected to must have given a page too. has_seen_all() is
      * not enough, because a single page from a member that is cut off lists no peers, and would
      * pass. */
-    return has_seen_all(clients, pages, count) &&
-           watched(clients, mover->remote.member_id) != NULL &&
+    return is_complete && watched(clients, mover->remote.member_id) != NULL &&
            watched(clients, mover->remote.member_id)->runs;
 }
 
