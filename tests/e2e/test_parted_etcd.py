@@ -97,6 +97,17 @@ def test_a_cut_over_waits_for_an_active_peer_only_while_it_is_a_member(three, ne
     assert order_at(new) == b"it is paid"
 
 
+def test_the_way_back_reaches_all_members_if_one_has_restarted_under_the_fence(three, new):
+    a, _, _ = start(three)
+    a.client.put(b"order", b"it is open")
+    migrate(new, a, "--cut-over")
+    new.client.put(b"order", b"it is paid")
+    a.stop()
+    start([a])
+    run(DECREE, "migrate", "--endpoints", new.endpoint, "--back", "--to", a.endpoint, "--max-pause", "8s")
+    assert [order_at(each) for each in three] == [b"it is paid"] * 3
+
+
 def test_a_takeover_stops_until_one_side_is_chosen(parted):
     a, b, c = parted
     for each in parted:

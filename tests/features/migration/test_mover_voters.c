@@ -100,6 +100,28 @@ static void a_write_that_is_missed_at_the_last_moment_is_found(void **state)
     close_world();
 }
 
+static void decree_goes_on_serving_if_a_voter_misses_a_write_of_the_way_back(void **state)
+{
+    (void)state;
+    for (unsigned differs = 0; differs < 2; differs++) {
+        enum migration_phase end = differs ? MIGRATION_SERVING : MIGRATION_PASSING;
+        struct move_actor actor;
+
+        open_voters(MOVE_VOTER_EQUAL, MOVE_VOTER_EQUAL);
+        assert_int_equal(try_move(true), MIGRATION_SERVING);
+        world.voters[0] = differs ? MOVE_VOTER_MISSED_WRITE : MOVE_VOTER_DOWN;
+        assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+        move_actor_init(&world, &actor);
+        for (unsigned i = 0; i < MOVE_STEPS_MAX && move_phase(&world) != end; i++)
+            move_step(&actor);
+        move_actor_release(&actor);
+        assert_int_equal(move_phase(&world), end);
+        assert_int_equal(has_words(kv_migration(world.decree)->failure, "members differ"), differs);
+        move_check_one_side_has_all(&world);
+        close_world();
+    }
+}
+
 static bool differs_in_pages_of_one_key(void)
 {
     struct move_actor actor = {.world = &world};
@@ -149,6 +171,7 @@ int run_voters_tests(void)
         cmocka_unit_test(the_copy_stops_until_the_voter_is_removed),
         cmocka_unit_test(the_copy_must_come_from_a_voter_that_was_compared),
         cmocka_unit_test(a_write_that_is_missed_at_the_last_moment_is_found),
+        cmocka_unit_test(decree_goes_on_serving_if_a_voter_misses_a_write_of_the_way_back),
         cmocka_unit_test(no_key_falls_between_two_pages)};
 
     return cmocka_run_group_tests_name("voters", tests, NULL, NULL);

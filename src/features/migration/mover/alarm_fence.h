@@ -11,7 +11,7 @@
  * such an etcd has users, it gets a lock instead (etcd_lock.h). Second, they obey only the kind
  * of alarm that began or ended last. So such an etcd without users gets a NOSPACE alarm with the
  * same id just before the CORRUPT one. Both kinds are then raised, and no other alarm can make a
- * kind begin or end.
+ * kind begin or end. A member that restarts under an alarm checks rights again; see return_users.c.
  *
  * Functions that return false leave the reason in remote->text.
  */

@@ -250,6 +250,7 @@ void etcd_comparison_repeat(struct etcd_comparison *comparison, struct remote *r
     for (size_t i = 0; i < comparison->count; i++)
         comparison->voters[i].tries_left = comparison->voters[i].tries_left > 0;
     comparison->wait_ms = wait_ms;
+    comparison->key.size = 0;
     comparison->revision = 0;
     comparison->is_over = count_compared(comparison, NULL) < 2;
     while (!comparison->is_over && etcd_comparison_step(comparison, remote)) {}

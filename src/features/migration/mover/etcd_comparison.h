@@ -54,7 +54,7 @@ bool etcd_comparison_begin(struct etcd_comparison *comparison, struct remote *re
 bool etcd_comparison_step(struct etcd_comparison *comparison, struct remote *remote);
 void etcd_comparison_release(struct etcd_comparison *comparison);
 
-/* Compares only the revisions once more, after the end of a comparison. A voter that needs more
+/* Compares only the revisions of the voters that have answered so far. A voter that needs more
  * than wait_ms is left out. */
 void etcd_comparison_repeat(struct etcd_comparison *comparison, struct remote *remote,
                             uint64_t wait_ms);

@@ -262,6 +262,16 @@ static bool note_comparing(struct mover *mover)
     return mover_note(mover, COMPARING);
 }
 
+/* The hash covers only one member of etcd. This finds the others, for send_the_rest(). */
+static bool meet_voters(struct mover *mover)
+{
+    struct remote client;
+    bool is_fine = mover_meet_voters(mover, &client);
+
+    mover->second_link.disconnect(mover->second_link.context);
+    return is_fine || mover_fail(mover, MOVER_TRIES_AGAIN, "%s", client.text);
+}
+
 /* Compares the hashes of decree's store and etcd's. It downloads a snapshot of etcd and hashes
  * that, instead of asking etcd for the hash. While etcd computes a hash, it may answer no
  * renewals, so short leases would expire. */
@@ -278,7 +288,7 @@ static bool prove_return(struct mover *mover)
         return mover_propose(mover, MIGRATION_COMPACT, (uint64_t)there.compacted, 0, 0,
                              (struct kv_bytes){0});
     if (here.hash == there.hash && here.revision == there.revision)
-        return mover_note_proof(mover, here, mover->state.order);
+        return meet_voters(mover) && mover_note_proof(mover, here, mover->state.order);
     return mover_fail(
         mover, ++mover->work.mismatches < MOVER_MISMATCHES_MAX ? MOVER_TRIES_AGAIN : MOVER_GIVES_UP,
         "at revision %" PRId64 ", the hash is %" PRIu32 " in etcd and %" PRIu32
@@ -397,11 +407,15 @@ static bool open_etcd(struct mover *mover, uint64_t paused_since_ms)
 
 static bool send_the_rest(struct mover *mover)
 {
+    char text[COMPARISON_TEXT_BYTES];
     int64_t revision;
 
     if (!run_round(mover) || !return_users_can_travel(mover, mover->state.passwords_revision) ||
         !renew_in_pause(mover))
         return false;
+    if (!mover_voters_are_level(mover, text))
+        return mover_fail(mover, MOVER_GIVES_UP,
+                          "etcd's members differ in their revisions" MOVER_RESTORE);
     if (!remote_revision(&mover->remote, &revision))
         return mover_fail_remote(mover);
     if (revision != mover->revision || !mover->work.is_proven)

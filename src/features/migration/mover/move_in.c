@@ -327,31 +327,19 @@ static bool keep_up(struct mover *mover, uint64_t wait_ms)
 
 /* ---- comparisons ---- */
 
-/* Makes a client with the mover's addresses and login on the second link. It borrows the source,
- * so it is valid only until the next mover_look(). */
-static struct remote *second_client(const struct mover *mover, struct remote *client)
-{
-    *client = mover->remote;
-    client->link = mover->second_link;
-    client->is_connected = false;
-    return client;
-}
-
 static bool run_comparison(struct mover *mover)
 {
     uint64_t order = mover->state.order;
     struct remote client;
-    bool is_fine = etcd_comparison_begin(&mover->comparison, second_client(mover, &client));
+    bool is_fine = mover_meet_voters(mover, &client);
 
-    memcpy(mover->remote.urls, client.urls, sizeof(client.urls));
-    mover->remote.url_count = client.url_count;
     while (is_fine && !mover->comparison.is_over) {
         if (!mover_note(mover, "comparing etcd's members") || !keep_up(mover, 1) ||
             !mover_is_current(mover))
             return false;
         if (mover->state.order != order)
             return mover_fail(mover, MOVER_TRIES_AGAIN, "another order has come");
-        is_fine = etcd_comparison_step(&mover->comparison, second_client(mover, &client));
+        is_fine = etcd_comparison_step(&mover->comparison, mover_second_client(mover, &client));
     }
     return is_fine || mover_fail(mover, MOVER_TRIES_AGAIN, "%s", client.text);
 }
@@ -388,13 +376,8 @@ static bool compare_voters(struct mover *mover)
 static bool compare_last_revisions(struct mover *mover)
 {
     char text[COMPARISON_TEXT_BYTES];
-    struct remote client;
 
-    etcd_comparison_repeat(&mover->comparison, second_client(mover, &client),
-                           mover->state.pause_ms / 8);
-    mover->second_link.disconnect(mover->second_link.context);
-    return etcd_comparison_result(&mover->comparison, text) != COMPARISON_DIFFERENT ||
-           mover_fail(mover, MOVER_GIVES_UP, "%s", text);
+    return mover_voters_are_level(mover, text) || mover_fail(mover, MOVER_GIVES_UP, "%s", text);
 }
 
 /* Compares the hashes of etcd's store and decree's. A single mismatch leads only to a retry,

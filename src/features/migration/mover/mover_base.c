@@ -494,3 +494,32 @@ bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct
     }
     return is_done || mover_fail_remote(mover);
 }
+
+/* ---- etcd's voters ---- */
+
+struct remote *mover_second_client(const struct mover *mover, struct remote *client)
+{
+    *client = mover->remote;
+    client->link = mover->second_link;
+    client->is_connected = false;
+    return client;
+}
+
+bool mover_meet_voters(struct mover *mover, struct remote *client)
+{
+    bool is_fine = etcd_comparison_begin(&mover->comparison, mover_second_client(mover, client));
+
+    memcpy(mover->remote.urls, client->urls, sizeof(client->urls));
+    mover->remote.url_count = client->url_count;
+    return is_fine;
+}
+
+bool mover_voters_are_level(struct mover *mover, char ret_text[static COMPARISON_TEXT_BYTES])
+{
+    struct remote client;
+
+    etcd_comparison_repeat(&mover->comparison, mover_second_client(mover, &client),
+                           mover->state.pause_ms / 8);
+    mover->second_link.disconnect(mover->second_link.context);
+    return etcd_comparison_result(&mover->comparison, ret_text) != COMPARISON_DIFFERENT;
+}

@@ -356,6 +356,14 @@ bool other_clients_have_no_streams(struct mover *mover);
 bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone);
 bool other_clients_stay_away(struct mover *mover, uint64_t paused_at_ms);
 
+/* Makes a client with the mover's addresses and login on the second link. It borrows the source,
+ * so it is valid only until the next mover_look(). */
+struct remote *mover_second_client(const struct mover *mover, struct remote *client);
+/* Begins mover->comparison with such a client, which has the reason after a failure. */
+bool mover_meet_voters(struct mover *mover, struct remote *client);
+/* Returns false if two voters that answer in time have different revisions. */
+bool mover_voters_are_level(struct mover *mover, char ret_text[static COMPARISON_TEXT_BYTES]);
+
 bool move_in_step(struct mover *mover);
 /* Keeps the store's copy of etcd's users up to date while etcd serves (the phase PASSING). */
 bool move_in_keep_users(struct mover *mover);

@@ -191,6 +191,19 @@ static bool read_present(struct plan *plan)
            mover_fail_remote(plan->mover);
 }
 
+/* Logs in before the next change, if the migration has switched etcd's authentication on. It must
+ * not wait for a refusal. Under an alarm, a member of etcd before 3.6 checks rights only if it has
+ * restarted since, so a change without a login would make the members differ. */
+static bool log_in_first(struct mover *mover, const struct kv *users)
+{
+    struct remote *remote = &mover->remote;
+    struct kv_user own;
+
+    return mover->state.touch == MIGRATION_HAD_USERS || !kv_auth_is_enabled(users) ||
+           !kv_user(users, OWN_USER, &own) || (remote->is_own_user && remote->token[0] != '\0') ||
+           remote_become_own_user(remote) || mover_fail_remote(mover);
+}
+
 /* Estimates how long it will take to unlock etcd. That reads the users, grants them `grants` roles,
  * and makes a few more calls. A grant is assumed to cost as much as revoking a role did while etcd
  * was being locked (plan_send()). If fewer than half as many revocations were timed as there are
@@ -231,7 +244,8 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
     read_ms = mover_now_ms(mover) - began_ms;
     (void)remote_users_count_grants(plan->present, &read_users);
     shape_wanted(plan, goal);
-    if (!(goal == USERS_LOCKED ? begin_lock(plan) : give_root_back(plan)) ||
+    if ((goal != USERS_OPEN && !log_in_first(mover, plan->present)) ||
+        !(goal == USERS_LOCKED ? begin_lock(plan) : give_root_back(plan)) ||
         !delete_changed_users(plan) ||
         !users_difference(plan->present, plan->wanted, plan_difference, plan) ||
         !plan_passwords(plan, goal) || !plan_switch(plan) || !plan_send(plan))
@@ -241,6 +255,8 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
                 ((goal == USERS_OPEN && mover->state.owes_renewals != 0) ||
                  etcd_lock_remove_own_user(&mover->remote))) ||
                mover_fail_remote(mover);
+    if (!log_in_first(mover, plan->wanted))
+        return false;
     if (!etcd_lock_add_own_user(&plan->lock, plan->present) ||
         !etcd_lock_set_root(&plan->lock, true) || !etcd_lock_record(&plan->lock, plan->open))
         return mover_fail_remote(mover);

@@ -49,6 +49,16 @@ static void on_done(void *context, enum grpc_status status, const char *text,
     on_ended(context, status, text);
 }
 
+/* Returns true if etcd has refused a change of users or roles because of who sent it. */
+static bool is_change_without_right(const struct link_call *call)
+{
+    return call->status != GRPC_OK && strstr(call->path, ".Auth/") != NULL &&
+           strstr(call->path, "Get") == NULL && strstr(call->path, "List") == NULL &&
+           strstr(call->path, "Status") == NULL &&
+           (strstr(call->text, "user name is empty") != NULL ||
+            strstr(call->text, "permission denied") != NULL);
+}
+
 void move_call_etcd(struct move_world *world, struct link_call *call, const char *token)
 {
     struct answer answer = {call, false};
@@ -104,6 +114,8 @@ void move_call_etcd(struct move_world *world, struct link_call *call, const char
     (void)kv_alarms(world->backend.kv, &alarm_count);
     move_expect(world, !world->is_old_etcd || !world->has_users || alarm_count == 0, MOVE_RIGHTS,
                 "an etcd 3.5 with users has an alarm, under which it checks no rights");
+    move_expect(world, !world->is_old_etcd || alarm_count == 0 || !is_change_without_right(call),
+                MOVE_RIGHTS, "under an alarm, only some members of etcd 3.5 refuse this change");
 }
 
 bool move_etcd_answers(struct move_world *world, const char *path, const ProtobufCMessage *request,
