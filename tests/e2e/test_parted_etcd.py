@@ -98,6 +98,10 @@ def test_a_cut_over_waits_for_an_active_peer_only_while_it_is_a_member(three, ne
 
 
 def test_the_way_back_reaches_all_members_if_one_has_restarted_under_the_fence(three, new):
+    def auth_revision(one):
+        with urlopen(f"http://{one.endpoint}/metrics", timeout=20) as answer:
+            return re.search(rb"\netcd_debugging_auth_revision (\d+)", answer.read())[1]
+
     a, _, _ = start(three)
     a.client.put(b"order", b"it is open")
     migrate(new, a, "--cut-over")
@@ -106,6 +110,7 @@ def test_the_way_back_reaches_all_members_if_one_has_restarted_under_the_fence(t
     start([a])
     run(DECREE, "migrate", "--endpoints", new.endpoint, "--back", "--to", a.endpoint, "--max-pause", "8s")
     assert [order_at(each) for each in three] == [b"it is paid"] * 3
+    assert len({auth_revision(each) for each in three}) == 1
 
 
 def test_a_takeover_stops_until_one_side_is_chosen(parted):
