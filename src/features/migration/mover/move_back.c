@@ -262,7 +262,8 @@ static bool note_comparing(struct mover *mover)
     return mover_note(mover, COMPARING);
 }
 
-/* The hash covers only one member of etcd. This finds the others, for send_the_rest(). */
+/* Finds the URL of each voter of etcd, so that send_the_rest() can compare their revisions. That is
+ * needed because the compared hash comes from only one of them. */
 static bool meet_voters(struct mover *mover)
 {
     struct remote client;

@@ -359,7 +359,7 @@ bool other_clients_stay_away(struct mover *mover, uint64_t paused_at_ms);
 /* Makes a client with the mover's addresses and login on the second link. It borrows the source,
  * so it is valid only until the next mover_look(). */
 struct remote *mover_second_client(const struct mover *mover, struct remote *client);
-/* Begins mover->comparison with such a client, which has the reason after a failure. */
+/* Finds etcd's voters, and begins mover->comparison. After a failure, client->text says why. */
 bool mover_meet_voters(struct mover *mover, struct remote *client);
 /* Returns false if two voters that answer in time have different revisions. */
 bool mover_voters_are_level(struct mover *mover, char ret_text[static COMPARISON_TEXT_BYTES]);

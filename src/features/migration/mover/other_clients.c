@@ -94,7 +94,8 @@ static int64_t count_calls(struct watched_member *member, const struct metrics_p
     return calls > 0 ? calls : 0;
 }
 
-/* etcd's metrics can list a removed member as connected until a restart. `list` may be NULL. */
+/* Returns true if etcd's list of members lacks this id, and false if `list` is NULL. The metrics
+ * cannot tell, because they may show a removed member as connected until etcd restarts. */
 static bool is_removed(const Etcdserverpb__MemberListResponse *list, uint64_t id)
 {
     for (size_t i = 0; list != NULL && i < list->n_members; i++)

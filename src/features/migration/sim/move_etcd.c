@@ -49,7 +49,7 @@ static void on_done(void *context, enum grpc_status status, const char *text,
     on_ended(context, status, text);
 }
 
-/* Returns true if etcd has refused a change of users or roles because of who sent it. */
+/* Returns true if etcd has refused a change of users or roles for lack of a login or a right. */
 static bool is_change_without_right(const struct link_call *call)
 {
     return call->status != GRPC_OK && strstr(call->path, ".Auth/") != NULL &&
