@@ -26,6 +26,7 @@
 
 #define LINE_MAX_BYTES 1000u
 #define UNREAD_MAX_BYTES 20000u
+#define FINISH_MS 1000u
 
 struct bed {
     uv_loop_t loop;
@@ -43,7 +44,8 @@ struct bed {
 /* ---- the handler ----
  *
  * get N: N bytes. last N: N bytes, and the end. raw N: reads N bytes. pause: until another
- * connection says resume. hold: who sends no more is kept. finish, drop. All else is echoed. */
+ * connection says resume. hold: who sends no more is kept. finish, drop. stall: as finish, and
+ * then the loop stands still. All else is echoed. */
 
 static void on_opened(void *context, struct line_connection *connection)
 {
@@ -84,9 +86,11 @@ static void on_line(void *context, struct line_connection *connection, const uin
         line_printf(connection, "held\n");
     } else if (strcmp(word, "resume") == 0) {
         line_resume(bed->paused);
-    } else if (strcmp(word, "finish") == 0) {
+    } else if (strcmp(word, "finish") == 0 || strcmp(word, "stall") == 0) {
         line_printf(connection, "bye\n");
         line_finish(connection);
+        if (strcmp(word, "stall") == 0)
+            uv_sleep(FINISH_MS + 100);
     } else if (strncmp(word, "last ", 5) == 0) {
         answer_bytes(connection, strtoul(word + 5, NULL, 10));
         line_finish(connection);
@@ -164,7 +168,7 @@ static int set_up(void **state)
     struct line_limits limits = {.connections_max = 8,
                                  .line_bytes_max = LINE_MAX_BYTES,
                                  .unread_bytes_max = UNREAD_MAX_BYTES,
-                                 .finish_ms = 200};
+                                 .finish_ms = FINISH_MS};
 
     signal(SIGPIPE, SIG_IGN);
     assert_int_equal(uv_loop_init(&bed->loop), 0);
@@ -432,6 +436,15 @@ static void test_finish_does_not_wait_for_ever(void **state)
     close(client);
 }
 
+static void test_a_stall_of_the_server_costs_no_answer(void **state)
+{
+    int client = dial(*state);
+
+    say(client, "stall\n");
+    expect(client, "bye\n");
+    expect_end(client);
+}
+
 /* The client reads slowly while the time limit ends two other connections, one after the other. */
 static void test_finish_waits_for_a_slow_reader(void **state)
 {
@@ -447,8 +460,10 @@ static void test_finish_waits_for_a_slow_reader(void **state)
         int idle = dial(bed);
 
         say(idle, "finish\n");
-        while (uv_sem_trywait(&bed->one_closed) != 0)
-            got += recv(client, bytes, 8, 0);
+        while (uv_sem_trywait(&bed->one_closed) != 0) {
+            got += recv(client, bytes, sizeof(bytes), 0);
+            uv_sleep(20);
+        }
         expect(idle, "bye\n");
         close(idle);
     }
@@ -525,6 +540,7 @@ int main(void)
         TEST(test_the_end_of_the_clients_side_comes_after_his_lines),
         TEST(test_finish_and_drop),
         TEST(test_finish_does_not_wait_for_ever),
+        TEST(test_a_stall_of_the_server_costs_no_answer),
         TEST(test_finish_waits_for_a_slow_reader),
         TEST(test_who_is_gone_while_he_waits_is_noticed),
         TEST(test_more_connections_than_allowed_are_turned_away),

@@ -75,7 +75,7 @@ struct line_connection {
     bool finishing;
     bool shut; /* all output and the end of file are written */
     bool closing;
-    uint64_t finish_at_ms;
+    uint64_t idle_checks; /* of a finishing connection, since its client last read */
     /* socket_has_moved() keeps its state here, to tell whether the output makes progress. */
     uint64_t mark;
 };

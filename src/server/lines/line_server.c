@@ -200,8 +200,6 @@ void line_finish(struct line_connection *connection)
     if (connection->closing || connection->finishing)
         return;
     connection->finishing = true;
-    connection->finish_at_ms = uv_now(connection->server->loop) +
-                               connection->server->limits.finish_ms;
     line_server_note_waiting(connection->server);
     line_server_note_dirty(connection->server, connection);
 }
@@ -636,15 +634,14 @@ void line_server_flush(struct line_server *server)
     }
 }
 
-/* Returns true if a finishing connection is out of time. The time restarts while its client reads. */
+/* Returns true if a finishing connection is out of time. The time restarts while its client reads.
+ * It is counted in checks, so that a stall of the server is not held against the client. */
 static bool finish_is_late(struct line_connection *connection)
 {
-    uint64_t now_ms = uv_now(connection->server->loop);
-
     if (line_unread(connection) > 0 &&
         socket_has_moved(&connection->channel.tcp, &connection->mark))
-        connection->finish_at_ms = now_ms + connection->server->limits.finish_ms;
-    return now_ms >= connection->finish_at_ms;
+        connection->idle_checks = 0;
+    return connection->idle_checks++ * WAITING_CHECK_MS >= connection->server->limits.finish_ms;
 }
 
 /* Closes two kinds of connections: finishing ones whose client does not read its last answers,
