@@ -26,7 +26,6 @@
 
 #define LINE_MAX_BYTES 1000u
 #define UNREAD_MAX_BYTES 20000u
-#define FINISH_MS 1000u
 
 struct bed {
     uv_loop_t loop;
@@ -35,7 +34,7 @@ struct bed {
     struct line_server *server;
     struct line_connection *paused;
     bool holding; /* a client that sends no more is kept */
-    uv_sem_t one_closed;
+    uv_sem_t one_closed, stall_ended;
     uint16_t port;
     atomic_uint opened, closed, lines, drained;
     atomic_size_t most_unread;
@@ -90,7 +89,7 @@ static void on_line(void *context, struct line_connection *connection, const uin
         line_printf(connection, "bye\n");
         line_finish(connection);
         if (strcmp(word, "stall") == 0)
-            uv_sleep(FINISH_MS + 100);
+            uv_sem_wait(&bed->stall_ended);
     } else if (strncmp(word, "last ", 5) == 0) {
         answer_bytes(connection, strtoul(word + 5, NULL, 10));
         line_finish(connection);
@@ -168,11 +167,12 @@ static int set_up(void **state)
     struct line_limits limits = {.connections_max = 8,
                                  .line_bytes_max = LINE_MAX_BYTES,
                                  .unread_bytes_max = UNREAD_MAX_BYTES,
-                                 .finish_ms = FINISH_MS};
+                                 .finish_ms = 1000};
 
     signal(SIGPIPE, SIG_IGN);
     assert_int_equal(uv_loop_init(&bed->loop), 0);
     assert_int_equal(uv_sem_init(&bed->one_closed, 0), 0);
+    assert_int_equal(uv_sem_init(&bed->stall_ended, 0), 0);
     uv_async_init(&bed->loop, &bed->stop, on_stop);
     bed->stop.data = bed;
     assert_int_equal(line_server_open(&bed->server, &bed->loop, &handler, &limits, NULL), 0);
@@ -191,6 +191,7 @@ static int tear_down(void **state)
     assert_int_equal(uv_loop_close(&bed->loop), 0);
     assert_int_equal(bed->opened, bed->closed);
     uv_sem_destroy(&bed->one_closed);
+    uv_sem_destroy(&bed->stall_ended);
     free(bed);
     return 0;
 }
@@ -436,11 +437,18 @@ static void test_finish_does_not_wait_for_ever(void **state)
     close(client);
 }
 
+/* The stall lasts until the same time limit has ended a connection of another server. */
 static void test_a_stall_of_the_server_costs_no_answer(void **state)
 {
-    int client = dial(*state);
+    struct bed *bed = *state;
+    int client = dial(bed);
+    void *other;
 
     say(client, "stall\n");
+    set_up(&other);
+    test_finish_does_not_wait_for_ever(&other);
+    tear_down(&other);
+    uv_sem_post(&bed->stall_ended);
     expect(client, "bye\n");
     expect_end(client);
 }
@@ -460,10 +468,8 @@ static void test_finish_waits_for_a_slow_reader(void **state)
         int idle = dial(bed);
 
         say(idle, "finish\n");
-        while (uv_sem_trywait(&bed->one_closed) != 0) {
-            got += recv(client, bytes, sizeof(bytes), 0);
-            uv_sleep(20);
-        }
+        while (uv_sem_trywait(&bed->one_closed) != 0)
+            got += recv(client, bytes, 4, 0);
         expect(idle, "bye\n");
         close(idle);
     }
