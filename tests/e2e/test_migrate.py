@@ -217,7 +217,8 @@ def test_tls_and_users(sides):
         sides.decree(*line.split())
     is_old = sides.etcd_client.status().version.startswith("3.4")
     if is_old:
-        assert "'carol' has got its password in decree" in sides.migrate("--back", status=1)
+        refusal = sides.migrate("--back", status=1)
+        assert "'carol' has got its password in decree" in refusal and "--back --to" in refusal
         sides.decree("user", "delete", "carol")
     sides.migrate("--back")
     sides.assert_equal()

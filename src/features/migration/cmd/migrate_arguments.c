@@ -45,8 +45,8 @@ static const struct argp_option options[] = {
      2},
     {0, 0, 0, 0, "Limits:", 3},
     {"max-pause", KEY_PAUSE, "TIME", 0,
-     "Longest time for which a cut-over or --back may stop all writes. If the switch needs longer, decree undoes it and "
-     "tries again (default 1500ms)",
+     "If a cut-over or --back would stop all writes for longer, decree undoes it and tries again. The undoing needs "
+     "etcd, so a slow etcd can prolong the pause (default 1500ms)",
      3},
     {"quiet-time", KEY_QUIET, "TIME", 0,
      "Cut over only after no client has called etcd directly for this time (default 10s)", 3},

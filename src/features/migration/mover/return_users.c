@@ -296,8 +296,8 @@ static bool check_passwords(struct plan *plan, uint64_t passwords_revision)
             (user.since > passwords_revision || !kv_user(plan->present, user.name, &twin)))
             return mover_fail(
                 plan->mover, MOVER_GIVES_UP,
-                "the user '%.*s' has got its password in decree, and etcd 3.4 cannot take the hash of one; "
-                "delete that user for now, or go back to an etcd that is restored from a snapshot of decree",
+                "the user '%.*s' has got its password in decree, and etcd 3.4 cannot take the hash "
+                "of one" MOVER_RESTORE,
                 (int)user.name.size, (const char *)user.name.data);
     return true;
 }
