@@ -72,6 +72,8 @@ static void test_a_cut_gives_memory_back(void **state)
     (void)state;
     for (decree_slot slot = 1; slot < 100 * SLOT_INDEX_CHUNK_SLOTS; slot++)
         slot_index_set(&index, slot, slot);
+    slot_index_cut(&index, 98 * SLOT_INDEX_CHUNK_SLOTS - 1);
+    assert_int_equal(index.first_chunk, 97);
     slot_index_cut(&index, 98 * SLOT_INDEX_CHUNK_SLOTS);
     assert_int_equal(index.first_chunk, 98);
     assert_int_equal(slot_index_get(&index, 98 * SLOT_INDEX_CHUNK_SLOTS - 1), 0);

@@ -23,6 +23,7 @@ static struct fixture fixture;
 static struct journal_jobs jobs;
 static struct file_watch watch;
 static uint64_t warnings, stamps;
+static void (*during_look)(void);
 
 static void count_warning(void *context, enum decree_log_level level, const char *event,
                           const char *details)
@@ -31,10 +32,17 @@ static void count_warning(void *context, enum decree_log_level level, const char
     warnings++;
 }
 
-/* Every file exists, and has a new time at each look. */
+/* Every file exists, and has a new time at each look. But a look that is interrupted finds none. */
 static int stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stamp)
 {
+    void (*interrupt)(void) = during_look;
+
     (void)fs, (void)path;
+    if (interrupt != NULL) {
+        during_look = NULL;
+        interrupt();
+        return -ENOENT;
+    }
     *ret_stamp = (struct fs_stamp){.modified_ns = ++stamps};
     return 0;
 }
@@ -135,6 +143,28 @@ static void test_a_check_looks_at_few_files_and_at_none_twice(void **state)
     }
 }
 
+static void drop_segment(void)
+{
+    file_watch_drop(&watch, FIXTURE_DIRECTORY, SEGMENT);
+}
+
+static void replace_segment(void)
+{
+    drop_segment();
+    file_watch_add(&watch, FIXTURE_DIRECTORY, SEGMENT, FILE_OPEN);
+}
+
+static void test_a_file_that_its_owner_deletes_during_a_check_is_not_lost(void **state)
+{
+    (void)state;
+    file_watch_add(&watch, FIXTURE_DIRECTORY, SEGMENT, FILE_OPEN);
+    for (unsigned i = 0; i < 2; i++) {
+        during_look = i == 0 ? replace_segment : drop_segment;
+        assert_int_equal(file_watch_check(&watch, 1, &fixture.error), 0);
+        assert_true(during_look == NULL);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +176,8 @@ int main(void)
             test_an_old_copy_is_noticed_although_its_last_block_is_right, begin, end),
         cmocka_unit_test_setup_teardown(test_a_check_looks_at_few_files_and_at_none_twice, begin,
                                         end),
+        cmocka_unit_test_setup_teardown(
+            test_a_file_that_its_owner_deletes_during_a_check_is_not_lost, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -348,10 +348,13 @@ void run(uint64_t duration_ns)
     for (uint64_t end_ns = now_ns + duration_ns; now_ns < end_ns; deliver_all(false)) {
         now_ns += STEP_NS;
         for (struct node *node = nodes; node < nodes + NODES; node++) {
+            bool is_due;
+
             engine_set_now(node->engine, now_ns);
             if (node->has_order)
                 carry_out_order(node);
-            engine_turn(node->engine);
+            is_due = engine_wake_at(node->engine) <= now_ns;
+            assert_int_equal(engine_turn(node->engine), is_due);
         }
     }
 }

@@ -29,6 +29,7 @@ struct bed {
     bool wants_checkpoint;
     decree_slot proposed;
     uint64_t state_bytes; /* the state's size, as the engine has reported it to the journal */
+    uint64_t again_bytes; /* what the last checkpoint has appended again */
     decree_node_id asked; /* the peer that was last asked for a piece */
     unsigned saves, loads, pieces, finishes;
     unsigned announced;
@@ -84,7 +85,7 @@ static void write_piece(struct journal *journal, struct decree_value *piece, boo
 
 static void finish(struct journal *journal, decree_lsn first_lsn, uint64_t again_bytes)
 {
-    (void)again_bytes;
+    ((struct bed *)journal)->again_bytes = again_bytes;
     assert_int_equal(first_lsn == 0, ((struct bed *)journal)->loads > 0);
     ((struct bed *)journal)->finishes++;
 }
@@ -356,6 +357,7 @@ static void test_the_rest_after_a_checkpoint_ends_with_the_load(void **state)
     run_under_load(bed, 10);
     report(bed, 0);
     assert_int_equal(bed->finishes, 1);
+    assert_in_range(bed->again_bytes, 1, 1000); /* the 100 new commands do not count */
     run_under_load(bed, 1);
     report(bed, 0);
     run_under_load(bed, 5);

@@ -7,6 +7,8 @@ foreach table, seeds : {'checkpoints': 500, 'divergence': 500, 'drills': 100, 'e
     'migration_seeds': 320, 'mutants': 1000, 'registers': 500, 'roster': 500, 'settings': 500, 'slabs': 200, 'start': 500}
   test('mutants-' + table, mutants_python, suite: ['mutants', 'thorough'], timeout: 600, depends: simulate,
     args: [files('run.py'), mutants_folders, files(table + '.txt'), '1..@0@'.format(seeds)])
+  test('sim-controls-' + table, mutants_python, suite: ['sim', 'thorough', 'unsanitized'], timeout: 600,
+    args: ['-B', files('controls.py'), simulate, files(table + '.txt'), table in ['etcd', 'drills'] ? ['--etcd', '--drill', '0'] : []])
 endforeach
 
 # A file of tests, in the program of its suite, has to find each mutant of these tables.

@@ -244,6 +244,20 @@ static void lose_all_of_kind(struct bed *bed, decree_node_id id, enum register_r
     bed_begin_repair(bed, id);
 }
 
+static void test_the_fence_outlasts_a_damaged_journal(void **state)
+{
+    struct bed *bed = *state;
+
+    fill_and_move(bed, 1, 1, 0);
+    bed_drain(bed);
+    lose_all_of_kind(bed, 1, REGISTER_BOOT);
+    bed_run(bed, 1000 * BED_MS);
+    assert_true(registers_are_salvaged(bed->nodes[1].registers));
+    bed_end_doubt(bed, 1);
+    restart(bed, 1);
+    assert_null(bed_await(bed, 1, bed_get(bed, 1, "0", 0)));
+}
+
 static void test_a_compaction_and_its_decision_are_whole_at_different_nodes(void **state)
 {
     struct bed *bed = *state;
@@ -310,6 +324,7 @@ int main(void)
         BED_TEST(test_an_invalid_page_is_pulled_again),
         BED_TEST(test_the_fence_survives_a_cut),
         BED_TEST(test_requests_wait_until_the_node_is_a_member),
+        BED_TEST(test_the_fence_outlasts_a_damaged_journal),
         BED_TEST(test_a_compaction_and_its_decision_are_whole_at_different_nodes),
         BED_TEST(test_salvaged_records_are_appended_in_slices),
     };

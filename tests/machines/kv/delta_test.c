@@ -187,13 +187,17 @@ static const char *take_delta(struct kv *kv, const uint8_t *data, size_t size, b
 {
     struct delta_loader *loader = delta_loader_new(kv);
     uint64_t before = watches ? seen(kv) : 0;
+    struct kv_stats old, shown;
     const char *fault;
 
+    kv_stats(kv, &old);
     for (size_t at = 0; at < size && delta_loader_fault(loader) == NULL; (void)kv_tidy(kv)) {
         at += delta_loader_add(loader, data + at, 1 + draw(size - at));
         assert_true(!watches || draw(8) != 0 || seen(kv) == before);
     }
     while (delta_loader_check(loader)) {}
+    kv_stats(kv, &shown);
+    assert_true(shown.changes <= old.changes + old.keys); /* a deletion may have been under way */
     assert_null(kv_scrub(kv, UINT32_MAX).rot);
     fault = delta_loader_fault(loader);
     while (fault == NULL && delta_loader_switch(loader))
