@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* serve_limit.c -- lets a running member follow its limit of memory and its CPU quota, which
- * systemd and Kubernetes can change at any time. It also returns free memory to the system.
+ * systemd and Kubernetes can change at any time.
  *
  * The kernel sends no notice of such a change, so the member reads them again and again. The
  * buffers keep the sizes that they got at the start. If they do not fit a lower limit, the member
@@ -10,11 +10,9 @@
 #include <string.h>
 
 #include "cpu_quota.h"
-#include "os.h"
 #include "serve_parts.h"
 
 #define LOOK_INTERVAL_MS 2000u
-#define LOOKS_PER_TRIM 15u
 
 static bool is_time_to_look(struct member *member)
 {
@@ -79,10 +77,6 @@ void serve_follow_limit(struct member *member)
 
     if (member->stopping || member->store.host == NULL || !is_time_to_look(member))
         return;
-    /* glibc keeps free memory that lies between used blocks, so each peak would stay for ever. A
-     * trim holds the heap's lock, so on another thread it would delay the loop too. */
-    if (++member->limit_looks % LOOKS_PER_TRIM == 0)
-        os_trim_heap();
     limit = memory_limit_renew("", &member->options->memory_limit);
     /* If the memory limit cannot be read now, the CPU quota cannot be read either. */
     if (limit.is_in_doubt)

@@ -30,7 +30,7 @@ struct member {
     struct spinner spinner;
     uv_signal_t signals[2], hangup;
     struct member_memory memory;
-    uint64_t limit_read_at_ms, limit_looks;
+    uint64_t limit_read_at_ms;
     /* The member is stopping, so that it can start again within a lower memory limit. */
     bool outgrows_limit;
     struct host_store store;
@@ -86,8 +86,7 @@ void serve_on_fate(void *context, enum engine_fate fate, const char *text);
 uint64_t serve_spin_ns(const struct serve_options *options);
 
 /* Checks whether the memory limit or the CPU quota has changed. Call this after each turn. If
- * the member needs a restart to fit a lower memory limit, this function stops it. At times it
- * also returns free memory to the system. */
+ * the member needs a restart to fit a lower memory limit, this function stops it. */
 void serve_follow_limit(struct member *member);
 
 /* ---- serve_ready.c ---- */

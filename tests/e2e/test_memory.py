@@ -51,11 +51,6 @@ def limit(node, size=LIMIT, resource="data"):
     node.prefix = ["prlimit", f"--{resource}={size}"]
 
 
-def own_memory(node):
-    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
-        return int(re.search(r"RssAnon:\s*(\d+)", file.read())[1]) * 1024
-
-
 class Peaks:
     """Records the peak of some nodes' anonymous memory, for each phase of a test."""
 
@@ -68,7 +63,8 @@ class Peaks:
         while not self.stopped.wait(0.01):
             for node in self.nodes:
                 try:
-                    size = own_memory(node)
+                    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
+                        size = int(re.search(r"RssAnon:\s*(\d+)", file.read())[1]) * 1024
                 except (AttributeError, OSError, TypeError):  # the node is not running now
                     continue
                 self.highest[node.name] = max(size, self.highest.get(node.name, 0))
@@ -323,24 +319,6 @@ def test_an_unread_list_takes_little_memory_and_delays_no_compaction(make_cluste
         frames += reader.wait_for(lambda kind, *_: kind == h2.HEADERS)
     answer = messages.RangeResponse.FromString(b"".join(payload for kind, _, _, payload in frames if kind == h2.DATA)[5:])
     assert [pair.value for pair in answer.kvs] == [value_of(number) for number in range(20)]
-
-
-def test_the_memory_of_deleted_keys_goes_back_to_the_system(make_cluster):
-    """Keys with a lease are in the heap. The newest stay, because the C library would return the heap's end unasked."""
-    node, = make_cluster(1, ["--memory-limit", "8GB"]).started().nodes
-    lease = node.client.call("/etcdserverpb.Lease/LeaseGrant", messages.LeaseGrantRequest(TTL=3600),
-                             messages.LeaseGrantResponse, SECONDS).ID
-    for batch in range(1500):
-        keys = [(b"k" if batch < 1490 else b"stays") + os.urandom(1000) for _ in range(100)]
-        puts = [messages.RequestOp(request_put=messages.PutRequest(key=key, lease=lease)) for key in keys]
-        node.client.call("/etcdserverpb.KV/Txn", messages.TxnRequest(success=puts), messages.TxnResponse, SECONDS)
-    assert own_memory(node) > 150 * 10**6
-
-    node.client.delete(b"k", b"l")
-    revision = node.client.put(b"later", b"").header.revision
-    node.client.call("/etcdserverpb.KV/Compact", messages.CompactionRequest(revision=revision, physical=True),
-                     messages.CompactionResponse, SECONDS)
-    wait_until(lambda: own_memory(node) < 100 * 10**6, 100, "the member has returned the memory")
 
 
 def test_unread_watches_share_one_copy_of_a_large_change(make_cluster):
