@@ -157,10 +157,12 @@ def test_verify_checks_every_file(two_snapshots, follower):  # noqa: F811
 def test_a_replaced_snapshot_hides_no_earlier_loss(two_snapshots, follower):  # noqa: F811
     *_, earlier, newest = sorted(follower.folder.glob("*.snapshot"))
     earlier.unlink()
-    newest.unlink()
+    saved = newest.rename(newest.parent.parent / "saved")
     last = put(two_snapshots, b"a")
     follower.start(two_snapshots.endpoint)
     follower.says(f"saved a full snapshot of revision {last} ")
+    assert f"{newest.name}' is missing" in decree("backup", "verify", follower.folder, status=78)
+    saved.rename(newest)
     assert f"{earlier.name}' is missing" in decree("backup", "verify", follower.folder, status=78)
 
 

@@ -603,6 +603,15 @@ static void assert_without_first_snapshot(const struct bed *bed, int64_t revisio
     assert_int_equal(moments.lost_base, lost_base);
     backup_moments_release(&moments);
     byte_buffer_release(&reader.buffer);
+
+    /* A replacement does not hide the loss in another file that was read before. */
+    source = (struct source){bed->file.data, bed->file.size};
+    reader = (struct backup_reader){.context = &source, .read = read_source};
+    moments.lost_base = 7;
+    assert_int_equal(backup_moments_add(&moments, &reader, 1), BACKUP_END);
+    assert_int_equal(moments.lost_base, lost_base != 0 ? lost_base : 7);
+    backup_moments_release(&moments);
+    byte_buffer_release(&reader.buffer);
 }
 
 static void test_a_lost_snapshot_is_missed_until_it_is_replaced(void **state)

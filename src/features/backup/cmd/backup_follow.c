@@ -292,10 +292,11 @@ struct follower {
      * there is no limit. When a stream ends, the limit drops to the last revision received, because
      * later ones may belong to another history. */
     int64_t job_revision_max;
-    /* The newest full snapshot. Each file of changes gets a snapshot with the same number, which is
-     * taken while that file is written. So if base.file equals `number`, the newest file needs no
-     * further snapshot. */
-    struct backup_base base;
+    struct backup_base base; /* the newest full snapshot */
+    /* This process has begun the newest file, and has not yet confirmed the snapshot with the same
+     * number. Any other snapshot gets a new file of changes, and so a new name. A copy of the folder
+     * may still have a lost snapshot under the old name, and must keep it. */
+    bool owes_snapshot;
     /* the oldest revision that the current chain of files can restore; 0: none yet */
     int64_t first_revision;
     int64_t copy_ms; /* the time of the newest moment that can be restored; 0: none */
@@ -377,6 +378,7 @@ static bool follower_begin_file(struct follower *follower, uint64_t cluster_id)
     }
     follower->has_leftover = false;
     follower->number = header.number;
+    follower->owes_snapshot = true;
     follower->is_tentative = follower->cluster_id == 0;
     follower->cluster_id = cluster_id;
     follower->synced = follower->whole = follower->written;
@@ -575,7 +577,7 @@ static bool follower_name_full(struct follower *follower, struct backup_frame fr
         .full = *full, .file = follower->number, .time_ms = frame.time_ms};
     follower->base_at_ms = backup_steady_ms();
     follower->full_retry_ms = 0;
-    follower->is_tentative = false;
+    follower->is_tentative = follower->owes_snapshot = false;
     if (follower->first_revision == 0)
         follower->first_revision = full->revision;
     backup_say("saved a full snapshot of revision %" PRId64 " with %" PRIu64 " bytes as '%s'",
@@ -642,9 +644,9 @@ static bool follower_on_check(struct follower *follower, const struct backup_fra
     follower_mark(follower);
     follower_check_snapshot(follower);
     follower_report(follower);
-    if (follower->base.file != follower->number) {
+    if (follower->owes_snapshot) {
         follower_begin_full(follower);
-    } else if (follower_is_full_due(follower)) {
+    } else if (follower->base.file != follower->number || follower_is_full_due(follower)) {
         follower_close_file(follower);
         return false;
     }

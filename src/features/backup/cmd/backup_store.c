@@ -221,7 +221,7 @@ static int load_base(struct backup_store *store, struct backup_folder *folder,
         return error;
     sentence_add(
         folder->sentence,
-        "\nIf you move that file away, an earlier snapshot and its changes take its place");
+        "\nFetch that file from a copy. Or move it away, and only moments with another snapshot remain");
     return DECREE_CORRUPT;
 }
 

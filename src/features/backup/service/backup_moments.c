@@ -43,8 +43,8 @@ static bool moments_add_base(struct backup_moments *moments, const struct backup
         moments->lost_base = file;
         return true;
     }
-    /* This snapshot exists, so it replaces any lost one with the same number. Forget that loss, but
-     * keep the losses of earlier files. */
+    /* Releases before 0.5.0 replace a lost snapshot by one with the same number. Forget that loss,
+     * but keep the losses of earlier files. */
     moments->lost_base = moments->lost_before_file;
     if (!ARRAY_RESERVE(moments->bases, moments->base_room, moments->base_count + 1, 8))
         return false;
