@@ -94,6 +94,38 @@ def test_neither_damage_nor_a_new_folder_reaches_the_copy(backup, node, tmp_path
     assert "third" in decree("backup", "changes", tmp_path / "copy")
 
 
+@pytest.mark.parametrize("is_stopped", [False, True])
+def test_the_copy_keeps_a_snapshot_that_the_folder_has_lost(backup, node, tmp_path, is_stopped):
+    early = put(node, b"early")
+    backup.reach(put(node, b"middle"))
+    copy(backup)
+    if is_stopped:
+        backup.kill()
+    (backup.folder / "00000001.snapshot").unlink()
+    if is_stopped:
+        backup.start(node.endpoint)
+    wait_until(lambda: backup.log.read_text().count("saved a full snapshot") == 2, SECONDS, "a new snapshot is saved")
+    last = put(node, b"last")
+    backup.reach(last)
+    copy(backup)
+    decree("backup", "verify", tmp_path / "copy")
+    for revision in early, last:
+        decree("backup", "export", tmp_path / "copy", tmp_path / "file", "--to", revision)
+    assert "00000001.snapshot' is missing" in decree("backup", "verify", backup.folder, status=78)
+
+
+@pytest.mark.parametrize("name", ["00000001.changes", "00000001.snapshot"])
+def test_an_older_file_that_was_cut_does_not_replace_its_copy(backup, node, tmp_path, name):
+    add_files(backup, node)
+    copy(backup)
+    before = contents(tmp_path / "copy")
+    os.truncate(backup.folder / name, len(before[name]) - 1)
+    assert f"{name} is shorter than its copy" in copy(backup, 78)
+    assert contents(tmp_path / "copy") == before
+    shutil.copy(tmp_path / "copy" / name, backup.folder)
+    copy(backup)
+
+
 def test_only_old_files_that_the_folder_has_dropped_are_deleted(backup, node, tmp_path):
     add_files(backup, node)
     for path in backup.folder.glob("0000000[13].*"):
