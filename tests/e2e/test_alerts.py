@@ -190,9 +190,9 @@ def test_a_stopped_backup(make_cluster, follower):  # noqa: F811
 
 
 @pytest.mark.parametrize("minutes, expected", [("aiiii" * 9, False), ("a" * 45, False), ("aiiii" * 6 + "affffaiiii" * 2, False),
-                                               ("affff" * 9, True), (("a" * 14 + "f") * 3, True)])
+                                               ("affff" * 9, True), (("a" * 14 + "f") * 3, True), ("aiiii" * 3, True)])
 def test_a_failed_copy(minutes, expected):
-    """In each minute, the unit is activating, inactive or failed."""
+    """In each minute, the unit is activating, inactive or failed. After the last one, the node exporter is silent."""
     series = {f'node_systemd_unit_state{{name="decree-backup-copy.service",state="{state}"}}':
               " ".join(str(int(letter == state[0])) for letter in minutes) for state in ("activating", "inactive", "failed")}
     assert fires_on("BackupCopyFails", series) == expected

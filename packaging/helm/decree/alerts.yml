@@ -93,7 +93,8 @@ groups:
         expr: >-
           max_over_time(node_systemd_unit_state{name="decree-backup-copy.service",state="failed"}[7h]) == 1 unless ignoring(state)
           max_over_time(node_systemd_unit_state{name="decree-backup-copy.service",state="inactive"}[10m]) == 1
+          or absent(node_systemd_unit_state{name="decree-backup-copy.service"})
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The backup is old or damaged, or cannot be copied. Run journalctl -u decree-backup-copy on its machine.
+          summary: The backup is old, damaged or not copied, or its node exporter is silent. Run journalctl -u decree-backup-copy on its machine.
