@@ -2,7 +2,7 @@
 # One static library per layer. A layer sees only the include folders of the layers below it: each
 # *_dep carries its own folder and nothing else, and headers are included by their plain names.
 project('decree', 'c',
-  version: '0.5.0', # include/decree/version.h has it too
+  version: '0.6.0', # include/decree/version.h has it too
   license: 'MIT',
   meson_version: '>=1.0',
   default_options: ['c_std=c11', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])

@@ -35,7 +35,7 @@ from ._replicated import Replicated
 from ._simulate import Completion, Faults, Simulation, Trace, simulate
 from ._waiting import Future
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 __all__ = [
     "Replicated", "reads", "Dict", "Lock", "Held", "LockLostError",

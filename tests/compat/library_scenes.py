@@ -128,8 +128,9 @@ class Replicated(Talk):
         return values
 
     def check_files(self, folder, values):
-        if self.release >= (0, 4):
+        if self.release[:2] == (0, 4):
             assert (folder / "n1/python.witness").read_bytes()[:4] == b"\x01\x00yp"
+        if self.release >= (0, 4):
             for pattern in "*.checkpoint", "*.journal":
                 assert any(b"class:decree.offset" in path.read_bytes() for path in folder.rglob(pattern))
 
@@ -218,5 +219,32 @@ class SwitchedGroups(Switched):
         self.kill()
 
 
+class Digests:
+    """A journal with notes of its machine's digest, from release 0.5.0 on. They must still keep a changed program out."""
+
+    program = os.path.join(BUILD, "tests", "compat", "tally")
+
+    def start(self, folder):
+        self.folder = folder
+
+    def stop(self):
+        """The program ends after each command."""
+
+    def run(self, step):
+        return subprocess.check_output([self.program, self.folder, str(step)], text=True, timeout=TIMEOUT).strip()
+
+    def write(self, folder):
+        self.start(folder)
+        self.run(3)
+        return {"sum": int(self.run(3))}
+
+    def check(self, values):
+        assert self.run(4) == "refused"
+
+    def add(self, values):
+        values["sum"] += 3
+        assert self.run(3) == str(values["sum"])
+
+
 SCENES = {"groups": Groups, "disk": Disk, "replicated": Replicated, "switched_disk": SwitchedDisk,
-          "switched_groups": SwitchedGroups}
+          "switched_groups": SwitchedGroups, "digests": Digests}

@@ -4,7 +4,7 @@
 
 To be run once for each release, with that release's programs:
 
-    DECREE=BUILD/decree DECREE_BUILD=BUILD DECREE_SOURCE=SOURCE python3 tests/compat/make_data.py 0.4.0
+    DECREE=BUILD/decree DECREE_BUILD=BUILD DECREE_SOURCE=SOURCE python3 tests/compat/make_data.py 0.5.0
 
 SOURCE has the release's sources, and BUILD is their build folder, with decree, libdecree.so and examples/own_transport. For each
 scene it makes tests/compat/RELEASE/data/SCENE.tar.xz, and SCENE.json with the values that must be found in it.
@@ -47,6 +47,7 @@ def main(release, *names):
     with tempfile.TemporaryDirectory() as folder:
         library_scenes.Notebook.program = build_program("notebook", release, folder)
         library_scenes.Switched.program = build_program("editor", release, folder)
+        library_scenes.Digests.program = build_program("tally", release, folder)
         for name in names or archives.SCENES:
             write(name, release, os.path.join(target, name))
 

@@ -8,9 +8,11 @@ programs_of_releases = {
   # No struct of 0.2.0 has changed since, so a later release needs only programs for its new functions.
   '0.3.0': ['use_disk', 'use_extras', 'use_groups', 'use_storage'],
   '0.4.0': ['use_machine'],
+  '0.5.0': ['use_digest'],
 }
 notebook = executable('notebook', 'notebook.c', include_directories: '0.3.0/include', link_with: decree_shared)
 editor = executable('editor', 'editor.c', include_directories: '0.4.0/include', link_with: decree_shared)
+tally = executable('tally', 'tally.c', include_directories: '0.5.0/include', link_with: decree_shared)
 
 # The addresses of a synod, of added members and of a followed etcd are a part of their data, so they need all ports for themselves.
 with_addresses = '(synod or changed or migration)'
@@ -38,7 +40,7 @@ endforeach
 
 # Data folders that the releases have written, opened by today's programs.
 test('compat-data', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 600, priority: 20, env: e2e_environment,
-  depends: [decree_exe, decree_shared, example_own_transport, notebook, editor],
+  depends: [decree_exe, decree_shared, example_own_transport, notebook, editor, tally],
   args: [pytest, files('test_data.py'), '-k', 'not ' + with_addresses + possible_scenes])
 test('compat-data-addresses', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 360, priority: 1, depends: decree_exe,
   env: e2e_environment, args: [files('../e2e/sandbox.py'), pytest, files('test_data.py'), '-k', with_addresses])
