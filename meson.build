@@ -56,7 +56,8 @@ add_project_link_arguments(hardening[1].split(), language: 'c')
 
 # Each layer passes its sources through this script. A unit names its sources by their paths from the build folder.
 with_units = is_top and get_option('units')
-units = [files('scripts/units'), with_units ? 'on' : 'off']
+units = find_program('scripts/units')
+write_units = [units, '@CURRENT_SOURCE_DIR@', '@OUTPUT@', '--']
 add_project_arguments(with_units ? '-iquote.' : [], language: 'c')
 # With these, scripts/archive can drop the parts of a unit that a member does not need.
 section_args = with_units ? ['-ffunction-sections', '-fdata-sections'] : []

@@ -7,7 +7,9 @@ api_sources = [
   'node_members.c', 'node_recover.c', 'node_wait.c', 'open_released.c',
   'storage/power_disk.c', 'storage/storage_check.c', 'storage/storage_fs.c',
 ]
-api_lib = static_library('api', run_command(units, ' '.join(api_sources), check: true).stdout().split('\n'),
+api_sources = not with_units ? files(api_sources) : custom_target(command: [write_units, api_sources],
+  output: run_command(units, ' '.join(api_sources), check: true).stdout().split())
+api_lib = static_library('api', api_sources,
   'node_watch.c', # a test replaces one of its functions, which the linker cannot do within a unit
   features_api, include_directories: api_rooms, dependencies: api_needs, kwargs: cold_rules)
 node_dep = declare_dependency(link_with: api_lib, include_directories: api_rooms, dependencies: api_needs)

@@ -8,7 +8,9 @@ base_sources = [
 ]
 # Each of these configures xxHash in its own way, so they share no unit.
 checksum_sources = ['checksum.c', 'checksum_avx2.c', 'quick_checksum.c']
-base_lib = static_library('base', run_command(units, ' '.join(base_sources), check: true).stdout().split('\n'),
+base_sources = not with_units ? files(base_sources) : custom_target(command: [write_units, base_sources],
+  output: run_command(units, ' '.join(base_sources), check: true).stdout().split())
+base_lib = static_library('base', base_sources,
   checksum_sources, include_directories: [public_inc, include_directories('.')],
   dependencies: xxhash_parts, kwargs: library_rules)
 base_dep = declare_dependency(link_with: base_lib, include_directories: [public_inc, include_directories('.')])

@@ -51,7 +51,9 @@ cmd_dependencies = [client_dep, server_dep, cmd_sim_dep, journal_dep, jansson_de
   meson.get_compiler('c').find_library('m', required: false)]
 
 # All but main() and the pages is a library, so that the tests can have it too.
-cmd_lib = static_library('cmd', run_command(units, ' '.join(cmd_sources), check: true).stdout().split('\n'),
+cmd_sources = not with_units ? files(cmd_sources) : custom_target(command: [write_units, cmd_sources],
+  output: run_command(units, ' '.join(cmd_sources), check: true).stdout().split())
+cmd_lib = static_library('cmd', cmd_sources,
   features_cmd, version_header, include_directories: cmd_rooms, dependencies: cmd_dependencies, c_args: cmd_args)
 no_pages_lib = static_library('no_pages', no_pages_c, dependencies: server_dep)
 cmd_dep = declare_dependency(link_with: [cmd_lib, no_pages_lib], include_directories: cmd_rooms, dependencies: cmd_dependencies)

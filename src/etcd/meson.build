@@ -26,7 +26,9 @@ etcd_sources = [
   'watch/watch_places.c', 'watch/watch_service.c', 'watch/watcher.c',
   'wire/protobuf_wire.c',
 ]
-etcd_lib = static_library('etcd', run_command(units, ' '.join(etcd_sources), check: true).stdout().split('\n'),
+etcd_sources = not with_units ? files(etcd_sources) : custom_target(command: [write_units, etcd_sources],
+  output: run_command(units, ' '.join(etcd_sources), check: true).stdout().split())
+etcd_lib = static_library('etcd', etcd_sources,
   descriptor_set_c, etcd_files_sources, features_services,
   include_directories: etcd_rooms, dependencies: etcd_needs, pic: true)
 etcd_dep = declare_dependency(link_with: etcd_lib, include_directories: etcd_rooms, dependencies: etcd_needs)

@@ -31,7 +31,9 @@ foreach list : ['features_store', 'features_services', 'features_server', 'featu
   foreach source : get_variable(list)
     built += has.get(source.split('/')[0], true) ? source : []
   endforeach
-  set_variable(list, files(run_command(units, ' '.join(built), check: true).stdout().split('\n')))
+  built = not with_units ? files(built) : custom_target(command: [write_units, built],
+    output: run_command(units, ' '.join(built), check: true).stdout().split())
+  set_variable(list, built)
 endforeach
 
 built_parts = configuration_data()

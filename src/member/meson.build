@@ -17,7 +17,9 @@ engine_sources = [
   'roster/cluster_spec.c', 'roster/roster.c', 'roster/roster_change.c', 'roster/standing.c',
   'transfer/follow.c', 'transfer/state_sender.c', 'transfer/state_receiver.c', 'transfer/transfer.c',
 ]
-engine_lib = static_library('engine', run_command(units, ' '.join(engine_sources), check: true).stdout().split('\n'),
+engine_sources = not with_units ? files(engine_sources) : custom_target(command: [write_units, engine_sources],
+  output: run_command(units, ' '.join(engine_sources), check: true).stdout().split())
+engine_lib = static_library('engine', engine_sources,
   include_directories: [public_inc, engine_inc],
   dependencies: [base_dep, paxos_dep, register_dep, port_dep], kwargs: library_rules)
 engine_dep = declare_dependency(link_with: engine_lib, include_directories: [public_inc, engine_inc],

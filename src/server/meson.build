@@ -16,7 +16,9 @@ server_sources = [
   'web/gateway_wait.c', 'web/health.c', 'web/json_pieces.c', 'web/metrics.c', 'web/metrics_grpc.c', 'web/metrics_node.c',
   'web/metrics_process.c', 'web/metrics_text.c', 'web/page.c', 'web/web.c', 'web/web_access.c',
 ]
-server_lib = static_library('server', run_command(units, ' '.join(server_sources), check: true).stdout().split('\n'),
+server_sources = not with_units ? files(server_sources) : custom_target(command: [write_units, server_sources],
+  output: run_command(units, ' '.join(server_sources), check: true).stdout().split())
+server_lib = static_library('server', server_sources,
   'lines/log_backend.c', # a fuzzer replaces its functions, which the linker cannot do within a unit
   features_server, include_directories: server_rooms, dependencies: server_needs, pic: true, c_args: cold_args)
 server_dep = declare_dependency(link_with: server_lib, include_directories: server_rooms, dependencies: server_needs)

@@ -23,7 +23,9 @@ sim_sources = [
   'world/sim_wire.c', 'world/world.c',
 ]
 sim_inc = include_directories('.', 'check', 'cluster', 'draw', 'faults', 'registers', 'world')
-sim_lib = static_library('sim', run_command(units, ' '.join(sim_sources), check: true).stdout().split('\n'),
+sim_sources = not with_units ? files(sim_sources) : custom_target(command: [write_units, sim_sources],
+  output: run_command(units, ' '.join(sim_sources), check: true).stdout().split())
+sim_lib = static_library('sim', sim_sources,
   include_directories: sim_inc, build_by_default: has['simulator'],
   dependencies: [base_dep, paxos_dep, register_dep, broadcast_dep, port_dep, journal_dep, net_dep, start_dep],
   kwargs: library_rules + {'c_args': library_args + sim_args})

@@ -13,7 +13,9 @@ features_cmd += [
 ]
 
 synod_host_sources = ['threads/synod_host.c', 'threads/synod_journal.c', 'threads/synod_spec.c']
-synod_host_lib = static_library('synod_host', run_command(units, ' '.join(synod_host_sources), check: true).stdout().split('\n'),
+synod_host_sources = not with_units ? files(synod_host_sources) : custom_target(command: [write_units, synod_host_sources],
+  output: run_command(units, ' '.join(synod_host_sources), check: true).stdout().split())
+synod_host_lib = static_library('synod_host', synod_host_sources,
   dependencies: host_dep, build_by_default: has['origins'], kwargs: cold_rules)
 synod_host_dep = declare_dependency(link_with: synod_host_lib, include_directories: 'threads', dependencies: host_dep)
 features_cmd_needs += has['origins'] ? synod_host_dep : synod_host_dep.partial_dependency(kwargs: only_headers)

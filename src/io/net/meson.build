@@ -23,7 +23,9 @@ foreach name, network : {
 endforeach
 configure_file(output: 'network_opens.h', configuration: network_opens)
 
-net_lib = static_library('net', run_command(units, ' '.join(net_sources), check: true).stdout().split('\n'),
+net_sources = not with_units ? files(net_sources) : custom_target(command: [write_units, net_sources],
+  output: run_command(units, ' '.join(net_sources), check: true).stdout().split())
+net_lib = static_library('net', net_sources,
   include_directories: net_rooms,
   dependencies: [base_dep, port_dep, proto_dep, rpc_dep, loop_dep, thread_dep], kwargs: library_rules)
 net_dep = declare_dependency(link_with: net_lib, include_directories: net_rooms,

@@ -24,6 +24,8 @@ if with_calls
   rpc_needs += [calls_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep]
 endif
 
-rpc_lib = static_library('rpc', run_command(units, ' '.join(rpc_sources), check: true).stdout().split('\n'),
+rpc_sources = not with_units ? files(rpc_sources) : custom_target(command: [write_units, rpc_sources],
+  output: run_command(units, ' '.join(rpc_sources), check: true).stdout().split())
+rpc_lib = static_library('rpc', rpc_sources,
   include_directories: rpc_rooms, dependencies: rpc_needs, kwargs: library_rules)
 rpc_dep = declare_dependency(link_with: rpc_lib, include_directories: rpc_rooms, dependencies: rpc_needs)

@@ -19,7 +19,9 @@ kv_sources = [
   'snapshot/snapshot_load.c', 'snapshot/snapshot_read.c', 'snapshot/snapshot_write.c',
   'users/accounts.c', 'users/kv_auth.c', 'users/name_table.c', 'users/permissions.c',
 ]
-kv_lib = static_library('kv', run_command(units, ' '.join(kv_sources), check: true).stdout().split('\n'),
+kv_sources = not with_units ? files(kv_sources) : custom_target(command: [write_units, kv_sources],
+  output: run_command(units, ' '.join(kv_sources), check: true).stdout().split())
+kv_lib = static_library('kv', kv_sources,
   features_store,
   include_directories: kv_rooms, dependencies: base_dep, pic: true)
 kv_dep = declare_dependency(link_with: kv_lib, include_directories: kv_rooms, dependencies: base_dep)
