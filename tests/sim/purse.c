@@ -42,6 +42,10 @@ static uint32_t version_of(const struct purse *purse, enum purse_flaw flaw)
 
 static void step(struct purse *purse, const uint8_t *data, uint32_t size)
 {
+    static _Atomic uint64_t ticks;
+
+    if (purse->flaw == PURSE_READS_A_CLOCK)
+        purse->sum += ++ticks;
     purse->sum = purse_after_command(purse->sum, version_of(purse, PURSE_APPLIES_AS_NEWEST),
                                      size > 0 ? data[0] : 0);
     purse->applies++;

@@ -16,7 +16,8 @@ enum purse_flaw {
     PURSE_CONVERTS_BY_ADDRESS,
     PURSE_CONVERTS_IN_TWO_STEPS, /* only for the machine on disk */
     PURSE_CANNOT_LOAD,
-    PURSE_CANNOT_CONVERT
+    PURSE_CANNOT_CONVERT,
+    PURSE_READS_A_CLOCK
 };
 
 struct purse {

@@ -2,6 +2,7 @@
 /* host.c -- runs the host's turn, and takes requests from other threads. host_open.c opens and
  * closes a host. */
 #include <assert.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "engine_calls.h"
@@ -143,6 +144,18 @@ static bool run_rounds(struct host *host)
     return rounds > 0;
 }
 
+static void warn_of_unchecked_commands(const struct host *host)
+{
+    uint64_t count = engine_take_unchecked(host->engine);
+
+    if (count > 0)
+        log_warn(host->logger, "replay_unchecked",
+                 "node=%s commands=%" PRIu64
+                 " reason=\"the journal has no digest to check its last commands against; if the "
+                 "program has changed, their results may have changed too\"",
+                 host->name, count);
+}
+
 void host_turn(struct host *host)
 {
     uint64_t began_ns = uv_hrtime(), journal_at_ns = UINT64_MAX;
@@ -165,6 +178,7 @@ void host_turn(struct host *host)
         (void)host->poll_transport(host->common.transport);
     if (host->links_due)
         host_update_links(host);
+    warn_of_unchecked_commands(host);
     turned = run_rounds(host);
     journal_port_flush(host->common.journal);
     if (turned) {

@@ -66,8 +66,16 @@ static const char *difference_text(enum sample_part part)
 
 static void note_dispute(struct host *host, const char *peer, decree_slot slot)
 {
-    char text[SENTENCE_BYTES];
+    char text[SENTENCE_BYTES], hint[SENTENCE_BYTES] = "";
 
+    if (host_is_embedded(host))
+        (void)snprintf(
+            hint, sizeof(hint),
+            " hint=\"if a member's program has changed, first start its earlier program. "
+            "If all members differ, make apply and the digest deterministic. Then close "
+            "them, and run `%s` on the one whose state you keep. Open it, save its state, restart it, and "
+            "add the others anew\"",
+            start_recover_command(host->members.wording));
     (void)snprintf(
         text, sizeof(text),
         "at slot %" PRIu64 ", %s %s than %s, and the members cannot settle that. Start "
@@ -78,10 +86,7 @@ static void note_dispute(struct host *host, const char *peer, decree_slot slot)
     (void)snprintf(host->dispute, sizeof(host->dispute), "%.*s", (int)sizeof(host->dispute) - 1,
                    text);
     log_error(host->logger, "members_differ", "node=%s peer=%s slot=%" PRIu64 " reason=\"%s\"%s",
-              host->name, peer, slot, text,
-              host_is_embedded(host)
-                  ? " hint=\"if a member's program has changed, first start its earlier program\""
-                  : "");
+              host->name, peer, slot, text, hint);
     member_event_tell(host->logger, &(struct member_event){MEMBER_DISPUTE, .node = host->name,
                                                            .peer = peer, .number = slot});
 }

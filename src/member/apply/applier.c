@@ -197,7 +197,7 @@ static void applier_end_apply(struct applier *applier)
 
     assert(applier->job.count > 0);
     assert(applier->job.count <= applier->job_items);
-    replay_check_before_command(applier->replay, entry->position.slot);
+    replay_check_before_commands(applier->replay, entry->position.slot, applier->job.count);
     applier_move_to(applier, entry[applier->job.count - 1].position.slot);
     for (uint32_t i = 0; i < applier->job_items; i++) {
         struct apply_item item = applier_pop(applier);

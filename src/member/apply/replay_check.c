@@ -83,6 +83,16 @@ struct machine_trouble replay_check_trouble(const struct replay_check *check)
                                     .slot = check->awaited.slot};
 }
 
+uint64_t replay_check_take_unchecked(struct replay_check *check)
+{
+    uint64_t count = check->unchecked_decisions + check->unchecked_votes;
+
+    if (count == 0 || !replay_check_is_on(check) || replay_check_is_due(check) || check->has_failed)
+        return 0;
+    check->unchecked_decisions = check->unchecked_votes = 0;
+    return count;
+}
+
 /* ---- missed slots ---- */
 
 static bool replay_check_is_unproven(const struct replay_check *check)
@@ -185,6 +195,7 @@ void replay_check_on_digest(struct replay_check *check, struct timed_digest take
     if (check->has_failed)
         return;
     check->confirmed = check->awaited.slot;
+    check->unchecked_decisions = 0;
     check->awaited.slot = 0;
     check->noted = check->changed;
     check->is_seen = true;

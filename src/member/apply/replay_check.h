@@ -12,6 +12,9 @@
  * the same. It does not matter whether that state comes from the journal, from a checkpoint or from a peer. The notes of a
  * damaged journal count too, unless the member has diverged or becomes a new cluster.
  *
+ * UNCHECKED COMMANDS. A start counts the commands of its journal that follow the last note, and the host logs that number.
+ * Votes without a decision count too, because a client gets its result before the record of the decision is written.
+ *
  * MISSED SLOTS have no notes. So after a start, a member takes no proposal or read until it has caught up, by a read of its
  * own. If no note covers that state, the member is unproven, and writes no note. It asks its peers for digests, and requests
  * wait until a majority agrees, or until no running voter is left to compare with. While a voter contradicts an unproven
@@ -66,6 +69,8 @@ struct replay_check {
     struct digest_note awaited;
     decree_slot confirmed; /* the last slot whose state has matched a note */
     bool has_failed;       /* The machine contradicts the awaited note. */
+    /* The unchecked commands that are still to be reported. */
+    uint64_t unchecked_decisions, unchecked_votes;
 
     uint64_t asked_ns; /* since when an unproven member has lacked only its peers' digests */
 
@@ -85,9 +90,12 @@ static inline void replay_check_on_change(struct replay_check *check, decree_slo
     check->is_seen = check->view->is_started;
 }
 
-/* Call this before the next command changes the state. The slots before it have changed nothing. */
-static inline void replay_check_before_command(struct replay_check *check, decree_slot slot)
+/* Call this before `count` commands change the state. The slots before the first have changed nothing. */
+static inline void replay_check_before_commands(struct replay_check *check, decree_slot slot,
+                                                uint32_t count)
 {
+    if (!check->view->is_started)
+        check->unchecked_decisions += count;
     if (check->confirmed >= check->changed)
         check->confirmed = slot - 1;
 }
@@ -109,6 +117,9 @@ bool replay_check_is_at_note(const struct replay_check *check);
 
 /* Returns true if the digest must be taken before the machine is changed or read. */
 bool replay_check_is_due(const struct replay_check *check);
+
+/* Returns the number of unchecked commands as soon as it is known, and 0 before and after that. */
+uint64_t replay_check_take_unchecked(struct replay_check *check);
 
 /* See MISSED SLOTS above. */
 bool replay_check_is_in_doubt(const struct replay_check *check);

@@ -105,7 +105,7 @@ static bool engine_offer_command(struct engine *engine, const struct decree_pval
     assert(engine->applier == NULL);
     assert(decision->slot == engine->view.applied);
     assert(decision->slot > engine->view.held_slot);
-    replay_check_before_command(&engine->replay, decision->slot);
+    replay_check_before_commands(&engine->replay, decision->slot, 1);
     replay_check_on_change(&engine->replay, decision->slot);
     if (engine->view.held_slot == 0) {
         *ret_result = engine->machine.apply(engine->machine.context, decision->slot, value->data,

@@ -31,6 +31,9 @@ const struct machine_trouble *engine_machine_trouble(const struct engine *engine
  * error. Returns NULL if the load had another cause to fail. */
 const char *engine_failed_load(const struct engine *engine);
 
+/* Returns once how many commands the start could not check (replay_check.h), and otherwise 0. */
+uint64_t engine_take_unchecked(struct engine *engine);
+
 /* Returns true while the machine waits for a peer's state, although the log may lack no slot. */
 bool engine_lacks_state(const struct engine *engine);
 

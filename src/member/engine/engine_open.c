@@ -315,8 +315,8 @@ void engine_start(struct engine *engine, struct journal *journal, struct transpo
     log_core_step_surely(&engine->log, &event);
     (void)register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_START);
     engine->view.is_started = true;
-    engine->replay.paid_ns = 0;
     decree_paxos_status(engine->log.paxos, &status);
+    engine_end_replay(engine, status.accepted);
     engine->view.incarnation = status.incarnation;
     if (engine->view.has_roster)
         members_start(engine);

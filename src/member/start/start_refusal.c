@@ -80,6 +80,11 @@ const char *start_replace_command(enum refusal_wording wording)
     return WORDS[wording].replace;
 }
 
+const char *start_recover_command(enum refusal_wording wording)
+{
+    return WORDS[wording].recover;
+}
+
 /* Writes the text for the placeholder at the beginning of `mark`, and returns the result of
  * snprintf(). */
 static int write_mark(const struct start_refusal *refusal, const struct words *words,

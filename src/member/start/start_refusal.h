@@ -19,6 +19,10 @@
 #define REFUSAL_DIVERGENCE "at slot {0}, {name} {detail} than {other} and a majority of the voters{agreed}. "
 #define REFUSAL_CONTRADICTION "at slot {0}, the state machine of {name} has another state than it had before: its " \
     "apply, load or digest has changed, or is not deterministic. "
+#define REFUSAL_NEW_STATE "If all members are refused, fix the program: apply must not read a clock, and equal " \
+    "states need equal digests, whatever the order of a hash table. To accept the new state, raise the version " \
+    "of the digest. If the members then differ, close them, and run `{recover}` on one. Open it, save its " \
+    "state, restart it, and add the others anew"
 
 #define REFUSAL_TABLE(X) \
     /* The settings */ \
@@ -92,9 +96,9 @@
       "cluster does not have: data directories were put back or recovered without them. Move the machine's files " \
       "away, or put back a copy that is as old as {folder}") \
     X(REPLAY_DIFFERS, DECREE_VERSION, REFUSAL_CONTRADICTION "The data are unchanged: start the earlier program. If " \
-      "that is refused too, replace the member. To accept the new state, raise the version of the digest") \
+      "that is refused too, replace the member. " REFUSAL_NEW_STATE) \
     X(FILES_DIFFER, DECREE_VERSION, REFUSAL_CONTRADICTION "Start the earlier program. If that is refused too, move " \
-      "the machine's files away, or put back a copy. To accept the new state, raise the version of the digest") \
+      "the machine's files away, or put back a copy. " REFUSAL_NEW_STATE) \
     X(MACHINE_BEHIND, DECREE_CORRUPT, "the state machine's files are at slot {0}, but the journal in {folder} has " \
       "deleted later commands, and the cluster has no other member. Put back the machine's latest files") \
     X(VERSION_TOO_NEW, DECREE_VERSION, "the cluster has switched to version {0} of its state machine, but the program " \
@@ -189,7 +193,8 @@ int start_refuse(struct start_refusal *refusal, enum refusal_kind kind);
 int start_refusal_write(const struct start_refusal *refusal, enum refusal_wording wording,
                         char *ret_sentence);
 
-/* Returns the text of the command that replaces a member, for use in other messages. */
+/* These return the commands that replace and recover a member, for use in other messages. */
 const char *start_replace_command(enum refusal_wording wording);
+const char *start_recover_command(enum refusal_wording wording);
 
 #endif
