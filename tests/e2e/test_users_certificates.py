@@ -178,9 +178,9 @@ def test_the_address_in_the_folder_counts_for_missing_certificates(etcd, tmp_pat
 
 # ---- the system's policy ----
 
-def policy(folder, *lines, algorithms=""):
+def policy(folder, *lines, algorithms="", first=""):
     return dict(OPENSSL_CONF=str(written(folder / "openssl.cnf", "\n".join(
-        ["openssl_conf=top", "[top]", "ssl_conf=ssl", "alg_section=algorithms", "[algorithms]", algorithms,
+        ["openssl_conf=top", first, "[top]", "ssl_conf=ssl", "alg_section=algorithms", "[algorithms]", algorithms,
          "[ssl]", "system_default=policy", "[policy]", *lines, ""]))))
 
 
@@ -206,6 +206,15 @@ def test_the_stricter_rule_counts(etcd, ca, tmp_path, lines, old, new):
     assert [cipher(ssl.TLSVersion.TLSv1_2), cipher(ssl.TLSVersion.TLSv1_3)] == [old, new]
     if old is None:
         member.says("only TLS 1.3, because of OpenSSL's configuration")
+
+
+@pytest.mark.parametrize("first", ["engines=all\n[all]\ncard=card\n[card]\ndynamic_path=/missing/card.so", "unknown=module"])
+def test_a_module_that_cannot_be_loaded_does_not_drop_the_policy(etcd, ca, tmp_path, first):
+    pair = ca.issue("pair")
+    etcd(1, *serving(pair.cert, pair.key), **policy(tmp_path, "MinProtocol=TLSv1.3", first="[top]\n" + first)).serves()
+    assert cipher(ssl.TLSVersion.TLSv1_2) is None and cipher(ssl.TLSVersion.TLSv1_3)
+    strict = policy(tmp_path, "MinProtocol=TLSv1.3", first="config_diagnostics=1\n[top]\n" + first)
+    assert "openssl.cnf cannot be applied" in etcd(2, *serving(pair.cert, pair.key), **strict).refusal()
 
 
 @pytest.mark.parametrize("line, flags, bits, words", [

@@ -58,8 +58,7 @@ bool cert_hosts_add(char *hosts, size_t size, const char *host)
 static bool subject_name(const X509 *certificate, char ret_name[static TLS_NAME_BYTES])
 {
     return tls_certificate_common_name(certificate, ret_name) ||
-           X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_organizationalUnitName,
-                                     ret_name, TLS_NAME_BYTES) > 0;
+           tls_certificate_unit(certificate, ret_name);
 }
 
 static bool subject_owns(const char *name, const X509 *certificate)

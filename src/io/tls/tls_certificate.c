@@ -14,13 +14,13 @@
 
 #include "utf8.h"
 
-static bool name_common_part(const X509_NAME *name, char ret_name[static TLS_NAME_BYTES])
+static bool name_part(const X509_NAME *name, int nid, char ret_name[static TLS_NAME_BYTES])
 {
     unsigned char *text = NULL;
     int index = -1, size;
 
     ret_name[0] = '\0';
-    for (int next; (next = X509_NAME_get_index_by_NID(name, NID_commonName, index)) >= 0;)
+    for (int next; (next = X509_NAME_get_index_by_NID(name, nid, index)) >= 0;)
         index = next;
     if (index < 0)
         return false;
@@ -37,7 +37,12 @@ static bool name_common_part(const X509_NAME *name, char ret_name[static TLS_NAM
 
 bool tls_certificate_common_name(const X509 *certificate, char ret_name[static TLS_NAME_BYTES])
 {
-    return name_common_part(X509_get_subject_name(certificate), ret_name);
+    return name_part(X509_get_subject_name(certificate), NID_commonName, ret_name);
+}
+
+bool tls_certificate_unit(const X509 *certificate, char ret_name[static TLS_NAME_BYTES])
+{
+    return name_part(X509_get_subject_name(certificate), NID_organizationalUnitName, ret_name);
 }
 
 static bool alternative_name_text(const GENERAL_NAME *name, char ret_text[static TLS_NAME_BYTES])
@@ -172,8 +177,12 @@ bool tls_certificate_allow_signing(X509 *certificate)
 {
     int at = X509_get_ext_by_NID(certificate, NID_key_usage, -1);
     const EVP_PKEY *key = X509_get0_pubkey(certificate);
-    ASN1_OCTET_STRING *usage = at >= 0 ? X509_EXTENSION_get_data(X509_get_ext(certificate, at))
-                                       : NULL;
+    X509_EXTENSION *extension = at >= 0
+                                    ? sk_X509_EXTENSION_value(X509_get0_extensions(certificate), at)
+                                    : NULL;
+    const ASN1_OCTET_STRING *usage = extension != NULL ? X509_EXTENSION_get_data(extension) : NULL;
+    ASN1_OCTET_STRING *wider;
+    bool is_set;
     /* This holds the key usage as a DER BIT STRING: tag, length, the count of unused bits, and one
      * or two bytes of flags. */
     uint8_t bits[5];
@@ -185,7 +194,11 @@ bool tls_certificate_allow_signing(X509 *certificate)
     if ((bits[3] & KU_DIGITAL_SIGNATURE) != 0)
         return false;
     bits[3] |= KU_DIGITAL_SIGNATURE;
-    return ASN1_OCTET_STRING_set(usage, bits, size) == 1;
+    wider = ASN1_OCTET_STRING_new();
+    is_set = wider != NULL && ASN1_OCTET_STRING_set(wider, bits, size) &&
+             X509_EXTENSION_set_data(extension, wider);
+    ASN1_OCTET_STRING_free(wider);
+    return is_set;
 }
 
 X509 *tls_certificate_for_signing(X509 *certificate)
@@ -266,7 +279,8 @@ struct tls_words tls_words_name(const X509_NAME *name)
 {
     char text[TLS_NAME_BYTES];
 
-    if (!name_common_part(name, text) && X509_NAME_oneline(name, text, sizeof(text)) == NULL)
+    if (!name_part(name, NID_commonName, text) &&
+        X509_NAME_oneline(name, text, sizeof(text)) == NULL)
         text[0] = '\0';
     return tls_words_of(text);
 }

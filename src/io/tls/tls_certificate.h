@@ -21,6 +21,8 @@ struct tls_words {
  * last is used, as in etcd. Writes an empty name and returns false if the name is missing, too
  * long, or has a zero byte. The name is untrusted text. */
 bool tls_certificate_common_name(const X509 *certificate, char ret_name[static TLS_NAME_BYTES]);
+/* Gets the subject's organizational unit in the same way. */
+bool tls_certificate_unit(const X509 *certificate, char ret_name[static TLS_NAME_BYTES]);
 
 /* Writes the certificate's subject alternative names and addresses, separated by commas. Returns
  * false if the list was truncated. */

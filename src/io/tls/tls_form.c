@@ -156,7 +156,7 @@ static const char *extensions_unreadable(const X509 *certificate)
     if (count > EXTENSIONS_MAX)
         return "has more than 100 extensions";
     for (int i = 0; i < count; i++) {
-        X509_EXTENSION *extension = X509_get_ext(certificate, i);
+        X509_EXTENSION *extension = sk_X509_EXTENSION_value(X509_get0_extensions(certificate), i);
         const ASN1_OBJECT *id = X509_EXTENSION_get_object(extension);
         int nid = OBJ_obj2nid(id);
 
@@ -168,6 +168,15 @@ static const char *extensions_unreadable(const X509 *certificate)
             return "has a malformed extension";
     }
     return tls_names_unreadable(certificate);
+}
+
+/* RFC 5280 demands whole seconds in UTC: YYMMDDHHMMSSZ, or the same with four digits of the year. */
+static bool time_is_readable(const ASN1_TIME *time)
+{
+    int size = ASN1_STRING_type(time) == V_ASN1_UTCTIME ? 13 : 15;
+
+    return ASN1_STRING_length(time) == size && ASN1_STRING_get0_data(time)[size - 1] == 'Z' &&
+           ASN1_TIME_check(time) == 1;
 }
 
 const char *tls_form_unreadable(const X509 *certificate)
@@ -184,8 +193,8 @@ const char *tls_form_unreadable(const X509 *certificate)
     if (!name_is_readable(X509_get_subject_name(certificate)) ||
         !name_is_readable(X509_get_issuer_name(certificate)))
         return "has a subject or an issuer whose type of string is unsupported or lacks one of its characters";
-    if (X509_cmp_time(X509_get0_notBefore(certificate), NULL) == 0 ||
-        X509_cmp_time(X509_get0_notAfter(certificate), NULL) == 0)
+    if (!time_is_readable(X509_get0_notBefore(certificate)) ||
+        !time_is_readable(X509_get0_notAfter(certificate)))
         return "has a malformed time";
     flaw = key_unreadable(certificate);
     return flaw != NULL ? flaw : extensions_unreadable(certificate);
@@ -213,7 +222,7 @@ static const char *extensions_unusable(const X509 *certificate)
     if (X509_get_version(certificate) != X509_VERSION_3 && X509_get_ext_count(certificate) > 0)
         return "has extensions, but is not of version 3";
     for (int i = 0; i < X509_get_ext_count(certificate); i++) {
-        X509_EXTENSION *extension = X509_get_ext(certificate, i);
+        X509_EXTENSION *extension = sk_X509_EXTENSION_value(X509_get0_extensions(certificate), i);
 
         if (X509_EXTENSION_get_critical(extension) &&
             !extension_is_handled(OBJ_obj2nid(X509_EXTENSION_get_object(extension))))

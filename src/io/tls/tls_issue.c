@@ -29,14 +29,22 @@ static bool issue_name_part(X509_NAME *name, int nid, const char *text)
                                                       (const unsigned char *)text, -1, -1, 0);
 }
 
+static bool issue_subject(X509 *certificate, const struct tls_request *request)
+{
+    X509_NAME *subject = X509_NAME_new();
+    bool is_set = subject != NULL && issue_name_part(subject, NID_organizationName, "decree") &&
+                  issue_name_part(subject, NID_organizationalUnitName, request->unit) &&
+                  issue_name_part(subject, NID_commonName, request->common_name) &&
+                  X509_set_subject_name(certificate, subject);
+
+    X509_NAME_free(subject);
+    return is_set;
+}
+
 static bool issue_fields(X509 *certificate, const X509 *issuer, const struct tls_request *request)
 {
-    X509_NAME *subject = X509_get_subject_name(certificate);
-
     return X509_set_version(certificate, X509_VERSION_3) && issue_serial(certificate) &&
-           issue_name_part(subject, NID_organizationName, "decree") &&
-           issue_name_part(subject, NID_organizationalUnitName, request->unit) &&
-           issue_name_part(subject, NID_commonName, request->common_name) &&
+           issue_subject(certificate, request) &&
            X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) &&
            ASN1_TIME_set(X509_getm_notBefore(certificate), (time_t)request->start) != NULL &&
            ASN1_TIME_set(X509_getm_notAfter(certificate), (time_t)request->end) != NULL;

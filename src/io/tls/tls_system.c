@@ -36,12 +36,25 @@ static int system_refuse(char *error_text, const char *what)
 
 int tls_system_check(char *error_text)
 {
+    OPENSSL_INIT_SETTINGS *settings = OPENSSL_INIT_new();
     EVP_MD *digest;
     bool works;
 
+    if (settings == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    /* By default, a module that cannot be loaded silently ends the reading of the configuration,
+     * and a policy after it would be lost. */
+    OPENSSL_INIT_set_config_file_flags(
+        settings, CONF_MFLAGS_DEFAULT_SECTION | CONF_MFLAGS_IGNORE_MISSING_FILE |
+                      CONF_MFLAGS_IGNORE_RETURN_CODES | CONF_MFLAGS_IGNORE_ERRORS);
     /* OpenSSL must not clean up at exit, because nodes and their threads may still be working
      * then. */
-    (void)OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
+    works = OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, settings);
+    OPENSSL_INIT_free(settings);
+    if (!works)
+        return system_refuse(
+            error_text,
+            "cannot be applied, and has config_diagnostics: correct its modules, or name another file in OPENSSL_CONF");
     digest = EVP_MD_fetch(NULL, "SHA256", NULL);
     works = digest != NULL;
     EVP_MD_free(digest);

@@ -201,10 +201,13 @@ static void test_the_last_common_name_counts_unless_it_has_a_zero_byte(void **st
     for (int is_twice = 0; is_twice < 2; is_twice++) {
         const struct tls_identity *leaf = ISSUE(
             trial, trial->ca, "alice", .common_name = is_twice ? "users" : NULL, .is_client = true);
+        X509_NAME *subject = X509_NAME_dup(X509_get_subject_name(leaf->pair.certificate));
 
-        assert_true(X509_NAME_add_entry_by_NID(
-            X509_get_subject_name(leaf->pair.certificate), NID_commonName, MBSTRING_UTF8,
-            (const unsigned char *)"root\0x", is_twice ? 4 : 6, -1, 0));
+        assert_true(X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_UTF8,
+                                               (const unsigned char *)"root\0x", is_twice ? 4 : 6,
+                                               -1, 0));
+        assert_true(X509_set_subject_name(leaf->pair.certificate, subject));
+        X509_NAME_free(subject);
         sign_as_alice(trial, leaf, trial->ca);
         trial->server_settings.allowed_common_names = NULL;
         assert_true(trial_open_and_connect(trial));
