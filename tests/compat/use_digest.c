@@ -24,6 +24,15 @@ static void test_a_changed_apply_is_refused_until_the_digest_has_a_new_version(v
     remove_folder(folder);
 }
 
+static void test_the_digest_follows_the_saved_bytes(void **state)
+{
+    uint64_t digest = decree_buffer_digest(&(struct tally){.step = 1, .sum = 4}, tally_save);
+
+    (void)state;
+    assert_true(digest == tally_digest(&(struct tally){.step = 2, .sum = 4}));
+    assert_true(digest != tally_digest(&(struct tally){.step = 1, .sum = 5}));
+}
+
 static void test_the_library_is_later_than_the_headers(void **state)
 {
     (void)state;
@@ -34,6 +43,7 @@ int use_digest(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_changed_apply_is_refused_until_the_digest_has_a_new_version),
+        cmocka_unit_test(test_the_digest_follows_the_saved_bytes),
         cmocka_unit_test(test_the_library_is_later_than_the_headers),
     };
 
