@@ -3,6 +3,8 @@ test('scripts-results', import('python').find_installation(), suite: ['scripts',
   args: [files('test_results.py'), files('../../scripts/test-results')])
 test('scripts-install', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 120,
   args: [files('test_install.py'), meson.project_source_root()])
+test('scripts-without-apt', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 60,
+  args: [files('test_without_apt.py'), meson.project_source_root()])
 test('scripts-profile', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 120,
   args: [files('test_profile.py'), files('../../scripts/profile-build')])
 test('scripts-run-tests', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 120,
