@@ -14,6 +14,8 @@ PASSED=.ci/test-all-passed
 ONLY_BUILD="meson test --wrapper true --logbase built --quiet -C"
 # These builds call the compiler through this wrapper. Those on bare systems call it directly, as users do.
 QUOTED=$(printf %q "$PWD/.ci/quoted-includes")
+# Matches the warnings of compilers, linkers and Meson.
+WARNING='(:[0-9]+|ld[.a-z]*): warning: |meson.build:[0-9:]+ (WARNING|DEPRECATION)'
 # .ci/run sets this to extra test options for `make asan`.
 asan_options=
 
@@ -34,7 +36,7 @@ setup_strictly() {
 
 # A user's build continues after a warning, and a test is skipped without its package. Neither may happen here.
 demand_all() {
-    ! grep -E '(:[0-9]+|ld[.a-z]*): warning: |^skipped: .*(no pages|not installed|is missing|needs lib)' "$scratch/counted" ||
+    ! grep -E "$WARNING|^skipped: .*(no pages|not installed|is missing|needs lib)" "$scratch/counted" ||
         { echo "The two commands must give no warning, and must install all that the tests need."; return 1; }
 }
 

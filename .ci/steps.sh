@@ -22,9 +22,9 @@ not_run() {
 # where_possible COMMAND... -- runs a command whose status 69 means that this machine cannot run it. The results then list the
 # reason, which is the last line of the command's output.
 where_possible() {
-    local status=0
-    "$@" 2>&1 | tee "$scratch/output" || status=$?
-    [ $status -ne 69 ] || not_run "$(tail -n 1 "$scratch/output")"
+    local status=0 output=$scratch/output.$BASHPID # A step and a preparation may be here at once.
+    "$@" 2>&1 | tee "$output" || status=$?
+    [ $status -ne 69 ] || not_run "$(tail -n 1 "$output")"
     return $status
 }
 

@@ -21,7 +21,7 @@ from judge import BATCH_SEEDS, Record, verdict
 SOURCE = Path(__file__).resolve().parents[2]
 PYTHON = "/usr/bin/python3"  # It has the modules of Debian's packages, which the first one in PATH may lack.
 PARTS = {"seeds": (100_000, "seeds"), "mutation": (300, "changes"), "fuzz": (600, "seconds"), "endurance": (3600, "seconds"),
-         "slow": (1, "runs"), "guest": (1, "runs")}
+         "slow": (1, "runs"), "guest": (1, "runs"), "debian_12": (1, "runs"), "packages": (1, "runs"), "cross": (1, "runs")}
 COMMANDS = {
     "seeds": "ninja -C {build} decree && "
              "exec {build}/decree sim --etcd --seed {seed} --count {amount} --json --findings {folder}/findings",
@@ -32,6 +32,9 @@ COMMANDS = {
                  "exec {python} -B tests/release/endurance.py {build} --seconds {amount} --seed {seed} --folder {folder}",
     "slow": "exec make slow",
     "guest": "exec make guest SCENES= PACKAGES=",
+    "debian_12": "exec make test-all STEPS=debian_12",
+    "packages": "exec make test-all STEPS=packages",
+    "cross": "exec make test-all STEPS=cross",
 }
 
 
@@ -68,6 +71,8 @@ def read_output(record: Record, output: str) -> Record:
         match = re.search(r"The tests found (\d+) of (\d+) changes", output)
         record.survivors = [f"{record.seed}:{number}" for number in re.findall(r"^ *(\d+) \S+ SURVIVED", output, re.MULTILINE)]
         record.amount = int(match[2]) if match and int(match[1]) + len(record.survivors) == int(match[2]) else 0
+    elif "test-all" in COMMANDS.get(record.piece, ""):  # These steps judge their skipped tests themselves.
+        record.amount = int(record.has_passed and not re.search(r"^not run: ", output, re.MULTILINE))
     elif not record.has_passed or re.search(r"^skipped: (?!.*Helm 3 always patches)", output, re.MULTILINE):
         record.amount = 0
     record.has_passed &= record.amount > 0

@@ -42,6 +42,8 @@ class Checks(unittest.TestCase):
         assert passes(1, read_output(good, "")) and not passes(2, good) and not passes(1, Record("slow", "old", 1, True))
         assert not passes(1, good, Record("slow", "new", 1, False))
         assert not passes(1, read_output(good, "skipped: build: chart: Kubernetes is missing"))
+        assert passes(1, read_output(Record("debian_12", "new", 1, True), "skipped: build: owner: it needs root"))
+        assert not passes(1, read_output(Record("debian_12", "new", 1, True), "not run: bare-debian: only root can make one"))
 
 
 if __name__ == "__main__":
