@@ -2,7 +2,7 @@
 """test_upgrade.py -- a rolling upgrade: three members of the last release, replaced one by one by today's program, while clients
 write, read, watch, renew a lease and set registers.
 
-DECREE_RELEASED names a folder with the programs, such as 0.4.0/decree. Without it, they are built from git's history into the
+DECREE_RELEASED names a folder with the programs, such as 0.5.0/decree. Without it, they are built from git's history into the
 build folder.
 """
 import os
@@ -28,7 +28,8 @@ from test_backup import Follower, begin_anew, histories, put
 from wait import wait_until
 from watches import Stream, grpc
 
-COMMITS = {"0.4.0": "9dd3c2d9", "0.3.0": "29becf36", "0.2.0": "61494883", "0.1.0": "c2cacbc"}
+LAST = "0.5.0"
+COMMITS = {LAST: "1546003d", "0.4.0": "9dd3c2d9", "0.3.0": "29becf36", "0.2.0": "61494883", "0.1.0": "c2cacbc"}
 BEFORE_0_3 = ["0.1.0", "0.2.0"]  # these lack slab files, and etcd's hashes and snapshots
 ETCD_HASH = 2587454935  # etcd's hash of a store with one put
 OF_A_RESTART = {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"}
@@ -164,16 +165,16 @@ def test_an_older_peer_is_refused_until_it_is_upgraded(released, tmp_path):
             assert node.terminate() == 0
             node.program = DECREE
             cluster.start(node)
-            wait_until(lambda: "upgrade all members to 0.4.0 first" in first.text_of_log(), 60, "the peers are refused")
+            wait_until(lambda: "upgrade one release at a time" in first.text_of_log(), 60, "the peers are refused")
         cluster.wait_for_leader()
         assert [node.client.range(b"a").kvs[0].value for node in cluster.nodes] == [b"1"] * 3
     finally:
         cluster.close()
 
 
-@pytest.mark.parametrize("released", ["0.4.0"], indirect=True)
-@pytest.mark.parametrize("transport", ["tcp", "grpc"])
+@pytest.mark.parametrize("released, transport", [(LAST, "tcp"), (LAST, "grpc"), ("0.4.0", "tcp")], indirect=["released"])
 def test_rolling_upgrade(released, tmp_path, transport):
+    """Nothing in a greeting tells 0.4.0 from 0.5.0. So 0.4.0 cannot be refused, and skipping a release must lose nothing."""
     cluster = Cluster(tmp_path, 3, [*STEADY, "--transport", transport])
     for node in cluster.nodes:
         node.program = released
@@ -205,7 +206,7 @@ def test_rolling_upgrade(released, tmp_path, transport):
         cluster.close()
 
 
-@pytest.mark.parametrize("released", ["0.4.0"], indirect=True)
+@pytest.mark.parametrize("released", [LAST], indirect=True)
 def test_the_way_back_after_all_members_were_upgraded(released, tmp_path):
     cluster = Cluster(tmp_path, 3, [*STEADY, "--journal-bytes", str(1 << 20)])
     for node in cluster.nodes:
@@ -256,7 +257,7 @@ def fall_behind_and_catch_up(cluster, away, program):
     assert "checkpoint_received" in away.text_of_log()[log_begin:]
 
 
-@pytest.mark.parametrize("released", ["0.4.0"], indirect=True)
+@pytest.mark.parametrize("released", [LAST], indirect=True)
 def test_checkpoints_pass_between_releases(released, tmp_path):
     cluster = Cluster(tmp_path, 3, [*STEADY, "--journal-bytes", str(4 << 20)])
     first, second, third = cluster.nodes
@@ -281,7 +282,7 @@ def test_checkpoints_pass_between_releases(released, tmp_path):
         cluster.close()
 
 
-@pytest.mark.parametrize("released", ["0.4.0"], indirect=True)
+@pytest.mark.parametrize("released", [LAST], indirect=True)
 @pytest.mark.parametrize("old_member", [0, 2], ids=["from_the_release", "to_the_release"])
 def test_a_state_with_a_damaged_value_passes_between_releases(released, tmp_path, old_member):
     scene = Damaged()
@@ -314,7 +315,7 @@ def test_hashes_and_snapshots_across_releases(released, tmp_path, request):
             run(program, "snapshot", "save", tmp_path / "backup", "--endpoints", node.endpoint, *options)
             run(reader, "snapshot", "status", tmp_path / "backup")
 
-    cluster = Cluster(tmp_path, 3 if request.node.callspec.params["released"] == "0.4.0" else 1)
+    cluster = Cluster(tmp_path, 3 if request.node.callspec.params["released"] == LAST else 1)
     try:
         for node in cluster.nodes:
             node.program = released

@@ -566,7 +566,7 @@ static void node_act(struct sample_node *node, enum node_step step, const uint8_
     else if (step == STEP_HAND_OVER && node_knows(node, bytes[0]))
         engine_hand_over(node->engine, bytes[0]);
     else if (step == STEP_UNREACHABLE && node_knows(node, bytes[0]))
-        sink->unreachable(sink->context, bytes[0]);
+        sink->on_unreachable(sink->context, bytes[0]);
     decree_value_unref(value);
     node_turn(node);
 }

@@ -393,7 +393,7 @@ static void load(struct golden *golden)
         golden_print_error(golden, cores_load(&golden->cores, id, from));
 }
 
-static void unreachable(struct golden *golden)
+static void tell_unreachable(struct golden *golden)
 {
     decree_node_id id = core_at(golden, 1);
     struct decree_event event = {.type = DECREE_EVENT_UNREACHABLE,
@@ -482,7 +482,7 @@ static const struct golden_row commands[] = {
     {"save", save, "NODE: its state, and the records again that a cut journal needs", false},
     {"cut_journal", cut_journal, "NODE: the saved state replaces the records before these", false},
     {"load", load, "NODE FROM: goes on with the state that the other one has cut with", false},
-    {"unreachable", unreachable, "NODE PEER", false},
+    {"unreachable", tell_unreachable, "NODE PEER", false},
     {"campaign", campaign, "NODE: is to lead", false},
     {"hand_over", hand_over, "NODE PEER: the peer is to lead instead", false},
     {"status", status, "NODE...", false},

@@ -46,7 +46,7 @@ struct transport_sink {
     /* Delivers a message from a peer. It is borrowed for the call. */
     void (*message)(void *context, const struct peer_message *message);
     /* Reports that the peer's port has just refused a connection. */
-    void (*unreachable)(void *context, decree_node_id peer);
+    void (*on_unreachable)(void *context, decree_node_id peer);
 };
 
 #endif

@@ -389,7 +389,7 @@ static void on_unreachable(void *context, decree_node_id peer)
 
     assert(peer > 0);
     failpoints->answered &= ~receiver_bit(peer);
-    failpoints->sink.unreachable(failpoints->sink.context, peer);
+    failpoints->sink.on_unreachable(failpoints->sink.context, peer);
 }
 
 struct transport_sink failpoints_sink(struct failpoints *failpoints,

@@ -297,7 +297,7 @@ void host_on_event(void *context, const struct engine_event *event)
         log_warn(
             host->logger, "peer_old_release",
             "node=%s peer=%s reason=\"the peer runs an earlier release, and is ignored until it"
-            " is upgraded; this release works with 0.4.0 and later, so upgrade all members to 0.4.0 first\"",
+            " is upgraded; this release shares a cluster only with 0.5.0, so upgrade one release at a time\"",
             host->name, peer);
         break;
     case ENGINE_EVENT_REPAIR_WAITS:

@@ -241,7 +241,7 @@ static void on_unreachable(void *context, decree_node_id peer)
     if (!host->common.is_running || host->has_ended)
         return;
     engine_set_now(host->engine, uv_hrtime());
-    sink->unreachable(sink->context, peer);
+    sink->on_unreachable(sink->context, peer);
 }
 
 static void on_link_failure(void *context, decree_node_id peer)

@@ -18,16 +18,15 @@
  *    8  4    sender
  *   12  4    receiver
  *   16  1    bit 0: the connection carries urgent messages only, see peer_message_is_urgent(); else it is the other one
- *            bit 1: the connecting side takes p2b on it. Releases before 0.3.0 neither set nor read this bit
- *            bit 2: the connecting side takes receipts; in the answer: the accepting side sends them. Releases before 0.4.0
- *            neither set nor read this bit
+ *            bit 1: the connecting side takes p2b on it
+ *            bit 2: the connecting side takes receipts; in the answer: the accepting side sends them
  *   17  7    0, reserved
  *
  * Sender and receiver of a message are those of the hello, so that a frame is the same for every peer. A ballot is
  * two varints, round and node.
  *
  * PROBE      and RECEIPT, see peer_links.h: a p2b with slot 1 and no other field. It is a vote in no ballot, which every release
- *            ignores. Commit b8cccf0d, of release 0.4.0, is the first that sends it, and bit 2 of the hello
+ *            ignores. Commit b8cccf0d is the first that sends it, and bit 2 of the hello
  *
  * PAXOS MESSAGE
  *    1       the fields that are not zero, from bit 0: ballot, slot, last, decided, round, age_ns, count, pvalues

@@ -9,9 +9,6 @@
  *     - A peer that is merely busy is silent on both links. The urgent link's connection is replaced anyway, because little
  *       is lost. The ordinary link may have a transfer under way, so its connection is replaced only while the peer
  *       answers on the urgent link.
- *     - A peer of release 0.3.0 does not answer probes, so only its hello and its votes prove that a connection works.
- *       If no votes come, the connection is renewed after twice the timeout. After much was sent, the renewal waits
- *       longer, because a proxy on a slow line may still hold those bytes.
  */
 #ifndef DECREE_NET_LINK_SILENCE_H
 #define DECREE_NET_LINK_SILENCE_H
@@ -29,27 +26,16 @@ struct link_silence {
     /* Counts the consecutive checks, up to now, at which the peer was answering on the other
      * connection, the one for urgent messages. */
     uint32_t witnessed;
-    /* The bytes that were sent since something last came back. */
-    uint64_t sent_bytes;
 };
 
 /* The state of a link's connection at the time of a check. */
 struct link_facts {
     bool is_urgent;
-    bool has_receipts;      /* the peer's hello says that it confirms what it reads */
-    bool has_backlog;       /* the kernel holds bytes that have not been acknowledged */
     bool is_peer_answering; /* the urgent link works; see link_silence_is_short() */
 };
 
-enum link_verdict {
-    LINK_STAYS = 1,
-    LINK_IS_DEAD,
-    /* The connection probably works, but nothing from the peer proves it. It is replaced with a new
-     * one, without a log line. */
-    LINK_IS_UNPROVED
-};
-
-enum link_verdict link_silence_check(struct link_silence *silence, struct link_facts facts);
+/* Counts one check. Returns true if the connection must be replaced. */
+bool link_silence_check(struct link_silence *silence, struct link_facts facts);
 
 /* Returns true if the silence is no longer than the normal gap between two receipts. A receipt
  * is a message by which the peer confirms that it has read from the connection. */

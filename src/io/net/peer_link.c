@@ -159,7 +159,7 @@ static void give_up_connecting(struct peer_link *link, bool is_refused)
     if (!is_gone || !link->is_urgent)
         return;
     links->counters.refused++;
-    links->sink.unreachable(links->sink.context, link->peer);
+    links->sink.on_unreachable(links->sink.context, link->peer);
 }
 
 static uint64_t next_check_ms(uint32_t timeout_ms)
@@ -177,7 +177,6 @@ static void connect_link(struct peer_link *link)
     link->was_up = false;
     link->has_answered = false;
     link->is_unwelcome = false;
-    link->has_receipts = false;
     link->quiet = (struct link_silence){0};
     link->acked_bytes = 0;
     link->packets_sent = link->packets_lost = 0;
@@ -218,14 +217,9 @@ void peer_link_ready(struct peer_link *link)
     if (link->state != PEER_LINK_CONNECTING)
         return;
     link->state = PEER_LINK_UP;
-    link->is_renewing = false;
     link->up_since_ms = link->progress_ms = uv_now(links->loop);
     set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
     remember_address(link);
-    if (!links->wire->has_answers && !link->has_receipts)
-        /* This peer neither answers calls nor sends receipts for what it reads (peer_links.h). So
-         * its hello, the first frame that it sends, counts as proof that the connection works. */
-        link->is_doubted = false;
     if (link->is_doubted)
         links->wire->probe(link);
     peer_link_send(link);
@@ -243,14 +237,12 @@ void peer_link_fail(struct peer_link *link, const char *reason)
     link->links->wire->disconnect(link, reason);
 }
 
-/* Logs the end of a connection. Only the urgent link reports link_down, on behalf of both links.
- * When a connection is merely being renewed, link_down is reported only if the new connection
- * cannot be made. */
-static void log_end(const struct peer_link *link, bool was_up, const char *reason)
+/* Logs the end of a connection. Only the urgent link reports link_down, on behalf of both links. */
+static void log_end(const struct peer_link *link, const char *reason)
 {
     const struct logger *logger = link->links->config.logger;
 
-    if (link->is_urgent && (link->is_renewing ? !was_up : link->has_answered)) {
+    if (link->is_urgent && link->has_answered) {
         log_info(logger, "link_down", "peer=%u transport=%s reason=\"%s\"", link->peer,
                  link->links->wire->name, reason);
         member_event_tell(logger, &(struct member_event){MEMBER_LINK_DOWN, .number = link->peer});
@@ -276,7 +268,7 @@ static void report_failure(const struct peer_link *link)
 {
     const struct link_watch *watch = &link->links->config.watch;
 
-    if (watch->on_failure != NULL && !link->is_urgent && !link->is_renewing && !link->falls_back)
+    if (watch->on_failure != NULL && !link->is_urgent && !link->falls_back)
         watch->on_failure(watch->context, link->peer);
 }
 
@@ -290,8 +282,7 @@ void peer_link_closed(struct peer_link *link, bool is_refused, const char *reaso
         free_when_closed(link);
         return;
     }
-    log_end(link, was_up, reason);
-    link->is_renewing = link->is_renewing && was_up;
+    log_end(link, reason);
     report_failure(link);
     peer_link_note_dropped(link, send_queue_drop_begun(&link->queue));
     if (is_refused)
@@ -387,25 +378,14 @@ static bool is_stuck(struct peer_link *link)
     return now_ms - link->progress_ms >= patience_ms(link);
 }
 
-static enum link_verdict judge_silence(struct peer_link *link)
+static bool is_silent(struct peer_link *link)
 {
     const struct peer_link *urgent = link->is_urgent ? link : peer_link_other(link);
-    struct link_facts facts = {
-        .is_urgent = link->is_urgent,
-        .has_receipts = link->has_receipts,
-        .has_backlog = link->links->wire->pending_bytes(link) >= BACKLOG_BYTES,
-        .is_peer_answering = urgent->state == PEER_LINK_UP
-                                 ? !urgent->has_receipts || link_silence_is_short(&urgent->quiet)
-                                 : urgent->is_renewing};
+    struct link_facts facts = {.is_urgent = link->is_urgent,
+                               .is_peer_answering = urgent->state == PEER_LINK_UP &&
+                                                    link_silence_is_short(&urgent->quiet)};
 
     return link_silence_check(&link->quiet, facts);
-}
-
-static enum link_verdict judge_connection(struct peer_link *link)
-{
-    if (is_stuck(link))
-        return LINK_IS_DEAD;
-    return link->links->wire->has_answers ? LINK_STAYS : judge_silence(link);
 }
 
 /* Logs that the ordinary link's connection is replaced while the urgent link works. No other log
@@ -455,25 +435,16 @@ static void check_connection(struct peer_link *link)
 {
     const struct peer_links *links = link->links;
 
-    switch (judge_connection(link)) {
-    case LINK_STAYS:
-        log_losses(link);
-        set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
-        links->wire->probe(link);
-        break;
-    case LINK_IS_DEAD:
+    if (is_stuck(link) || (!links->wire->has_answers && is_silent(link))) {
         log_replacement(link);
         link->is_doubted = true;
         if (link->has_answered)
             link_pace_note_timeout(&link->pace, links->wire->pending_bytes(link));
         peer_link_fail(link, "no answer in time");
-        break;
-    case LINK_IS_UNPROVED:
-        link->is_renewing = true;
-        /* a connection without TLS is renewed without TLS */
-        link->falls_back = link->endpoint.tls == NULL;
-        peer_link_fail(link, "the peer sends no receipts, so the connection is renewed");
-        break;
+    } else {
+        log_losses(link);
+        set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
+        links->wire->probe(link);
     }
 }
 
@@ -512,7 +483,6 @@ void peer_link_note_sent(struct peer_link *link, uint64_t bytes)
 {
     assert(link->state == PEER_LINK_UP);
     link->traffic.bytes_sent += bytes;
-    link->quiet.sent_bytes += bytes;
 }
 
 void peer_link_note_proof(struct peer_link *link)
@@ -551,11 +521,11 @@ bool peer_link_note_answer(struct peer_link *link)
 {
     bool is_first = !link->has_answered;
 
-    if (is_first && !link->is_renewing)
+    if (is_first)
         peer_link_note_tls_outcome(link);
     link->has_answered = link->has_proved_url = true;
     link->silences = 0;
-    return is_first && link->is_urgent && !link->is_renewing;
+    return is_first && link->is_urgent;
 }
 
 bool peer_link_note_silence(struct peer_link *link)

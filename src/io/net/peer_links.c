@@ -103,15 +103,10 @@ static void drop_unsendable(struct peer_links *links, const struct peer_message 
                  peer_protocol_name(message->protocol), decree_error_name(error), suppressed);
 }
 
-static bool link_is_connected(const struct peer_link *link)
-{
-    return link->state == PEER_LINK_UP || link->is_renewing;
-}
-
 static struct peer_link *choose_link(const struct peer_pair *pair,
                                      const struct peer_message *message)
 {
-    bool is_whole = pair->urgent->state == PEER_LINK_UP && link_is_connected(pair->ordinary) &&
+    bool is_whole = pair->urgent->state == PEER_LINK_UP && pair->ordinary->state == PEER_LINK_UP &&
                     !pair->ordinary->is_doubted;
 
     return is_whole && peer_message_is_urgent(message) ? pair->urgent : pair->ordinary;
@@ -279,7 +274,7 @@ void peer_links_traffic(const struct transport *transport, decree_node_id peer,
             *ret_traffic = (struct peer_traffic){
                 .bytes_sent = urgent->bytes_sent + ordinary->bytes_sent,
                 .bytes_received = pair->bytes_received,
-                .connected = link_is_connected(pair->urgent),
+                .connected = pair->urgent->state == PEER_LINK_UP,
                 .is_plain = link_is_plain(pair->urgent) || link_is_plain(pair->ordinary),
                 .dropped = urgent->dropped + ordinary->dropped};
     }
@@ -384,7 +379,7 @@ int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_l
     assert(config->self != 0);
     assert(config->more_listen_count < PEER_LISTENERS_MAX);
     assert(sink->message != NULL);
-    assert(sink->unreachable != NULL);
+    assert(sink->on_unreachable != NULL);
     if (listen_host == NULL && config->listen_host != NULL)
         return DECREE_NOMEM;
     *links = (struct peer_links){

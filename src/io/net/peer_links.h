@@ -19,7 +19,7 @@
  *
  * A link connects again at once when its connection ends. When connecting fails, it waits 10 ms, then longer each
  * time, up to 500 ms, less a random part. A greeting from the peer ends the wait. If the peer's port refuses the
- * connection, the peer's process is gone, and the link calls sink.unreachable. A peer that gives no answer may only
+ * connection, the peer's process is gone, and the link calls sink.on_unreachable. A peer that gives no answer may only
  * be slow, so it is not reported.
  *
  * If a peer has several addresses, a link stays with the one that works, and takes the next after each failure. Only a
@@ -69,8 +69,8 @@ struct peer_address {
 };
 
 /* A callback that tells the transport's owner when a peer's link for ordinary (not urgent) messages
- * has lost its connection, or has failed to connect. It is not called when a connection is only
- * renewed, or when the link falls back to a connection without TLS. */
+ * has lost its connection, or has failed to connect. It is not called when the link falls back
+ * to a connection without TLS. */
 struct link_watch {
     void (*on_failure)(void *context, decree_node_id peer); /* may be NULL */
     void *context;

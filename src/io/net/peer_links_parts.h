@@ -154,12 +154,8 @@ struct peer_link {
     bool was_up;       /* the connection that is closing had been UP */
     bool has_answered; /* the peer has answered on this connection */
     bool is_unwelcome; /* the last call was refused: the address may belong to another node now */
-    bool has_receipts; /* for tcp: the peer confirms what it reads on this connection */
     /* A connection has timed out, and the peer has not answered on a later one yet. */
     bool is_doubted;
-    /* The connection is being replaced only as a precaution, because the peer has sent nothing back
-     * on it lately. That does not count as an outage. */
-    bool is_renewing;
     struct link_silence quiet; /* for tcp: how long the peer has been silent here */
     struct link_pace pace;     /* for http and grpc: how slow the network path may be */
     uint32_t silences;         /* unanswered attempts in a row; see peer_link_note_silence() */

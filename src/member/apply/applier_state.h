@@ -14,7 +14,7 @@
  *
  * A crash can leave a member's files ahead of its log. It can give no state until its log has caught up, and the only peer
  * with a later log may have lost its files. So a member that lacks its state offers its checkpoint. A peer takes that if its
- * own files have reached the position, then gets the later slots, and then gives its state. Release 0.4.0 ignores the offer.
+ * own files have reached the position, then gets the later slots, and then gives its state.
  */
 #ifndef DECREE_MEMBER_APPLIER_STATE_H
 #define DECREE_MEMBER_APPLIER_STATE_H

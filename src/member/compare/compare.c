@@ -614,13 +614,6 @@ void compare_end_proof(struct compare *compare)
     compare_update_urgency(compare);
 }
 
-/* Release 0.4.0 has no flags, but it has no budget either, so its last sample tells. */
-static bool note_offers_digest(const struct samples_note *note)
-{
-    return (note->flags & SAMPLES_OFFER) != 0 ||
-           (note->count > 0 && note->samples[note->count - 1].digests[SAMPLE_STATE] != 0);
-}
-
 bool compare_awaits_digest(const struct compare *compare, uint64_t waited_ns)
 {
     bool is_patient = waited_ns < CHECK_ELECTIONS * compare->view->election_ns;
@@ -634,7 +627,7 @@ bool compare_awaits_digest(const struct compare *compare, uint64_t waited_ns)
             continue;
         if (note->kind == compare->checks.kind &&
             (is_patient ||
-             (note_offers_digest(note) &&
+             ((note->flags & SAMPLES_OFFER) != 0 &&
               peers_progress(compare->peers, verdict_member(compare, rest)->id).caught_up)))
             return true;
         settled |= 1u << index;

@@ -30,7 +30,6 @@ static void links_check(struct etcd_links *links, unsigned from, unsigned to, bo
     struct etcd_connection *connection = &links->all[from][to][is_urgent];
     struct link_facts facts = {
         .is_urgent = is_urgent,
-        .has_receipts = true,
         .is_peer_answering = link_silence_is_short(&links->all[from][to][true].silence)};
 
     if (connection->lives != node->life + peer->life)
@@ -40,8 +39,8 @@ static void links_check(struct etcd_links *links, unsigned from, unsigned to, bo
     if (!network->links[from][to].lanes[is_urgent].is_dead && peer->state == SIM_NODE_UP &&
         !network_is_cut(network, from, to) && !network_is_cut(network, to, from))
         connection->silence = (struct link_silence){.checks = 0};
-    if (link_silence_check(&connection->silence, facts) == LINK_STAYS ||
-        network_is_cut(network, from, to) || network_is_cut(network, to, from))
+    if (!link_silence_check(&connection->silence, facts) || network_is_cut(network, from, to) ||
+        network_is_cut(network, to, from))
         return;
     sim_trace_put(cluster->trace, cluster->world->now_ns, from, "reconnects to n%u", to);
     links_renew(links, from, to, is_urgent);

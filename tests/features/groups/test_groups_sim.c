@@ -103,7 +103,7 @@ static void network_deliver(unsigned from, unsigned to)
     if (receiver->is_up)
         sink.message(sink.context, &(struct peer_message){PEER_PAXOS, {.paxos = &packet->message}});
     else if (sender->is_up && !network.is_silent[to])
-        sink.unreachable(sink.context, packet->message.to);
+        sink.on_unreachable(sink.context, packet->message.to);
     if (receiver->is_up)
         receiver->centre_ns = world.now_ns;
     decree_value_unref(packet->carrier.command.value);

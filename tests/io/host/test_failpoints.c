@@ -325,7 +325,7 @@ static void test_who_has_answered_is_reached(void **state)
     sink.message(sink.context, &message);
     assert_true(failpoints_reaches(bed.failpoints, 1u << 2));
     assert_false(failpoints_reaches(bed.failpoints, 1u << 2 | 1u));
-    sink.unreachable(sink.context, 3);
+    sink.on_unreachable(sink.context, 3);
     assert_false(failpoints_reaches(bed.failpoints, 1u << 2));
     assert_int_equal(heard, 2);
     close_bed(&bed);

@@ -49,9 +49,6 @@ static struct proxy {
     struct pipe pipes[PIPES_MAX];
     /* The bytes that an ordinary connection carries in a tick, or 0 for no limit. */
     size_t slow_bytes;
-    /* Removes the offer of receipts from the hellos, so that each side takes the other for
-     * release 0.3.0. */
-    bool hides_receipts;
     bool loses_commands; /* an ordinary connection passes only its hello */
 } proxy;
 
@@ -64,7 +61,7 @@ static struct tls_context *tls;
 static struct loop_node caller, called;
 static uv_loop_t loop;
 
-static void pipe_see_hello(struct pipe *pipe, uint8_t *data)
+static void pipe_see_hello(struct pipe *pipe, const uint8_t *data)
 {
     struct frame_header header;
     struct hello hello;
@@ -73,8 +70,6 @@ static void pipe_see_hello(struct pipe *pipe, uint8_t *data)
         return;
     assert_int_equal(hello_read(&hello, &header, data + FRAME_HEADER_BYTES), 0);
     pipe->is_urgent = hello.urgent;
-    hello.has_receipts = hello.has_receipts && !proxy.hides_receipts;
-    hello_write(&hello, data);
 }
 
 /* Passes bytes on in one direction. Those that a slow line cannot carry yet are acknowledged and
@@ -278,43 +273,20 @@ static void heartbeats_pass_only_where_commands_do(void **state)
     RUN_UNTIL((loop_node_beat(&caller, 2), called.messages > before));
 }
 
-static void connections_to_a_peer_without_receipts_are_renewed_quietly(void **state)
-{
-    (void)state;
-    proxy.hides_receipts = true;
-    expect_command_to_arrive(10);
-    run_timeouts(1);
-    expect_replacement(true, true);
-    expect_command_to_arrive(10);
-    assert_int_equal(caller.ups, 1);
-    assert_int_equal(caller.warnings, 0);
-    assert_int_equal(loop_node_counters(&caller).messages_dropped, 0);
-}
-
-static void the_idle_connection_of_a_peer_without_probes_is_kept_alive(void **state)
-{
-    (void)state;
-    proxy.hides_receipts = true;
-    run_timeouts(3);
-    assert_true(proxy.count >= 2);
-    for (struct pipe *pipe = proxy.pipes; pipe < proxy.pipes + 2; pipe++)
-        assert_int_equal(pipe->back.passed_bytes > HELLO_FRAME_BYTES, !pipe->is_urgent);
-}
-
 /* ---- the rules of link_silence.h, without sockets ---- */
 
 /* Runs up to 100 checks. Returns the number of the one that ends the connection, or 0. */
 static unsigned last_check(struct link_silence *silence, struct link_facts facts)
 {
     for (unsigned check = 1; check <= 100; check++)
-        if (link_silence_check(silence, facts) != LINK_STAYS)
+        if (link_silence_check(silence, facts))
             return check;
     return 0;
 }
 
 static void a_busy_peer_keeps_its_ordinary_connection(void **state)
 {
-    struct link_facts facts = {.has_receipts = true, .is_urgent = true};
+    struct link_facts facts = {.is_urgent = true};
     struct link_silence ordinary = {0};
 
     (void)state;
@@ -323,18 +295,6 @@ static void a_busy_peer_keeps_its_ordinary_connection(void **state)
     assert_int_equal(last_check(&ordinary, facts), 0);
     facts.is_peer_answering = true;
     assert_int_equal(last_check(&ordinary, facts), 3);
-}
-
-static void a_renewal_waits_for_what_may_be_under_way(void **state)
-{
-    struct link_facts facts = {.is_peer_answering = true};
-
-    (void)state;
-    assert_int_equal(last_check(&(struct link_silence){0}, facts), 9);
-    assert_int_equal(last_check(&(struct link_silence){.sent_bytes = 1u << 20}, facts), 30);
-    assert_int_equal(last_check(&(struct link_silence){.sent_bytes = 1u << 30}, facts), 41);
-    facts.has_backlog = true;
-    assert_int_equal(last_check(&(struct link_silence){0}, facts), 0);
 }
 
 static void only_large_calls_get_time_and_only_while_the_line_is_slow(void **state)
@@ -405,11 +365,8 @@ int main(void)
         OVER(http, a_call_that_waits_in_a_slow_proxy_is_answered_in_the_end),
         OVER(grpc, a_call_that_waits_in_a_slow_proxy_is_answered_in_the_end),
         OVER(tcp, heartbeats_pass_only_where_commands_do),
-        OVER(tcp, connections_to_a_peer_without_receipts_are_renewed_quietly),
-        OVER(tcp, the_idle_connection_of_a_peer_without_probes_is_kept_alive),
         cmocka_unit_test(a_busy_peer_keeps_its_ordinary_connection),
         cmocka_unit_test(only_large_calls_get_time_and_only_while_the_line_is_slow),
-        cmocka_unit_test(a_renewal_waits_for_what_may_be_under_way),
     };
 
     (void)signal(SIGPIPE, SIG_IGN);

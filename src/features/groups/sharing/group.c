@@ -189,7 +189,7 @@ static void group_take_news(struct group *group)
     group->inquiry_ns = 0;
     for (struct route *route = group->local.routes; route != NULL; route = route->next) {
         if (route_has_gone(route, ROUTE_REFUSED | ROUTE_ABSENT))
-            sink->unreachable(sink->context, route->member);
+            sink->on_unreachable(sink->context, route->member);
         route->taken_news = 0;
     }
 }

@@ -35,8 +35,8 @@ static bool a_member_lacks_the_part(struct backend *backend)
     return false;
 }
 
-/* The fence needs the cluster's identity. A member of release 0.3.0 lacks some commands of a
- * migration. This member refuses it, but a member of 0.4.0 would pass them on. */
+/* The fence needs the cluster's identity. A member that is refused for its release lacks some
+ * commands of a migration, and might get them from another member. */
 static bool all_can_migrate(struct backend *backend)
 {
     const struct roster *roster = backend->ops->roster(backend);
@@ -189,12 +189,9 @@ _Static_assert((int)DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW == (int)MIGRATION_
                    (int)DECREE__V1__MIGRATION_ORDER__KIND__FINISH == (int)MIGRATION_FINISH,
                "orders have the same numbers in both");
 
-/* Fills two fields of an order's source (etcd's addresses and credentials). fence_identity is
- * the identity with which this cluster marks the alarms and locks that it puts on etcd.
- * is_after_0_3 lets a mover of release 0.4.0 use all commands. If the order only corrects
- * the source of a running migration, the earlier fence_identity is kept. */
-static void stamp_source(const struct grpc_call *call, Decree__V1__MigrationSource *source,
-                         bool keeps_release)
+/* Sets the identity with which this cluster marks the alarms and locks that it puts on etcd. If the
+ * order only corrects the source of a running migration, the earlier identity is kept. */
+static void stamp_source(const struct grpc_call *call, Decree__V1__MigrationSource *source)
 {
     struct backend *backend = call_backend(call);
     const struct roster *roster = backend->ops->roster(backend);
@@ -205,7 +202,6 @@ static void stamp_source(const struct grpc_call *call, Decree__V1__MigrationSour
     source->fence_identity = former != NULL   ? former->fence_identity
                              : roster != NULL ? roster->identity
                                               : 0;
-    source->is_after_0_3 = former == NULL || !keeps_release || former->is_after_0_3;
     decree__v1__migration_source__free_unpacked(former, NULL);
 }
 
@@ -233,7 +229,7 @@ int migration_order_call(struct grpc_call *call, const uint8_t *message, size_t 
         numbers[0] = order->force != 0;
     }
     if (order->source != NULL)
-        stamp_source(call, order->source, order->kind == DECREE__V1__MIGRATION_ORDER__KIND__BACK);
+        stamp_source(call, order->source);
     bytes = order->source != NULL ? decree__v1__migration_source__get_packed_size(order->source)
                                   : 0;
     source = malloc(bytes + 1);

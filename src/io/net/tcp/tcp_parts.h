@@ -84,10 +84,6 @@ bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame
 void votes_flush(struct tcp *tcp);
 void votes_send_receipt(struct inbound *inbound);
 
-/* Sends a receipt to a peer of release 0.3.0, which sends no probes. The traffic keeps a firewall
- * from dropping that peer's idle connection. */
-void votes_keep_alive(struct tcp *tcp, decree_node_id peer);
-
 /* Discards the votes that still wait to be sent on a connection. Call it when the connection is
  * closing. */
 void votes_drop(struct inbound *inbound);

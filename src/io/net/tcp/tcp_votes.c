@@ -107,14 +107,6 @@ void votes_send_receipt(struct inbound *inbound)
     inbound->has_backlog = !send_queue_is_empty(&inbound->votes);
 }
 
-void votes_keep_alive(struct tcp *tcp, decree_node_id peer)
-{
-    struct inbound *inbound = votes_find_inbound(tcp, peer);
-
-    if (inbound != NULL && !inbound->takes_receipts)
-        votes_send_receipt(inbound);
-}
-
 void votes_drop(struct inbound *inbound)
 {
     struct tcp *tcp = inbound->tcp;

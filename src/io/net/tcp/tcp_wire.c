@@ -142,7 +142,6 @@ static void take_answer(struct tcp_link *link)
         peer_link_fail(base, uv_strerror(UV_EPROTO));
         return;
     }
-    base->has_receipts = hello.has_receipts;
     link->received.size = 0;
     /* The looked-up addresses are dropped, because the next connection goes to endpoint.host. */
     link->addresses.count = 0;
@@ -395,8 +394,6 @@ static void tcp_wire_probe(struct peer_link *base)
     size_t offered;
     ssize_t written;
 
-    if (!base->is_urgent)
-        votes_keep_alive(tcp_of(base->links), base->peer);
     if (tcp_wire_pending_bytes(base) > 0)
         return;
     frame = peer_links_encode_probe(base->links, base->peer);

@@ -451,7 +451,7 @@ bool user_transport_poll(struct transport *transport)
     while ((encoded = encoded_queue_pop(&inbox)) != NULL)
         user_take_frame(user, encoded);
     for (uint32_t i = 0; i < unreachable.count; i++)
-        user->sink.unreachable(user->sink.context, unreachable.ids[i]);
+        user->sink.on_unreachable(user->sink.context, unreachable.ids[i]);
     user->polling = false;
     return any;
 }
