@@ -15,6 +15,10 @@ foreach name : ['chart', 'kubernetes']
     args: [files('../e2e/sandbox.py'), pytest, files('test_' + name + '.py')])
 endforeach
 
+# `make slow` fetches its server, with seaweedfs_fetch.
+test('clients-s3', clients_python, suite: 'slow', timeout: 600, depends: decree_exe, env: clients_environment,
+  args: [files('../e2e/sandbox.py'), pytest, files('test_s3.py')])
+
 test('clients-chart_steps_long', clients_python, suite: 'slow', timeout: 1800, is_parallel: false, depends: decree_exe,
   env: clients_environment + {'DECREE_TEST_SEEDS': '11,12,13,14,15,16', 'DECREE_TEST_STEPS': '25'},
   args: [files('../e2e/sandbox.py'), pytest, files('test_chart_steps.py')])

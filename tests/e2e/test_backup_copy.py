@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
-"""test_backup_copy.py -- packaging/copy-backup with rclone. A folder is the storage here; test_recipes.py has a server."""
+"""test_backup_copy.py -- packaging/copy-backup with rclone. A folder is the storage here; tests/clients/test_s3.py has S3."""
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -10,15 +11,20 @@ import pytest
 from manual_pages import SOURCE
 from missing_clients import require_clients_of
 from nodes import DECREE
-from test_backup import SECONDS, follower as running_follower, put  # noqa: F401
+from test_backup import SECONDS, begin_anew, follower as running_follower, put  # noqa: F401
 from test_snapshot import decree
 from wait import wait_until
 
 
 @pytest.fixture
-def node(make_cluster):
+def lone_cluster(make_cluster):
     require_clients_of("rclone ")
-    return make_cluster(1).started().nodes[0]
+    return make_cluster(1).started()
+
+
+@pytest.fixture
+def node(lone_cluster):
+    return lone_cluster.nodes[0]
 
 
 @pytest.fixture
@@ -28,9 +34,9 @@ def backup(node, running_follower):  # noqa: F811
     return running_follower
 
 
-def copy(backup, status=0, **variables):
+def copy(backup, status=0, to=":local:copy", **variables):
     """Returns the log of rclone, and the script's errors."""
-    done = subprocess.run([SOURCE / "packaging/copy-backup", "backups", ":local:copy"], cwd=backup.folder.parent, text=True,
+    done = subprocess.run([SOURCE / "packaging/copy-backup", "backups", to], cwd=backup.folder.parent, text=True,
                           env=dict(os.environ, PATH=f"{os.path.dirname(DECREE)}:{os.environ['PATH']}", RCLONE_CONFIG=os.devnull,
                                    RCLONE_LOG_LEVEL="INFO", **variables), capture_output=True, timeout=300)
     assert done.returncode == status, done.stderr
@@ -38,13 +44,13 @@ def copy(backup, status=0, **variables):
 
 
 def contents(folder):
-    return {path.name: path.read_bytes() for path in folder.iterdir()}
+    return {path.name: path.read_bytes() for path in folder.iterdir() if path.is_file()}
 
 
 def add_files(backup, node):
     backup.kill()
     backup.start(node.endpoint, "--full-every", "1s")
-    wait_until(lambda: put(node, b"more") and (backup.folder / "00000003.snapshot").exists(), SECONDS, "two more snapshots")
+    wait_until(lambda: put(node, b"more") and "00000003.snapshot" in backup.log.read_text(), SECONDS, "two more snapshots")
     backup.kill()
     backup.start(node.endpoint)
     backup.reach(put(node, b"last"))
@@ -71,7 +77,7 @@ def test_the_copy_restores_after_each_file(backup, node, tmp_path):
     assert "last" in decree("backup", "changes", interrupted)
 
 
-def test_neither_damage_nor_a_new_folder_reaches_the_copy(backup, node, tmp_path):
+def test_neither_damage_nor_a_new_folder_overwrites_the_copy(backup, node, tmp_path):
     copy(backup)
     before = contents(tmp_path / "copy")
     backup.kill()
@@ -82,7 +88,7 @@ def test_neither_damage_nor_a_new_folder_reaches_the_copy(backup, node, tmp_path
     copy(backup, 1)
     backup.start(node.endpoint)
     backup.reach(put(node, b"second"))
-    assert "another folder" in copy(backup, 78)
+    copy(backup)
     assert contents(tmp_path / "copy") == before
 
     backup.kill()
@@ -92,6 +98,74 @@ def test_neither_damage_nor_a_new_folder_reaches_the_copy(backup, node, tmp_path
     backup.reach(put(node, b"third"))
     copy(backup)
     assert "third" in decree("backup", "changes", tmp_path / "copy")
+    assert len(list(tmp_path.glob("copy/later-*"))) == 1
+
+
+def lose_all(backup, cluster, key, writes=1):
+    """A new store begins, and its backup in a new folder."""
+    backup.kill()
+    shutil.rmtree(backup.folder)
+    begin_anew(cluster)
+    backup.start(cluster.endpoints)
+    backup.reach([put(cluster.nodes[0], key) for _ in range(writes)][-1])
+
+
+def remarks(*words):
+    return subprocess.run([DECREE, *words], capture_output=True, text=True, check=True, timeout=120).stderr
+
+
+def exported(folder):
+    decree("backup", "export", folder, f"{folder}-snapshot")
+    return pathlib.Path(f"{folder}-snapshot").read_bytes()
+
+
+def test_one_path_restores_the_newest_store(backup, lone_cluster, tmp_path):
+    """The newest store has neither the highest revision nor the last upload."""
+    top = tmp_path / "copy"
+    copy(backup)
+    (top / "copy-0123456789abcdef.id").touch()  # Release 0.5.0 has written such a file.
+    lose_all(backup, lone_cluster, b"rehearsal", writes=9)
+    copy(backup)
+    assert b"rehearsal" in exported(top)
+    lose_all(backup, lone_cluster, b"returns", writes=5)
+    backup.kill()
+    shutil.copytree(backup.folder, tmp_path / "returned")
+    lose_all(backup, lone_cluster, b"real data")
+    earlier = set(top.glob("later-*"))
+    copy(backup)
+    newest, = set(top.glob("later-*")) - earlier
+    copy(backup)
+    shutil.copytree(tmp_path / "returned", top / "later-99991231T000000Z-0000")
+    assert b"real data" in exported(top) and b"first" in exported(f"{top}/.") and b"rehearsal" in exported(*earlier)
+    said = remarks("snapshot", "restore", top, "--data", tmp_path / "restored")
+    assert said.count("has cluster") == 4 and f"Using the newest, '{newest}'" in said and "same time" not in said
+
+    # No older store takes the place of a newest one that is incomplete.
+    shutil.rmtree(top / "later-99991231T000000Z-0000")
+    newest = newest.rename(top / "later-9")  # Two copies may have begun in one second.
+    for name in contents(newest):
+        (newest / name).rename(tmp_path / name)
+        decree("backup", "export", top, tmp_path / "file", status=78)
+        (tmp_path / name).rename(newest / name)
+    for name in sorted(contents(top)):  # The first copy expires.
+        (top / name).unlink()
+        assert b"real data" in exported(top)
+
+
+def test_a_folder_that_was_rolled_back_gets_a_copy_of_its_own(backup, node, tmp_path):
+    backup.kill()
+    shutil.copytree(backup.folder, tmp_path / "image")
+    backup.start(node.endpoint)
+    backup.reach(put(node, b"second"))
+    copy(backup)
+    before = contents(tmp_path / "copy")
+    backup.kill()
+    shutil.copytree(tmp_path / "image", backup.folder, dirs_exist_ok=True)
+    backup.start(node.endpoint)
+    backup.reach(put(node, b"third", bytes(100_000)))
+    copy(backup)
+    assert contents(tmp_path / "copy") == before and b"third" in exported(tmp_path / "copy")
+    assert "ran at the same time" in remarks("backup", "list", tmp_path / "copy")
 
 
 @pytest.mark.parametrize("is_stopped", [False, True])

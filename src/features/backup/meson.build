@@ -9,7 +9,7 @@ features_services += [
 ]
 features_cmd_rooms += include_directories('cmd')
 features_cmd += [
-  'backup/cmd/backup_build.c', 'backup/cmd/backup_folder.c', 'backup/cmd/backup_follow.c',
+  'backup/cmd/backup_build.c', 'backup/cmd/backup_copies.c', 'backup/cmd/backup_folder.c', 'backup/cmd/backup_follow.c',
   'backup/cmd/backup_program.c', 'backup/cmd/backup_proof.c', 'backup/cmd/backup_reports.c',
   'backup/cmd/backup_retention.c', 'backup/cmd/backup_revisions.c', 'backup/cmd/backup_scrub.c', 'backup/cmd/backup_store.c',
   'backup/cmd/backup_text.c', 'backup/cmd/backup_undo.c', 'backup/cmd/backup_verify.c', 'backup/cmd/client_backup.c',

@@ -171,6 +171,9 @@ int backup_replace_folder(const char **file, const char *to, const char *scratch
 
     if (to == NULL && (stat(*file, &found) != 0 || !S_ISDIR(found.st_mode)))
         return 0;
+    error = backup_choose_copy(file, sentence);
+    if (error != 0)
+        return error;
     building->folder.path = *file;
     if (to == NULL && (backup_folder_list(&building->folder) != 0 || building->folder.count == 0))
         return 0; /* The folder is no backup, and the restore will report that. */

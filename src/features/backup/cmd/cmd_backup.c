@@ -236,6 +236,7 @@ static int backup_run(const struct backup_part *part, int argc, char **argv)
                               NULL};
     static struct backup_line line;
     char sentence[SENTENCE_BYTES];
+    int error;
 
     line = (struct backup_line){
         .arguments = {.settings.access.is_unused = part->run != backup_follow &&
@@ -248,6 +249,9 @@ static int backup_run(const struct backup_part *part, int argc, char **argv)
     command_line_parse(&argp, part->command, argc, argv, &line);
     if (tls_system_check(sentence) != 0)
         return command_fail(exit_status(DECREE_INVALID), "decree backup: %s\n", sentence);
+    error = part->run == backup_follow ? 0 : backup_choose_copy(&line.arguments.folder, sentence);
+    if (error != 0)
+        return command_fail(exit_status(error), "%s: %s\n", part->command, sentence);
     return part->run(&line.arguments);
 }
 
