@@ -189,12 +189,28 @@ def test_a_stopped_backup(make_cluster, follower):  # noqa: F811
     wait_until(lambda: fires("BackupStopped", node, scrape(node)), 60, "the alert fires")
 
 
-@pytest.mark.parametrize("minutes, expected", [("aiiii" * 9, False), ("a" * 45, False), ("aiiii" * 6 + "affffaiiii" * 2, False),
-                                               ("affff" * 9, True), (("a" * 14 + "f") * 3, True), ("aiiii" * 3, True)])
-def test_a_failed_copy(minutes, expected):
-    """In each minute, the unit is activating, inactive or failed. After the last one, the node exporter is silent."""
-    series = {f'node_systemd_unit_state{{name="decree-backup-copy.service",state="{state}"}}':
-              " ".join(str(int(letter == state[0])) for letter in minutes) for state in ("activating", "inactive", "failed")}
+COPIES = {"work": (["aiiii" * 9], False), "are short": (["Iiiii" * 9], False), "are slow": ([("a" * 15 + "iiiii") * 3], False),
+          "fail at times": (["aiiii" * 6 + "affffaiiii" * 2], False), "work again": (["affff" * 7 + "IiiiiI"], False),
+          "have moved": (["aiiii" * 4, "_" * 20 + "aiiii" * 5], False),
+          "fail": (["affff" * 9], True), "fail at once": (["Fffff" * 9], True), "fail slowly": ([("a" * 14 + "f") * 3], True),
+          "hang": (["a" * 45], True), "have no timer": (["aiiiiI" + "i" * 39], True), "never ran": (["i" * 45], True),
+          "are not reported": (["aiiii" * 3], True), "fail, and are seldom reported": (["f________" * 5], True),
+          "fail on one machine": (["aiiii" * 9, "affff" * 9], True)}
+
+
+@pytest.mark.parametrize("case", COPIES)
+def test_the_copies(case):
+    """In each minute, a machine's unit is activating, inactive or failed. With a capital, its timer has just fired.
+    The node exporter is silent at a _, and after the last letter."""
+    machines, expected = COPIES[case]
+    series = {}
+    for machine, minutes in enumerate(machines):
+        labels = f'instance="{machine}",name="decree-backup-copy'
+        for state in "activating", "inactive", "failed":
+            series[f'node_systemd_unit_state{{{labels}.service",state="{state}",type="oneshot"}}'] = " ".join(
+                letter if letter == "_" else str(int(letter == state[0])) for letter in minutes.lower())
+        series[f'node_systemd_timer_last_trigger_seconds{{{labels}.timer"}}'] = " ".join(
+            map(str, itertools.accumulate(300 * letter.isupper() for letter in minutes)))
     assert fires_on("BackupCopyFails", series) == expected
 
 

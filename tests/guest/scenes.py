@@ -34,6 +34,7 @@ SCENES = {
     "cpu-quota": Scene("limits", "cpu_quota", (), "a quota of half a core causes no election"),
     "restarts-decree": Scene("units", "restarts", ("decree",), "decree.service restarts after the statuses that ask for it"),
     "restarts-etcd": Scene("units", "restarts", ("etcd",), "so does etcd.service with decree's drop-in"),
+    "copy-alert": Scene("copies", "alert", (), "Prometheus reports it if no copy of the backup succeeds, whatever the cause"),
     "kubelet-etcd": with_kubelet("static_pod", "as_etcd", "kubeadm's static pod serves Kubernetes, also after a restore"),
     "kubelet-losses": with_kubelet("chart_scenes", "losses", "the chart's cluster outlasts deleted pods and lost volumes"),
     "kubelet-upgrade": with_kubelet("chart_scenes", "upgrade", "no write fails while helm replaces the image"),

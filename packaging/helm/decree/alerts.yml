@@ -87,14 +87,19 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: No backup follows the cluster. Run journalctl -u decree-backup on its machine.
-      # This needs the node exporter with --collector.systemd on the backup's machine. A unit does not count as failed while it
-      # tries again, so the rule asks for a failure and no success.
+      # This needs the node exporter with --collector.systemd on the backup's machine. A copy has succeeded if its unit has run
+      # lately, and is now inactive. A short run falls between two scrapes, and shows only in its timer.
+      # Raise `for` if one copy takes longer, or if you make the timer slower.
       - alert: DecreeBackupCopyFails
         expr: >-
-          max_over_time(node_systemd_unit_state{name="decree-backup-copy.service",state="failed"}[7h]) == 1 unless ignoring(state)
-          max_over_time(node_systemd_unit_state{name="decree-backup-copy.service",state="inactive"}[10m]) == 1
+          max_over_time(node_systemd_unit_state{name="decree-backup-copy.service",state="inactive"}[15m])
+          unless (node_systemd_unit_state{name="decree-backup-copy.service",state="inactive"} == 1 and ignoring(name, state, type) (
+            max_over_time(node_systemd_unit_state{name="decree-backup-copy.service",state="activating"}[5m]) == 1
+            or delta(node_systemd_timer_last_trigger_seconds{name="decree-backup-copy.timer"}[5m]) > 0))
           or absent(node_systemd_unit_state{name="decree-backup-copy.service"})
-        for: 10m
+        for: 20m
         labels: {severity: warning}
         annotations:
-          summary: The backup is old, damaged or not copied, or its node exporter is silent. Run journalctl -u decree-backup-copy on its machine.
+          summary: >-
+            No copy of the backup is known to have succeeded for 20 minutes. On its machine, run journalctl -u decree-backup-copy,
+            and check that decree-backup-copy.timer and the node exporter run.
