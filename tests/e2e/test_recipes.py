@@ -26,6 +26,7 @@ has() { test "$(decree get $1 --print-value-only --timeout 60s)" = "$2"; }
 members_are() { test "$(decree member list -w simple | cut -d , -f 3 | sort | xargs)" = "$*"; }
 lose_disk() { ssh root@10.0.0.$1 'systemctl stop decree && rm -r /var/lib/decree'; }
 backup_has() { ssh root@10.0.0.9 decree backup changes /var/lib/decree-backup "$@" | grep $1; }
+members_state() { decree member list; cat $HOSTS/10.0.0.[123]/{units/decree.pid,etc/default/decree}; }
 refuses() { ! decree get app/colour --endpoints 10.0.0.$1:2379 "${@:2}"; }
 
 # The operator presses Enter when the members have read their files. A signal makes each side log that it has.
@@ -63,15 +64,37 @@ ssh root@10.0.0.5 test -s /var/lib/decree/decree.data/identity
 CLUSTER = ["## 2. Certificates and settings", "## 3. The start", "## 4. Users"]
 WITH_BACKUP = [*CLUSTER, "## 5. A running backup"]
 WITH_SPARES = [*CLUSTER, "## Preparing new machines"]
+COPY = "## 6. A copy in object storage"
+
+
+def total_loss(key):
+    """Writes the key, loses all machines, and follows the guide. The operator's folder keeps the files of earlier restores."""
+    return [f"decree put {key} yes; eventually backup_has {key}; ssh root@10.0.0.9 systemctl start decree-backup-copy",
+            "ssh root@10.0.0.9 'systemctl stop decree-backup && rm -r /var/lib/decree-backup /etc/default/decree-backup'",
+            "for i in 1 2 3; do lose_disk $i; ssh root@10.0.0.$i rm -r /etc/default/decree; done; rm -r certs",
+            "for i in 1 2 3 9; do ssh root@10.0.0.$i rm -r /etc/decree; done",
+            "## Restoring from the copy", CLUSTER[0], "## Restoring a cluster", f"has {key} yes", WITH_BACKUP[-1], COPY]
+
+
+def harmless(accident, *headings):
+    """An operator's shell goes on after a failure. The recipes must fail there, and leave the members as they are."""
+    return ["before=$(members_state); set +eu; (", accident, *headings,
+            '); status=$?; set -eu; test $status != 0; test "$(members_state)" = "$before"; decree endpoint health']
+
 
 STORIES = {
     "all_is_lost_but_the_copy": [
         *WITH_BACKUP, "curl -sf http://10.0.0.2:2381/metrics | grep '^etcd_server_quota_backend_bytes 4'",
-        STORAGE, "## 6. A copy in object storage", "## Restoring from the copy",  # The rehearsal leaves its files behind.
-        "decree put late yes; eventually backup_has late; ssh root@10.0.0.9 systemctl start decree-backup-copy",
-        "ssh root@10.0.0.9 'systemctl stop decree-backup && rm -r /var/lib/decree-backup'",
-        "for i in 1 2 3; do lose_disk $i; ssh root@10.0.0.$i rm -r /etc/decree /etc/default/decree; done; rm -r certs",
-        "## Restoring from the copy", CLUSTER[0], "## Restoring a cluster", "has late yes; decree auth status | grep true"],
+        STORAGE, COPY, *total_loss("rehearsal"), *total_loss("again"), *total_loss("real"), "decree auth status | grep true",
+        *harmless("rm rclone.conf", "## Restoring from the copy", "## Restoring a cluster")],
+    "bad_input": [
+        *CLUSTER, *harmless("", "## Restoring a cluster"), "## Saving a snapshot",
+        *harmless("unset C", "## Restoring a cluster"), *harmless("C=${C%,*}", "## Restoring a cluster"),
+        *harmless("truncate -s -1 backup", "## Restoring a cluster"),
+        *harmless("", "## Upgrading member by member"),  # The package is missing.
+        *harmless("", "## Back to any moment", "## Restoring a cluster"),  # No backup runs.
+        *harmless("", "## A lost disk"), *harmless("", "## A lost majority"),  # Nothing is lost.
+        "## Saving a snapshot", "decree del city", "## Restoring a cluster"],
     "mistakes": [
         *WITH_BACKUP, "decree put app/size 3; decree del --prefix app/; eventually backup_has app/ --deletions",
         "## Undoing a deletion", "has app/size 3",
@@ -86,7 +109,8 @@ STORIES = {
     "moving": [*WITH_SPARES, "## Moving to other machines", "eventually members_are n4 n5 n6"],
     "users_and_certificates": [
         *WITH_BACKUP, "## Users and roles", "## Renewal, revocation and a new CA",
-        "for i in 1 2 3; do refuses $i --certs certs/alice; done", "## A lost root password"],
+        "for i in 1 2 3; do refuses $i --certs certs/alice; done", "## A lost root password",
+        "decree put renewed yes; eventually backup_has renewed"],
     "tls_later": [WITHOUT_TLS, "## TLS for a running cluster", "(unset DECREE_CERTS; for i in 1 2 3; do refuses $i; done)"],
 }
 
@@ -149,6 +173,12 @@ def test_story(name, hosts, start_shell, tmp_path):  # noqa: F811
 def test_each_recipe_is_in_a_story():
     assert set(SECTIONS) == {step for story in STORIES.values() for step in story if step.startswith("## ")}
     assert "".join(SECTIONS.values()) == "".join(recipe for page in PAGES for recipe in RECIPE.findall(text_of(page)))
+
+
+def test_no_block_of_the_manual_waits_for_ever():
+    for page in PAGES:
+        for line in "".join(re.findall(r"```sh\n(.*?)```", text_of(page), re.DOTALL)).splitlines():
+            assert "timeout" in line or not re.search(r"\b(until|while) .*; do|status --wait", line), f"{page}: {line}"
 
 
 def test_the_units_are_confined_alike():
