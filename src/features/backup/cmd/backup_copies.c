@@ -2,7 +2,8 @@
 /* backup_copies.c -- chooses the newest backup in a folder that was fetched from object storage.
  *
  * packaging/copy-backup puts the first backup at the top of its path, and each further one into a
- * subfolder whose name begins with "later-". Each has the format of backup_file.h.
+ * subfolder whose name begins with "later-". Each has the format of backup_file.h. Commit 36d1c948
+ * is the first that writes such subfolders.
  *
  * The newest backup is the one that a quorum has confirmed last. Revisions cannot decide, because a
  * restore takes them back. Neither can the order of the uploads, because a lost machine may return.
