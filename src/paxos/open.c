@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arithmetic.h"
 #include "core.h"
 #include "rest.h"
 #include "time_units.h"
@@ -13,6 +14,7 @@
 #define MIB (1024u * 1024u)
 #define TABLES 12u
 #define TABLE_ALIGNMENT 64u
+#define TABLES_BYTES_MAX (UINT64_C(256) << 30)
 
 struct table {
     void *field; /* the address of the core's pointer to the table */
@@ -24,7 +26,8 @@ struct table {
 
 static bool core_is_power_of_two(uint32_t number)
 {
-    return number > 0 && (number & (number - 1)) == 0;
+    assert(number > 0);
+    return (number & (number - 1)) == 0;
 }
 
 static void core_default_u32(uint32_t *number, uint32_t value)
@@ -113,7 +116,7 @@ static size_t core_list_tables(struct decree_paxos *paxos, struct table ret_tabl
     TABLE(outbox->held, OUTBOX_HELD_MAX, true);
 #undef TABLE
     assert(count == TABLES);
-    return total >= SIZE_MAX / 2 ? SIZE_MAX : (size_t)total;
+    return total >= min_u64(TABLES_BYTES_MAX, SIZE_MAX / 2) ? SIZE_MAX : (size_t)total;
 }
 
 static bool core_take_tables(struct decree_paxos *paxos)
@@ -240,7 +243,7 @@ static int core_open_guest(struct decree_paxos **ret_paxos, const struct decree_
     struct membership members;
     int error;
 
-    if (config->self == 0 || config->member_count == 0 ||
+    if (config->self == 0 || config->members == NULL || config->member_count == 0 ||
         !membership_init(&members, config->members, config->member_count, config->members[0]) ||
         membership_has(&members, config->self))
         return DECREE_INVALID;
@@ -318,11 +321,12 @@ bool paxos_is_calm(const struct decree_paxos *paxos)
     for (enum timer timer = TIMER_PREPARE; timer < TIMERS; timer++)
         if (outbox->timers_ns[timer] != UINT64_MAX)
             return false;
-    return paxos->speaking && (outbox->taken || outbox->held == NULL) && !paxos->scout.running &&
-           !paxos->scout.holding && log->settled == log->delivered &&
-           outbox->persisted == outbox->appended && outbox->held_first == outbox->held_end &&
-           paxos->replica.first == paxos->replica.next && paxos->replica.configured == NULL &&
-           paxos->reads.first == paxos->reads.end;
+    /* A scout and an open proposal each have a timer. */
+    assert(!paxos->scout.running && paxos->replica.first == paxos->replica.next);
+    assert(paxos->replica.configured == NULL);
+    return paxos->speaking && (outbox->taken || outbox->held == NULL) && !paxos->scout.holding &&
+           log->settled == log->delivered && outbox->persisted == outbox->appended &&
+           outbox->held_first == outbox->held_end && paxos->reads.first == paxos->reads.end;
 }
 
 /* A core with votes for undecided slots keeps its tables, because its next promise must report

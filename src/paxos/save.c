@@ -209,27 +209,13 @@ static void core_load_members(struct decree_paxos *paxos, struct saved *saved)
     assert(!saved->members.failed);
 }
 
-/* Switches the core to the snapshot's configuration. If that is still the cluster's first
- * configuration, a founder keeps the one from struct decree_config instead. Errors: NOMEM,
- * CORRUPT. */
-static int core_load_configuration(struct decree_paxos *paxos, const struct saved *saved)
+/* Returns true if the core must switch to the snapshot's configuration. If that is still the
+ * cluster's first configuration, a founder keeps the one from struct decree_config instead. */
+static bool core_lacks_configuration(const struct decree_paxos *paxos,
+                                     const struct decree_members *saved)
 {
-    const struct decree_members *configuration = &saved->configuration;
-    struct decree_value *value;
-    struct membership members;
-
-    if (configuration->count == 0 || (configuration->epoch == 0 && !paxos->catchup.is_guest) ||
-        (configuration->epoch == paxos->outbox.epoch && !paxos->catchup.is_guest))
-        return 0;
-    if (configuration_check(configuration, paxos->config.self, &members) != 0)
-        return DECREE_CORRUPT;
-    value = decree_members_encode(configuration);
-    if (value == NULL)
-        return DECREE_NOMEM;
-    paxos->configured_ballot = saved->configured_ballot;
-    reconfigure_load(paxos, &members, configuration->epoch, value);
-    decree_value_unref(value);
-    return 0;
+    return saved->count != 0 &&
+           (paxos->catchup.is_guest || (saved->epoch != 0 && saved->epoch != paxos->outbox.epoch));
 }
 
 /* Stops leading and scouting, because a snapshot is being loaded. The node may have sent p2a
@@ -244,6 +230,26 @@ static void core_resign(struct decree_paxos *paxos)
     leadership_stop(paxos, paxos->acceptor.promised);
 }
 
+/* Ends this node's ballot, and switches to the snapshot's configuration. After an error, nothing has
+ * changed. Errors: NOMEM, CORRUPT. */
+static int core_load_configuration(struct decree_paxos *paxos, const struct saved *saved)
+{
+    const struct decree_members *configuration = &saved->configuration;
+    struct decree_value *value;
+    struct membership members;
+
+    if (configuration_check(configuration, paxos->config.self, &members) != 0)
+        return DECREE_CORRUPT;
+    value = decree_members_encode(configuration);
+    if (value == NULL)
+        return DECREE_NOMEM;
+    core_resign(paxos);
+    paxos->configured_ballot = saved->configured_ballot;
+    reconfigure_load(paxos, &members, configuration->epoch, value);
+    decree_value_unref(value);
+    return 0;
+}
+
 int core_load(struct decree_paxos *paxos, const uint8_t *data, size_t size)
 {
     struct saved saved;
@@ -255,8 +261,10 @@ int core_load(struct decree_paxos *paxos, const uint8_t *data, size_t size)
         return saved.slot == 0 && !paxos->started ? 0 : DECREE_MISUSE;
     if (paxos->started && !outbox_has_room(&paxos->outbox, 0))
         return DECREE_FULL;
-    core_resign(paxos);
-    error = core_load_configuration(paxos, &saved);
+    if (core_lacks_configuration(paxos, &saved.configuration))
+        error = core_load_configuration(paxos, &saved);
+    else
+        core_resign(paxos);
     if (error != 0)
         return error;
     paxos->catchup.is_guest = false;
