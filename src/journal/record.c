@@ -164,17 +164,18 @@ bool record_read(struct reader *reader, uint64_t *chain, struct record_image *re
     const uint8_t *header = reader->at;
     struct record_image image;
     size_t header_size;
-    uint64_t sum;
+    uint64_t sum, stored;
 
     if (!record_read_header(reader, &image))
         return false;
     header_size = (size_t)(reader->at - header);
     if (image.has_value)
         image.value = read_bytes(reader, image.value_size);
+    stored = read_u64(reader);
     if (reader->failed)
         return false;
     sum = record_checksum_bytes(header, header_size, image.value, image.value_size, *chain);
-    if (read_u64(reader) != sum || reader->failed)
+    if (stored != sum)
         return false;
     *chain = sum;
     *ret_image = image;

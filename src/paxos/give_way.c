@@ -197,8 +197,7 @@ void give_way_on_relay(struct decree_paxos *paxos, const struct decree_message *
     assert(!paxos->leader.active);
     assert(origin < paxos->outbox.members.count);
     for (uint32_t i = 0; i < propose->pvalue_count; i++)
-        if (propose->pvalues[i].command.value != NULL)
-            bytes += propose->pvalues[i].command.value->size;
+        bytes += propose->pvalues[i].command.value->size;
     transit_ns = give_way_note_sent(paxos, bytes);
     if (give_way_awaits_relayed(paxos))
         return;

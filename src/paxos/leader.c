@@ -103,7 +103,8 @@ bool leader_propose(struct leader *leader, const struct decree_command *command,
 
     assert(leader->active);
     assert(leader->commander.next > leader->inherit_last);
-    if (origin != DECREE_MEMBERS_MAX && requests_seen(&leader->proposed, origin, command))
+    assert(origin != DECREE_MEMBERS_MAX); /* message_is_sane() drops the proposals of strangers. */
+    if (requests_seen(&leader->proposed, origin, command))
         return true;
     if (!leader_has_room(leader, outbox))
         return false;

@@ -160,8 +160,7 @@ const struct decree_pvalue *log_deliver(struct log *log)
 void log_trim(struct log *log, uint64_t bytes_max)
 {
     assert(log->first <= log->delivered + 1);
-    while (log->kept_bytes > bytes_max && log->first <= log->delivered &&
-           log->first <= log->settled)
+    while (log->kept_bytes > bytes_max && log->first <= log->settled)
         log_forget_first(log);
 }
 

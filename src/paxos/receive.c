@@ -27,18 +27,19 @@ static void receive_p1b(struct decree_paxos *paxos, const struct decree_message 
         leadership_adopt(paxos);
 }
 
-/* Builds the next part of this node's own p1b, which comes in several pages. Returns false if a
- * higher ballot was promised meanwhile. */
-static bool receive_next_page(const struct decree_paxos *paxos, struct decree_message *page)
+/* Builds the next part of this node's own p1b, which comes in several pages. */
+static void receive_next_page(const struct decree_paxos *paxos, struct decree_message *page)
 {
     struct held question = {.type = DECREE_P1B,
                             .to = paxos->config.self,
                             .ballot = page->ballot,
                             .slot = paxos->scout.next[paxos->outbox.members.self]};
+    bool is_answered;
 
     assert(page->from == paxos->config.self);
     assert(ballot_equal(page->ballot, paxos->scout.ballot));
-    return acceptor_answer(&paxos->acceptor, &question, &paxos->outbox, page);
+    is_answered = acceptor_answer(&paxos->acceptor, &question, &paxos->outbox, page);
+    assert(is_answered); /* Nothing is promised between two pages. */
 }
 
 /* Passes this node's own p1b to its scout. A p1b may have several pages of votes. The promise is
@@ -48,14 +49,15 @@ static void receive_own_p1b(struct decree_paxos *paxos, const struct decree_mess
     const struct scout *scout = &paxos->scout;
     const decree_slot *wanted = &scout->next[paxos->outbox.members.self];
     struct decree_message page = *first;
-    decree_slot before;
 
-    do {
-        before = *wanted;
+    for (;;) {
+        decree_slot before = *wanted;
+
         receive_p1b(paxos, &page);
-        if (!scout->running || scout->claimed)
-            return; /* the ballot is adopted, or this was the last page */
-    } while (*wanted != before && receive_next_page(paxos, &page));
+        if (!scout->running || scout->claimed || *wanted == before)
+            return; /* the ballot is adopted, or this was the last page, or an outdated one */
+        receive_next_page(paxos, &page);
+    }
 }
 
 static void receive_p2b(struct decree_paxos *paxos, const struct decree_message *message)

@@ -124,9 +124,8 @@ bool reconfigure_if_due(struct decree_paxos *paxos)
     log->end = 0;
     paxos->replica.configured = NULL;
     /* replica_perform() has stored the value of slot log->end in replica.configured, even if the
-     * command is a duplicate. If there is no value, the configuration stays as it is. */
-    if (value == NULL)
-        return true;
+     * command is a duplicate. */
+    assert(value != NULL);
     if (!configuration_of(&command, epoch, paxos->config.self, &next)) {
         decree_value_unref(value);
         return true;

@@ -34,7 +34,8 @@ int replica_propose(struct replica *replica, struct decree_value *value, uint64_
     assert(configures == 0 || configures == DECREE_CONFIGURES);
     if (configures == 0 && value->size > config->value_bytes_max)
         return DECREE_TOO_LARGE;
-    if (replica->boot_lsn == 0 || replica->boot_lsn > outbox->persisted)
+    assert(replica->boot_lsn != 0);
+    if (replica->boot_lsn > outbox->persisted)
         return DECREE_FULL;
     if (replica->next - replica->first >= config->proposals_max ||
         (replica->bytes > 0 && replica->bytes + value->size > config->proposal_bytes_max))

@@ -66,23 +66,23 @@ static void scout_send_p1a(struct scout *scout, uint32_t member, bool again, str
     message->count = again;
 }
 
-/* Sends p1a to the members whose answers are missing. A retry goes to all members, because a member
+/* Sends p1a to all other members. Even a retry goes to all of them, because a member
  * that has answered holds back its own phase 1 only while it keeps hearing from this scout. */
-static void scout_ask_missing(struct scout *scout, bool again, struct outbox *outbox)
+static void scout_ask_peers(struct scout *scout, bool again, struct outbox *outbox)
 {
     assert((scout->promised & (1u << outbox->members.self)) != 0);
     outbox_timer(outbox, TIMER_PREPARE, outbox->now_ns + outbox->config->heartbeat_every_ns);
     if (!outbox_has_messages(outbox, DECREE_MEMBERS_MAX))
         return;
     for (uint32_t i = 0; i < outbox->members.count; i++)
-        if (i != outbox->members.self && (again || (scout->promised & (1u << i)) == 0))
+        if (i != outbox->members.self)
             scout_send_p1a(scout, i, again, outbox);
 }
 
 void scout_on_timer(struct scout *scout, struct outbox *outbox)
 {
     if (scout->running && scout->claimed)
-        scout_ask_missing(scout, true, outbox);
+        scout_ask_peers(scout, true, outbox);
 }
 
 /* Keeps the pvalue if it has the highest ballot so far for its slot. This computes the paper's
@@ -168,7 +168,7 @@ bool scout_on_p1b(struct scout *scout, const struct decree_message *message, str
     if (is_own) {
         assert(!scout->claimed);
         scout->claimed = true;
-        scout_ask_missing(scout, false, outbox);
+        scout_ask_peers(scout, false, outbox);
     }
     return false;
 }
