@@ -281,6 +281,22 @@ static void test_the_slot_index_finds_the_last_or_nothing(void **state)
     slot_index_release(&index);
 }
 
+static void test_a_header_is_written_only_where_it_fits(void **state)
+{
+    const struct decree_record record = {.type = DECREE_RECORD_BOOT, .pvalue.command.sequence = 7};
+    const uint8_t expected[] = {DECREE_RECORD_BOOT, RECORD_FIELD_COMMAND, 0, 0, 7, 0, 0, 0};
+    uint8_t bytes[sizeof(expected)] = {0};
+    struct writer writer;
+
+    (void)state;
+    writer_init(&writer, bytes, sizeof(bytes));
+    for (int i = 0; i < 3; i++) {
+        record_write_header(&writer, &record);
+        assert_int_equal(writer.failed, i > 0);
+        assert_memory_equal(bytes, expected, sizeof(bytes));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -292,6 +308,7 @@ int main(void)
         cmocka_unit_test(test_random_bytes_are_no_record_and_no_header),
         cmocka_unit_test(test_a_frame_belongs_to_one_place_and_directory),
         cmocka_unit_test(test_the_slot_index_finds_the_last_or_nothing),
+        cmocka_unit_test(test_a_header_is_written_only_where_it_fits),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

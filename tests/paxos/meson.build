@@ -6,3 +6,7 @@ cores_dep = declare_dependency(link_with: cores_lib, include_directories: includ
 unit_tests += {'folder': 'paxos', 'suite': 'paxos',
   'names': ['acceptor', 'catchup', 'commander', 'election', 'log', 'message', 'numbers', 'open', 'outbox', 'peer_settings',
     'reads', 'reconfigure', 'replica', 'requests', 'scout', 'stuck_leader', 'synod', 'window'], 'needs': cores_dep}
+unit_tests += {'folder': 'paxos', 'suite': 'paxos', 'name': 'core_@0@',
+  'names': ['busy_turn', 'checker', 'give_way', 'odd_input', 'repair', 'rest', 'save']}
+unit_tests += {'folder': 'paxos', 'suite': 'paxos', 'name': 'core_@0@', 'program': 'paxos_no_memory', 'names': ['no_memory'],
+  'needs': [cores_dep, declare_dependency(link_args: '-Wl,--wrap=malloc,--wrap=calloc')]}

@@ -310,6 +310,25 @@ static void test_a_rest_keeps_an_undecided_vote(void **state)
     decree_paxos_close(paxos);
 }
 
+static void test_a_guest_needs_members_and_an_id_of_its_own(void **state)
+{
+    static const decree_node_id twice[] = {1, 1};
+    const struct decree_config wrong[] = {
+        {.self = 0, .members = members, .member_count = 3},
+        {.self = 1, .members = members, .member_count = 3},
+        {.self = UINT32_MAX, .members = members, .member_count = 3},
+        {.self = 4, .members = members},
+        {.self = 4, .member_count = 3},
+        {.self = 4, .members = twice, .member_count = 2},
+        {.self = 4, .members = members, .member_count = 3, .proposals_max = 16384}};
+    struct decree_paxos *paxos = NULL;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(*wrong); i++)
+        assert_int_equal(decree_paxos_open_guest(&paxos, &wrong[i]), DECREE_INVALID);
+    assert_null(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -322,6 +341,7 @@ int main(void)
         cmocka_unit_test(test_misuse),
         cmocka_unit_test(test_a_rest_keeps_an_undecided_vote),
         cmocka_unit_test(test_a_configuration_is_checked_like_the_first_one),
+        cmocka_unit_test(test_a_guest_needs_members_and_an_id_of_its_own),
     };
 
     return cmocka_run_group_tests_name("open", tests, NULL, NULL);

@@ -134,6 +134,23 @@ static void test_copy(void **state)
     assert_false(seen(&a, 2, 6));
 }
 
+/* A snapshot can bring any window. */
+static void test_odd_windows_forget_nothing(void **state)
+{
+    struct window window;
+
+    (void)state;
+    begin(&window);
+    mark(&window, 1, 1);
+    window.bits[0] = 1u << 2;
+    mark(&window, 1, 2);
+    assert_true(seen(&window, 1, 2));
+    assert_false(seen(&window, 1, 2 + WIDTH));
+    window.requests.windows[0].low = UINT64_MAX;
+    mark(&window, 1, 0);
+    assert_true(seen(&window, 1, 7));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +159,7 @@ int main(void)
         cmocka_unit_test(test_any_order_within_the_window_is_as_a_plain_set),
         cmocka_unit_test(test_a_jump_is_bounded_work_and_loses_the_oldest),
         cmocka_unit_test(test_copy),
+        cmocka_unit_test(test_odd_windows_forget_nothing),
     };
 
     return cmocka_run_group_tests_name("requests", tests, NULL, NULL);

@@ -651,6 +651,50 @@ static void test_small_worlds_agree(void **state)
         live(seed);
 }
 
+static void test_malformed_events_change_nothing(void **state)
+{
+    struct decree_value *value = decree_value_copy("v", 1);
+    const struct decree_synod_message messages[] = {
+        {.type = DECREE_SYNOD_NONE, .from = 2, .to = 1},
+        {.type = DECREE_SYNOD_ACCEPT, .from = 2, .to = 1, .ballot = {0, 2}, .value = value}};
+    struct decree_synod_event event = {
+        .type = DECREE_SYNOD_RESTORE,
+        .u.restore = {.promised = {1, 2}, .voted = {2, 2}, .value = value}};
+    struct decree_synod *synod = open_synod(1, 3, 0, 0);
+
+    (void)state;
+    assert_int_equal(decree_synod_step(synod, &event), DECREE_CORRUPT);
+    event = (struct decree_synod_event){.type = DECREE_SYNOD_PROPOSE, .u.propose = NULL};
+    assert_int_equal(decree_synod_step(synod, &event), DECREE_MISUSE);
+    for (int i = 0; i < 2; i++)
+        assert_null(receive(synod, messages[i]).record);
+    event = (struct decree_synod_event){.type = DECREE_SYNOD_WAKE, .now_ns = 2};
+    assert_int_equal(give(synod, event).wake_at_ns, UINT64_MAX);
+    event.now_ns = 1;
+    assert_int_equal(decree_synod_step(synod, &event), DECREE_MISUSE);
+    decree_synod_close(synod);
+    decree_value_unref(value);
+}
+
+static void test_the_time_of_a_retry_can_be_chosen(void **state)
+{
+    struct decree_synod_config config = {
+        .self = 1, .members = members, .member_count = 3, .retry_after_ns = MS};
+    struct decree_synod *synod = NULL;
+
+    (void)state;
+    assert_int_equal(decree_synod_open(&synod, &config), 0);
+    assert_in_range(propose(synod, "v").wake_at_ns, MS, 2 * MS);
+    decree_synod_close(synod);
+}
+
+static void test_messages_have_names(void **state)
+{
+    (void)state;
+    assert_string_equal(decree_synod_message_name(DECREE_SYNOD_PREPARE), "prepare");
+    assert_string_equal(decree_synod_message_name((enum decree_synod_message_type)99), "?");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -673,6 +717,9 @@ int main(void)
         cmocka_unit_test(test_misuse_changes_nothing),
         cmocka_unit_test(test_senseless_messages_are_ignored),
         cmocka_unit_test(test_small_worlds_agree),
+        cmocka_unit_test(test_malformed_events_change_nothing),
+        cmocka_unit_test(test_the_time_of_a_retry_can_be_chosen),
+        cmocka_unit_test(test_messages_have_names),
     };
 
     return cmocka_run_group_tests_name("synod", tests, NULL, NULL);
