@@ -62,6 +62,8 @@ enum engine_event_type {
     /* `peer` has another data directory than before, and is ignored. */
     ENGINE_EVENT_PEER_EMPTIED,
     ENGINE_EVENT_PEER_OLD_RELEASE, /* peer is ignored until it is upgraded */
+    /* A second run of `peer` is ignored; `slot` is its id. This is repeated while it lasts. */
+    ENGINE_EVENT_PEER_RUNS_TWICE,
     /* A repair waits for `peer`, or for a leader. This is repeated from time to time. */
     ENGINE_EVENT_REPAIR_WAITS,
     /* No member has a copy of `slot`. This is repeated from time to time. */

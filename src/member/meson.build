@@ -12,7 +12,7 @@ engine_sources = [
   'engine/engine_members.c', 'engine/engine_open.c', 'engine/engine_receive.c', 'engine/engine_replay.c',
   'engine/engine_rest.c', 'engine/engine_room.c', 'engine/engine_send.c', 'engine/engine_versions.c',
   'peers/abilities.c', 'peers/start_history.c', 'peers/marks.c', 'peers/peers.c', 'peers/preference.c',
-  'peers/stall.c',
+  'peers/stall.c', 'peers/succession.c',
   'repair/vote_pause.c', 'repair/backlog.c', 'repair/member_repair.c', 'repair/shortage.c',
   'roster/cluster_spec.c', 'roster/roster.c', 'roster/roster_change.c', 'roster/standing.c',
   'transfer/follow.c', 'transfer/state_sender.c', 'transfer/state_receiver.c', 'transfer/transfer.c',

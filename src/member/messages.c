@@ -25,6 +25,7 @@
     X(holds_registers, 1u << 19)  \
     X(agrees, 1u << 20)           \
     X(is_before_oldest, 1u << 21) \
+    X(tells_checked, 1u << 22)    \
     X(recognises, 1024u)          \
     X(can_exchange, 2048u)
 
@@ -132,6 +133,7 @@ bool greeting_decode(const struct decree_value *bytes, struct greeting *greeting
 #define GREETING_READ(field) greeting->field = read_varint(&reader);
     GREETING_NUMBERS(GREETING_READ)
 #undef GREETING_READ
+    greeting->checked = (struct stamp){0, 0};
     roster->count = 0;
     if (!roster_contact_read(&reader, &greeting->contact) || greeting->mark.run == 0 ||
         greeting->your_mark.incarnation >= GREETING_INCARNATION_MAX)

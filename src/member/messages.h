@@ -6,9 +6,11 @@
  *
  *     struct            type             slot    last     round      count            other fields
  *     a note            HEARTBEAT_ACK                     0                           its bytes
+ *     greeting.checked  the greeting's note      lsn                                  age_ns: run
  *     heartbeat_extra   HEARTBEAT                greets              0, 1 or 2
  *     the core's flags  HEARTBEAT_ACK                                see paxos/give_way.h
  *     stamp             P2A, P2B, DECISION       lsn                                  age_ns: run
+ *     its run alone     see stamp_names_run_in()                                      age_ns: run
  *     a hand-over       HAND_OVER                                    is_requested     see preference.h; from commit 89cd0750
  *     slots_ask         CATCH_UP         first   2^63-1              is_repeated      decided: first - 1
  *     journal_piece     CHECKPOINT       bytes   offset   digest                      its bytes
@@ -42,6 +44,7 @@
  *
  *     64, 256, 512, 2^17      all four are set from release 0.4.0 on; else is_old_release
  *     2^18, 2^19              lacks_part, holds_registers (from commit 2649a295)
+ *     2^22                    tells_checked, which is set from release 0.6.0 on
  *
  * If the sender's machine has versions, the flags also have (from commit f5ac819d):
  *
@@ -99,6 +102,18 @@ struct greeting_mark { /* how far a node's journal has come */
     decree_lsn lsn;       /* the last durable record */
 };
 
+/* Says how far the sender's journal is durable. Votes carry this short form of struct
+ * greeting_mark, so that peers can detect an old copy of the sender's data (marks.h). */
+struct stamp {
+    decree_lsn lsn;
+    uint64_t run; /* only the bits of STAMP_RUN_MASK; 0: the message does not name its run */
+};
+
+static inline struct stamp stamp_of_mark(struct greeting_mark mark)
+{
+    return (struct stamp){mark.lsn, mark.run & STAMP_RUN_MASK};
+}
+
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
     bool is_old_release; /* The sender runs a release before 0.4.0, and is refused. */
     bool can_load, has_registers;
@@ -123,6 +138,10 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
      * So as far as the receiver can know, the sender's data directory is not an old copy
      * (marks.h). */
     bool recognises;
+    /* `checked` is the last your_mark that has passed this check. It travels as the stamp of the
+     * note, and not in its bytes. */
+    bool tells_checked;
+    struct stamp checked;
     uint64_t identity, former, epoch; /* These describe the sender's latest roster. */
     uint64_t applied_epoch;
     decree_slot applied;
@@ -201,19 +220,26 @@ static inline bool hand_over_is_requested(const struct decree_message *hand_over
     return hand_over->count > 0;
 }
 
-/* Says how far the sender's journal is durable. Votes carry this short form of struct
- * greeting_mark, so that peers can detect an old copy of the sender's data (marks.h). */
-struct stamp {
-    decree_lsn lsn;
-    uint64_t run; /* only the bits of STAMP_RUN_MASK */
-};
-
 /* Returns true if messages of this type carry a struct stamp. These are the messages that reveal a
  * vote of their sender. The leader's announcements of decisions are among them, because a decision
  * may rest on the leader's own vote. */
 static inline bool stamp_travels_with(enum decree_message_type type)
 {
     return type == DECREE_P2A || type == DECREE_P2B || type == DECREE_DECISION;
+}
+
+/* Returns true if messages of this type name their sender's run, because only one run of a member may
+ * give them (succession.h). Notes do not. Release 0.5.0 names its run only in whole stamps. */
+static inline bool stamp_names_run_in(enum decree_message_type type)
+{
+    return stamp_travels_with(type) || type == DECREE_P1B || type == DECREE_HEARTBEAT_ACK ||
+           type == DECREE_READ_OK || type == DECREE_SURVEY_ASK || type == DECREE_SURVEY;
+}
+
+static inline void stamp_pack_run(uint64_t run, struct decree_message *message)
+{
+    if (stamp_names_run_in(message->type))
+        message->age_ns = run & STAMP_RUN_MASK;
 }
 
 static inline void stamp_pack(struct stamp stamp, struct decree_message *vote)

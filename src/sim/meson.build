@@ -14,7 +14,7 @@ sim_sources = [
   'cluster/sim_exchange.c', 'cluster/sim_tally.c',
   'draw/sim_describe.c', 'draw/sim_svg.c', 'draw/sim_svg_draw.c', 'draw/sim_trace.c',
   'faults/admin.c', 'faults/admin_risk.c',
-  'faults/faults.c', 'faults/folder_damage.c',
+  'faults/faults.c', 'faults/folder_damage.c', 'faults/second_run.c',
   'registers/register_clients.c', 'registers/register_liveness.c',
   'user/user_clients.c', 'user/user_compare.c', 'user/user_machine.c', 'user/user_node.c',
   'user/user_disk.c', 'user/user_disk_node.c', 'user/user_disk_trials.c', 'user/user_folder.c',

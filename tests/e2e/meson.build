@@ -30,7 +30,7 @@ e2e_usual = ['abuse', 'admin_outputs', 'as_etcd', 'auth_commands', 'backup', 'ce
 # These take long or need further packages, and `make test` has another test of the same part.
 e2e_thorough = ['admin_tools', 'alerts', 'hidden_troubles', 'auto_join', 'backup_doubts', 'backup_faults',
   'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',
-  'migrate_fence', 'parted_etcd',
+  'migrate_fence', 'parted_etcd', 'peer_troubles',
   'etcd_members', 'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'members', 'memory', 'peer_tls', 'register',
   'relay', 'slow_links', 'start_scripts', 'synod_partition', 'takeover', 'tls_advice', 'transports', 'users_certificates']
 e2e_thorough += ['relay_restarts', 'relay_scripted', 'restored_slabs']

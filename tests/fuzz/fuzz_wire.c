@@ -295,7 +295,7 @@ static void seed_raw_bytes(const struct peer_letter *letter)
 
     encoder_init(&encoder, FRAME_BYTES_MAX);
     assert(encoder_encode(&encoder, &message, &frame) == 0);
-    hello_write(&(struct hello){1, 2, 1, false, false, false}, bytes);
+    hello_write(&(struct hello){1, 2, 1, false, false, false, 0}, bytes);
     frame_copy(frame, bytes + HELLO_FRAME_BYTES);
     fuzz_seed_part(CONNECTION, bytes, HELLO_FRAME_BYTES + frame->size);
     for (head.batch_size = frame->size; head.offset < frame->size; head.offset += 20) {

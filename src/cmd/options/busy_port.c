@@ -87,11 +87,11 @@ static void print_kind(FILE *stream, const struct endpoint *endpoint)
     version = answer.body != NULL ? strstr(answer.body, key) : NULL;
     if (version != NULL && has_metrics_of_decree(endpoint))
         fprintf(stream, "a decree serves there already");
+    else if ((version != NULL || answer.status == 404) && has_roster(endpoint))
+        fprintf(stream, "a decree listens there for its members");
     else if (version != NULL)
         fprintf(stream, "an etcd %.*s serves there",
                 (int)strcspn(version + sizeof(key) - 1, "\"\\\n\x1b"), version + sizeof(key) - 1);
-    else if (answer.status == 404 && has_roster(endpoint))
-        fprintf(stream, "a decree listens there for its members");
     else if (answer.status != 0)
         fprintf(stream, "a program that speaks HTTP, and is no etcd, listens there");
     else

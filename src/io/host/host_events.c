@@ -248,6 +248,25 @@ static void log_wrong_folder(const struct host *host, const char *event, const c
         host->name, peer, reason, start_replace_command(host->members.wording), peer);
 }
 
+static void log_second_run(const struct host *host, const char *peer, uint64_t run)
+{
+    log_warn(host->logger, "peer_runs_twice",
+             "node=%s peer=%s ignored_run=%016" PRIx64
+             " ignored_remote=%s reason=\"two processes run as this member, "
+             "and one of them is ignored\" hint=\"look for a copy of its machine or of its data "
+             "directory, and stop the ignored process\"",
+             host->name, peer, run, peer_links_caller(host->peers));
+}
+
+static void log_old_release(const struct host *host, const char *peer)
+{
+    log_warn(
+        host->logger, "peer_old_release",
+        "node=%s peer=%s reason=\"the peer runs an earlier release, and is ignored until it"
+        " is upgraded; this release shares a cluster only with 0.5.0, so upgrade one release at a time\"",
+        host->name, peer);
+}
+
 static void note_peer_differs(const struct host *host, const char *peer,
                               const struct engine_event *event)
 {
@@ -294,11 +313,10 @@ void host_on_event(void *context, const struct engine_event *event)
         member_event_tell(host->logger, &(struct member_event){MEMBER_PEER_EMPTIED, .peer = peer});
         break;
     case ENGINE_EVENT_PEER_OLD_RELEASE:
-        log_warn(
-            host->logger, "peer_old_release",
-            "node=%s peer=%s reason=\"the peer runs an earlier release, and is ignored until it"
-            " is upgraded; this release shares a cluster only with 0.5.0, so upgrade one release at a time\"",
-            host->name, peer);
+        log_old_release(host, peer);
+        break;
+    case ENGINE_EVENT_PEER_RUNS_TWICE:
+        log_second_run(host, peer, event->slot);
         break;
     case ENGINE_EVENT_REPAIR_WAITS:
         note_repair_waits(host, peer);

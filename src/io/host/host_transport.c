@@ -7,6 +7,7 @@
 
 #include "address_list.h"
 #include "engine_cores.h"
+#include "etcd_version.h"
 #include "give_way.h"
 #include "host_inside.h"
 #include "listen_address.h"
@@ -362,6 +363,9 @@ static int open_network(struct host *host, const struct host_start *start,
         .more_listen_count = options->more_listen_count,
         .logger = options->logger,
         .roster = host->members.can_change ? &host->roster_source : NULL,
+        .version = host->members.can_change && host->members.wording == REFUSAL_IN_SERVER
+                       ? ETCD_VERSION_JSON
+                       : NULL,
         .tls = options->tls,
         .queue_bytes_max = options->memory.link_bytes,
         .watch = {on_link_failure, host},

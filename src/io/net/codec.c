@@ -81,9 +81,10 @@ void hello_write(const struct hello *hello, uint8_t *data)
     write_u64(&writer, hello->cluster_id);
     write_u32(&writer, hello->from);
     write_u32(&writer, hello->to);
-    write_u64(&writer, (hello->urgent ? HELLO_URGENT : 0) |
+    write_u32(&writer, (hello->urgent ? HELLO_URGENT : 0) |
                            (hello->takes_votes ? HELLO_TAKES_VOTES : 0) |
                            (hello->has_receipts ? HELLO_HAS_RECEIPTS : 0));
+    write_u32(&writer, hello->process);
     assert(!writer.failed);
     frame_checksum_write(
         data, checksum(data + FRAME_HEADER_BYTES, HELLO_PAYLOAD_BYTES, frame_seed(data)));
@@ -93,7 +94,7 @@ int hello_read(struct hello *ret_hello, const struct frame_header *header, const
 {
     struct hello hello;
     struct reader reader;
-    uint64_t flags;
+    uint32_t flags;
 
     if (header->type != FRAME_HELLO || header->payload_size != HELLO_PAYLOAD_BYTES)
         return DECREE_CORRUPT;
@@ -101,7 +102,8 @@ int hello_read(struct hello *ret_hello, const struct frame_header *header, const
     hello.cluster_id = read_u64(&reader);
     hello.from = read_u32(&reader);
     hello.to = read_u32(&reader);
-    flags = read_u64(&reader);
+    flags = read_u32(&reader);
+    hello.process = read_u32(&reader);
     hello.urgent = (flags & HELLO_URGENT) != 0;
     hello.takes_votes = (flags & HELLO_TAKES_VOTES) != 0;
     hello.has_receipts = (flags & HELLO_HAS_RECEIPTS) != 0;

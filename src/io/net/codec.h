@@ -20,7 +20,8 @@
  *   16  1    bit 0: the connection carries urgent messages only, see peer_message_is_urgent(); else it is the other one
  *            bit 1: the connecting side takes p2b on it
  *            bit 2: the connecting side takes receipts; in the answer: the accepting side sends them
- *   17  7    0, reserved
+ *   17  3    0, reserved
+ *   20  4    a random number for the connecting process. It is 0 in the answer; release 0.5.0 sends 0, and ignores it
  *
  * Sender and receiver of a message are those of the hello, so that a frame is the same for every peer. A ballot is
  * two varints, round and node.
@@ -101,6 +102,7 @@ struct hello {
     uint64_t cluster_id;
     decree_node_id from, to;
     bool urgent, takes_votes, has_receipts;
+    uint32_t process;
 };
 
 /* An encoded message. It has its own copy of the fields and the small values, and holds references

@@ -39,6 +39,10 @@
 #define LOSS_SAMPLE_PACKETS 60u
 #define LOSS_PACKETS_MIN 3u
 #define LOSS_PERCENT_MIN 3u
+/* A link warns when it has been down for this long, and then again at this interval. */
+#define DOWN_WARNING_MS 5000u
+#define NO_CONNECTION "no connection in time"
+#define NO_ANSWER "no answer in time"
 
 static void on_link_timer(uv_timer_t *timer);
 static bool peer_link_choose_tls(struct peer_link *link);
@@ -252,6 +256,49 @@ static void log_end(const struct peer_link *link, const char *reason)
     }
 }
 
+static bool is_failed_lookup(const char *reason)
+{
+    static const int errors[] = {UV_EAI_AGAIN, UV_EAI_FAIL, UV_EAI_NODATA, UV_EAI_NONAME};
+
+    for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
+        if (strcmp(reason, uv_strerror(errors[i])) == 0)
+            return true;
+    return false;
+}
+
+/* Returns true if the failure says only that the peer does not run, which the layers above report. */
+static bool is_mere_absence(struct peer_link *link, const char *reason)
+{
+    uint64_t bytes = peer_links_find(link->links, link->peer)->bytes_received;
+    uint64_t now_ms = uv_now(link->links->loop);
+
+    if (bytes != link->received_bytes)
+        link->received_ms = now_ms;
+    link->received_bytes = bytes;
+    return now_ms - link->received_ms > DOWN_WARNING_MS / 2 &&
+           (strcmp(reason, uv_strerror(UV_ECONNREFUSED)) == 0 ||
+            strcmp(reason, NO_CONNECTION) == 0 || strcmp(reason, NO_ANSWER) == 0);
+}
+
+void peer_link_note_failure(struct peer_link *link, const char *reason)
+{
+    uint64_t now_ms = uv_now(link->links->loop);
+    bool is_lookup = is_failed_lookup(reason);
+
+    if (!link->is_urgent || link->falls_back)
+        return;
+    if (is_mere_absence(link, reason) || link->warning_due_ms == 0)
+        link->warning_due_ms = now_ms + DOWN_WARNING_MS;
+    if (now_ms < link->warning_due_ms)
+        return;
+    link->warning_due_ms = now_ms + DOWN_WARNING_MS;
+    log_warn(link->links->config.logger, "link_stays_down",
+             "peer=%u address=%s reason=\"%s%s\" hint=\"%s\"", link->peer, link->endpoint.name,
+             is_lookup ? "the lookup of its name fails: " : "", reason,
+             is_lookup ? "check DNS and /etc/hosts on this member's machine"
+                       : "try that address from this member's machine, and read the peer's log");
+}
+
 static void free_when_closed(struct peer_link *link)
 {
     struct peer_links *links = link->links;
@@ -283,6 +330,8 @@ void peer_link_closed(struct peer_link *link, bool is_refused, const char *reaso
         return;
     }
     log_end(link, reason);
+    if (!link->has_answered)
+        peer_link_note_failure(link, reason);
     report_failure(link);
     peer_link_note_dropped(link, send_queue_drop_begun(&link->queue));
     if (is_refused)
@@ -361,7 +410,7 @@ static void check_connecting(struct peer_link *link)
     if (uv_now(link->links->loop) - link->progress_ms < timeout_ms)
         set_link_timer(link, next_check_ms(timeout_ms));
     else
-        peer_link_fail(link, "no connection in time");
+        peer_link_fail(link, NO_CONNECTION);
 }
 
 /* Returns true if the bytes or calls that are under way have made no progress within the timeout.
@@ -440,7 +489,7 @@ static void check_connection(struct peer_link *link)
         link->is_doubted = true;
         if (link->has_answered)
             link_pace_note_timeout(&link->pace, links->wire->pending_bytes(link));
-        peer_link_fail(link, "no answer in time");
+        peer_link_fail(link, NO_ANSWER);
     } else {
         log_losses(link);
         set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
@@ -524,6 +573,8 @@ bool peer_link_note_answer(struct peer_link *link)
     if (is_first)
         peer_link_note_tls_outcome(link);
     link->has_answered = link->has_proved_url = true;
+    if (!link->is_unwelcome)
+        link->warning_due_ms = 0;
     link->silences = 0;
     return is_first && link->is_urgent;
 }
@@ -629,6 +680,7 @@ static void link_log_tls_failure(struct peer_link *link, const char *reason)
 {
     uint64_t sum = checksum(reason, strlen(reason), 0);
 
+    peer_link_note_failure(link, reason);
     if (!link->is_urgent || link->tls_reason_count == PEER_LINK_TLS_REASONS_MAX)
         return;
     for (uint32_t i = 0; i < link->tls_reason_count; i++)

@@ -72,7 +72,8 @@ bool peer_links_wants(struct peer_links *links, const struct peer_message *messa
            peer_message_is_greeting(message);
 }
 
-void peer_links_deliver(struct peer_links *links, const struct peer_message *message)
+void peer_links_deliver(struct peer_links *links, const struct peer_message *message,
+                        const char *remote)
 {
     const struct peer_pair *greeter = peer_message_is_greeting(message)
                                           ? peer_links_find(links, peer_message_from(message))
@@ -87,7 +88,16 @@ void peer_links_deliver(struct peer_links *links, const struct peer_message *mes
         peer_link_hurry(greeter->urgent);
     }
     links->counters.messages_received++;
+    links->caller = remote;
     links->sink.message(links->sink.context, message);
+    links->caller = NULL;
+}
+
+const char *peer_links_caller(const struct transport *transport)
+{
+    const struct peer_links *links = (const struct peer_links *)transport;
+
+    return links != NULL && links->caller != NULL ? links->caller : "unknown";
 }
 
 /* ---- sending ---- */

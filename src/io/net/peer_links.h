@@ -100,7 +100,7 @@ struct peer_links_config {
     uint32_t strangers_max;
     /* For tcp, a connection without a hello is closed after this time. The default is 3000. */
     uint32_t hello_timeout_ms;
-    uint64_t seed;               /* for the random part of the back-off */
+    uint64_t seed;               /* for the back-off and the hello; differs between processes */
     const struct logger *logger; /* may be NULL; borrowed */
     /* Supplies the answer to GET /value. It is borrowed, and may be NULL. */
     const struct value_source *value;
@@ -108,6 +108,8 @@ struct peer_links_config {
      * that the members can change. The sink then also gets greetings from guests, which are
      * nodes of this cluster that are not among the peers. */
     const struct value_source *roster;
+    const char
+        *version; /* the JSON for GET /version, of at most 128 bytes; borrowed, and may be NULL */
     struct tls_policy tls;
     struct link_watch watch;
 };
@@ -155,6 +157,10 @@ void peer_links_disconnect(struct transport *transport, decree_node_id peer);
  * address is unchanged keeps its links. The sink may call this function. Errors: as
  * peer_links_connect(); a second call then completes the work. */
 int peer_links_set(struct transport *transport, const struct peer_address *peers, uint32_t count);
+
+/* Returns the address from which the message came that the sink is handling, or "unknown". `transport` may
+ * be NULL. */
+const char *peer_links_caller(const struct transport *transport);
 
 /* Returns the port that the transport listens on. */
 uint16_t peer_links_port(const struct transport *transport);

@@ -160,6 +160,10 @@ struct peer_link {
     struct link_pace pace;     /* for http and grpc: how slow the network path may be */
     uint32_t silences;         /* unanswered attempts in a row; see peer_link_note_silence() */
     uint64_t silence_ms;       /* the time of the last unanswered attempt */
+    /* A failure after this time is logged. It is 0 while the link works. */
+    uint64_t warning_due_ms;
+    uint64_t received_bytes; /* the pair's bytes_received at the last failure */
+    uint64_t received_ms;    /* when a failure last found that number changed */
     uint32_t backoff_ms;
     uint64_t up_since_ms;
     /* The bytes that the other side had acknowledged at the last check. */
@@ -190,6 +194,7 @@ struct peer_links {
     struct drop_log drops;
     struct log_bound log_bound;
     struct prng prng;
+    const char *caller; /* see peer_links_caller() */
     uint16_t port;
     uint32_t pair_count;
     struct peer_pair pairs[PEER_LINKS_MAX];
@@ -239,7 +244,8 @@ bool peer_links_is_probe(const struct peer_message *message);
 
 /* Delivers a message to the node's callback (the sink), unless it is a probe. That callback may
  * change the peers or close the transport. */
-void peer_links_deliver(struct peer_links *links, const struct peer_message *message);
+void peer_links_deliver(struct peer_links *links, const struct peer_message *message,
+                        const char *remote);
 
 /* Limits the rate of log lines about faults of the remote side, such as rejected connections.
  * Returns true if one more line may be logged now. *ret_suppressed is the number of lines that
@@ -309,6 +315,9 @@ bool peer_link_note_answer(struct peer_link *link);
  * has refused a connection.
  */
 bool peer_link_note_silence(struct peer_link *link);
+
+/* Reports that an attempt to reach the peer has failed. A link that stays down warns from time to time. */
+void peer_link_note_failure(struct peer_link *link, const char *reason);
 
 /* Returns the other link to the same peer, or NULL if `link` is closed. */
 struct peer_link *peer_link_other(const struct peer_link *link);

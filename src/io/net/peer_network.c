@@ -58,6 +58,7 @@ int peer_network_open(struct transport **ret_transport, uv_loop_t *loop,
                                       .logger = config->logger,
                                       .value = config->value,
                                       .roster = config->roster,
+                                      .version = config->version,
                                       .queue_bytes_max = config->queue_bytes_max,
                                       .tls = config->tls,
                                       .watch = config->watch};

@@ -29,6 +29,7 @@ struct peer_network_config {
     uint32_t more_listen_count;
     const struct logger *logger;
     const struct value_source *value, *roster;
+    const char *version;
     struct tls_policy tls;
     uint64_t queue_bytes_max;
     struct link_watch watch;

@@ -33,6 +33,8 @@ void engine_send_now(struct engine *engine, struct packed packed)
 
     if (is_note)
         engine->transport->ops->send(engine->transport, &message);
+    else
+        stamp_pack_run(engine->view.run, &packed.message);
     if (is_note || engine_send(engine, &message))
         engine->transport->ops->flush(engine->transport);
     packed_release(&packed);

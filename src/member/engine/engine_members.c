@@ -287,10 +287,12 @@ void members_on_note(struct engine *engine, const struct decree_message *message
         engine->registers.stepped = true;
         return;
     }
-    if (engine->config.compares && samples_decode(bytes, &samples))
+    if (engine->config.compares && samples_decode(bytes, &samples)) {
         compare_on_note(&engine->compare, message->from, &samples);
-    else if (greeting_decode(bytes, &greeting, &engine->scratch))
+    } else if (greeting_decode(bytes, &greeting, &engine->scratch)) {
+        greeting.checked = stamp_unpack(message);
         members_on_greeting(engine, message->from, &greeting, &engine->scratch);
+    }
     engine_carry_out(engine);
     if (engine->new_roster)
         members_spread_roster(engine);

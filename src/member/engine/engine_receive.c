@@ -128,6 +128,8 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
     }
     if (!engine_works_with(engine, peer))
         return false;
+    if (stamp_names_run_in(message->type) && peer_disowns(peer, stamp_unpack(message)))
+        return false;
     if (engine->backlog.bytes > BACKLOG_BYTES_MAX &&
         (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
          message->type == DECREE_PROPOSE))
@@ -170,12 +172,16 @@ static void engine_on_paxos_message(struct engine *engine, const struct decree_m
 static void engine_on_other_message(struct engine *engine, const struct peer_message *message)
 {
     decree_node_id from = peer_message_from(message);
+    const struct peer *peer = peers_find(&engine->peers, from);
 
-    if (engine->view.has_roster && !engine_works_with(engine, peers_find(&engine->peers, from)))
+    if (engine->view.has_roster && !engine_works_with(engine, peer))
         return;
     if (engine->view.has_roster && message->protocol == PEER_REGISTER &&
-        message->u.reg->type == DECREE_REGISTER_ACCEPTED)
+        message->u.reg->type == DECREE_REGISTER_ACCEPTED) {
+        if (peer_disowns(peer, stamp_unpack_accepted(message->u.reg)))
+            return;
         marks_on_stamp(&engine->marks, from, stamp_unpack_accepted(message->u.reg));
+    }
     if (message->protocol == PEER_REGISTER && engine->registers.core != NULL)
         engine_on_register_message(engine, message->u.reg);
 }

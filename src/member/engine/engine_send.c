@@ -105,6 +105,7 @@ static void engine_send_of_log(struct engine *engine, struct decree_message own)
                        &own);
     else if (stamp_travels_with(own.type) && engine->marks.gives_marks)
         stamp_pack(marks_stamp(&engine->marks), &own);
+    stamp_pack_run(engine->view.run, &own);
     if (!engine_send(engine, &message))
         return;
     engine->counters.sent[own.type]++;

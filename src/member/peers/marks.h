@@ -138,7 +138,7 @@ static inline struct greeting_mark marks_own(const struct marks *marks)
 
 static inline struct stamp marks_stamp(const struct marks *marks)
 {
-    return (struct stamp){marks_own(marks).lsn, marks->view->run & STAMP_RUN_MASK};
+    return stamp_of_mark(marks_own(marks));
 }
 
 /* `seen` is the latest point in this node's journal that the peer `witness` remembers. If the

@@ -287,25 +287,63 @@ static uint64_t greet_expected_folder(const struct peers *peers, const struct pe
     return peer->folder;
 }
 
+/* Adds what this node knows of the member to a greeting for one of its runs, and sends it. */
+static void greet_send(struct peers *peers, const struct peer *peer, struct greeting *greeting,
+                       bool is_behind)
+{
+    const struct roster *roster = &peers->view->standing.roster;
+    struct decree_value *bytes;
+    struct packed note;
+
+    greeting->your_folder = greet_expected_folder(peers, peer);
+    greeting->your_mark = marks_of_peer(peers->marks, peer->id).mark;
+    greeting->tells_checked = true;
+    bytes = greeting_encode(greeting, is_behind ? roster : NULL);
+    if (bytes == NULL)
+        return;
+    note = note_pack(peer->id, bytes);
+    stamp_pack(peer->checked, &note.message);
+    effects_send(peers->out, note);
+}
+
 static void greet_peer(struct peers *peers, struct peer *peer, const struct greeting *own,
                        bool asks)
 {
-    const struct roster *roster = &peers->view->standing.roster;
-    bool is_behind = peer->heard_ns != 0 && peer->greeting.epoch < roster->epoch;
     struct greeting greeting = *own;
-    struct decree_value *bytes;
 
     greeting.asks = asks;
     greeting.recognises = peer->state == PEER_RECOGNISED;
     greeting.your_run = peer->greeting.mark.run;
-    greeting.your_folder = greet_expected_folder(peers, peer);
-    greeting.your_mark = marks_of_peer(peers->marks, peer->id).mark;
-    bytes = greeting_encode(&greeting, is_behind ? roster : NULL);
-    if (bytes == NULL)
-        return;
-    effects_send(peers->out, note_pack(peer->id, bytes));
+    greet_send(peers, peer, &greeting, peer->heard_ns != 0 && peer->greeting.epoch < own->epoch);
     peer->needs_answer = false;
     peer->greeted_ns = peers->view->now_ns;
+}
+
+/* Heartbeats do not name their run, so the holder must also have greeted lately. */
+static bool greet_holder_runs(const struct peers *peers, const struct peer *peer)
+{
+    return peers_progress(peers, peer->id).heard &&
+           peers->view->now_ns - peer->greeting_ns <
+               SUCCESSION_SILENT_ELECTIONS * peers->view->election_ns;
+}
+
+/* Sends a claimant the mark that it has to check, and repeats that in each heartbeat. */
+static void greet_claimant(struct peers *peers, struct peer *peer, const struct greeting *own)
+{
+    const struct view *view = peers->view;
+    struct claim *claim = &peer->claim;
+    struct greeting greeting;
+
+    if (claim->run == 0 || view->now_ns - claim->heard_ns >= view->election_ns ||
+        (claim->is_in_doubt && greet_holder_runs(peers, peer)) ||
+        (!claim->needs_answer && view->now_ns - claim->greeted_ns < view->heartbeat_ns))
+        return;
+    greeting = *own;
+    greeting.asks = true;
+    greeting.your_run = claim->run;
+    greet_send(peers, peer, &greeting, claim->epoch < own->epoch);
+    claim->needs_answer = false;
+    claim->greeted_ns = view->now_ns;
 }
 
 /* Returns the time between two greetings to this peer. They are frequent only while something waits
@@ -334,6 +372,7 @@ void greet_turn(struct peers *peers, const struct greeting *own)
             greet_peer(peers, peer, own, peer->state != PEER_RECOGNISED);
         else if (peer->needs_answer)
             greet_peer(peers, peer, own, false);
+        greet_claimant(peers, peer, own);
     }
     peers->out->wants &= ~(uint32_t)WANT_GREETINGS;
 }
@@ -344,8 +383,10 @@ static void greet_remember(struct peers *peers, struct peer *peer, const struct 
 {
     if (greeting->asks || greeting->mark.run != peer->greeting.mark.run)
         peer->needs_answer = true;
+    if (greeting->mark.run != peer->greeting.mark.run)
+        peer->claim = (struct claim){.run = 0};
     peer->greeting = *greeting;
-    peer->heard_ns = peers->view->now_ns;
+    peer->greeting_ns = peer->heard_ns = peers->view->now_ns;
     peer->applied = greeting->applied;
     peers->out->wants |= WANT_TURN;
 }
@@ -435,6 +476,50 @@ static bool greet_check_peer_folder(struct peers *peers, struct peer *peer)
     return false;
 }
 
+static bool greet_has_other_data(const struct peers *peers, const struct peer *peer,
+                                 const struct greeting *greeting)
+{
+    uint64_t identity = peers->view->standing.roster.identity;
+
+    return (peer->folder != 0 && greeting->folder != peer->folder) ||
+           (identity != 0 && greeting->identity != 0 && greeting->identity != identity);
+}
+
+/* Returns true if the greeting is from a run that does not count, or not yet; see succession.h. */
+static bool greet_is_claim(const struct peers *peers, const struct peer *peer,
+                           const struct greeting *greeting)
+{
+    struct greeting_mark known = marks_of_peer(peers->marks, peer->id).mark;
+    bool has_holder = peer->state == PEER_RECOGNISED,
+         echoes = greeting->your_run == peers->view->run;
+
+    if (!peer->is_member || greeting->mark.run == peer->greeting.mark.run)
+        return false;
+    /* Wrong data have checks of their own, which need an echo unless the directory is empty. */
+    if (greet_has_other_data(peers, peer, greeting))
+        return has_holder && !echoes && greeting->identity != 0;
+    if (succession_has_passed(greeting, known))
+        return true;
+    return has_holder &&
+           !(echoes && succession_is_proved(greeting, known, greet_holder_runs(peers, peer)));
+}
+
+static void greet_on_claim(struct peers *peers, struct peer *peer, const struct greeting *greeting)
+{
+    const struct view *view = peers->view;
+    struct claim_facts facts = {view->now_ns, view->election_ns, peer->greeting_ns};
+
+    /* The claimant may refuse this node in turn, and then only its mark tells why. */
+    if (greeting->your_run == view->run && greeting->your_folder == view->folder &&
+        !marks_compare(peers->marks, peer->id, greeting->your_mark))
+        return;
+    if (claim_note(&peer->claim, greeting, facts))
+        effects_report(peers->out, ENGINE_EVENT_PEER_RUNS_TWICE, peer->id, greeting->mark.run);
+    /* Only a first greeting is answered at once, or two claimants would ask each other without a pause. */
+    peer->claim.needs_answer |= greeting->asks && greeting->your_run != view->run;
+    peers->out->wants |= WANT_TURN;
+}
+
 struct peer *greet_receive(struct peers *peers, decree_node_id from,
                            const struct greeting *greeting, const struct roster *roster,
                            bool is_blank)
@@ -451,6 +536,10 @@ struct peer *greet_receive(struct peers *peers, decree_node_id from,
     }
     if (peer->state == PEER_OLD_RELEASE)
         peer->state = PEER_UNKNOWN;
+    if (greet_is_claim(peers, peer, greeting)) {
+        greet_on_claim(peers, peer, greeting);
+        return NULL;
+    }
     greet_remember(peers, peer, greeting);
     /* A peer's greeting echoes the random id of this node's start. One with another id may have
      * been sent before this node started. */
@@ -472,6 +561,7 @@ bool greet_recognise(struct peers *peers, struct peer *peer)
     if (!greet_check_peer_folder(peers, peer) ||
         !marks_compare(peers->marks, peer->id, greeting->your_mark))
         return false;
+    peer->checked = stamp_of_mark(greeting->your_mark);
     if (greeting->recognises)
         marks_witness(peers->marks, (struct peer_mark){peer->id, greeting->mark});
     /* Greet the peer again, so that it can record how far this node's journal has come. */

@@ -10,12 +10,14 @@
  * with a peer, until the peer has echoed that id and has not contradicted the node (marks.h). A
  * node's data directory can only be replaced between two runs. So a node with an emptied, foreign
  * or outdated directory never exchanges votes with a peer that remembers its real directory.
+ * succession.h says when a new run of a peer replaces the one before.
  */
 #ifndef DECREE_MEMBER_PEERS_H
 #define DECREE_MEMBER_PEERS_H
 
 #include "marks.h"
 #include "roster_change.h"
+#include "succession.h"
 
 #define PEERS_MAX (2 * DECREE_MEMBERS_MAX)
 
@@ -50,6 +52,9 @@ struct peer {
     decree_slot applied;
     /* The peer's last greeting. Before the first one, only `contact` is set. */
     struct greeting greeting;
+    uint64_t greeting_ns; /* when it came */
+    struct stamp checked; /* see struct greeting */
+    struct claim claim;
 };
 
 struct peers {
@@ -108,6 +113,12 @@ static inline bool peers_is_partner(const struct peers *peers, const struct peer
 {
     return peer != NULL && peer->is_member && peers_can_run_version(peers, peer) &&
            peer->state == PEER_RECOGNISED;
+}
+
+/* Returns true if the stamp is from another run of the peer than the one that counts. */
+static inline bool peer_disowns(const struct peer *peer, struct stamp stamp)
+{
+    return stamp.run != 0 && stamp.run != stamp_of_mark(peer->greeting.mark).run;
 }
 
 /* ---- the table ---- */

@@ -95,6 +95,7 @@ struct sim_node {
 struct sim_watch {
     void *context;
     void (*on_trace)(void *context, struct sim_node *node, const struct decree_trace *trace);
+    void (*on_send)(void *context, struct sim_node *node, const struct peer_message *message);
     /* The node sends a promise for a register. */
     void (*on_register_promise)(void *context, struct sim_node *node);
     /* The node begins a checkpoint, has completed one, or changes over to a loaded state. */
@@ -146,6 +147,7 @@ struct sim_cluster {
     /* A node has loaded a checkpoint that lacks the checksum over the decided commands, by which
      * members compare their logs (struct command_sum). */
     bool has_lacked_sum;
+    uint32_t cloned_seats; /* the seats of the members that have had a second run */
     struct sim_watch watch;
     struct sim_observer observer;
     struct roster roster; /* the latest roster that any node has applied */

@@ -179,6 +179,15 @@ static void member_on_repaired(struct sim_node *node, bool renewed)
                   renewed ? "RENEWED" : "REPAIRED");
 }
 
+static void member_on_second_run(const struct sim_node *node, decree_node_id peer)
+{
+    struct sim_cluster *cluster = node->cluster;
+
+    sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "%u RUNS TWICE", peer);
+    if ((cluster->cloned_seats & roster_seat_bit(peer)) == 0)
+        member_fail(node, "folders", "says that a peer runs twice", "that a restart is no copy");
+}
+
 void sim_member_on_event(void *context, const struct engine_event *event)
 {
     struct sim_node *node = context;
@@ -191,6 +200,8 @@ void sim_member_on_event(void *context, const struct engine_event *event)
         member_on_repaired(node, event->type == ENGINE_EVENT_RENEWED);
     else if (event->type == ENGINE_EVENT_RECOVERED)
         node->member.in_doubt = node->member.recovers = cluster->configurations.is_forced = false;
+    else if (event->type == ENGINE_EVENT_PEER_RUNS_TWICE)
+        member_on_second_run(node, event->peer);
     else if (event->type == ENGINE_EVENT_ROSTER)
         sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "roster #%" PRIu64,
                       engine_roster(node->engine)->epoch);

@@ -179,6 +179,8 @@ static void sim_sendings_add(struct sim_node *node, unsigned to, const struct pe
 {
     assert(peer_message_from(message) == node->member.id);
     sim_member_on_send(node, message);
+    if (node->cluster->watch.on_send != NULL)
+        node->cluster->watch.on_send(node->cluster->watch.context, node, message);
     switch (message->protocol) {
     case PEER_PAXOS:
         note_message(node, to, message->u.paxos);

@@ -499,12 +499,18 @@ static void on_member_event(void *context, struct sim_node *node, const struct e
                  on_blink, faults, life_of(node), NULL);
 }
 
+static void faults_on_send(void *context, struct sim_node *node, const struct peer_message *message)
+{
+    second_run_on_send(&((struct faults *)context)->second, node, message);
+}
+
 /* Sets the hooks that crash or isolate a node right after it does something, such as a promise or
  * becoming leader. */
 static void faults_watch_nodes(struct faults *faults)
 {
     faults->cluster->watch = (struct sim_watch){.context = faults,
                                                 .on_trace = on_trace,
+                                                .on_send = faults_on_send,
                                                 .on_register_promise = on_register_promise,
                                                 .on_checkpoint = on_checkpoint,
                                                 .on_transfer = on_transfer,
@@ -859,6 +865,7 @@ void faults_start(struct faults *faults)
     faults_watch_nodes(faults);
     if (faults->cluster->options->roster != 0)
         admin_start(&faults->admin);
+    second_run_start(&faults->second, faults->cluster);
     for (size_t kind = 0; kind < KIND_COUNT; kind++)
         if (kind_every_ns(faults, kind) > 0)
             world_at(faults->cluster->world,

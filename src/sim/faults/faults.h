@@ -8,6 +8,7 @@
 #define DECREE_SIM_FAULTS_H
 
 #include "admin.h"
+#include "second_run.h"
 #include "sim_cluster.h"
 
 struct faults {
@@ -15,6 +16,7 @@ struct faults {
     struct prng prng;
     bool ended;
     uint64_t partitions;
+    struct second_run second;
     struct admin admin; /* the operator; used only in runs with a roster */
 };
 

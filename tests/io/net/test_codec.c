@@ -235,7 +235,7 @@ static void every_flipped_bit_is_refused(void **state)
 
 static void every_flipped_bit_of_a_hello_is_refused(void **state)
 {
-    struct hello hello = {0x1122334455667788, 3, 4, true, false, true}, read;
+    struct hello hello = {0x1122334455667788, 3, 4, true, false, true, 0}, read;
     uint8_t data[HELLO_FRAME_BYTES];
     struct frame_header header;
 
@@ -265,7 +265,7 @@ static void headers_are_judged(void **state)
     struct frame_header header;
 
     assert_non_null(*state);
-    hello_write(&(struct hello){1, 2, 3, true, false, false}, data);
+    hello_write(&(struct hello){1, 2, 3, true, false, false, 0}, data);
     assert_int_equal(frame_header_read(&header, data, HELLO_FRAME_BYTES), 0);
     data[4]++;
     assert_int_equal(frame_header_read(&header, data, HELLO_FRAME_BYTES), DECREE_TOO_LARGE);

@@ -197,7 +197,7 @@ static bool answer_hello(struct fake_peer *peer, int connection)
     assert_int_equal(hello_read(&hello, &header, data + FRAME_HEADER_BYTES), 0);
     assert_int_equal(hello.takes_votes, !hello.urgent);
     *(hello.urgent ? &peer->urgent : &peer->ordinary) = connection;
-    hello_write(&(struct hello){LOOP_NODE_CLUSTER, 2, 1, hello.urgent, false, false}, data);
+    hello_write(&(struct hello){LOOP_NODE_CLUSTER, 2, 1, hello.urgent, false, false, 0}, data);
     assert_int_equal(send(connection, data, sizeof(data), 0), sizeof(data));
     return true;
 }
@@ -384,7 +384,7 @@ static void voting_open(struct voting *voting, bool takes_votes)
     address.sin_port = htons(voting->node.port);
     voting->dialled = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(connect(voting->dialled, (struct sockaddr *)&address, sizeof(address)), 0);
-    hello_write(&(struct hello){LOOP_NODE_CLUSTER, 2, 1, false, takes_votes, false}, data);
+    hello_write(&(struct hello){LOOP_NODE_CLUSTER, 2, 1, false, takes_votes, false, 0}, data);
     assert_int_equal(send(voting->dialled, data, HELLO_FRAME_BYTES, 0), HELLO_FRAME_BYTES);
     while (!has_bytes(voting->dialled, HELLO_FRAME_BYTES))
         voting_turn(voting);

@@ -186,7 +186,7 @@ static void expect_close(struct target *target, int fd)
 }
 
 /* Connects as a member and waits for the answer. */
-static int join(struct target *target)
+static int join_as(struct target *target, uint32_t process)
 {
     uint8_t data[HELLO_FRAME_BYTES];
     uint64_t begin_ns = uv_hrtime();
@@ -195,7 +195,7 @@ static int join(struct target *target)
     int fd = dial(target);
     size_t size = 0;
 
-    hello_write(&(struct hello){CLUSTER, 2, 1, false, false, false}, data);
+    hello_write(&(struct hello){CLUSTER, 2, 1, false, false, false, process}, data);
     assert_true(write_all(target, fd, data, sizeof(data)));
     while (size < sizeof(data)) {
         ssize_t count = read(fd, data + size, sizeof(data) - size);
@@ -214,6 +214,11 @@ static int join(struct target *target)
     assert_int_equal(hello.to, 2);
     assert_int_equal(hello.cluster_id, CLUSTER);
     return fd;
+}
+
+static int join(struct target *target)
+{
+    return join_as(target, 0);
 }
 
 /* A frame as bytes; returns its size. */
@@ -295,10 +300,11 @@ static void http_is_closed(void **state)
 static void wrong_hellos_are_closed(void **state)
 {
     static const struct hello wrong[] = {
-        {CLUSTER + 1, 2, 1, false, false, false}, /* another cluster */
-        {CLUSTER, 3, 1, false, false, false},     /* not a member */
-        {CLUSTER, 0, 1, false, false, false},     {CLUSTER, 1, 1, false, false, false}, /* itself */
-        {CLUSTER, 2, 3, false, false, false}, /* meant for another */
+        {CLUSTER + 1, 2, 1, false, false, false, 0}, /* another cluster */
+        {CLUSTER, 3, 1, false, false, false, 0},     /* not a member */
+        {CLUSTER, 0, 1, false, false, false, 0},
+        {CLUSTER, 1, 1, false, false, false, 0}, /* itself */
+        {CLUSTER, 2, 3, false, false, false, 0}, /* meant for another */
     };
     struct target *target = *state;
     uint8_t data[HELLO_FRAME_BYTES];
@@ -320,7 +326,7 @@ static void another_version_is_closed(void **state)
     uint8_t data[HELLO_FRAME_BYTES];
     int fd = dial(target);
 
-    hello_write(&(struct hello){CLUSTER, 2, 1, false, false, false}, data);
+    hello_write(&(struct hello){CLUSTER, 2, 1, false, false, false, 0}, data);
     data[2]++;
     (void)write_all(target, fd, data, sizeof(data));
     expect_close(target, fd);
@@ -392,7 +398,7 @@ static void slow_strangers_are_closed(void **state)
     uint8_t data[HELLO_FRAME_BYTES];
     int member = join(target), silent = dial(target), slow = dial(target);
 
-    hello_write(&(struct hello){CLUSTER, 2, 1, false, false, false}, data);
+    hello_write(&(struct hello){CLUSTER, 2, 1, false, false, false, 0}, data);
     assert_true(write_all(target, slow, data, 5));
     expect_close(target, silent);
     expect_close(target, slow);
@@ -426,6 +432,20 @@ static void a_newer_connection_of_a_member_replaces_the_older(void **state)
     expect_message(target, newer, 8);
     assert_int_equal(counters_of(target).rejected, 0);
     assert_int_equal(close(newer), 0);
+}
+
+static void a_few_processes_may_be_connected_as_one_member(void **state)
+{
+    struct target *target = *state;
+    int fds[5];
+
+    for (uint32_t i = 0; i < 5; i++)
+        fds[i] = join_as(target, i + 1);
+    expect_close(target, fds[0]);
+    for (uint32_t i = 1; i < 5; i++) {
+        expect_message(target, fds[i], 8);
+        assert_int_equal(close(fds[i]), 0);
+    }
 }
 
 /* Of 2000 silent connections few are kept, the log stays short, and a member can connect. */
@@ -520,6 +540,7 @@ int main(void)
         WAITING(slow_strangers_are_closed),
         ABUSE(a_frame_byte_by_byte_arrives),
         ABUSE(a_newer_connection_of_a_member_replaces_the_older),
+        ABUSE(a_few_processes_may_be_connected_as_one_member),
         WAITING(a_crowd_cannot_keep_a_member_out),
         ABUSE(strangers_are_few),
         ABUSE(no_file_descriptors_is_not_the_end),

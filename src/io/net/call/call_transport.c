@@ -66,6 +66,7 @@ static void log_refusal(struct call_link *link, const char *reason)
     uint32_t suppressed;
 
     (void)snprintf(link->refusal, sizeof(link->refusal), "%s", reason);
+    peer_link_note_failure(&link->base, reason);
     if (!is_known && peer_links_may_log(links, &suppressed))
         log_warn(links->config.logger, "peer_refuses",
                  "peer=%u transport=%s reason=\"%s\" suppressed=%u", link->base.peer,
@@ -206,13 +207,14 @@ static bool call_unwrap(struct call_transport *transport, const Decree__V1__Mess
 }
 
 /* Passes the message to the sink, unless the transport is closing, and then frees it. */
-static void call_deliver(struct call_transport *transport, const struct peer_letter *decoded)
+static void call_deliver(struct call_transport *transport, const struct peer_letter *decoded,
+                         const char *remote)
 {
     struct peer_links *links = &transport->links;
     struct peer_message message = peer_letter_message(decoded);
 
     if (!links->part.is_closing)
-        peer_links_deliver(links, &message);
+        peer_links_deliver(links, &message, remote);
     peer_proto_drop(decoded);
 }
 
@@ -326,7 +328,7 @@ static void take_all(struct call_transport *transport, struct http_call *call,
     }
     for (size_t i = 0; i < taken; i++) {
         if (status == 0)
-            call_deliver(transport, &decoded[i]);
+            call_deliver(transport, &decoded[i], http_call_peer(call)->address);
         else
             peer_proto_drop(&decoded[i]);
     }
@@ -385,9 +387,21 @@ static void http_on_roster(struct http_call *call)
         http_call_answer(call, 200, "application/octet-stream", roster->data, roster->size);
 }
 
+static void http_on_version(struct http_call *call)
+{
+    const struct call_transport *transport = http_call_context(call);
+    const char *version = transport->links.config.version;
+
+    if (version == NULL)
+        http_call_fail(call, 404, "this node does not serve etcd's API");
+    else
+        http_call_answer(call, 200, "application/json", version, strlen(version));
+}
+
 static const struct http_route http_inbound_routes[] = {{"POST", "/handle", http_on_handle},
                                                         {"GET", "/value", http_on_value},
                                                         {"GET", "/roster", http_on_roster},
+                                                        {"GET", "/version", http_on_version},
                                                         {0}};
 
 /* ---- protobuf over gRPC; see grpc_transport.h ---- */
@@ -420,7 +434,7 @@ static int grpc_on_handle(struct grpc_call *call, const uint8_t *bytes, size_t s
         return 0;
     }
     if (call_unwrap(transport, (const Decree__V1__Message *)message, &decoded, &fault, reason)) {
-        call_deliver(transport, &decoded);
+        call_deliver(transport, &decoded, grpc_call_peer(call)->address);
         grpc_reply(call, &nothing.base);
     } else {
         call_note_refused(transport, reason);

@@ -17,6 +17,7 @@
  *
  *     GET /value HTTP/1.1             200 and the value's bytes, or 503 while none is chosen
  *     GET /roster HTTP/1.1            likewise
+ *     GET /version HTTP/1.1           200 and peer_links_config.version, if that is set
  *
  * The connection ends after one answer. Until then it counts as a connection without a hello, so the limits on their
  * number and their time apply to it. A frame begins with the byte 0xc4, so it cannot be mistaken for a request.
@@ -37,6 +38,7 @@ static void inbound_close(struct inbound *inbound);
 static void inbound_reject(struct inbound *inbound, const char *reason);
 static void tcp_listener_admit(struct inbound *inbound, decree_node_id peer, bool is_urgent);
 static void tcp_listener_forget(struct inbound *inbound);
+static void tcp_listener_close_replaced(const struct inbound *inbound);
 
 /* Returns true if the bytes so far are the beginning of an HTTP request. */
 static bool question_begins(const uint8_t *data, size_t size)
@@ -56,20 +58,22 @@ static void on_question_answered(uv_write_t *write, int status)
     free(answer);
 }
 
-static void write_answer_head(struct answer *answer, const char *status, const char *text)
+static void write_answer_head(struct answer *answer, const char *status, const char *type,
+                              const char *text)
 {
     int size = snprintf(answer->head, sizeof(answer->head),
                         "HTTP/1.1 %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n"
                         "Connection: close\r\n\r\n%s",
-                        status, answer->value == NULL ? "text/plain" : "application/octet-stream",
-                        answer->value == NULL ? strlen(text) : answer->value->size, text);
+                        status, type, answer->value == NULL ? strlen(text) : answer->value->size,
+                        text);
 
     assert(size > 0);
     assert((size_t)size < sizeof(answer->head));
 }
 
-/* Answers the request with the source's value. `source` is NULL for an unknown path. */
-static void answer_question(struct inbound *inbound, const struct value_source *source)
+/* Answers the request with the source's value, or with `json`. Both are NULL for an unknown path. */
+static void answer_question(struct inbound *inbound, const struct value_source *source,
+                            const char *json)
 {
     bool is_synod = inbound->tcp->links.config.value != NULL;
     struct answer *answer = calloc(1, sizeof(*answer));
@@ -83,14 +87,16 @@ static void answer_question(struct inbound *inbound, const struct value_source *
     answer->write.data = answer;
     if (source != NULL)
         answer->value = decree_value_ref(source->value(source->context));
-    if (source == NULL)
-        write_answer_head(answer, "404 Not Found",
+    if (json != NULL)
+        write_answer_head(answer, "200 OK", "application/json", json);
+    else if (source == NULL)
+        write_answer_head(answer, "404 Not Found", "text/plain",
                           is_synod ? "only /value is available\n" : "only /roster is available\n");
     else if (answer->value == NULL)
-        write_answer_head(answer, "503 Service Unavailable",
+        write_answer_head(answer, "503 Service Unavailable", "text/plain",
                           is_synod ? "not chosen yet\n" : "this node has no roster\n");
     else
-        write_answer_head(answer, "200 OK", "");
+        write_answer_head(answer, "200 OK", "application/octet-stream", "");
     pieces[0] = uv_buf_init(answer->head, (unsigned)strlen(answer->head));
     if (answer->value != NULL)
         pieces[1] = uv_buf_init((char *)(uintptr_t)answer->value->data, answer->value->size);
@@ -144,7 +150,9 @@ static void question_take(struct inbound *inbound, const uint8_t *data, size_t s
     assert(question_begins(data, size));
     if (question_is_complete(data, size)) {
         question_pass_query(inbound->tcp->links.config.roster, data, size);
-        answer_question(inbound, question_source(&inbound->tcp->links.config, data, size));
+        answer_question(
+            inbound, question_source(&inbound->tcp->links.config, data, size),
+            question_is(METHOD "/version", data, size) ? inbound->tcp->links.config.version : NULL);
     } else if (size > REQUEST_BYTES_MAX) {
         inbound_reject(inbound, "an overlong request");
     }
@@ -188,17 +196,14 @@ static void inbound_close(struct inbound *inbound)
 /* Logs the reason, counts the rejection, and closes the connection. */
 static void inbound_reject(struct inbound *inbound, const char *reason)
 {
-    char remote[ADDRESS_TEXT_BYTES];
     uint32_t suppressed;
 
     assert(!inbound->is_closing);
     inbound->tcp->links.counters.rejected++;
-    if (peer_links_may_log(&inbound->tcp->links, &suppressed)) {
-        address_of_peer(&inbound->channel.tcp, remote);
+    if (peer_links_may_log(&inbound->tcp->links, &suppressed))
         log_warn(inbound->tcp->links.config.logger, "connection_refused",
-                 "remote=%s peer=%u reason=\"%s\" suppressed=%u", remote, inbound->peer, reason,
-                 suppressed);
-    }
+                 "remote=%s peer=%u reason=\"%s\" suppressed=%u", inbound->remote, inbound->peer,
+                 reason, suppressed);
     inbound_close(inbound);
 }
 
@@ -260,11 +265,12 @@ static const char *take_hello(struct inbound *inbound, const struct frame_header
     fault = judge_hello(tcp, &hello);
     if (fault != NULL)
         return fault;
+    inbound->process = hello.process;
     tcp_listener_admit(inbound, hello.from, hello.urgent);
     inbound->takes_votes = hello.takes_votes;
     inbound->takes_receipts = hello.has_receipts;
-    hello = (struct hello){hello.cluster_id, hello.to, hello.from,
-                           hello.urgent,     false,    hello.has_receipts};
+    hello = (struct hello){hello.cluster_id,   hello.to, hello.from, hello.urgent, false,
+                           hello.has_receipts, 0};
     hello_write(&hello, data);
     /* The write cannot be partial, because a new connection always has room for these few bytes. */
     if (channel_try_write(&inbound->channel, &buffer, 1) != (int)sizeof(data))
@@ -292,7 +298,7 @@ static const char *take_message(struct inbound *inbound, const struct frame_head
     if (peer_links_is_probe(&message))
         inbound->receipt_due_ms = 0;
     else if (peer_links_wants(&tcp->links, &message))
-        peer_links_deliver(&tcp->links, &message);
+        peer_links_deliver(&tcp->links, &message, inbound->remote);
     decoder_drop(&tcp->decoder, &decoded);
     return NULL;
 }
@@ -396,12 +402,14 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
     if (pair != NULL)
         pair->bytes_received += (uint64_t)count;
     assert(inbound->inbox.chunk != NULL);
+    inbound->read_ms = uv_now(inbound->tcp->links.loop);
     inbox_filled(&inbound->inbox, (size_t)count);
     while (take_frame(inbound))
         ;
-    if (takes_receipts && !inbound->is_closing &&
-        uv_now(inbound->tcp->links.loop) >= inbound->receipt_due_ms)
+    if (takes_receipts && !inbound->is_closing && inbound->read_ms >= inbound->receipt_due_ms) {
         votes_send_receipt(inbound);
+        tcp_listener_close_replaced(inbound);
+    }
 }
 
 /* Accepts a connection. Errors: NOMEM: the connection still waits to be accepted; IO: the
@@ -431,6 +439,7 @@ static int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp,
     if (error == 0)
         error = channel_read_start(&inbound->channel, on_inbound_alloc, on_inbound_read);
     if (error == 0) {
+        address_of_peer(&inbound->channel.tcp, inbound->remote);
         *ret_inbound = inbound;
         return 0;
     }
@@ -443,7 +452,8 @@ static int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp,
 
 /* Each peer has two connections here, one of them for urgent messages. A new connection replaces
  * the peer's old one of the same kind, because a peer connects again only after it has lost the
- * old one.
+ * old one. A connection of another process stays until it falls silent. Otherwise a copy of a member
+ * would cut off the original.
  *
  * The number of connections without a hello ("strangers") is limited: when there are too many,
  * the oldest is closed. A member sends its hello at once, so a crowd of silent connections
@@ -459,6 +469,8 @@ static int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp,
 /* The limit for connections from nodes that are not peers. It leaves room for a whole cluster,
  * because a node that was down for long may know none of the current members. */
 #define GUEST_CONNECTIONS_MAX 64u
+/* This many further processes may be connected as the same peer. */
+#define OTHER_PROCESSES_MAX 3u
 
 static void list_append_inbound(struct inbounds *list, struct inbound *inbound)
 {
@@ -564,23 +576,34 @@ static void close_oldest_guests(struct tcp *tcp)
     }
 }
 
-/* Admits a connection that has sent its hello. It replaces any older connection that has the
- * same `peer` and is_urgent. */
+static void tcp_listener_close_replaced(const struct inbound *inbound)
+{
+    const struct tcp *tcp = inbound->tcp;
+    uint32_t others = 0;
+
+    for (struct inbound *other = tcp->members.last, *older; other != NULL; other = older) {
+        older = other->previous;
+        if (other == inbound || other->peer != inbound->peer ||
+            other->is_urgent != inbound->is_urgent)
+            continue;
+        if (other->process == inbound->process ||
+            inbound->read_ms - other->read_ms > tcp->links.config.delivery_timeout_ms ||
+            ++others > OTHER_PROCESSES_MAX)
+            inbound_close(other);
+    }
+}
+
+/* Admits a connection that has sent its hello. */
 static void tcp_listener_admit(struct inbound *inbound, decree_node_id peer, bool is_urgent)
 {
     struct tcp *tcp = inbound->tcp;
 
     assert(inbound->peer == 0);
-    for (struct inbound *older = tcp->members.first; older != NULL; older = older->next) {
-        if (older->peer == peer && older->is_urgent == is_urgent) {
-            inbound_close(older);
-            break;
-        }
-    }
     list_remove_inbound(&tcp->strangers, inbound);
     inbound->peer = peer;
     inbound->is_urgent = is_urgent;
     list_append_inbound(&tcp->members, inbound);
+    tcp_listener_close_replaced(inbound);
     close_oldest_guests(tcp);
 }
 

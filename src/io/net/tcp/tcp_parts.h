@@ -8,6 +8,7 @@
 #ifndef DECREE_NET_TCP_PARTS_H
 #define DECREE_NET_TCP_PARTS_H
 
+#include "address_list.h"
 #include "channel.h"
 #include "codec.h"
 #include "peer_links_parts.h"
@@ -27,7 +28,9 @@ struct inbound { /* an accepted connection */
     struct inbound *previous, *next; /* links in tcp.strangers or tcp.members, oldest first */
     decree_node_id peer;             /* 0 until a valid hello has come */
     bool is_urgent;
-    uint64_t since_ms;
+    uint32_t process; /* from the hello */
+    char remote[ADDRESS_TEXT_BYTES];
+    uint64_t since_ms, read_ms;
     bool is_closing;
     struct channel channel;
     struct inbox inbox;

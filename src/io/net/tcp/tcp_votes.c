@@ -17,13 +17,19 @@
 
 /* ---- the accepting side ---- */
 
+/* Returns NULL also if two processes call as this peer. Only the one at its address may get the vote. */
 static struct inbound *votes_find_inbound(const struct tcp *tcp, decree_node_id peer)
 {
-    struct inbound *inbound = tcp->members.first;
+    struct inbound *found = NULL;
 
-    while (inbound != NULL && (inbound->peer != peer || !inbound->takes_votes))
-        inbound = inbound->next;
-    return inbound;
+    for (struct inbound *inbound = tcp->members.first; inbound != NULL; inbound = inbound->next) {
+        if (inbound->peer != peer || !inbound->takes_votes)
+            continue;
+        if (found != NULL)
+            return NULL;
+        found = inbound;
+    }
+    return found;
 }
 
 /* Writes with one system call. Returns true if the kernel has taken all that was offered. */
@@ -135,7 +141,7 @@ static bool votes_deliver(struct peer_link *link, const struct frame_header *hea
     if (error != 0)
         return error != DECREE_CORRUPT;
     message = peer_letter_message(&decoded);
-    peer_links_deliver(&tcp->links, &message);
+    peer_links_deliver(&tcp->links, &message, link->endpoint.name);
     decoder_drop(&tcp->decoder, &decoded);
     return true;
 }

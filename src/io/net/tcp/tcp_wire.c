@@ -172,9 +172,10 @@ static void on_answer_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *b
     if (count == 0)
         return;
     if ((count == UV_EOF || count == UV_ECONNRESET) && !is_up &&
-        !channel_handshake_failed(&link->channel))
+        !channel_handshake_failed(&link->channel)) {
         note_hang_up(link);
-    if (count < 0) {
+        peer_link_fail(&link->base, "the other side closes the connection without an answer");
+    } else if (count < 0) {
         tcp_link_fail(link, (int)count);
     } else if (is_up) {
         if (!votes_take(&link->base, &link->received, (size_t)count))
@@ -194,7 +195,8 @@ static int say_hello(struct tcp_link *link)
     int written;
 
     hello_write(&(struct hello){config->cluster_id, config->self, link->base.peer,
-                                link->base.is_urgent, !link->base.is_urgent, true},
+                                link->base.is_urgent, !link->base.is_urgent, true,
+                                (uint32_t)config->seed},
                 data);
     written = channel_try_write(&link->channel, &buffer, 1);
     if (written < 0)

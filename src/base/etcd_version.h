@@ -2,9 +2,12 @@
 /* etcd_version.h -- the version of etcd's API that this server reports. Clients choose their
  * features by this version. Some clients split it at the dots, and expect each part to be a
  * number. */
-#ifndef DECREE_ETCD_ETCD_VERSION_H
-#define DECREE_ETCD_ETCD_VERSION_H
+#ifndef DECREE_BASE_ETCD_VERSION_H
+#define DECREE_BASE_ETCD_VERSION_H
 
 #define ETCD_VERSION "3.6.0"
+#define ETCD_VERSION_JSON                                                  \
+    "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_VERSION \
+    "\",\"storage\":\"" ETCD_VERSION "\"}"
 
 #endif

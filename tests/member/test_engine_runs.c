@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: MIT */
+/* test_engine_runs.c -- two runs of the member n5, as its peers see them. The runs take turns at n5's
+ * address, and the other one is frozen meanwhile. */
+#include "engine_inside.h"
+#include "stream_bed.h"
+
+#define RECORDS_MAX 2048u
+
+static struct decree_record records[RECORDS_MAX]; /* the journal of n5's first run */
+static uint32_t record_count;
+static struct node other;
+static uint64_t first_run, reported_run;
+static struct packed kept_greeting; /* the latest from n5 to n1 */
+
+static void keep_record(struct node *node, const struct decree_record *record)
+{
+    if (node != n5 || other.engine != NULL)
+        return;
+    assert_true(record_count < RECORDS_MAX);
+    records[record_count++] = *record;
+    decree_value_ref(record->pvalue.command.value);
+}
+
+static void note_event(void *context, const struct engine_event *event)
+{
+    (void)context;
+    if (event->type == ENGINE_EVENT_PEER_RUNS_TWICE)
+        reported_run = event->slot;
+}
+
+static void configure(struct engine_config *config, struct engine_members_config *members)
+{
+    config->core.seed += other.engine != NULL ? 100 : 0;
+    members->on_event = note_event;
+}
+
+static uint64_t counted_run(void)
+{
+    return engine_progress(nodes[0].engine, 5).run;
+}
+
+static int start_cluster(void **state)
+{
+    other.engine = NULL;
+    reported_run = 0;
+    kept_greeting = (struct packed){.message.to = 0};
+    on_open = configure;
+    on_record = keep_record;
+    (void)start_all(state);
+    engine_campaign(nodes[0].engine);
+    run(SECOND_NS);
+    propose(3);
+    run(SECOND_NS);
+    first_run = counted_run();
+    return 0;
+}
+
+static int stop_cluster(void **state)
+{
+    engine_close(other.engine);
+    packed_release(&kept_greeting);
+    while (record_count > 0)
+        decree_value_unref(records[--record_count].pvalue.command.value);
+    return stop_all(state);
+}
+
+static void swap_runs(void)
+{
+    struct node running = *n5;
+
+    *n5 = other;
+    other = running;
+}
+
+/* Starts a second run on a copy of all records, and gives it the address. */
+static void start_copy(bool is_in_doubt)
+{
+    struct journal_members kept;
+
+    other = *n5;
+    n5->commands = 0;
+    n5->standing = other.engine->view.standing;
+    if (is_in_doubt)
+        standing_doubt(&n5->standing);
+    open_engine(n5);
+    for (uint32_t i = 0; i < record_count; i++)
+        assert_int_equal(engine_restore(n5->engine, &records[i]), 0);
+    assert_int_equal(engine_prepare(n5->engine, &kept), 0);
+    decree_value_unref(kept.contents);
+    engine_start(n5->engine, &n5->journal, other.engine->transport);
+}
+
+static bool is_greeting_of_n5(const struct letter *letter)
+{
+    return letter->message.from == 5 && peer_message_is_greeting(&(struct peer_message){
+                                            PEER_PAXOS, {.paxos = &letter->message}});
+}
+
+static void keep_greeting(struct letter *letter)
+{
+    if (!is_greeting_of_n5(letter) || letter->message.to != 1)
+        return;
+    packed_release(&kept_greeting);
+    kept_greeting = note_pack(1, decree_value_ref(letter->pvalues[0].command.value));
+    stamp_pack(stamp_unpack(&letter->message), &kept_greeting.message);
+}
+
+static void catch_greeting(void)
+{
+    on_letter = keep_greeting;
+    RUN_UNTIL(kept_greeting.message.to != 0);
+    on_letter = NULL;
+}
+
+/* Delivers the kept greeting in each step, and checks that it never changes the run that counts. */
+static void repeat_greeting(unsigned seconds)
+{
+    uint64_t before = counted_run();
+
+    for (uint64_t end_ns = now_ns + seconds * SECOND_NS; now_ns < end_ns; run(STEP_NS)) {
+        deliver(packed_seal(&kept_greeting, 5));
+        assert_int_equal(counted_run(), before);
+    }
+}
+
+static void a_copy_that_hears_nothing_is_named_and_disturbs_nobody(void **state)
+{
+    (void)state;
+    start_copy(false);
+    catch_greeting();
+    swap_runs();
+    repeat_greeting(7);
+    assert_int_equal(counted_run(), first_run);
+    assert_int_equal(reported_run, other.engine->view.run);
+    nodes[2].is_cut_off = n4->is_cut_off = true;
+    propose(1);
+}
+
+static void a_quick_restart_with_late_greetings_is_no_copy(void **state)
+{
+    (void)state;
+    catch_greeting();
+    start_copy(false);
+    run(3 * STEP_NS);
+    assert_int_equal(counted_run(), n5->engine->view.run);
+    repeat_greeting(10);
+    assert_int_equal(reported_run, 0);
+    repeat_greeting(10); /* So the first run has not ended after all. */
+    assert_int_equal(reported_run, first_run);
+}
+
+static void lose_greetings(struct letter *letter)
+{
+    letter->is_lost = is_greeting_of_n5(letter);
+}
+
+static void a_replaced_run_counts_in_no_quorum_and_then_ends(void **state)
+{
+    struct decree_value *value = decree_value_copy(&(uint8_t){3}, 1);
+    static int written, read;
+
+    (void)state;
+    start_copy(false);
+    run(10 * STEP_NS);
+    swap_runs();
+    on_letter = lose_greetings;
+    nodes[2].is_cut_off = n4->is_cut_off = true;
+    written = read = 1;
+    assert_int_equal(engine_read(nodes[0].engine, on_done, &read), 0);
+    assert_int_equal(engine_propose(nodes[0].engine, value, on_done, &written), 0);
+    decree_value_unref(value);
+    run(3 * SECOND_NS);
+    assert_int_not_equal(written, 0);
+    assert_int_not_equal(read, 0);
+    on_letter = NULL;
+    RUN_UNTIL(engine_fate(n5->engine) == ENGINE_FATE_OUTDATED);
+}
+
+static void a_copy_ends_if_the_original_has_voted_since_the_comparison(void **state)
+{
+    (void)state;
+    start_copy(false);
+    run(2 * STEP_NS);
+    assert_int_equal(peers_find(&n5->engine->peers, 1)->state, PEER_RECOGNISED);
+    swap_runs();
+    propose(1);
+    swap_runs();
+    RUN_UNTIL(engine_fate(n5->engine) == ENGINE_FATE_OUTDATED || counted_run() != first_run);
+    assert_int_equal(counted_run(), first_run);
+}
+
+static void a_copy_is_repaired_only_after_the_original_has_ended(void **state)
+{
+    (void)state;
+    start_copy(true);
+    for (unsigned i = 0; i < 80; i++) {
+        run(10 * STEP_NS);
+        swap_runs();
+        assert_int_equal(counted_run(), first_run);
+    }
+    assert_int_equal(reported_run, n5->engine->view.run);
+    RUN_UNTIL(counted_run() != first_run);
+}
+
+#define WITH_RECORDS(name) cmocka_unit_test_setup_teardown(name, start_cluster, stop_cluster)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_RECORDS(a_copy_that_hears_nothing_is_named_and_disturbs_nobody),
+        WITH_RECORDS(a_quick_restart_with_late_greetings_is_no_copy),
+        WITH_RECORDS(a_replaced_run_counts_in_no_quorum_and_then_ends),
+        WITH_RECORDS(a_copy_ends_if_the_original_has_voted_since_the_comparison),
+        WITH_RECORDS(a_copy_is_repaired_only_after_the_original_has_ended),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
