@@ -21,7 +21,8 @@
  *            bit 1: the connecting side takes p2b on it
  *            bit 2: the connecting side takes receipts; in the answer: the accepting side sends them
  *   17  3    0, reserved
- *   20  4    a random number for the connecting process. It is 0 in the answer; release 0.5.0 sends 0, and ignores it
+ *   20  4    a random number for the connecting process. It is 0 in the answer. Commit a10c4632 is the first
+ *            that sends it; release 0.5.0 sends 0, and ignores it
  *
  * Sender and receiver of a message are those of the hello, so that a frame is the same for every peer. A ballot is
  * two varints, round and node.

@@ -28,9 +28,7 @@ static void api(struct http_call *call)
 
 static void version(struct http_call *call)
 {
-    static const char TEXT[] = "{\"etcdserver\":\"" ETCD_VERSION
-                               "\",\"etcdcluster\":\"" ETCD_VERSION "\",\"storage\":\"" ETCD_VERSION
-                               "\"}";
+    static const char TEXT[] = ETCD_VERSION_JSON;
 
     http_call_answer(call, 200, "application/json", TEXT, sizeof(TEXT) - 1);
 }

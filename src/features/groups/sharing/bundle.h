@@ -37,7 +37,7 @@
  *                           The head has the receiver's wire id and life
  *      7 roster             as roster_encode() writes it
  *
- * Commit abc42960 is the first that sends the following kinds, and release 0.3.0 ignores them.
+ * Commit abc42960 is the first that sends the following kinds.
  * Kinds 8 and 9 concern the process, so their heads have only kind and size.
  *
  *      8 report    The first section of each urgent bundle.

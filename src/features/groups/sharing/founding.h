@@ -29,8 +29,6 @@
  * WITHOUT RULE 3, a replaced disk goes unnoticed while all processes that knew the lost disk are down. The
  * group may then be founded twice. The two groups get different identities before their first commands, so
  * they never merge (engine_founding.h).
- *
- * A process of release 0.3.0 notes no disks. It can detect a lost disk only through the groups that it has open.
  */
 #ifndef DECREE_GROUPS_FOUNDING_H
 #define DECREE_GROUPS_FOUNDING_H

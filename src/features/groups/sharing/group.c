@@ -690,9 +690,8 @@ int group_route(struct group *group, const struct route_wish *wishes, uint32_t c
 }
 
 /* Besides detaching the group from the links, this checks why its engine has ended. If the member
- * has lost its data, the process assumes that it may have lost its whole disk (disk_notes.h). Peers
- * of release 0.3.0 do not record which disk each process has. So with such peers, this is the only
- * way to detect a lost disk. */
+ * has lost its data, the process assumes that it may have lost its whole disk (disk_notes.h). The
+ * disk's number does not show every loss, because an old copy of the disk has the same number. */
 void group_leave(struct group *group)
 {
     if (!group->has_entered)

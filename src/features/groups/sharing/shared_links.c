@@ -88,7 +88,7 @@ static void neighbour_close_bundle(struct neighbour *neighbour, struct bundle **
 
 /* Starts a bundle for the small messages that must reach the neighbour ahead of large ones. Returns
  * NULL when out of memory. Such an "urgent" bundle must begin with a report on this process's disk
- * and on how many groups it leads, or the receiver would take the sender for release 0.3.0. */
+ * and on how many groups it leads. */
 static struct bundle *neighbour_begin_urgent(const struct shared_links *links,
                                              struct neighbour *neighbour)
 {
@@ -308,7 +308,6 @@ static void neighbour_take_report(struct shared_links *links, struct neighbour *
         disk_notes_hear(&links->notes, report->other, report->other_disk);
     if (disk_notes_contradict(&links->notes, report->your_disk))
         shared_links_doubt(links);
-    neighbour->has_noted_disk = !has_report || report->your_disk != 0;
     if (report->wants_census && report->disk != 0 && now_ns >= neighbour->census_again_ns) {
         neighbour->is_owed_census = true;
         neighbour->census_again_ns = now_ns + links->limits.election_ns;
@@ -583,7 +582,7 @@ bool local_group_take(const struct shared_links *links, struct local_group *loca
     local->is_in_census = local->is_in_doubt &&
                           census_may_have(&links->notes.census, local->key.hash);
     for (struct route *route = local->routes; route != NULL; route = route->next) {
-        route->has_noted_disk = route->neighbour->has_noted_disk;
+        route->has_noted_disk = route->neighbour->report.your_disk != 0;
         route->is_met = links->waits_for_founders &&
                         (route->has_noted_disk ||
                          disk_notes_have_met(&links->notes, route->neighbour->id));

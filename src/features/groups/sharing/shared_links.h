@@ -91,11 +91,7 @@ struct neighbour {
 
     uint64_t run, heard_ns, received;
     bool is_up, has_refused;
-    /* This is the neighbour's latest report (bundle.h). It is all zero if the neighbour runs
-     * release 0.3.0. */
-    struct process_report report;
-    /* The neighbour has recorded the number of this process's disk (disk_notes.h), or runs release 0.3.0. */
-    bool has_noted_disk;
+    struct process_report report; /* the neighbour's latest report; see bundle.h */
     bool is_owed_census;
     /* The neighbour gets no further census (a Bloom filter of the groups on this disk, see
      * disk_notes.h) before this time. */
