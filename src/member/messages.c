@@ -242,6 +242,14 @@ struct stamp stamp_unpack_accepted(const struct decree_register_message *vote)
     return (struct stamp){vote->first, vote->next};
 }
 
+void stamp_toggle_run(uint64_t run, struct decree_register_message *message)
+{
+    if (message->type == DECREE_REGISTER_STATE || message->type == DECREE_REGISTER_PROMISE ||
+        message->type == DECREE_REGISTER_ACCEPTED || message->type == DECREE_REGISTER_REFUSED ||
+        message->type == DECREE_REGISTER_PAGE)
+        message->number ^= run;
+}
+
 /* ---- slots and checkpoints ---- */
 
 struct packed slots_ask_pack(decree_node_id to, struct slots_ask ask)

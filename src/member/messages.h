@@ -6,11 +6,11 @@
  *
  *     struct            type             slot    last     round      count            other fields
  *     a note            HEARTBEAT_ACK                     0                           its bytes
- *     greeting.checked  the greeting's note      lsn                                  age_ns: run
+ *     greeting.checked  the greeting's note      lsn                                  age_ns: run; from commit a10c4632
  *     heartbeat_extra   HEARTBEAT                greets              0, 1 or 2
  *     the core's flags  HEARTBEAT_ACK                                see paxos/give_way.h
  *     stamp             P2A, P2B, DECISION       lsn                                  age_ns: run
- *     its run alone     see stamp_names_run_in()                                      age_ns: run
+ *     its run alone     see stamp_names_run_in()                                      age_ns: run; from commit a10c4632
  *     a hand-over       HAND_OVER                                    is_requested     see preference.h; from commit 89cd0750
  *     slots_ask         CATCH_UP         first   2^63-1              is_repeated      decided: first - 1
  *     journal_piece     CHECKPOINT       bytes   offset   digest                      its bytes
@@ -22,6 +22,9 @@
  *
  * Bytes travel as the value of a single pvalue with slot 1, the ballot (1, sender) and the sender as its origin. The
  * answer ACCEPTED of a register has a stamp in first and next. Earlier releases ignore stamps and extras.
+ *
+ * The notes of the registers have their sender's run in age_ns. Between two members that greet with tells_checked, the
+ * answers of the registers have it in their number; see stamp_toggle_run().
  *
  * NOTES (peer_message_is_greeting()) consist of varints, and begin with their kind. Each release ignores the kinds
  * that it does not know.
@@ -44,7 +47,7 @@
  *
  *     64, 256, 512, 2^17      all four are set from release 0.4.0 on; else is_old_release
  *     2^18, 2^19              lacks_part, holds_registers (from commit 2649a295)
- *     2^22                    tells_checked, which is set from release 0.6.0 on
+ *     2^22                    tells_checked, which is set from release 0.6.0 on (from commit a10c4632)
  *
  * If the sender's machine has versions, the flags also have (from commit f5ac819d):
  *
@@ -229,7 +232,7 @@ static inline bool stamp_travels_with(enum decree_message_type type)
 }
 
 /* Returns true if messages of this type name their sender's run, because only one run of a member may
- * give them (succession.h). Notes do not. Release 0.5.0 names its run only in whole stamps. */
+ * give them (succession.h). Notes have their own rules. Release 0.5.0 names its run only in whole stamps. */
 static inline bool stamp_names_run_in(enum decree_message_type type)
 {
     return stamp_travels_with(type) || type == DECREE_P1B || type == DECREE_HEARTBEAT_ACK ||
@@ -256,6 +259,11 @@ static inline struct stamp stamp_unpack(const struct decree_message *vote)
 /* These put a stamp into an ACCEPTED message of the registers, and read it from there. */
 void stamp_pack_accepted(struct stamp stamp, struct decree_register_message *vote);
 struct stamp stamp_unpack_accepted(const struct decree_register_message *vote);
+
+/* The answers of the registers have no free field, so the whole id of the run is XORed into their
+ * number. The sender does that with its own run, and the receiver with the run that counts. Any other
+ * run's answer then matches no request. Messages that count in no quorum stay as they are. */
+void stamp_toggle_run(uint64_t run, struct decree_register_message *message);
 
 /* ---- slots and checkpoints ---- */
 

@@ -83,13 +83,26 @@ static void keep_tail(struct journal *journal, uint64_t bytes)
     ((struct node *)journal)->tail_bytes = bytes;
 }
 
+static void keep_register_message(struct letter *letter, const struct decree_register_message *sent)
+{
+    assert_true(sent->key.size <= sizeof(letter->key));
+    letter->message = (struct decree_message){.from = sent->from, .to = sent->to};
+    letter->of_registers = *sent;
+    letter->of_registers.key.data = memcpy(letter->key, sent->key.data, sent->key.size);
+    decree_value_ref(sent->value);
+}
+
 static void send_message(struct transport *port, const struct peer_message *message)
 {
     struct letter *letter = &letters[letters_sent++ % LETTERS_MAX];
 
     (void)port;
     assert_true(letters_sent - letters_delivered < LETTERS_MAX);
-    letter->message = *message->u.paxos;
+    letter->of_registers = (struct decree_register_message){.type = DECREE_REGISTER_NONE};
+    if (message->protocol == PEER_REGISTER)
+        keep_register_message(letter, message->u.reg);
+    else
+        letter->message = *message->u.paxos;
     letter->is_lost = false;
     assert_true(letter->message.pvalue_count <= PVALUES_MAX);
     for (uint32_t i = 0; i < letter->message.pvalue_count; i++) {
@@ -316,6 +329,17 @@ void deliver(const struct decree_message *message)
     sink->message(sink->context, &(struct peer_message){PEER_PAXOS, {.paxos = message}});
 }
 
+static void deliver_letter(const struct letter *letter)
+{
+    const struct transport_sink *sink = engine_transport_sink(nodes[letter->message.to - 1].engine);
+    struct peer_message of_registers = {PEER_REGISTER, {.reg = &letter->of_registers}};
+
+    if (letter->of_registers.type == DECREE_REGISTER_NONE)
+        deliver(&letter->message);
+    else
+        sink->message(sink->context, &of_registers);
+}
+
 static void deliver_all(bool loses)
 {
     for (uint32_t end = letters_sent; letters_delivered < end;) {
@@ -325,7 +349,8 @@ static void deliver_all(bool loses)
             on_letter(letter);
         if (!loses && !letter->is_lost && !nodes[letter->message.from - 1].is_cut_off &&
             !nodes[letter->message.to - 1].is_cut_off)
-            deliver(&letter->message);
+            deliver_letter(letter);
+        decree_value_unref(letter->of_registers.value);
         for (uint32_t i = 0; i < letter->message.pvalue_count; i++)
             decree_value_unref(letter->pvalues[i].command.value);
     }

@@ -60,6 +60,9 @@ struct node {
 struct letter {
     struct decree_message message;
     struct decree_pvalue pvalues[PVALUES_MAX];
+    /* If this has a type, `message` has only the sender and the receiver. */
+    struct decree_register_message of_registers;
+    uint8_t key[8];
     bool is_lost;
 };
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_engine_runs.c -- two runs of the member n5, as its peers see them. The runs take turns at n5's
  * address, and the other one is frozen meanwhile. */
+#include "catch_up.h"
 #include "engine_inside.h"
 #include "stream_bed.h"
 
@@ -9,6 +10,7 @@
 static struct decree_record records[RECORDS_MAX]; /* the journal of n5's first run */
 static uint32_t record_count;
 static struct node other;
+static uint16_t second_port; /* if not 0, the second run has another address */
 static uint64_t first_run, reported_run;
 static struct packed kept_greeting; /* the latest from n5 to n1 */
 
@@ -30,6 +32,13 @@ static void note_event(void *context, const struct engine_event *event)
 
 static void configure(struct engine_config *config, struct engine_members_config *members)
 {
+    static const struct decree_registers_config registers = {.requests_max = 16};
+    static struct roster_contact moved = {.name = "n5", .host = "elsewhere"};
+
+    moved.port = second_port;
+    if (second_port != 0)
+        members->contact = &moved;
+    config->registers = &registers;
     config->core.seed += other.engine != NULL ? 100 : 0;
     members->on_event = note_event;
 }
@@ -39,10 +48,15 @@ static uint64_t counted_run(void)
     return engine_progress(nodes[0].engine, 5).run;
 }
 
+static uint16_t port_of_n5(void)
+{
+    return roster_find(engine_roster(nodes[0].engine), 5)->contact.port;
+}
+
 static int start_cluster(void **state)
 {
     other.engine = NULL;
-    reported_run = 0;
+    reported_run = second_port = 0;
     kept_greeting = (struct packed){.message.to = 0};
     on_open = configure;
     on_record = keep_record;
@@ -92,8 +106,10 @@ static void start_copy(bool is_in_doubt)
 
 static bool is_greeting_of_n5(const struct letter *letter)
 {
-    return letter->message.from == 5 && peer_message_is_greeting(&(struct peer_message){
-                                            PEER_PAXOS, {.paxos = &letter->message}});
+    return letter->message.from == 5 &&
+           peer_message_is_greeting(
+               &(struct peer_message){PEER_PAXOS, {.paxos = &letter->message}}) &&
+           !note_is_of_registers(note_unpack(&letter->message));
 }
 
 static void keep_greeting(struct letter *letter)
@@ -126,10 +142,12 @@ static void repeat_greeting(unsigned seconds)
 static void a_copy_that_hears_nothing_is_named_and_disturbs_nobody(void **state)
 {
     (void)state;
+    second_port = 7;
     start_copy(false);
     catch_greeting();
     swap_runs();
     repeat_greeting(7);
+    assert_int_not_equal(port_of_n5(), second_port);
     assert_int_equal(counted_run(), first_run);
     assert_int_equal(reported_run, other.engine->view.run);
     nodes[2].is_cut_off = n4->is_cut_off = true;
@@ -176,6 +194,95 @@ static void a_replaced_run_counts_in_no_quorum_and_then_ends(void **state)
     RUN_UNTIL(engine_fate(n5->engine) == ENGINE_FATE_OUTDATED);
 }
 
+static int register_outcome; /* 1 while the request is open */
+static unsigned accepts;
+
+static void on_register_done(void *argument, const struct decree_register_answer *answer)
+{
+    (void)argument;
+    register_outcome = answer->error;
+}
+
+static void ask_registers(enum decree_register_operation operation)
+{
+    struct decree_register_request request = {
+        .operation = operation,
+        .key = {(const uint8_t *)"k", 1},
+        .value = operation == DECREE_REGISTER_SET ? decree_value_copy("v", 1) : NULL};
+
+    register_outcome = 1;
+    assert_int_equal(engine_register(nodes[0].engine, &request, on_register_done, NULL), 0);
+    decree_value_unref(request.value);
+}
+
+static void count_accepts(struct letter *letter)
+{
+    accepts += letter->of_registers.type == DECREE_REGISTER_ACCEPT;
+    lose_greetings(letter);
+}
+
+/* Afterwards n1 reaches only n2 and the replaced run of n5. */
+static void depend_on_replaced_run(void)
+{
+    start_copy(false);
+    run(SECOND_NS);
+    swap_runs();
+    accepts = 0;
+    on_letter = count_accepts;
+    nodes[2].is_cut_off = n4->is_cut_off = true;
+}
+
+static void a_replaced_run_answers_no_read_of_a_register(void **state)
+{
+    (void)state;
+    depend_on_replaced_run();
+    ask_registers(DECREE_REGISTER_GET);
+    run(SECOND_NS / 2);
+    assert_int_equal(register_outcome, 1);
+    swap_runs();
+    RUN_UNTIL(register_outcome == DECREE_NOT_FOUND);
+}
+
+static void a_replaced_run_gives_no_promise_for_a_register(void **state)
+{
+    (void)state;
+    depend_on_replaced_run();
+    ask_registers(DECREE_REGISTER_SET);
+    run(SECOND_NS / 2);
+    assert_int_equal(accepts, 0);
+    swap_runs();
+    RUN_UNTIL(register_outcome == 0);
+}
+
+static void a_replaced_run_confirms_no_backup_of_the_registers(void **state)
+{
+    struct decree_registers *core = nodes[0].engine->registers.core;
+    uint64_t question;
+
+    (void)state;
+    depend_on_replaced_run();
+    question = catch_up_ask(core);
+    run(SECOND_NS);
+    assert_false(catch_up_is_confirmed(core, question));
+    swap_runs();
+    RUN_UNTIL(catch_up_is_confirmed(core, question));
+}
+
+static void lose_at_old_address(struct letter *letter)
+{
+    letter->is_lost = letter->message.to == 5 && port_of_n5() != second_port;
+}
+
+static void a_restart_at_another_address_is_found(void **state)
+{
+    (void)state;
+    second_port = 7;
+    on_letter = lose_at_old_address;
+    start_copy(false);
+    RUN_UNTIL(counted_run() == n5->engine->view.run);
+    assert_int_equal(reported_run, 0);
+}
+
 static void a_copy_ends_if_the_original_has_voted_since_the_comparison(void **state)
 {
     (void)state;
@@ -210,6 +317,10 @@ int main(void)
         WITH_RECORDS(a_copy_that_hears_nothing_is_named_and_disturbs_nobody),
         WITH_RECORDS(a_quick_restart_with_late_greetings_is_no_copy),
         WITH_RECORDS(a_replaced_run_counts_in_no_quorum_and_then_ends),
+        WITH_RECORDS(a_replaced_run_answers_no_read_of_a_register),
+        WITH_RECORDS(a_replaced_run_gives_no_promise_for_a_register),
+        WITH_RECORDS(a_replaced_run_confirms_no_backup_of_the_registers),
+        WITH_RECORDS(a_restart_at_another_address_is_found),
         WITH_RECORDS(a_copy_ends_if_the_original_has_voted_since_the_comparison),
         WITH_RECORDS(a_copy_is_repaired_only_after_the_original_has_ended),
     };

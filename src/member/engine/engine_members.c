@@ -220,8 +220,12 @@ static void members_send_lists(struct engine *engine, struct decree_registers *c
 
         if (!members_list_for(engine, peer) || !peers_progress(&engine->peers, peer->id).heard)
             continue;
-        while ((note = catch_up_next_note(core, peer->id, peer->greeting.mark.run)) != NULL)
-            engine_send_now(engine, note_pack(peer->id, note));
+        while ((note = catch_up_next_note(core, peer->id, peer->greeting.mark.run)) != NULL) {
+            struct packed packed = note_pack(peer->id, note);
+
+            stamp_pack_run(engine->view.run, &packed.message);
+            engine_send_now(engine, packed);
+        }
     }
 }
 
@@ -280,7 +284,7 @@ void members_on_note(struct engine *engine, const struct decree_message *message
 
     assert(!engine->view.is_busy);
     if (note_is_of_registers(bytes)) {
-        if (!members_list_for(engine, peer))
+        if (!members_list_for(engine, peer) || peer_disowns(peer, stamp_unpack(message)))
             return;
         catch_up_on_note(engine->registers.core, peer->id, peer->greeting.mark.run, bytes,
                          engine->view.now_ns);

@@ -84,13 +84,16 @@ void engine_on_message(struct engine *engine, const struct decree_message *messa
         engine->counters.messages_refused++;
 }
 
-static void engine_on_register_message(struct engine *engine,
+static void engine_on_register_message(struct engine *engine, const struct peer *peer,
                                        const struct decree_register_message *message)
 {
     struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_MESSAGE,
                                           .u.message = *message};
-    int error = register_core_step(&engine->registers, &event);
+    int error;
 
+    if (peer != NULL && peer->greeting.tells_checked)
+        stamp_toggle_run(peer->greeting.mark.run, &event.u.message);
+    error = register_core_step(&engine->registers, &event);
     if (error == DECREE_FULL) {
         engine_turn(engine);
         error = register_core_step(&engine->registers, &event);
@@ -183,7 +186,7 @@ static void engine_on_other_message(struct engine *engine, const struct peer_mes
         marks_on_stamp(&engine->marks, from, stamp_unpack_accepted(message->u.reg));
     }
     if (message->protocol == PEER_REGISTER && engine->registers.core != NULL)
-        engine_on_register_message(engine, message->u.reg);
+        engine_on_register_message(engine, peer, message->u.reg);
 }
 
 static void engine_on_peer_message(void *context, const struct peer_message *message)

@@ -20,15 +20,15 @@ static bool engine_send_of_registers(struct engine *engine,
     uint32_t sent = 0;
 
     for (uint32_t i = 0; i < effects->message_count; i++) {
-        struct peer_message message = {PEER_REGISTER, {.reg = &effects->messages[i]}};
-        struct decree_register_message vote;
+        struct decree_register_message own = effects->messages[i];
+        struct peer_message message = {PEER_REGISTER, {.reg = &own}};
+        const struct peer *peer = peers_find(&engine->peers, own.to);
 
-        if (message.u.reg->type == DECREE_REGISTER_ACCEPTED && engine->marks.gives_marks) {
-            vote = *message.u.reg;
-            stamp_pack_accepted(marks_stamp(&engine->marks), &vote);
-            message.u.reg = &vote;
-        }
-        sent += message.u.reg->to != 0 && engine_send(engine, &message);
+        if (own.type == DECREE_REGISTER_ACCEPTED && engine->marks.gives_marks)
+            stamp_pack_accepted(marks_stamp(&engine->marks), &own);
+        if (peer != NULL && peer->greeting.tells_checked)
+            stamp_toggle_run(engine->view.run, &own);
+        sent += own.to != 0 && engine_send(engine, &message);
     }
     return sent > 0;
 }

@@ -513,6 +513,10 @@ static void greet_on_claim(struct peers *peers, struct peer *peer, const struct 
     if (greeting->your_run == view->run && greeting->your_folder == view->folder &&
         !marks_compare(peers->marks, peer->id, greeting->your_mark))
         return;
+    /* The leader puts this address into the roster; see steward.c. */
+    if (!greet_holder_runs(peers, peer) && !peers_are_stale(peers) &&
+        !greet_has_other_data(peers, peer, greeting))
+        peer->greeting.contact = greeting->contact;
     if (claim_note(&peer->claim, greeting, facts))
         effects_report(peers->out, ENGINE_EVENT_PEER_RUNS_TWICE, peer->id, greeting->mark.run);
     /* Only a first greeting is answered at once, or two claimants would ask each other without a pause. */

@@ -12,6 +12,9 @@
  * restart, and the former holder is then the one that is refused. The marks are in the journal, so
  * that refusal outlasts a restart of this node.
  *
+ * A restart at another address hears nothing until the roster has that address. So a claimant's
+ * address is believed as soon as the holder is silent.
+ *
  * A repair passes every comparison of marks. So a claimant in doubt gets no answer while the holder
  * runs. Otherwise two copies would expose and repair each other in turns.
  *
