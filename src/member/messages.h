@@ -24,7 +24,7 @@
  * answer ACCEPTED of a register has a stamp in first and next. Earlier releases ignore stamps and extras.
  *
  * The notes of the registers have their sender's run in age_ns. Between two members that greet with tells_checked, the
- * answers of the registers have it in their number; see stamp_toggle_run().
+ * answers of the registers have it in their number; see stamp_toggle_run(). Commit f224183a is the first that sends both.
  *
  * NOTES (peer_message_is_greeting()) consist of varints, and begin with their kind. Each release ignores the kinds
  * that it does not know.
