@@ -211,7 +211,6 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_node_change": (c_int, c_void_p, POINTER(decree_change), decree_change_done, c_void_p),
     "decree_node_hand_over": (c_int, c_void_p, c_uint32, c_uint64, decree_change_done, c_void_p),
     "decree_node_machine_version": (c_uint32, c_void_p),
-    "decree_node_member_version": (c_uint32, c_void_p, c_uint32),
     "decree_node_switch": (c_int, c_void_p, c_uint32, c_uint64, decree_machine_done, c_void_p),
     "decree_node_save": (c_int, c_void_p, c_uint64, decree_machine_done, c_void_p),
     "decree_node_save_wait": (c_int, c_void_p, c_uint64, POINTER(c_char_p)),

@@ -5,10 +5,12 @@ ctypes alone would print such an exception, and return an undefined value to C.
 """
 import ctypes
 import os
+import sys
 import threading
 from collections.abc import Callable
 from typing import Any
 
+from ._threads import real
 from ._waiting import callback_threads
 
 
@@ -28,6 +30,7 @@ class Callbacks:
         self._pid = os.getpid()
         self._alive: list[object] = []
         self._threads: set[int] = set()
+        self._kept: int | None = None  # the loop thread; 0 after leave_thread()
 
     def mark_thread(self) -> None:
         """Marks this thread as one that runs callbacks, which forbids blocking calls on it. The mark stays until release(),
@@ -35,6 +38,12 @@ class Callbacks:
         thread = threading.get_native_id()
         self._threads.add(thread)
         callback_threads.add(thread)
+
+    def leave_thread(self) -> None:
+        """Lets Python free the state of the loop thread after the present callback. No other thread can do that."""
+        if self._kept == real.get_ident():
+            self._kept = 0
+            ctypes.pythonapi.PyGILState_Release(0)
 
     def fail(self, error: BaseException) -> None:
         if self.failure is None and self._pid == os.getpid():
@@ -45,7 +54,12 @@ class Callbacks:
         """Returns a C function pointer that calls `function`. If that raises an exception, C receives `on_error`."""
         def guarded(*arguments: object) -> object:
             try:
-                self.mark_thread()
+                if self._kept != real.get_ident():
+                    self.mark_thread()
+                    # Python would make and free a thread state around each callback, which costs more than a command.
+                    if self._kept is None and sys._getframe().f_back is None:
+                        self._kept = real.get_ident()
+                        ctypes.pythonapi.PyGILState_Ensure()
                 return function(*arguments)
             except BaseException as error:
                 self.fail(error)

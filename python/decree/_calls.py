@@ -10,6 +10,7 @@ its outcome. The flag marks a call that only reads, or an outcome that is an exc
 import _queue
 import _socket
 import array
+import collections
 import contextlib
 import itertools
 import os
@@ -28,7 +29,7 @@ from ._threads import real, start_thread
 from ._upgrader import Job, Upgrader
 from ._upgrades import Postponed, Upgrades
 from ._values import Codec
-from ._waiting import Deadline, Future, Outcome, check_may_block
+from ._waiting import Alarms, Deadline, Future, Outcome, check_may_block, settle
 
 T = TypeVar("T")
 
@@ -173,6 +174,8 @@ class Parent:
                                    lambda: self.request(is_read, call, convert, deadline)))
 
         def finish(code: int, slot: int, pointer: int) -> T:
+            if code == 0 and not self._objects.witness.has_served:
+                self._objects.begin_serving()
             try:
                 if is_proposed:
                     return conclude(*self._adapter.finish_proposal(code, slot, pointer))
@@ -244,9 +247,9 @@ class Child:
                 raise decode_error(self._codec, data)
             result = convert(data)
         except Exception as error:
-            waiter.set_exception(error)
+            settle(waiter, None, error)
         else:
-            waiter.set_result(result)
+            settle(waiter, result, None)
 
     def _lose(self, wire: Wire) -> None:
         for number in self.pending.copy():
@@ -260,8 +263,9 @@ class Caller:
         self.node, self.codec = node, node.machine.codec
         self._parent = Parent(node)
         self.upgrader = self._parent.upgrader
-        self._children: dict[int, Child] = {}  # The keys of this dict and of _locks are process ids.
+        self._children: dict[int, Child] = {}  # The keys of these dicts are process ids.
         self._locks: dict[int, Any] = {}
+        self._alarms: dict[int, Alarms] = collections.defaultdict(lambda: Alarms(UNANSWERED))
 
     def _child(self) -> Child | None:
         if (pid := os.getpid()) == self._parent.session.pid:
@@ -271,11 +275,13 @@ class Caller:
                 self._children = {pid: Child(self._parent.door, self.codec)}
             return self._children[pid]
 
-    def submit(self, is_read: bool, call: bytes, convert: Callable[[bytes], T]) -> Future[T]:
+    def submit(self, is_read: bool, call: bytes, convert: Callable[[bytes], T], timeout: float | None) -> Future[T]:
+        deadline = Deadline(timeout)
         if (child := self._child()) is None:
-            return self._parent.session.submit(self._parent.request(is_read, call, convert))
-        future: Future[T] = Future()
-        child.send(is_read, call, convert, future)
+            future = self._parent.session.submit(self._parent.request(is_read, call, convert, deadline))
+        else:
+            child.send(is_read, call, convert, future := Future())
+        self._alarms[os.getpid()].add(future, deadline)
         return future
 
     def perform(self, is_read: bool, call: bytes, convert: Callable[[bytes], T], timeout: float | None) -> T:

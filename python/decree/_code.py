@@ -102,6 +102,7 @@ class Survey:
         self._waiting: collections.deque[Any] = collections.deque()  # functions and classes that are still to be visited
         self._needs_subclasses = False
         self.defaultdict_users: list[Any] = []  # the functions and classes that name defaultdict
+        self.caches: list[Any] = []  # the functions that have a cache of functools
         self.classes: list[type] = []  # the program's own classes that were visited so far
         # The global variables and class attributes that were visited, as pairs of name and value.
         self.named: list[tuple[str, object]] = []
@@ -243,6 +244,8 @@ class Survey:
             return self._value([vars(value).get("__wrapped__"), dict(vars(value).get("registry", {}))], depth)
         if type(value).__module__ not in ("builtins", "functools"):
             return None
+        if hasattr(value, "cache_clear"):
+            self.caches.append(value)
         return self._value([getattr(value, name) for name in WRAPPED if hasattr(value, name)], depth)
 
     def _value(self, value: Any, depth: int) -> Any:
@@ -341,6 +344,7 @@ class Program:
     classes: list[Any]  # all classes that the fingerprint covers, even if the option `types` lacks them
     constants: dict[str, object]  # the program's constants whose class is in the option `types`, by name
     variables: dict[str, Callable[[], object]]
+    caches: list[Any]
     nests_defaultdicts: bool  # True if a call may make a defaultdict that is no attribute of the replicated object
 
     def unsaved(self) -> dict[str, object]:
@@ -371,5 +375,5 @@ def survey_program(kind: type, value_classes: Iterable[type]) -> Program:
     earlier_code, code = fingerprint(Survey([kind, *listed], is_portable=False)), fingerprint(survey)
     owners = {base.__qualname__ for base in kind.__mro__ if not any(base in each.__mro__ for each in listed)}
     plain = {each for each in listed if not issubclass(each, enum.Enum) and not is_named_tuple(each)}
-    return Program(code, earlier_code, context, survey.classes, constants_in(survey.named, plain), survey.variables,
+    return Program(code, earlier_code, context, survey.classes, constants_in(survey.named, plain), survey.variables, survey.caches,
                    any(may_nest_defaultdict(each, owners) for each in survey.defaultdict_users))

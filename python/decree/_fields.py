@@ -6,6 +6,7 @@ with a new name, so the state is refused unless __setstate__ converts it.
 """
 import dataclasses
 import dis
+import functools
 import inspect
 from collections.abc import Container
 from typing import Any
@@ -19,6 +20,7 @@ def declared_fields(kind: Any) -> list[str]:
     return list(kind._fields) if issubclass(kind, tuple) else []
 
 
+@functools.lru_cache(1024)
 def fields_of(kind: type) -> list[str]:
     """Returns the declared fields of a class in their order, and then the other attributes that its methods assign."""
     assigned = {step.argval for base in kind.__mro__ for each in vars(base).values()

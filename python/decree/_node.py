@@ -1,17 +1,16 @@
 # SPDX-License-Identifier: MIT
 """A replicated state machine."""
 import ctypes
-import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
 from ._convert import U32_MAX, Bytes, to_bytes, to_flag, to_integer, to_optional
-from ._library import check, library
+from ._library import library
 from ._machine import Adapter, Machine
 from ._options import options_struct
 from ._replica import Replica
-from ._session import Request, check_expiry
+from ._session import Request, timed_request
 from ._waiting import Deadline, Future
 
 M_co = TypeVar("M_co", bound=Machine[Any], covariant=True)
@@ -51,6 +50,7 @@ class Node(Replica, Generic[M_co]):
         if self.digest is not None:
             session.extras.digest = self._adapter.wrap_digest(type(session.extras.digest), self.digest)
             session.extras.digest_version = to_integer("digest_version", self.digest_version, highest=U32_MAX)
+        session.holds_line = getattr(self.machine, "decree_holds_line", session.holds_line)
         session.claim = self._adapter.claim()
         self._open(options)
 
@@ -70,13 +70,8 @@ class Node(Replica, Generic[M_co]):
         return int(self._session.call(library().decree_node_machine_version, self._session.node))
 
     def _order(self, function: Any, *arguments: object, timeout: float | None) -> None:
-        def finish(code: int, text: bytes) -> None:
-            check_expiry(code, deadline)
-            check(code, text)
-
-        deadline = Deadline(timeout)
-        timeout_ms = math.ceil(min(deadline.timeout * 1000, U32_MAX)) + 1
-        self._session.perform(Request(function, (self._session.node, *arguments, timeout_ms), finish), None)
+        request = timed_request(function, self._session.node, *arguments, Deadline(timeout).milliseconds(), timeout=timeout)
+        self._session.perform(request, None)
 
     def switch(self, version: int | None = None, *, timeout: float | None = 30) -> None:
         """Puts a version in force at all members; by default this program's newest one. There is no way back.

@@ -24,11 +24,12 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from ._code import Program, survey_program
-from ._effects import CONTAINERS, VALUES_MAX, ReadGuard, Snapshot, cached_properties, has_own_state, reachable
+from ._effects import CONTAINERS, VALUES_MAX, ReadGuard, Snapshot, cached_properties, copies_of, has_own_state, reachable
 from ._errors import LockLostError, MisuseError, Rejected, Unknown
 from ._fields import Changes, fields_of, is_positional
 from ._machine import NotSaved
-from ._values import BUILT_IN, Codec, Writer, all_attributes, as_dict, attributes_of, replace_attributes
+from ._values import BUILT_IN, Codec, Digester, Writer, all_attributes, attributes_of, replace_attributes
+from ._waiting import Budget
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -214,6 +215,7 @@ class Locks:
 
 class Objects:
     values_max = VALUES_MAX
+    time_share = 0.005  # for the search for changes outside the state
 
     def __init__(self, target: object, codec: Codec, logger: logging.Logger, program: Program | None = None) -> None:
         if isinstance(target, type):
@@ -229,14 +231,16 @@ class Objects:
         self._program = program or survey_program(type(target), [])
         listed = {name: kind for name, kind in codec.kinds.items() if name not in BUILT_IN and not issubclass(kind, enum.Enum)}
         self._listed, self._classes = set(listed.values()), {**listed, "class:": type(target)}
-        self._fields = {name: fields_of(kind) for name, kind in self._classes.items()}
+        self._fields = {name: list(fields_of(kind)) for name, kind in self._classes.items()}
         self._fields["class:"] += [name for name in self._first_names if name not in self._fields["class:"]]
         self.changes = Changes({})  # what the last load has found
         self._nests_defaultdicts = self._program.nests_defaultdicts
         self._count_defaultdicts(self._first)
         self._guard: ReadGuard | None = None
         self._first_values = reachable(target, {*CONTAINERS, *self._listed})
-        self._unsaved = self._snapshot()
+        self._first_attributes = self._copies(all_attributes(target))
+        self._is_fresh = True  # No method has run, and no state was loaded.
+        self._budget = Budget(self.time_share)
         self._reported: set[str] = set()
         self._reports_at = 0.0
 
@@ -263,17 +267,21 @@ class Objects:
         classes = {kind for kind in self._program.classes if not issubclass(kind, enum.Enum) and not cached_properties(kind)}
         return Snapshot(self._program.unsaved, classes, self.values_max, self._first_values)
 
-    def _check_unsaved(self, method: str) -> MisuseError | None:
-        """Reports what a call has changed outside the state. Only an attribute of the object's class is an error, because
-        other variables may be caches or metrics, and other threads may change them."""
-        error = None
-        for name in self._unsaved.changed():
-            text = (f"{method} has changed {name}, which is not saved, so a restart loses that change; keep the value in an "
-                    "attribute of self, and set it in __init__")
-            self.report_once(text)
-            if name.startswith(tuple(f"{base.__name__}." for base in type(self.target).__mro__)):
-                error = MisuseError(text)
-        return error
+    def _copies(self, attributes: dict[str, Any]) -> dict[str, Any]:
+        constants = [each for each in self._program.unsaved().values() if type(each) not in CONTAINERS]
+        kept = self.target, *constants, *self._program.constants.values()
+        return copies_of(attributes, {*CONTAINERS, *self._program.classes}, kept)
+
+    def _watched(self, method: str, function: Callable[..., Any], *arguments: object) -> Any:
+        """Runs code of the program, and reports what it changes outside the state. That may be harmless, as metrics are."""
+        self._is_fresh = False
+        if not self._budget.has_room():
+            return function(*arguments)
+        before, outcome = self._budget.spend(self._snapshot), function(*arguments)
+        for name in self._budget.spend(before.changed):
+            self.report_once(f"{method} has changed {name}, which is not saved, so a restart loses that change; keep the value "
+                             "in an attribute of self, and set it in __init__")
+        return outcome
 
     def _parse(self, call: bytes) -> tuple[str, str, tuple[Any, ...], dict[str, Any]]:
         try:
@@ -308,10 +316,8 @@ class Objects:
             return self._outcome(target, name, arguments, keywords)
         self._guard = None
         self._nests_defaultdicts |= DEFAULTDICT in call
-        if self._unsaved.changed():
-            self._unsaved = self._snapshot()
-        result, raised = self._outcome(target, name, arguments, keywords)
-        return result, self._check_unsaved(name) or raised
+        outcome: tuple[Any, Any] = self._watched(name, self._outcome, target, name, arguments, keywords)
+        return outcome
 
     def _outcome(self, target: str, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> tuple[Any, Any]:
         try:
@@ -331,6 +337,10 @@ class Objects:
     def _new_guard(self) -> ReadGuard:
         return ReadGuard(self.target, self._listed, self.values_max, self._nests_defaultdicts)
 
+    def _saved_form(self, names: list[str]) -> bytes | None:
+        saved = has_own_state(self.target) and attributes_of(self.target)
+        return self.codec.outline([saved.get(name) for name in names], self.target) if isinstance(saved, dict) else None
+
     def read(self, name: str, function: Callable[[], Any]) -> Any:
         """Runs code of the program that must leave the state as it is, and takes back its changes.
 
@@ -343,7 +353,7 @@ class Objects:
                 return None, error
 
         guard = self._guard = self._guard or self._new_guard()
-        result, raised = outcome()
+        result, raised = self._watched(name, outcome)
         if changed := guard.changed():
             self._guard, filled = None, self._new_guard()
             try:
@@ -354,7 +364,11 @@ class Objects:
                 is_cache = False
             text = (f"{name} has changed {type(self.target).__name__}.{changed[0]}, but a read runs at only one member; make it "
                     "a method without @decree.reads, or leave a cache out in __getstate__")
-            if not (guard.undo() and is_cache and returns_value(inspect.getattr_static(self.target, name, None))):
+            # __getstate__ may save a blank in place of a cache, and then the state is unchanged.
+            after, is_undone = self._saved_form(changed), guard.undo()
+            if after is not None and is_undone and after == self._saved_form(changed):
+                return function()
+            if not (is_undone and is_cache and returns_value(inspect.getattr_static(self.target, name, None))):
                 raise MisuseError(text) from raised
             self.report_once(f"{text}. Until then, each such change is taken back")
             result = self.codec.decode(copy)
@@ -377,17 +391,21 @@ class Objects:
     def _tables(self) -> bytes:
         return json.dumps(self._dicts.tables, ensure_ascii=False).encode(errors="surrogatepass")
 
-    def contents(self, writer_class: type[Writer] = Writer) -> bytes | None:
+    def contents(self, writer_class: type[Writer] = Digester) -> bytes | None:
         """Returns bytes that are equal for equal states, or None if this state has no such bytes."""
+        # The digests of earlier releases prove nothing about a state that shares a value with the program.
+        if writer_class is not Digester:
+            own, outside = (reachable(each, {*CONTAINERS, *self._listed}) for each in (self.target, self._program.unsaved()))
+            if any(not isinstance(own[each], (tuple, frozenset)) for each in own.keys() & outside):
+                return None
         try:
-            state = attributes_of(self.target), self._locks.last, self._locks.holders
+            state = writer_class.attributes(attributes_of(self.target)), self._locks.last, self._locks.holders
             head = self.codec.canonical(state, self.target, writer_class=writer_class)
         except (TypeError, ValueError) as error:
             self._report_unsaved(error)
             return None
         if head is None:
             self._report("nothing notices if members differ, because a set has objects with equal attributes; use a list")
-        self._count_defaultdicts(head or b"")
         return head and head + self._tables()
 
     def save(self) -> bytes:
@@ -451,11 +469,14 @@ class Objects:
         attributes, known, locks.last, locks.holders, self._dicts.tables = self._parse_state(state)
         locks.heard = {name: locks.heard[name] if earlier.get(name) == holder else time.monotonic()
                        for name, holder in locks.holders.items()}
-        self._guard, old = None, []
+        if not self._is_fresh:
+            replace_attributes(self.target, self._copies(self._first_attributes))
+            for each in (*self._program.caches, *self._first_attributes.values()):
+                if hasattr(type(each), "cache_clear"):
+                    each.cache_clear()
+        self._guard, self._is_fresh, old = None, False, []
         if not hasattr(self.target, "__setstate__"):
             first, old = self.codec.decode(self._first, self.target), attributes_of(self.target)
             attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}
-        elif not has_own_state(self.target) and not is_positional(type(self.target)):
-            replace_attributes(self.target, as_dict(self.codec.decode(self._first, self.target)))  # as at a start
         self.codec.set_state(self.target, attributes, self.changes, old)
         self._count_defaultdicts(state)

@@ -88,7 +88,10 @@ def tls_struct(tls: TLS) -> _abi.decree_tls_options:
 
 def attach_events(struct: _abi.decree_node_options, session: Session, on_members: Callable[[Members], object] | None) -> None:
     def on_line(_context: int, level: int, line: bytes) -> None:
-        session.logger.log(LEVELS[level], "%s", decode(line))
+        if line.startswith(b"stopping "):
+            session.callbacks.leave_thread()
+        if not session.holds_line(line):
+            session.logger.log(LEVELS[level], "%s", decode(line))
 
     def on_changed(_context: int, members: Any) -> None:
         if on_members is not None:

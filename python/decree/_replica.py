@@ -2,7 +2,6 @@
 """The common part of Node, Log and Broadcast."""
 import ctypes
 import logging
-import math
 import os
 import warnings
 import weakref
@@ -13,10 +12,10 @@ from . import _abi
 from ._convert import U32_MAX, to_integer, to_optional, wrong_type
 from ._errors import MisuseError
 from ._library import check, library
-from ._members import Change, Members, Status, change_struct, members_of, status_of
+from ._members import Change, Members, Status, change_struct, status_of
 from ._options import Options
 from ._registers import Registers
-from ._session import Request, Session, check_expiry
+from ._session import Request, Session, timed_request
 from ._waiting import Deadline, Future, check_may_block, check_process
 
 S = TypeVar("S", bound="Replica")
@@ -108,14 +107,8 @@ class Replica(Options):
         return {field[0]: getattr(metrics, field[0]) for field in metrics._fields_[1:]}
 
     def _hand_over(self, to: int | None, timeout: float | None) -> Request[int | None]:
-        def finish(code: int, leader: int, text: bytes) -> int | None:
-            check_expiry(code, deadline)
-            check(code, text)
-            return leader or None
-
-        deadline = Deadline(timeout)
-        timeout_ms = math.ceil(min(deadline.timeout * 1000, U32_MAX)) + 1
-        return Request(library().decree_node_hand_over, (self._session.node, to_optional("to", to, U32_MAX), timeout_ms), finish)
+        return timed_request(library().decree_node_hand_over, self._session.node, to_optional("to", to, U32_MAX),
+                             Deadline(timeout).milliseconds(), timeout=timeout)
 
     def hand_over(self, to: int | None = None, *, timeout: float | None = 30) -> int | None:
         """Makes the voter whose id is `to` the leader, and returns the new leader. Call it at the leader or at that voter.
@@ -135,20 +128,12 @@ class Replica(Options):
 
     def members(self) -> Members:
         """Returns the members, as this node knows them."""
-        members = _abi.decree_member_list()
-        self._session.call(library().decree_node_members, self._session.node, members)
-        return members_of(members)
+        return self._session.members()
 
     def _change(self, change: Change, force: bool, timeout: float | None) -> Request[int | None]:
-        def finish(code: int, added: int, text: bytes) -> int | None:
-            check_expiry(code, deadline)
-            check(code, text)
-            return added or None
-
-        deadline = Deadline(timeout)
         struct = change_struct(change, self.members(), force)
-        struct.timeout_ms = max(1, math.ceil(min(deadline.timeout * 1000, U32_MAX)))
-        return Request(library().decree_node_change, (self._session.node, struct), finish)
+        struct.timeout_ms = Deadline(timeout).milliseconds()
+        return timed_request(library().decree_node_change, self._session.node, struct, timeout=timeout)
 
     def change(self, change: Change, *, force: bool = False, timeout: float | None = 30) -> int | None:
         """Changes the members, and returns the new member's id for add and replace. Start that member next.

@@ -5,6 +5,7 @@ import dataclasses
 import functools
 import inspect
 import logging
+import os
 import re
 import zlib
 from collections.abc import Callable, Iterable
@@ -12,23 +13,22 @@ from typing import Any, NoReturn
 
 from ._calls import Caller
 from ._code import survey_program
-from ._errors import Error, InvalidError, LockedError, TimedOutError, VersionError
+from ._errors import Error, Fate, InvalidError, LockedError, MachineError, TimedOutError, VersionError
 from ._library import call_explained, library
 from ._node import Node
 from ._objects import CONTAINER_METHODS, Objects
-from ._session import RETRY_SECONDS
+from ._session import RETRY_SECONDS, Session
 from ._threads import pause
-from ._upgrades import CODE, VERSIONS, Upgrades
+from ._upgrades import CODE, Upgrades
 from ._values import Codec
 from ._waiting import Deadline, Future
-from ._witness import Witness
+from ._witness import KIND, KIND_0_4, KIND_0_5, Witness, Writer05
 
 # A member that is alone in its cluster checks its state at the start, with a read that has this timeout. That read takes long
 # only if the disk is full.
 CHECK_SECONDS = 10
 DRAIN_SECONDS = 1.0
 SAVE_MS = 10_000
-DIGEST_VERSION = 0x70790002
 
 
 class Nothing:
@@ -56,20 +56,22 @@ class Route:
 
     def submit(self, target: str, name: str, *arguments: object, keywords: dict[str, object] | None = None,
                convert: Callable[[Any], Any] = lambda result: result) -> Future[Any]:
-        return self.caller.submit(*self._call(target, name, arguments, keywords or {}, convert))
-
-
-signature_of = functools.lru_cache(1024)(inspect.signature)
+        return self.caller.submit(*self._call(target, name, arguments, keywords or {}, convert), self.timeout)
 
 
 def stand_in(send: Callable[..., Any], name: str, method: Any) -> Callable[..., Any]:
     @functools.wraps(method)
     def call(*arguments: object, **keywords: object) -> Any:
-        own = (None,) if inspect.ismethod(method) else ()
-        signature_of(getattr(method, "__func__", method)).bind(*own, *arguments, **keywords)
+        check_arguments(function, len(arguments) + (function is not method), *keywords)
         return send("object", name, *arguments, keywords=keywords)
 
+    function = getattr(method, "__func__", method)
     return call
+
+
+@functools.lru_cache(1024)
+def check_arguments(function: Any, count: int, *keywords: str) -> None:
+    inspect.signature(function).bind(*range(count), **dict.fromkeys(keywords))
 
 
 def forward(name: str) -> Callable[..., Any]:
@@ -88,20 +90,42 @@ def container_class(base: type, names: tuple[str, ...]) -> type:
     return type(base.__name__, (base,), body | {"__module__": base.__module__})
 
 
-def save_before_close(node: Node[Upgrades]) -> None:
-    """Makes the node save its state before it closes. The next start then replays no call, so the class may change in between."""
-    def save() -> None:
-        deadline = Deadline(DRAIN_SECONDS)
-        while session.has_requests and deadline.left() > 0:
-            pause(RETRY_SECONDS)
-        if machine.calls > 0 and not machine.lacks_state:
-            try:
-                call_explained(library().decree_node_save_wait, session.node, SAVE_MS)
-            except Error as error:
-                session.logger.warning("the state was not saved, so the next start may need the same class: %s", error)
+def save_before_close(session: Session, machine: Upgrades) -> None:
+    """Makes the node save its state. The next start then replays no call, so the class may change in between."""
+    if session.ended is not None:
+        # The repair of a diverged member runs the calls again, with the same wrong result. This mark makes it ask for a state.
+        if session.ended.fate == Fate.DIVERGED:
+            machine.witness.write(KIND_0_4, b"")
+        return
+    deadline = Deadline(DRAIN_SECONDS)
+    while session.has_requests and deadline.left() > 0:
+        pause(RETRY_SECONDS)
+    if machine.has_unsaved_calls:
+        try:
+            call_explained(library().decree_node_save_wait, session.node, SAVE_MS)
+        except Error as error:
+            session.logger.warning("the state was not saved, so the next start may need the same class: %s", error)
 
-    session, machine = node._session, node.machine
-    session.before_close, session.after_end = save, machine.witness.note_end
+
+def open_node(machine: Upgrades, compares: bool, options: dict[str, Any]) -> Node[Upgrades]:
+    # With a version of its own, a member checks its replays, but compares with no peer.
+    own, witness = zlib.crc32(ascii(options.get("name")).encode()), machine.witness
+    version, earlier = (KIND, KIND_0_5) if compares else (own ^ 1, own)
+    remedy = witness.remedy
+    try:
+        if not witness.path or os.path.exists(witness.path):
+            return Node(machine, digest=Upgrades.digest, digest_version=version, **options)
+        # The folder is new, or of 0.5.0, or the user has deleted the file. So only the notes of 0.5.0 count.
+        remedy = f"run the member once with compare_states={not compares}, and make a call"
+        node = Node(machine, digest=lambda each: each.digest(Writer05), digest_version=earlier, **options)
+    except VersionError as error:
+        raise VersionError(str(error).replace("raise the version of the digest", remedy)) from None
+    except LockedError as error:
+        raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
+                          "for gunicorn, use --preload") from None
+    node.compare_states(Upgrades.digest, version=version)
+    witness.write(0, b"")
+    return node
 
 
 class Replicated:
@@ -114,7 +138,7 @@ class Replicated:
 
     target   a new object; without it, the cluster has only what Dict and Lock put there
     types    further classes of values: dataclasses, plain classes, named tuples, enums
-    timeout  of each blocking call, in seconds; None waits for ever
+    timeout  of each call, in seconds; None waits for ever
     code     replaces the fingerprint by which the package notices that the class has changed
     compare_states   False lets members go on whose states differ
     options  those of Replica, such as name, cluster and data_dir
@@ -139,28 +163,21 @@ class Replicated:
         program = survey_program(type(target), types)
         codec.name_constants(program.constants)
         program = dataclasses.replace(program, code=code, earlier_code=code) if code else program
-        machine = Upgrades(Objects(target, codec, logger, program), program, Witness(options.get("data_dir")), logger)
+        witness = Witness(options.get("data_dir"), bool(compare_states))
+        machine = Upgrades(Objects(target, codec, logger, program), program, witness, logger)
         options.setdefault("ids_by_name", options.get("hub") is None)
-        # With a version of its own, a member checks its replays, but compares with no peer.
-        version = DIGEST_VERSION if compare_states else zlib.crc32(ascii(options.get("name")).encode())
         try:
-            node = Node(machine, versions=VERSIONS, digest=Upgrades.digest, digest_version=version, **options)
-        except VersionError as error:
-            accept = f"run the member once with compare_states={not compare_states}, and make a call"
-            raise VersionError(str(error).replace("raise the version of the digest", accept)) from None
-        except LockedError as error:
-            raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
-                              "for gunicorn, use --preload") from None
-        try:
-            caller = Caller(node)
-            if node.data_dir is not None:
-                save_before_close(node)
-                if len(caller.upgrader.members()) == 1:
-                    with contextlib.suppress(TimedOutError):
-                        node.read(caller.upgrader.check_alone, timeout=CHECK_SECONDS)
-        except BaseException:
-            node.close()
-            raise
+            with contextlib.ExitStack() as on_error:
+                node = on_error.enter_context(open_node(machine, compare_states, options))
+                caller = Caller(node)
+                if node.data_dir is not None:
+                    node._session.before_close = functools.partial(save_before_close, node._session, machine)
+                    if len(node.members()) == 1:
+                        with contextlib.suppress(TimedOutError):
+                            node.read(caller.upgrader.check_alone, timeout=CHECK_SECONDS)
+                on_error.pop_all()
+        except MachineError as error:
+            raise error.__cause__ if isinstance(error.__cause__, VersionError) else error
         self._bind(Route(caller, timeout))
 
     def _bind(self, route: Route) -> None:

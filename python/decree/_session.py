@@ -30,10 +30,11 @@ from typing import Any, Generic, TypeVar
 from . import _abi
 from ._callbacks import Callbacks, describe
 from ._errors import ClosedError, EndedError, Error, FullError, LostError, MachineError, MisuseError, TooLargeError
-from ._library import call_explained, error_of, library
+from ._library import call_explained, check, error_of, library
 from ._logging import skip_full_streams
+from ._members import Members, members_of
 from ._threads import pause, real, start_thread
-from ._waiting import Deadline, Future, Latch, Outcome, check_may_block, check_process
+from ._waiting import Deadline, Future, Latch, Outcome, check_may_block, check_process, settle
 
 T = TypeVar("T")
 
@@ -77,14 +78,12 @@ class Session:
         self.callbacks = Callbacks(self._on_failure)
         # The keeper thread holds this context from open to close. It reserves the user's machine for this node.
         self.claim: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
-        # The keeper thread calls this before it closes a node that still works.
+        # The keeper thread calls this before it closes a node whose machine has not failed.
         self.before_close: Callable[[], None] = lambda: None
-        # The keeper thread calls this instead of before_close if the node has ended by itself.
-        self.after_end: Callable[[EndedError], None] = lambda error: None
+        self.holds_line: Callable[[bytes], bool] = lambda line: False  # keeps a line of the library from the logger
         self.cleanups = contextlib.ExitStack()  # These run after the node has closed.
         self.failure: BaseException | None = None
         self.ended: EndedError | None = None
-        self._ending = real.allocate_lock()
         self.is_stopping = False
         self.closed = Latch()
         # This queue wakes the keeper thread. Its put() is safe in finalizers and signal handlers.
@@ -122,22 +121,17 @@ class Session:
         is_node = self.kind == "node"
         self.node.value = self.handle.value if is_node else getattr(library(), f"decree_{self.kind}_node")(self.handle)
         self.id = library().decree_node_self(self.node)
-        with self._ending:
-            if self.ended is not None:
-                self._add_errno(self.ended)
+        self._add_errno()
 
-    def _add_errno(self, error: EndedError) -> None:
-        number = ctypes.c_int()
-        library().decree_node_fate(self.node, ctypes.byref(number), None)
-        error.errno = number.value or None
+    def _add_errno(self) -> None:
+        if self.ended is not None and self.node.value:
+            library().decree_node_fate(self.node, ctypes.byref(number := ctypes.c_int()), None)
+            self.ended.errno = number.value or None
 
     def end(self, error: EndedError) -> None:
-        """Records that the node has ended by itself, and stops it. If the node is still opening, the errno is added to the
-        error later."""
-        with self._ending:
-            if self.node.value:
-                self._add_errno(error)
-            self.ended = error
+        """Records that the node has ended by itself, and stops it."""
+        self.ended = error
+        self._add_errno()
         self.stop()
 
     def _close_handle(self) -> None:
@@ -146,9 +140,7 @@ class Session:
             pause(RETRY_SECONDS)
         try:
             try:
-                if self.ended is not None:
-                    self.after_end(self.ended)
-                elif self.failure is None:
+                if self.failure is None:
                     self.before_close()
             finally:
                 getattr(library(), f"decree_{self.kind}_close")(self.handle)
@@ -233,6 +225,10 @@ class Session:
         finally:
             del self._calls[token]
 
+    def members(self) -> Members:
+        self.call(library().decree_node_members, self.node, found := _abi.decree_member_list())
+        return members_of(found)
+
     def _send(self, token: int, request: Request[T]) -> bool:
         """Passes a request to the library. Returns False if the node has no room for it."""
         code = self.call(request.function, *request.arguments, self._completions[request.function.argtypes[-2]], token)
@@ -295,9 +291,20 @@ class Session:
         except Diverted as diverted:
             diverted.args[0](waiter)
         except BaseException as error:
-            waiter.set_exception(error)
+            settle(waiter, None, error)
         else:
-            waiter.set_result(result)
+            settle(waiter, result, None)
+
+
+def timed_request(function: Any, *arguments: object, timeout: float | None) -> Request[Any]:
+    """Makes a request that the library itself ends after the timeout. Its result is the id of a member, or None."""
+    def finish(code: int, *rest: Any) -> Any:
+        check_expiry(code, deadline)
+        check(code, rest[-1])
+        return rest[0] or None
+
+    deadline = Deadline(timeout)
+    return Request(function, arguments, finish)
 
 
 def check_expiry(code: int, deadline: Deadline) -> None:

@@ -5,6 +5,7 @@ import decimal
 import enum
 import itertools
 import logging
+import math
 import threading
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, fields, replace
@@ -19,12 +20,13 @@ from ._errors import ConflictError, LibraryError, MisuseError, Rejected, Simulat
 from ._library import decode, error_of, library
 from ._machine import FAILED, Adapter, NotSaved, check_function, digest_number
 from ._objects import Objects
-from ._values import Codec
+from ._values import Codec, all_attributes
 from ._waiting import Outcome, check_may_block
 
 M = TypeVar("M")
 
 SIZE_BYTES = 8
+REPEATS = 20  # A call that has the same outcome this often counts as deterministic.
 ARGUMENT_COUNTS = {"machine": 0, "command": 2, "digest": 1, "check": 1, "query": 2, "done": 1, "begin": 1, "end": 1}
 
 
@@ -202,16 +204,41 @@ class Simulator:
 
 
 class SimulatedObjects(Objects):
-    values_max = 10_000
+    """Compares each call and query with the same one at a new object, which has loaded the state."""
+
+    values_max, time_share = 10_000, math.inf
+    new: Callable[[], "SimulatedObjects"]
+    compares_states: bool  # False if the program has a digest of its own
     # All machines share this dict. The key True exists once any call has returned. The key False has the last exception of a
     # call.
     outcomes: dict[bool, Exception | None]
 
-    def apply(self, call: bytes) -> tuple[Any, Exception | None]:
+    def compared(self, name: str, run: Callable[["SimulatedObjects"], tuple[Any, Any]]) -> tuple[Any, Any]:
+        def effect(objects: Objects, result: object, error: object) -> object:
+            return self.codec.outline(result, objects.target), type(error), self.compares_states and objects.contents()
+
+        def after_load() -> object:
+            (twin := self.new()).load(saved)
+            return effect(twin, *run(twin))
+
+        saved, outcome = self.save(), run(self)
+        if effect(self, *outcome) == (expected := after_load()):
+            return outcome
+        if any(after_load() != expected for _ in range(REPEATS)):
+            raise MisuseError(f"{name} is not deterministic; pass times and random numbers as arguments")
+        unsaved = [each for each in all_attributes(self.target) if f'"{each}"'.encode() not in saved]
+        unsaved += [f"the cache of {getattr(each, '__name__', each)}" for each in self._program.caches]
+        raise MisuseError(f"{name} has another outcome after a save and a load, so it depends on something that is not saved: "
+                          + ", ".join([*unsaved, "a cache, the order of a set, or the identity of a value"]))
+
+    def _perform(self, call: bytes) -> Any:
         parts = _, name, _, _ = self._parse(call)
         is_read = hasattr(self.methods["object"].get(name), "decree_reads")
         with decimal.localcontext(self._program.context):
-            result, error = self.read(name, lambda: self._outcome(*parts)) if is_read else super().apply(call)
+            return self.read(name, lambda: self._outcome(*parts)) if is_read else super().apply(call)
+
+    def apply(self, call: bytes) -> tuple[Any, Exception | None]:
+        result, error = self.compared(self._parse(call)[1], lambda objects: objects._perform(call))
         self.outcomes[error is None] = error
         return self.codec.decode(self.codec.encode(result)), error
 
@@ -236,9 +263,9 @@ def is_for_replicated(make: Callable[[], object]) -> bool:
 
 def for_objects(functions: dict[str, Any], types: tuple[type, ...], outcomes: dict[bool, Exception | None]) -> dict[str, Any]:
     """Adapts the user's functions, which work on the object of a Replicated, to the machine that wraps this object."""
-    def machine() -> Objects:
+    def machine() -> SimulatedObjects:
         objects = SimulatedObjects(functions["machine"](), codec, logging.getLogger("decree"), program)
-        objects.outcomes = outcomes
+        objects.outcomes, objects.new, objects.compares_states = outcomes, machine, "digest" not in functions
         return objects
 
     def command(random: Random, client: int) -> bytes:
@@ -254,22 +281,18 @@ def for_objects(functions: dict[str, Any], types: tuple[type, ...], outcomes: di
             completion = replace(completion, command=(name, *arguments), result=result, error=error)
         functions["done"](completion)
 
-    def digest(objects: Objects) -> bytes | None:
-        if (contents := objects.contents()) is None:
-            objects.save()  # This raises TypeError if the state cannot be saved at all.
-        return contents
-
     def on_target(function: Callable[[Any], object]) -> Callable[[Objects], object]:
         return lambda objects: function(objects.target)
 
-    def query(random: Random, client: int) -> Callable[[Objects], object]:
+    def query(random: Random, client: int) -> Callable[[SimulatedObjects], object]:
         function = functions["query"](random, client)
-        return lambda objects: objects.read("a query", lambda: function(objects.target))
+        return lambda objects: objects.compared(
+            "a query", lambda each: (each.read("a query", lambda: function(each.target)), None))[0]
 
     codec, program = Codec(types), survey_program(type(functions["machine"]()), types)
     codec.name_constants(program.constants)
     methods = machine().methods["object"]
-    adapted: dict[str, Any] = {"digest": digest, "machine": machine, "command": command, "done": done}
+    adapted: dict[str, Any] = {"digest": Objects.contents, "machine": machine, "command": command, "done": done}
     adapted |= {name: on_target(functions[name]) for name in ("digest", "check", "end") if name in functions}
     if "query" in functions:
         adapted["query"] = query
@@ -287,8 +310,8 @@ def simulate(machine: Callable[[], M], command: Callable[[Random, int], Any], *,
     """Runs machines in simulated clusters with crashes, partitions, failing disks and changes of members.
 
     Raises SimulationError if two machines differ after the same commands, or if one of your functions raises an exception.
-    With the class of a Replicated, it also does so if every call has raised one, if a read changes the state, or if a call
-    changes a variable that is not saved.
+    With the class of a Replicated, it also does so if every call has raised one, if a read changes the state, if a method
+    changes a variable that is not saved, or if it has another outcome after a load. To see that, calls and queries run twice.
     All machines share this process and its clock, so a use of hash(), of the order of a set, or of a deadline may pass.
 
     machine()               makes a new machine, or a new object for Replicated; usually its class

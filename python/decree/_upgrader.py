@@ -13,15 +13,13 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from . import _abi
 from ._errors import Error, FullError, LostError, VersionError
 from ._library import library
 from ._machine import Adapter, NotSaved
-from ._members import members_of
 from ._session import RETRY_SECONDS, Request, Session
 from ._threads import pause, start_thread
 from ._upgrades import ANNOUNCEMENT, CALLS, FROZEN, SHARED, Step, Upgrades
-from ._waiting import Deadline
+from ._waiting import Deadline, settle
 
 JOBS_MAX = 4096
 STEP_HEAD_BYTES = 256  # The most bytes that a step's command has before its data.
@@ -32,7 +30,7 @@ RESUME_SECONDS = 10.0  # If the peers could not save their state for this member
 COURTESY_SECONDS = 0.1
 REMEDY = ("Start the earlier program once more, and stop it cleanly after a read has succeeded here; nothing is lost. "
           "If it logs that the state cannot be saved, first add the class that it names to its types, and change nothing else. "
-          "If the change alters no call's result, or only mends a call at which the earlier program stops, as with MemoryError, "
+          "If the change alters no call's result, or only fixes a call at which the earlier program stops, as with MemoryError, "
           'pass code="{code}" to Replicated instead')
 
 
@@ -86,7 +84,7 @@ class Upgrader:
     def take(self, job: Job) -> None:
         """Queues a call for the upgrader's thread. The node's loop thread calls this."""
         if len(self._arrived) + len(self._jobs) >= JOBS_MAX:
-            job.waiter.set_exception(FullError("too many calls wait for an upgrade; wait for earlier ones, then call again"))
+            settle(job.waiter, None, FullError("too many calls wait for an upgrade; wait for earlier ones, then call again"))
             return
         self._arrived.append(job)
         self._ring()
@@ -97,11 +95,6 @@ class Upgrader:
     def _close(self) -> None:
         self._is_closed = True
         self._ring()
-
-    def members(self) -> list[str]:
-        members = _abi.decree_member_list()
-        self._session.call(library().decree_node_members, self._session.node, members)
-        return [str(member.id) for member in members_of(members)]
 
     def obstacle(self) -> str | None:
         """Returns a text if calls have to wait because of this member's version of the class. Otherwise returns None."""
@@ -123,7 +116,8 @@ class Upgrader:
                     continue
             except Exception as error:
                 self._end_jobs(len(self._jobs), error)
-            self._sleep(None if self._machine.takes_calls and not self._jobs else LOOK_SECONDS)
+            is_idle = self._machine.takes_calls and self._machine.witness.has_served and not self._jobs
+            self._sleep(None if is_idle else LOOK_SECONDS)
         self._gather()
         self._end_jobs(len(self._jobs), self._session.refusal())
 
@@ -141,7 +135,7 @@ class Upgrader:
     def _end_jobs(self, count: int, error: Exception) -> None:
         ended, self._jobs = self._jobs[:count], self._jobs[count:]
         for job in ended:
-            job.waiter.set_exception(error)
+            settle(job.waiter, None, error)
 
     def _perform(self, request: Request[Any]) -> Any:
         """Works as Session.perform(), but also where gevent has replaced the ways to wait."""
@@ -174,13 +168,13 @@ class Upgrader:
                 if not is_free(job) or not self._session.resubmit(job.request(), job.waiter):
                     self._jobs.append(job)
             except Error as error:
-                job.waiter.set_exception(error)
+                settle(job.waiter, None, error)
 
     def _round(self) -> bool:
         """Plans the next step of the upgrade, and proposes it. Returns True if there may be more to do at once."""
         machine, began = self._machine, time.monotonic()
         self._release(lambda job: machine.takes_calls or (job.is_read and machine.progress.mode == SHARED))
-        if machine.takes_calls:
+        if machine.takes_calls and machine.witness.has_served:
             if self._has_warned:  # The level is that of the warning, so a log that has one has both.
                 self._session.logger.warning("the code %s is in force, and calls run at full speed again", machine.code)
             self._has_warned = False
@@ -199,16 +193,11 @@ class Upgrader:
         except LostError as error:
             self._end_jobs(len(plan.outcomes), error)
             return True
-        if counts:
-            self._finish(plan.outcomes)
         if counts and plan.outcomes:
+            for outcome in plan.outcomes:
+                settle(self._jobs.pop(0).waiter, *outcome)
             self._give_way(lost_steps, time.monotonic() - began)
         return plan.step is not None or bool(plan.outcomes)
-
-    def _finish(self, outcomes: list[tuple[Any, Exception | None]]) -> None:
-        for result, error in outcomes:
-            waiter = self._jobs.pop(0).waiter
-            waiter.set_result(result) if error is None else waiter.set_exception(error)
 
     def _give_way(self, lost_steps: int, round_seconds: float) -> None:
         """If another member's step has just lost a race, waits until it has retried. Otherwise the leader would always win."""
@@ -219,8 +208,9 @@ class Upgrader:
     # ---- the next step, on the loop thread ----
 
     def _plan(self, machine: Upgrades) -> Plan:
-        progress, members = machine.progress, self.members()
+        progress, members = machine.progress, [str(member.id) for member in self._session.members()]
         step = Step("share", machine.member, progress.revision, machine.code)
+        machine.begin_serving()
         if machine.takes_calls:
             return Plan()
         if progress.mode == CALLS and progress.code is None:
@@ -243,6 +233,7 @@ class Upgrader:
 
     def check_alone(self, machine: Upgrades) -> None:
         """For a cluster of one member: raises VersionError if the member lacks its state, or cannot load it."""
+        machine.begin_serving()
         if machine.lacks_state:
             raise VersionError(self.obstacle())
         machine.open_image()

@@ -43,9 +43,9 @@ from ._errors import LostError, Rejected, Unknown, VersionError
 from ._exact import MissingZone
 from ._machine import NotSaved
 from ._objects import Objects
+from ._values import Digester, Writer
 from ._witness import Witness
 
-VERSIONS = range(1, 3)  # Version 2 never comes into force. Release 0.4.0 takes a member without it for one of 0.3.0.
 CALLS, FROZEN, SHARED = "calls", "frozen", "shared"
 CODE = "[0-9a-zA-Z._-]{1,64}"
 ANNOUNCEMENT = '["tuple","object","decree_upgrade",["tuple",%d,"%s",%d],["dict"],null]'
@@ -112,6 +112,7 @@ class Upgrades:
         # Two counters since this start: the steps of other members that came too late to take effect, and the resume steps.
         self.lost_steps = self.resumes = 0
         self.member = 0
+        self._unchecked = 0  # the number of commands that the library could not check at this start
         self.on_step: Callable[[], None] = lambda: None
         self._loaded: bytes | None = objects.save()  # the saved state that is known to equal self.objects now, or None
 
@@ -125,6 +126,10 @@ class Upgrades:
     def takes_calls(self) -> bool:
         return (self.progress.mode == CALLS and self.progress.code == self.code and not self.lacks_state
                 and (self.progress.revision > 0 or not self._has_own_context))
+
+    @property
+    def has_unsaved_calls(self) -> bool:
+        return self.calls > 0 and not self.lacks_state
 
     def _in_context(self) -> contextlib.AbstractContextManager[Any]:
         # Before any code is in force, keep the thread's decimal context, because release 0.3.0 ran these calls in it.
@@ -176,9 +181,26 @@ class Upgrades:
         return counts
 
     def decree_applied(self, slot: int, command: bytes) -> None:
-        if self.witness.is_wrong(slot, command, self.objects if self.calls > 0 and not self.lacks_state else None):
+        if self.witness.is_wrong(slot, command, self.objects if self.has_unsaved_calls else None):
             self.lacks_state = True
             self.on_step()
+        elif self.has_unsaved_calls:
+            self.witness.note(self.objects)
+
+    def decree_holds_line(self, line: bytes) -> bool:
+        if found := re.match(rb"replay_unchecked .*commands=(\d+)", line):
+            self._unchecked = int(found[1])
+        return bool(found)
+
+    def begin_serving(self) -> None:
+        """Call this when a request has succeeded. The member has then caught up, and no peer has contradicted it."""
+        if not self.witness.has_served:
+            self.witness.has_served, self.witness.slot = True, 0
+            if count := min(self._unchecked, self.witness.unchecked):
+                self._logger.warning('replay_unchecked commands=%d reason="this start has run %d old call(s) that it could not '
+                                     'check; if the program has changed, their results may have changed too"', count, count)
+            if self.has_unsaved_calls:
+                self.witness.note(self.objects)
 
     def _call(self, call: bytes) -> tuple[Any, Exception | None]:
         if self.progress.mode != CALLS:
@@ -190,6 +212,7 @@ class Upgrades:
         self._load_image()
         self.image = self._loaded = None
         self.calls += 1
+        self.witness.unchecked += 1
         # No member of release 0.3.0 is left, so every member that runs this call has the same code. If the call does not fit
         # that code, all of them can refuse it alike.
         if self.progress.revision > 0:
@@ -282,14 +305,14 @@ class Upgrades:
 
     # ---- the state ----
 
-    def digest(self) -> bytes:
+    def digest(self, writer_class: type[Writer] = Digester) -> bytes:
         """Raises NotSaved if this member has no state that must equal that of its peers, and that of its last run."""
         contents = self.image if self.progress.mode == SHARED else None
         if self.takes_calls:
             self._load_image()
             # A load may rightly change the state, as by a new attribute.
             if self.witness.slot == 0 if self.image is None else self.objects.save() == self.image:
-                contents = self.objects.contents()
+                contents = self.objects.contents(writer_class)
         if contents is None:
             raise NotSaved
         return hashlib.blake2b(contents).digest()

@@ -25,6 +25,7 @@ import datetime
 import decimal
 import enum
 import functools
+import hashlib
 import json
 import operator
 import types
@@ -37,6 +38,7 @@ from ._errors import Unknown
 from ._fields import Changes, fields_of, mentions
 
 DEPTH_MAX = 100
+ENCODER = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":"))
 SCALARS = {type(None), bool, int, float, str}
 TEXTS: dict[type, tuple[Callable[[Any], str], Callable[[str], Any]]] = {
     # Integers beyond 64 bits are written in hex, because each interpreter has its own limit for decimal digits.
@@ -50,6 +52,7 @@ TEXTS: dict[type, tuple[Callable[[Any], str], Callable[[str], Any]]] = {
     datetime.datetime: (str, datetime.datetime.fromisoformat),
     datetime.timedelta: (lambda value: str(value // value.resolution), lambda text: datetime.timedelta(microseconds=int(text))),
 }
+UNNUMBERED = (tuple, frozenset, enum.Enum)
 MAPPINGS = (dict, collections.OrderedDict, collections.Counter, collections.defaultdict)
 BUILT_IN = {kind.__name__: kind
             for kind in (*TEXTS, *MAPPINGS, float, str, list, tuple, set, frozenset, bytearray, collections.deque)}
@@ -113,7 +116,7 @@ def add_new_fields(value: Any) -> None:
 
 
 def dump(tree: Any) -> bytes:
-    return json.dumps(tree, ensure_ascii=False, check_circular=False, separators=(",", ":")).encode(errors="surrogatepass")
+    return ENCODER.encode(tree).encode(errors="surrogatepass")
 
 
 def replace_attributes(value: object, attributes: dict[str, Any], old: Iterable[str] | None = None) -> None:
@@ -185,17 +188,14 @@ class Codec:
         return data
 
     def canonical(self, value: object, *known: object, writer_class: "type[Writer] | None" = None) -> bytes | None:
-        """Returns bytes that are equal for equal states in all processes, or None if this state has no such bytes.
-
-        It does not count whether two equal objects of a frozen dataclass are the same object, because a load can change that.
-        """
-        writer = (writer_class or Writer)(self.names, known, takes_views=False, compares=True)
+        """Returns bytes that are equal for equal states in all processes, or None if this state has no such bytes."""
+        writer = (writer_class or Digester)(self.names, known, takes_views=False)
         data = dump(writer.write(value, 0))
         return None if writer.has_twins else data
 
-    def _outline(self, state: Any, owner: object) -> bytes | None:
+    def outline(self, state: Any, owner: object) -> bytes | None:
         with contextlib.suppress(Exception):  # The state may refer to objects that are not complete yet.
-            return self.canonical({key: state[key] for key in sorted(state, key=repr)} if type(state) is dict else state, owner)
+            return self.canonical(Digester.attributes(state), owner)
         return None
 
     def set_state(self, value: Any, state: Any, changes: Changes | None, old: Iterable[str] = ()) -> None:
@@ -216,16 +216,16 @@ class Codec:
         """Calls the program's __setstate__, and checks what it has made of the saved attributes."""
         kind, setter = type(value), value.__setstate__
         saved = dict(state) if type(state) is dict else {}
-        earlier, before = all_attributes(value), self._outline(state, value)
+        earlier, before = all_attributes(value), self.outline(state, value)
         setter(state)
         if type(after := attributes_of(value)) is dict:  # A new attribute from __init__ is no conversion.
             after = {name: each for name, each in after.items()
                      if name in saved or each is not earlier.get(name, self) or mentions(setter, name)}
-        is_converted = self._outline(after, value) != before
+        is_converted = self.outline(after, value) != before
         now = all_attributes(value)
         for name in saved if is_converted and type(after) is dict else ():
             is_untouched = now.get(name, self) is earlier.get(name, self) and not mentions(setter, name)
-            if is_untouched and self._outline(after.get(name, self), value) != self._outline(saved[name], value):
+            if is_untouched and self.outline(after.get(name, self), value) != self.outline(saved[name], value):
                 if name in state and name in fields_of(kind):
                     raise Unknown(f"{kind.__name__}.__setstate__ does not restore {name}; set it there, or remove it "
                                   "from the saved dict")
@@ -253,8 +253,8 @@ class Codec:
 
 
 class Writer:
-    def __init__(self, names: dict[type, str], known: Iterable[object], takes_views: bool, compares: bool = False) -> None:
-        self.names, self.takes_views, self.compares = names, takes_views, compares
+    def __init__(self, names: dict[type, str], known: Iterable[object], takes_views: bool) -> None:
+        self.names, self.takes_views = names, takes_views
         self.name_of: Callable[[object], str | None] | None = None  # gives the name of a constant
         self.has_twins = False  # True if a set has two items that differ only in their identity.
         # The number of each mutable object written so far, by id(). The entry keeps the object alive, so no id is used twice.
@@ -280,6 +280,8 @@ class Writer:
             return ["ref", self.seen[id(value)][0]]
         if depth > DEPTH_MAX:
             raise ValueError(f"a value is nested more than {DEPTH_MAX} deep")
+        if kind is tuple:
+            return ["tuple", *[self.write(part, depth + 1) for part in value]]
         if id(value) in self.owned:
             raise ValueError("the __dict__ of an object cannot be replicated beside that object; use a copy of it")
         if (exact := _exact.parts_of(value)) is not None:
@@ -293,9 +295,7 @@ class Writer:
             raise TypeError(f"the class {kind.__name__} cannot be replicated; use plain values{advice}")
         if kind in TEXTS:
             return [self.names[kind], TEXTS[kind][0](value)]
-        if self.compares and getattr(getattr(kind, "__dataclass_params__", None), "frozen", False):
-            return [self.names[kind], self.write(attributes_of(value), depth + 1)]
-        if not isinstance(value, (tuple, frozenset, enum.Enum)):
+        if not isinstance(value, UNNUMBERED):
             self.seen[id(value)] = len(self.seen), value
         tree = [self.names[kind], *[self.write(part, depth + 1) for part in self.parts(value, depth)]]
         if isinstance(value, enum.Enum):
@@ -303,6 +303,10 @@ class Writer:
         elif self.name_of is not None and (name := self.name_of(value)) is not None:
             tree.append(name)
         return tree
+
+    @staticmethod
+    def attributes(state: Any) -> Any:
+        return state
 
     def sort_key(self, value: Any, depth: int) -> str:
         """Describes an item of a set by its contents. repr() would not do, because it may show an address or a set."""
@@ -340,12 +344,43 @@ class Writer:
         if not isinstance(value, dict):
             if not self.sorting:
                 self.own_attributes(value)
-            return [attributes_of(value)]
+            return [self.attributes(attributes_of(value))]
         factory = getattr(value, "default_factory", None)
         if factory is not None and factory not in self.names:
             raise TypeError("the factory of a replicated defaultdict must be a class, such as list or int")
         head = [factory and self.names[factory]] if isinstance(value, collections.defaultdict) else []
         return head + [part for item in value.items() for part in item]
+
+
+class Digester(Writer):
+    """Replaces each mutable value by the hash of its contents, and a cycle by its length.
+
+    So it does not count whether two equal values are one object, or in which order attributes were set. A load can change both.
+    """
+
+    def __init__(self, names: dict[type, str], known: Iterable[object], takes_views: bool) -> None:
+        super().__init__(names, known, takes_views)
+        self._hashes: dict[int, int | str] = {}  # by id(); the depth of a value until it is complete
+
+    @staticmethod
+    def attributes(state: Any) -> Any:
+        return {name: state[name] for name in sorted(state, key=ascii)} if type(state) is dict else state
+
+    def write(self, value: Any, depth: int) -> Any:
+        if type(value) in SCALARS:
+            return Writer.write(self, value, depth)
+        if (known := self._hashes.get(id(value))) is not None:
+            return [depth - known if isinstance(known, int) else known]
+        if not isinstance(value, UNNUMBERED):
+            self._hashes[id(value)] = depth
+        tree = Writer.write(self, value, depth)
+        if isinstance(value, (set, frozenset)):
+            tree.sort(key=ascii)
+        if id(value) not in self.seen:
+            self._hashes.pop(id(value), None)
+            return tree
+        self._hashes[id(value)] = hashlib.blake2b(ascii(tree).encode(), digest_size=16).hexdigest()
+        return [self._hashes[id(value)]]
 
 
 def build(kind: type, function: Callable[..., Any], *arguments: object) -> Any:
@@ -392,6 +427,8 @@ class Reader:
         if tree[0] == "ref":
             return self.seen[tree[1]]
         parts = (self.read(part, depth + 1) for part in tree[1:])
+        if tree[0] == "tuple":
+            return tuple(parts)
         if tree[0] in _exact.READERS:
             try:
                 return _exact.READERS[tree[0]](*parts)
@@ -407,8 +444,6 @@ class Reader:
                 named = kind._field_defaults | self.changes.by_name(kind, list(parts))
                 return build(kind, kind._make, (named[name] for name in kind._fields))
             return build(kind, kind._make, list(parts))
-        if kind is tuple:
-            return tuple(parts)
         if kind is frozenset:
             self.keyed.append((frozenset(parts), len(tree) - 1))
             return self.keyed[-1][0]

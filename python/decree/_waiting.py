@@ -8,21 +8,21 @@ import os
 import socket
 import threading
 import time
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from typing import Any, Generic, TypeVar
 
-from ._convert import to_seconds
+from ._convert import U32_MAX, to_seconds
 from ._errors import MisuseError, TimedOutError
-from ._threads import is_patched, real
+from ._threads import is_patched, pause, real, start_thread
 
 T = TypeVar("T")
 
 # A waiting thread wakes at this interval, so that Python can run signal handlers. A signal that reaches another thread does not
 # wake the main thread.
 SIGNAL_CHECK_SECONDS = 0.2
+ALARM_SECONDS = 0.02  # A future times out at most this much too late.
 
-# The kernel's ids of the threads that run callbacks. threading.local would not do, because Python discards its data for a
-# thread of C after each callback.
+# The kernel's ids of the threads that run callbacks.
 callback_threads: set[int] = set()
 os.register_at_fork(after_in_child=callback_threads.clear)
 
@@ -49,9 +49,30 @@ class Deadline:
     def left(self) -> float:
         return max(0.0, self.at - time.monotonic())
 
+    def milliseconds(self) -> int:
+        return math.ceil(min(self.timeout * 1000 + 1, U32_MAX))
+
     def check(self, state: str) -> None:
         if self.left() == 0:
-            raise TimedOutError(f"timed out after {self.timeout:g} s: {state}")
+            raise self.error(state)
+
+    def error(self, state: str) -> TimedOutError:
+        return TimedOutError(f"timed out after {self.timeout:g} s: {state}")
+
+
+class Budget:
+    """Limits a check to a share of the time. A short burst may use the share of the next second."""
+
+    def __init__(self, share: float) -> None:
+        self._share, self._paid_at = share, 0.0
+
+    def has_room(self) -> bool:
+        return self._paid_at <= time.monotonic() + 1
+
+    def spend(self, check: Callable[[], T]) -> T:
+        began, result = time.thread_time(), check()
+        self._paid_at = max(self._paid_at, time.monotonic()) + (time.thread_time() - began) / self._share
+        return result
 
 
 class Latch:
@@ -161,3 +182,38 @@ class Future(concurrent.futures.Future[T]):
 
         check_process(self._pid)
         return asyncio.wrap_future(self).__await__()
+
+
+class Alarms:
+    """Ends futures at their deadlines. Its thread runs only while a future waits."""
+
+    def __init__(self, state: str) -> None:
+        self._state, self._running = state, real.allocate_lock()
+        self._deadlines: dict[Future[Any], Deadline] = {}
+
+    def add(self, future: Future[Any], deadline: Deadline) -> None:
+        self._deadlines[future] = deadline
+        if self._running.acquire(False):
+            try:
+                start_thread("decree-alarms", self._run)
+            except RuntimeError:  # The request is sent, so its caller gets no error. The next one tries again.
+                self._running.release()
+
+    def _run(self) -> None:
+        while True:
+            pause(ALARM_SECONDS)
+            for future, deadline in self._deadlines.copy().items():
+                if future.done():
+                    del self._deadlines[future]
+                elif deadline.left() == 0:
+                    settle(future, None, deadline.error(self._state))
+            self._running.release()
+            if not self._deadlines or not self._running.acquire(False):
+                return
+
+
+def settle(waiter: Outcome[Any] | Future[Any], result: object, error: BaseException | None) -> None:
+    try:
+        waiter.set_result(result) if error is None else waiter.set_exception(error)
+    except concurrent.futures.InvalidStateError:  # The timeout and the answer have both come.
+        pass

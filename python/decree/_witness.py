@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: MIT
-"""The file python.witness marks a member that has diverged. Release 0.4.0 also noted digests there, as the library does now.
+"""Notes the digest of a member's state in the file python.witness, before a caller gets its result.
 
-The file has the version of the digest (4 bytes), a slot (8), the CRC-32 of its command (4), the digest of the state after it
-(16), and the CRC-32 of all that (4), little-endian. A digest of zeros says that the state differed from that of a majority.
-Commit 5d60385f is the first that writes it.
+The next start checks its replay against that note. The library has such notes in its journal, but writes them after the result.
+The file is not synced, and under load it skips calls. To delete it accepts whatever the replay gives.
+
+The file has a kind (4 bytes), a slot (8), the CRC-32 of its command (4), the digest of the state after it (16), and the CRC-32 of
+all that (4), little-endian. A digest of zeros says that the state differed from that of a majority. Commit 5d60385f is the first
+that writes it, with KIND_0_4.
 """
 import contextlib
 import hashlib
@@ -15,16 +18,27 @@ from collections.abc import Iterable
 from typing import Any
 
 from ._convert import to_path
-from ._errors import EndedError, Fate, VersionError
+from ._errors import VersionError
 from ._objects import Objects
-from ._values import BUILT_IN, TEXTS, Writer
+from ._values import BUILT_IN, TEXTS, Digester, Writer, attributes_of
+from ._waiting import Budget
 
 NOTE = struct.Struct("<IQI16sI")
-VERSION = 0x70790001
+KIND_0_4, KIND_0_5, KIND, KIND_UNCOMPARED = range(0x70790001, 0x70790005)
+TIME_SHARE = 0.05
 
 
-class NotedWriter(Writer):
-    """The digest of 0.4.0 ignores the order and the empty values of a defaultdict."""
+class Writer05(Writer):
+    """The digest of 0.5.0 counts which values are one object, except those of a frozen dataclass."""
+
+    def write(self, value: Any, depth: int) -> Any:
+        if id(value) not in self.seen and getattr(getattr(value, "__dataclass_params__", None), "frozen", False):
+            return [self.names.get(type(value)), self.write(attributes_of(value), depth + 1)]
+        return super().write(value, depth)
+
+
+class Writer04(Writer05):
+    """That of 0.4.0 ignores the order and the empty values of a defaultdict."""
 
     def parts(self, value: Any, depth: int) -> Iterable[object]:
         if not isinstance(value, dict) or (factory := getattr(value, "default_factory", type)) not in BUILT_IN.values():
@@ -33,7 +47,7 @@ class NotedWriter(Writer):
         return [self.names[factory], *(part for key in keys for part in (key, value[key]))]
 
 
-class PlainWriter(NotedWriter):
+class PlainWriter04(Writer04):
     """Until the first change of the class, it also ignores the details that _exact.py keeps."""
 
     def write(self, value: Any, depth: int) -> Any:
@@ -42,32 +56,46 @@ class PlainWriter(NotedWriter):
         return math.nan if type(value) is float and value != value else super().write(value, depth)
 
 
+def digest_of(contents: bytes) -> bytes:
+    return hashlib.blake2b(contents, digest_size=16).digest()
+
+
 class Witness:
-    def __init__(self, data_dir: Any) -> None:
+    def __init__(self, data_dir: Any, compares: bool) -> None:
+        self.path = "" if data_dir is None else os.path.join(os.fsdecode(to_path("data_dir", data_dir)), "python.witness")
+        self.remedy = (f"delete the file {self.path}, " + "or pass compare_states=False once, " * compares
+                       + "start again, and make a call")
         self.slot = 0  # that of the note, until the replay has reached it
-        self._last = 0, 0  # the slot and the CRC of the last command
-        with contextlib.suppress(OSError, TypeError, ValueError, struct.error):
-            self._path = os.path.join(os.fsdecode(to_path("data_dir", data_dir)), "python.witness")
-            with open(self._path, "rb") as file:
-                version, slot, self._crc, self._digest, seal = NOTE.unpack(data := file.read(NOTE.size))
-            if version == VERSION and seal == zlib.crc32(data[:-4]):
+        self.unchecked = 0  # the number of calls that have run since then
+        self.has_served = False  # Until then nothing is noted, because a wrong program would lock the right one out.
+        self._own_kind, self._budget = KIND if compares else KIND_UNCOMPARED, Budget(TIME_SHARE)
+        self._last = 0, b""  # the last slot and command
+        with contextlib.suppress(OSError, struct.error), open(self.path, "rb") as file:
+            self._kind, slot, self._crc, self._digest, seal = NOTE.unpack(data := file.read(NOTE.size))
+            if self._kind in (KIND_0_4, KIND_UNCOMPARED, self._own_kind) and seal == zlib.crc32(data[:-4]):
                 self.slot = slot
 
     def is_wrong(self, slot: int, command: bytes, replayed: Objects | None) -> bool:
         """Returns True if the member had diverged after this command. Raises VersionError if the state contradicts a digest."""
-        self._last = slot, zlib.crc32(command)
+        self._last = slot, command
         noted, self.slot = self.slot, self.slot if slot < self.slot else 0
-        if replayed is None or slot != noted or self._last[1] != self._crc:
+        if replayed is None or slot != noted or zlib.crc32(command) != self._crc:
             return False
-        forms = (replayed.contents(writer) or b"" for writer in (PlainWriter, NotedWriter))
-        if any(self._digest) and all(hashlib.blake2b(form, digest_size=16).digest() != self._digest for form in forms):
-            raise VersionError(f"the calls up to slot {slot} have given another state than before. Start the earlier program, "
-                               f"and stop it cleanly; nothing is lost. To accept the new results, delete the file {self._path}")
+        writers = [Writer04, PlainWriter04] if self._kind == KIND_0_4 else [Digester]
+        if any(self._digest) and (digests := [digest_of(each) for each in map(replayed.contents, writers) if each]):
+            if self._digest not in digests:
+                raise VersionError(f"the calls up to slot {slot} have given another state than before. If the program has "
+                                   "changed, start the earlier one, and stop it cleanly; nothing is lost. If a method is not "
+                                   f"deterministic, replace the member. To accept the new results, {self.remedy}")
+            self.unchecked = 0
         return not any(self._digest)
 
-    def note_end(self, error: EndedError) -> None:
-        """The repair of a diverged member runs the calls again, with the same wrong result. The mark makes it ask for a state."""
-        if error.fate == Fate.DIVERGED:
-            note = NOTE.pack(VERSION, *self._last, b"", 0)[:-4]
-            with contextlib.suppress(OSError), open(self._path, "wb") as file:
-                file.write(note + zlib.crc32(note).to_bytes(4, "little"))
+    def write(self, kind: int, digest: bytes) -> None:
+        note = NOTE.pack(kind, self._last[0], zlib.crc32(self._last[1]), digest, 0)[:-4]
+        # A failed write is harmless, because the earlier note is still true.
+        with contextlib.suppress(OSError), open(os.open(self.path, os.O_WRONLY | os.O_CREAT, 0o600), "wb", 0) as file:
+            file.write(note + zlib.crc32(note).to_bytes(4, "little"))
+
+    def note(self, objects: Objects) -> None:
+        if self.path and self.has_served and self._budget.has_room():
+            self._budget.spend(lambda: (contents := objects.contents()) and self.write(self._own_kind, digest_of(contents)))
