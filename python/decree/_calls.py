@@ -22,12 +22,12 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from ._errors import ClosedError, Error, FullError, LostError, TimedOutError, TooLargeError
-from ._library import error_of, library
+from ._library import error_of
 from ._node import Node
-from ._session import RETRY_SECONDS, UNANSWERED, Diverted, Request
+from ._session import RETRY_SECONDS, UNANSWERED, Request
 from ._threads import real, start_thread
 from ._upgrader import Job, Upgrader
-from ._upgrades import Postponed, Upgrades
+from ._upgrades import Upgrades
 from ._values import Codec
 from ._waiting import Alarms, Deadline, Future, Outcome, check_may_block, settle
 
@@ -139,9 +139,9 @@ class Parent:
     """
 
     def __init__(self, node: Node[Upgrades]) -> None:
-        self.session, self._adapter, self._objects = node._session, node._adapter, node.machine
+        self.session, self._codec = node._session, node.machine.codec
         self._command_bytes_max = node.value_bytes_max or COMMAND_BYTES_DEFAULT
-        self.upgrader = Upgrader(self.session, self._adapter, self._command_bytes_max)
+        self.upgrader = Upgrader(self.session, node._adapter, self._command_bytes_max)
         self._wires: set[Wire] = set()
         self.door, inside = _socket.socketpair()
         for end in (self.door, inside):
@@ -151,43 +151,10 @@ class Parent:
         self.session.cleanups.callback(hang_up, inside)
         start_thread("decree-door", self._admit, inside)
 
-    def request(self, is_read: bool, call: bytes, convert: Callable[[bytes], T],
-                deadline: Deadline = Deadline(None)) -> Request[T]:
-        """Makes the request for a call. The request encodes the call's result at once, before the next command can change the
-        result."""
-        def conclude(result: Any, error: Exception | None) -> T:
-            if error is not None:
-                raise RuntimeError("the method raised StopIteration") if isinstance(error, StopIteration) else error
-            try:
-                data = self._objects.codec.encode(result)
-            except (TypeError, ValueError) as error:
-                raise TypeError(f"the call has taken effect, but its result cannot be returned: {error}") from None
-            return convert(data)
-
-        def query(machine: Upgrades) -> Any:
-            if not is_read:
-                raise Postponed
-            return machine.query(call)
-
-        def postpone(waiter: object) -> None:
-            self.upgrader.take(Job(is_read, call, waiter, deadline, conclude,
-                                   lambda: self.request(is_read, call, convert, deadline)))
-
-        def finish(code: int, slot: int, pointer: int) -> T:
-            if code == 0 and not self._objects.witness.has_served:
-                self._objects.begin_serving()
-            try:
-                if is_proposed:
-                    return conclude(*self._adapter.finish_proposal(code, slot, pointer))
-                return conclude(self._adapter.finish_read(query)(code, slot, pointer), None)
-            except Postponed:
-                raise Diverted(postpone) from None
-
+    def request(self, is_read: bool, call: bytes, convert: Callable[[Any], T], deadline: Deadline) -> Request[T]:
         if not is_read and len(call) > self._command_bytes_max:
             raise TooLargeError(f"{error_of(TooLargeError.code)}; the option value_bytes_max sets that")
-        if is_proposed := not is_read and self._objects.takes_calls:
-            return Request(library().decree_node_propose, (self.session.node, call, len(call)), finish)
-        return Request(library().decree_node_read, (self.session.node,), finish)
+        return self.upgrader.request(Job(is_read, call, convert, deadline))
 
     def _admit(self, inside: Any) -> None:
         with contextlib.suppress(OSError):
@@ -208,9 +175,9 @@ class Parent:
             error = future.exception()
             wire.send(number, error is not None, future.result() if error is None else encode_error(codec, error))
 
-        codec = self._objects.codec
+        codec = self._codec
         try:
-            self.session.submit(self.request(is_read, call, bytes)).add_done_callback(answer)
+            self.session.submit(self.request(is_read, call, codec.encode, Deadline(None))).add_done_callback(answer)
         except Error as error:
             wire.send(number, True, encode_error(codec, error))
 
@@ -219,7 +186,7 @@ class Child:
     def __init__(self, door: Any, codec: Codec) -> None:
         self._codec = codec
         self._numbers = itertools.count()
-        self.pending: dict[int, tuple[Callable[[bytes], Any], Outcome[Any] | Future[Any]]] = {}
+        self.pending: dict[int, tuple[Callable[[Any], Any], Outcome[Any] | Future[Any]]] = {}
         own, other = _socket.socketpair()
         try:
             door.sendmsg([b"."], [(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, array.array("i", [other.fileno()]))], NO_SIGNAL)
@@ -230,7 +197,7 @@ class Child:
             other.close()
         self.wire = Wire(own, self._complete, self._lose)
 
-    def send(self, is_read: bool, call: bytes, convert: Callable[[bytes], T], waiter: Outcome[T] | Future[T]) -> int:
+    def send(self, is_read: bool, call: bytes, convert: Callable[[Any], T], waiter: Outcome[T] | Future[T]) -> int:
         number = next(self._numbers)
         self.pending[number] = convert, waiter
         if not self.wire.is_open and self.pending.pop(number, None) is not None:
@@ -245,7 +212,7 @@ class Child:
         try:
             if is_error:
                 raise decode_error(self._codec, data)
-            result = convert(data)
+            result = convert(self._codec.decode(data))
         except Exception as error:
             settle(waiter, None, error)
         else:
@@ -275,25 +242,24 @@ class Caller:
                 self._children = {pid: Child(self._parent.door, self.codec)}
             return self._children[pid]
 
-    def submit(self, is_read: bool, call: bytes, convert: Callable[[bytes], T], timeout: float | None) -> Future[T]:
-        deadline = Deadline(timeout)
+    def submit(self, is_read: bool, call: bytes, convert: Callable[[Any], T], deadline: Deadline) -> Future[T]:
         if (child := self._child()) is None:
             future = self._parent.session.submit(self._parent.request(is_read, call, convert, deadline))
         else:
-            child.send(is_read, call, convert, future := Future())
+            future = Future()
+            child.send(is_read, call, convert, future)
         self._alarms[os.getpid()].add(future, deadline)
         return future
 
-    def perform(self, is_read: bool, call: bytes, convert: Callable[[bytes], T], timeout: float | None) -> T:
+    def perform(self, is_read: bool, call: bytes, convert: Callable[[Any], T], deadline: Deadline) -> T:
         if (child := self._child()) is None:
             try:
-                return self._parent.session.perform(self._parent.request(is_read, call, convert, Deadline(timeout)), timeout)
+                return self._parent.session.perform(self._parent.request(is_read, call, convert, deadline), deadline)
             except TimedOutError as error:
                 if (obstacle := self.upgrader.obstacle()) is None:
                     raise
                 raise TimedOutError(f"{error}. Also, {obstacle}") from None
         check_may_block()
-        deadline = Deadline(timeout)
         while True:
             outcome: Outcome[T] = Outcome()
             number = child.send(is_read, call, convert, outcome)

@@ -375,5 +375,5 @@ def survey_program(kind: type, value_classes: Iterable[type]) -> Program:
     earlier_code, code = fingerprint(Survey([kind, *listed], is_portable=False)), fingerprint(survey)
     owners = {base.__qualname__ for base in kind.__mro__ if not any(base in each.__mro__ for each in listed)}
     plain = {each for each in listed if not issubclass(each, enum.Enum) and not is_named_tuple(each)}
-    return Program(code, earlier_code, context, survey.classes, constants_in(survey.named, plain), survey.variables, survey.caches,
-                   any(may_nest_defaultdict(each, owners) for each in survey.defaultdict_users))
+    return Program(code, earlier_code, context, survey.classes, constants_in(survey.named, plain), survey.variables,
+                   survey.caches, any(may_nest_defaultdict(each, owners) for each in survey.defaultdict_users))

@@ -4,15 +4,12 @@
 This runs around each read and call, so it looks at a bounded number of values. Of a larger container it sees only the length.
 """
 import collections
-import contextlib
-import copy
 import functools
 import gc
 import itertools
 import operator
 import random
-import types
-from collections.abc import Callable, Collection, Container, Iterable
+from collections.abc import Callable, Container
 from typing import Any
 
 from ._values import BUILT_IN, MAPPINGS, all_attributes, attributes_of, replace_attributes
@@ -90,17 +87,6 @@ def reachable(root: object, kinds: set[type]) -> dict[int, Any]:
         found |= level
         level = {id(each): each for each in gc.get_referents(*level.values()) if type(each) in kinds and id(each) not in found}
     return found
-
-
-def copies_of(attributes: dict[str, Any], kinds: set[type], kept: Iterable[object]) -> dict[str, Any]:
-    """Copies collections and the objects of `kinds` deeply. Other values, such as locks and connections, stay themselves."""
-    others = [each for each in gc.get_referents(*reachable(attributes, kinds).values())
-              if type(each) not in kinds and not isinstance(each, (Collection, types.SimpleNamespace))]
-    copies, memo = dict(attributes), {id(each): each for each in (*others, *kept)}
-    for name, value in attributes.items():
-        with contextlib.suppress(Exception):
-            copies[name] = copy.deepcopy(value, memo)
-    return copies
 
 
 @functools.lru_cache(1024)

@@ -6,7 +6,6 @@ with a new name, so the state is refused unless __setstate__ converts it.
 """
 import dataclasses
 import dis
-import functools
 import inspect
 from collections.abc import Container
 from typing import Any
@@ -20,7 +19,6 @@ def declared_fields(kind: Any) -> list[str]:
     return list(kind._fields) if issubclass(kind, tuple) else []
 
 
-@functools.lru_cache(1024)
 def fields_of(kind: type) -> list[str]:
     """Returns the declared fields of a class in their order, and then the other attributes that its methods assign."""
     assigned = {step.argval for base in kind.__mro__ for each in vars(base).values()
@@ -49,10 +47,13 @@ class Changes:
     converted: set[str] = dataclasses.field(default_factory=set)  # the classes whose new form earlier code cannot take
     unnamed: list[str] = dataclasses.field(default_factory=list)  # positional classes that were saved without their fields
 
+    def lost(self, kind: type, attributes: Container[str]) -> list[str]:
+        saved, present = self.fields.get(kind, ([], []))
+        return [name for name in saved if name in attributes and name not in present]
+
     def check(self, kind: Any, attributes: dict[str, Any], converted: Container[str] = ()) -> None:
         saved, present = self.fields.get(kind, ([], []))
-        lost = [f"{kind.__name__}.{name}" for name in saved
-                if name in attributes and name not in present and name not in converted]
+        lost = [f"{kind.__name__}.{name}" for name in self.lost(kind, attributes) if name not in converted]
         gained = [name for name in present if name not in saved
                   and (hasattr(kind, name) or name in declared_fields(kind) or mentions(kind.__init__, name))]
         is_fixed = kind.__dictoffset__ == 0 or issubclass(kind, tuple)

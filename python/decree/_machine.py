@@ -128,13 +128,13 @@ class Adapter:
     def _apply(self, _context: int, slot: int, command: int, size: int) -> None:
         self._result = self._rejection = None
         if self._callbacks.failure is None:
-            self._is_changed = True
+            self._is_changed, data = True, ctypes.string_at(command, size)
             try:
-                self._result = self.machine.apply(ctypes.string_at(command, size))
+                self._result = self.machine.apply(data)
             except Rejected as rejection:
                 self._rejection = rejection
             if self._after_apply is not None:
-                self._after_apply(slot, ctypes.string_at(command, size))
+                self._after_apply(slot, data)
 
     def finish_proposal(self, code: int, _slot: int, _result: int) -> Any:
         """Returns the result of the last apply, or raises its Rejected. That is the proposal's own result, because the C

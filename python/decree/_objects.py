@@ -11,20 +11,24 @@ The names of the first attributes are followed by one text for each class, which
 "class:" for the object, and then its fields (_fields.py), with spaces between them. Commit 110d6cb7 first writes them.
 """
 import collections
+import contextlib
 import dis
 import enum
 import functools
+import gc
 import inspect
 import itertools
 import json
 import logging
 import re
 import time
-from collections.abc import Callable
+import types
+from collections.abc import Callable, Collection
+from copy import deepcopy
 from typing import Any, TypeVar
 
 from ._code import Program, survey_program
-from ._effects import CONTAINERS, VALUES_MAX, ReadGuard, Snapshot, cached_properties, copies_of, has_own_state, reachable
+from ._effects import CONTAINERS, VALUES_MAX, ReadGuard, Snapshot, cached_properties, has_own_state, reachable
 from ._errors import LockLostError, MisuseError, Rejected, Unknown
 from ._fields import Changes, fields_of, is_positional
 from ._machine import NotSaved
@@ -34,6 +38,7 @@ from ._waiting import Budget
 F = TypeVar("F", bound=Callable[..., Any])
 
 STATE_VERSION = 1
+TABLES = json.JSONEncoder(ensure_ascii=False)
 DEFAULTDICT = b'["defaultdict"'
 REPORT_SECONDS = 10.0  # While the state cannot be saved or compared, an error is logged at this interval.
 CONTAINER_METHODS = ("__bool__", "__contains__", "__delitem__", "__getitem__", "__iter__", "__len__", "__setitem__")
@@ -52,7 +57,7 @@ def is_public(name: str) -> bool:
 def method_of(target: object, name: str) -> Callable[..., Any] | None:
     """Returns the bound method with this name.
 
-    Returns None for an attribute or property, and for a cached function, whose calls would not all run.
+    Returns None for an attribute or property, and for a cached function that is no read, whose calls would not all run.
     """
     def call(*arguments: object, **keywords: object) -> Any:
         return getattr(target, name)(*arguments, **keywords)
@@ -61,7 +66,8 @@ def method_of(target: object, name: str) -> Callable[..., Any] | None:
     if isinstance(found, (type(reads), staticmethod, classmethod)):
         method: Callable[..., Any] = getattr(target, name)
         return method
-    is_decorated = callable(found) and inspect.ismethoddescriptor(found) and not hasattr(found, "cache_info")
+    is_decorated = callable(found) and inspect.ismethoddescriptor(found) and (
+        hasattr(found, "decree_reads") or not hasattr(found, "cache_info"))
     if not is_decorated and not isinstance(found, (functools.singledispatchmethod, functools.partialmethod)):
         return None
     inner = getattr(found, "func", getattr(found, "__wrapped__", found))
@@ -105,7 +111,7 @@ def has_types(parts: Any, *kinds: type) -> bool:
 
 
 def is_table(table: Any, is_value: Callable[[Any], bool] = lambda value: True) -> bool:
-    return type(table) is dict and all(type(key) is str and is_value(value) for key, value in table.items())
+    return type(table) is dict and (not table or all(type(key) is str and is_value(value) for key, value in table.items()))
 
 
 class Dicts:
@@ -231,7 +237,7 @@ class Objects:
         self._program = program or survey_program(type(target), [])
         listed = {name: kind for name, kind in codec.kinds.items() if name not in BUILT_IN and not issubclass(kind, enum.Enum)}
         self._listed, self._classes = set(listed.values()), {**listed, "class:": type(target)}
-        self._fields = {name: list(fields_of(kind)) for name, kind in self._classes.items()}
+        self._fields = {name: fields_of(kind) for name, kind in self._classes.items()}
         self._fields["class:"] += [name for name in self._first_names if name not in self._fields["class:"]]
         self.changes = Changes({})  # what the last load has found
         self._nests_defaultdicts = self._program.nests_defaultdicts
@@ -268,9 +274,16 @@ class Objects:
         return Snapshot(self._program.unsaved, classes, self.values_max, self._first_values)
 
     def _copies(self, attributes: dict[str, Any]) -> dict[str, Any]:
-        constants = [each for each in self._program.unsaved().values() if type(each) not in CONTAINERS]
-        kept = self.target, *constants, *self._program.constants.values()
-        return copies_of(attributes, {*CONTAINERS, *self._program.classes}, kept)
+        """Copies collections and the program's objects deeply. Other values, such as locks and constants, stay themselves."""
+        kinds = {*CONTAINERS, *self._program.classes}
+        kept = [each for each in gc.get_referents(*reachable(attributes, kinds).values())
+                if type(each) not in kinds and not isinstance(each, (Collection, types.SimpleNamespace))]
+        kept += [each for each in self._program.unsaved().values() if type(each) not in CONTAINERS]
+        copies, memo = dict(attributes), {id(each): each for each in (self.target, *kept)}
+        for name, value in attributes.items():
+            with contextlib.suppress(Exception):
+                copies[name] = deepcopy(value, memo)
+        return copies
 
     def _watched(self, method: str, function: Callable[..., Any], *arguments: object) -> Any:
         """Runs code of the program, and reports what it changes outside the state. That may be harmless, as metrics are."""
@@ -389,7 +402,7 @@ class Objects:
         return run() if target != "object" or name in getattr(self.target, "__dict__", ()) else self.read(name, run)
 
     def _tables(self) -> bytes:
-        return json.dumps(self._dicts.tables, ensure_ascii=False).encode(errors="surrogatepass")
+        return TABLES.encode(self._dicts.tables).encode(errors="surrogatepass")
 
     def contents(self, writer_class: type[Writer] = Digester) -> bytes | None:
         """Returns bytes that are equal for equal states, or None if this state has no such bytes."""
@@ -469,7 +482,7 @@ class Objects:
         attributes, known, locks.last, locks.holders, self._dicts.tables = self._parse_state(state)
         locks.heard = {name: locks.heard[name] if earlier.get(name) == holder else time.monotonic()
                        for name, holder in locks.holders.items()}
-        if not self._is_fresh:
+        if not self._is_fresh or all_attributes(self.target).keys() != self._first_attributes.keys():
             replace_attributes(self.target, self._copies(self._first_attributes))
             for each in (*self._program.caches, *self._first_attributes.values()):
                 if hasattr(type(each), "cache_clear"):

@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import functools
+import glob
 import inspect
 import logging
 import os
@@ -44,26 +45,25 @@ class Route:
     timeout: float | None
     fence: tuple[str, int] | None = None
 
-    def _call(self, target: str, name: str, arguments: tuple[object, ...], keywords: dict[str, object],
-              convert: Callable[[Any], Any]) -> tuple[bool, bytes, Callable[[bytes], Any]]:
-        codec, method = self.caller.codec, self.caller.node.machine.methods[target].get(name)
-        return (method is None or hasattr(method, "decree_reads"), codec.encode((target, name, arguments, keywords, self.fence)),
-                lambda data: convert(codec.decode(data)))
-
     def perform(self, target: str, name: str, *arguments: object, keywords: dict[str, object] | None = None,
-                convert: Callable[[Any], Any] = lambda result: result) -> Any:
-        return self.caller.perform(*self._call(target, name, arguments, keywords or {}, convert), self.timeout)
+                convert: Callable[[Any], Any] = lambda result: result, waits: bool = True) -> Any:
+        caller = self.caller
+        method = caller.node.machine.methods[target].get(name)
+        is_read = method is None or hasattr(getattr(method, "__func__", method), "decree_reads")
+        call = caller.codec.encode_call(target, name, arguments, keywords or {}, self.fence)
+        send: Any = caller.perform if waits else caller.submit
+        return send(is_read, call, convert, Deadline(self.timeout))
 
-    def submit(self, target: str, name: str, *arguments: object, keywords: dict[str, object] | None = None,
-               convert: Callable[[Any], Any] = lambda result: result) -> Future[Any]:
-        return self.caller.submit(*self._call(target, name, arguments, keywords or {}, convert), self.timeout)
+    def submit(self, *arguments: Any, **options: Any) -> Future[Any]:
+        future: Future[Any] = self.perform(*arguments, **options, waits=False)
+        return future
 
 
-def stand_in(send: Callable[..., Any], name: str, method: Any) -> Callable[..., Any]:
+def stand_in(route: Route, name: str, method: Any, waits: bool) -> Callable[..., Any]:
     @functools.wraps(method)
     def call(*arguments: object, **keywords: object) -> Any:
         check_arguments(function, len(arguments) + (function is not method), *keywords)
-        return send("object", name, *arguments, keywords=keywords)
+        return route.perform("object", name, *arguments, keywords=keywords, waits=waits)
 
     function = getattr(method, "__func__", method)
     return call
@@ -111,20 +111,22 @@ def open_node(machine: Upgrades, compares: bool, options: dict[str, Any]) -> Nod
     # With a version of its own, a member checks its replays, but compares with no peer.
     own, witness = zlib.crc32(ascii(options.get("name")).encode()), machine.witness
     version, earlier = (KIND, KIND_0_5) if compares else (own ^ 1, own)
-    remedy = witness.remedy
+    is_missing = bool(witness.path) and not os.path.exists(witness.path)
+    # A used folder without that file is of 0.5.0, or the user has deleted the file. So only the notes of 0.5.0 count.
+    is_earlier = is_missing and bool(glob.glob("*", root_dir=os.path.dirname(witness.path)))
     try:
-        if not witness.path or os.path.exists(witness.path):
-            return Node(machine, digest=Upgrades.digest, digest_version=version, **options)
-        # The folder is new, or of 0.5.0, or the user has deleted the file. So only the notes of 0.5.0 count.
-        remedy = f"run the member once with compare_states={not compares}, and make a call"
-        node = Node(machine, digest=lambda each: each.digest(Writer05), digest_version=earlier, **options)
+        node = Node(machine, digest=(lambda each: each.digest(Writer05)) if is_earlier else Upgrades.digest,
+                    digest_version=earlier if is_earlier else version, **options)
     except VersionError as error:
+        remedy = f"run the member once with compare_states={not compares}, and make a call" if is_earlier else witness.remedy
         raise VersionError(str(error).replace("raise the version of the digest", remedy)) from None
     except LockedError as error:
         raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
                           "for gunicorn, use --preload") from None
-    node.compare_states(Upgrades.digest, version=version)
-    witness.write(0, b"")
+    if is_earlier:
+        node.compare_states(Upgrades.digest, version=version)
+    if is_missing:
+        witness.write(0, b"")
     return node
 
 
@@ -182,8 +184,8 @@ class Replicated:
 
     def _bind(self, route: Route) -> None:
         methods = route.caller.node.machine.methods["object"]
-        vars(self).update({f"{name}_async": stand_in(route.submit, name, method) for name, method in methods.items()})
-        vars(self).update({name: stand_in(route.perform, name, method) for name, method in methods.items()}, _route=route)
+        vars(self).update({f"{name}_async": stand_in(route, name, method, False) for name, method in methods.items()})
+        vars(self).update({name: stand_in(route, name, method, True) for name, method in methods.items()}, _route=route)
         if names := tuple(name for name in CONTAINER_METHODS if name in methods):
             base: type = type(self)
             object.__setattr__(self, "__class__", container_class(base, names))

@@ -260,11 +260,11 @@ class Session:
     def has_requests(self) -> bool:
         return bool(self._pending)
 
-    def perform(self, request: Request[T], timeout: float | None) -> T:
+    def perform(self, request: Request[T], timeout: Deadline | float | None) -> T:
         """Waits for room, sends a request, and waits for its outcome."""
         check_may_block()
         outcome: Outcome[T] = Outcome()
-        deadline, token = Deadline(timeout), next(self._tokens)
+        deadline, token = timeout if isinstance(timeout, Deadline) else Deadline(timeout), next(self._tokens)
         try:
             self._pending[token] = request.finish, outcome
             while not self._send(token, request):

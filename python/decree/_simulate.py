@@ -208,12 +208,13 @@ class SimulatedObjects(Objects):
 
     values_max, time_share = 10_000, math.inf
     new: Callable[[], "SimulatedObjects"]
+    expected: dict[object, object]  # All machines of a run share what each call has given in each state.
     compares_states: bool  # False if the program has a digest of its own
     # All machines share this dict. The key True exists once any call has returned. The key False has the last exception of a
     # call.
     outcomes: dict[bool, Exception | None]
 
-    def compared(self, name: str, run: Callable[["SimulatedObjects"], tuple[Any, Any]]) -> tuple[Any, Any]:
+    def compared(self, name: str, key: object, run: Callable[["SimulatedObjects"], Any]) -> Any:
         def effect(objects: Objects, result: object, error: object) -> object:
             return self.codec.outline(result, objects.target), type(error), self.compares_states and objects.contents()
 
@@ -222,14 +223,16 @@ class SimulatedObjects(Objects):
             return effect(twin, *run(twin))
 
         saved, outcome = self.save(), run(self)
-        if effect(self, *outcome) == (expected := after_load()):
+        if (key := (hash(saved), key)) not in self.expected:
+            self.expected[key] = after_load()
+        if effect(self, *outcome) == (expected := self.expected[key]):
             return outcome
         if any(after_load() != expected for _ in range(REPEATS)):
             raise MisuseError(f"{name} is not deterministic; pass times and random numbers as arguments")
         unsaved = [each for each in all_attributes(self.target) if f'"{each}"'.encode() not in saved]
         unsaved += [f"the cache of {getattr(each, '__name__', each)}" for each in self._program.caches]
         raise MisuseError(f"{name} has another outcome after a save and a load, so it depends on something that is not saved: "
-                          + ", ".join([*unsaved, "a cache, the order of a set, or the identity of a value"]))
+                          + ", ".join([*unsaved, "a cache, the order of a set, the identity of a value, or __setstate__"]))
 
     def _perform(self, call: bytes) -> Any:
         parts = _, name, _, _ = self._parse(call)
@@ -238,7 +241,7 @@ class SimulatedObjects(Objects):
             return self.read(name, lambda: self._outcome(*parts)) if is_read else super().apply(call)
 
     def apply(self, call: bytes) -> tuple[Any, Exception | None]:
-        result, error = self.compared(self._parse(call)[1], lambda objects: objects._perform(call))
+        result, error = self.compared(self._parse(call)[1], call, lambda objects: objects._perform(call))
         self.outcomes[error is None] = error
         return self.codec.decode(self.codec.encode(result)), error
 
@@ -265,7 +268,8 @@ def for_objects(functions: dict[str, Any], types: tuple[type, ...], outcomes: di
     """Adapts the user's functions, which work on the object of a Replicated, to the machine that wraps this object."""
     def machine() -> SimulatedObjects:
         objects = SimulatedObjects(functions["machine"](), codec, logging.getLogger("decree"), program)
-        objects.outcomes, objects.new, objects.compares_states = outcomes, machine, "digest" not in functions
+        objects.outcomes, objects.expected = outcomes, expected
+        objects.new, objects.compares_states = machine, "digest" not in functions
         return objects
 
     def command(random: Random, client: int) -> bytes:
@@ -281,18 +285,24 @@ def for_objects(functions: dict[str, Any], types: tuple[type, ...], outcomes: di
             completion = replace(completion, command=(name, *arguments), result=result, error=error)
         functions["done"](completion)
 
+    def begin(seed: int) -> None:
+        expected.clear()
+        if "begin" in functions:
+            functions["begin"](seed)
+
     def on_target(function: Callable[[Any], object]) -> Callable[[Objects], object]:
         return lambda objects: function(objects.target)
 
     def query(random: Random, client: int) -> Callable[[SimulatedObjects], object]:
         function = functions["query"](random, client)
         return lambda objects: objects.compared(
-            "a query", lambda each: (each.read("a query", lambda: function(each.target)), None))[0]
+            "a query", object(), lambda each: (each.read("a query", lambda: function(each.target)), None))[0]
 
+    expected: dict[object, object] = {}
     codec, program = Codec(types), survey_program(type(functions["machine"]()), types)
     codec.name_constants(program.constants)
     methods = machine().methods["object"]
-    adapted: dict[str, Any] = {"digest": Objects.contents, "machine": machine, "command": command, "done": done}
+    adapted: dict[str, Any] = {"digest": Objects.contents, "machine": machine, "command": command, "done": done, "begin": begin}
     adapted |= {name: on_target(functions[name]) for name in ("digest", "check", "end") if name in functions}
     if "query" in functions:
         adapted["query"] = query

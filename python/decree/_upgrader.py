@@ -8,17 +8,19 @@ import _queue
 import collections
 import contextlib
 import dataclasses
+import functools
 import os
 import time
 from collections.abc import Callable
 from typing import Any
 
 from ._errors import Error, FullError, LostError, VersionError
-from ._library import library
+from ._library import check, library
 from ._machine import Adapter, NotSaved
-from ._session import RETRY_SECONDS, Request, Session
+from ._session import RETRY_SECONDS, Diverted, Request, Session
 from ._threads import pause, start_thread
-from ._upgrades import ANNOUNCEMENT, CALLS, FROZEN, SHARED, Step, Upgrades
+from ._upgrades import ANNOUNCEMENT, CALLS, FROZEN, SHARED, Postponed, Step, Upgrades
+from ._values import SCALARS
 from ._waiting import Deadline, settle
 
 JOBS_MAX = 4096
@@ -36,15 +38,13 @@ REMEDY = ("Start the earlier program once more, and stop it cleanly after a read
 
 @dataclasses.dataclass
 class Job:
-    """A call that waits in the Upgrader, because it cannot go into the log or be read in the present mode."""
+    """A call. It waits in the Upgrader if it cannot go into the log or be read in the present mode."""
 
     is_read: bool
     call: bytes
-    waiter: Any  # an Outcome or a Future
+    convert: Callable[[Any], Any]  # makes what the caller gets from a copy of the result
     deadline: Deadline
-    # Takes the method's result and exception, and returns or raises what the caller gets.
-    conclude: Callable[[Any, Exception | None], Any]
-    request: Callable[[], Request[Any]]  # makes the request that the call needs outside an upgrade
+    waiter: Any = None  # an Outcome or a Future
 
 
 @dataclasses.dataclass
@@ -81,8 +81,39 @@ class Upgrader:
         session.cleanups.callback(self._close)
         start_thread("decree-upgrader", self._run)
 
-    def take(self, job: Job) -> None:
+    def request(self, job: Job) -> Request[Any]:
+        if job.is_read or not self._machine.takes_calls:
+            return Request(library().decree_node_read, (self._session.node,), functools.partial(self._finish, job, False))
+        arguments = self._session.node, job.call, len(job.call)
+        return Request(library().decree_node_propose, arguments, functools.partial(self._finish, job, True))
+
+    def _finish(self, job: Job, is_proposed: bool, code: int, slot: int, pointer: int) -> Any:
+        check(code)
+        self._machine.begin_serving()
+        try:
+            if is_proposed:
+                return self._conclude(job, *self._adapter.finish_proposal(code, slot, pointer))
+            if job.is_read:
+                return self._conclude(job, self._machine.query(job.call), None)
+        except StopIteration as error:
+            return self._conclude(job, None, error)
+        except Postponed:
+            pass
+        raise Diverted(functools.partial(self._take, job))
+
+    def _conclude(self, job: Job, result: Any, error: Exception | None) -> Any:
+        """Copies the result at once, before the next command can change it."""
+        if error is not None:
+            raise RuntimeError("the method raised StopIteration") if isinstance(error, StopIteration) else error
+        try:
+            copy = result if type(result) in SCALARS else self._machine.codec.decode(self._machine.codec.encode(result))
+        except (TypeError, ValueError) as error:
+            raise TypeError(f"the call has taken effect, but its result cannot be returned: {error}") from None
+        return job.convert(copy)
+
+    def _take(self, job: Job, waiter: Any) -> None:
         """Queues a call for the upgrader's thread. The node's loop thread calls this."""
+        job.waiter = waiter
         if len(self._arrived) + len(self._jobs) >= JOBS_MAX:
             settle(job.waiter, None, FullError("too many calls wait for an upgrade; wait for earlier ones, then call again"))
             return
@@ -165,7 +196,7 @@ class Upgrader:
         jobs, self._jobs = self._jobs, []
         for job in jobs:
             try:
-                if not is_free(job) or not self._session.resubmit(job.request(), job.waiter):
+                if not is_free(job) or not self._session.resubmit(self.request(job), job.waiter):
                     self._jobs.append(job)
             except Error as error:
                 settle(job.waiter, None, error)
@@ -261,7 +292,7 @@ class Upgrader:
     def _plan_calls(self, step: Step, settles: bool) -> Plan:
         def finish(index: int, result: Any, error: Exception | None) -> None:
             try:
-                outcomes.append((jobs[index].conclude(result, error), None))
+                outcomes.append((self._conclude(jobs[index], result, error), None))
             except Exception as raised:
                 outcomes.append((None, raised))
 

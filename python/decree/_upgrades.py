@@ -100,8 +100,8 @@ class Progress:
 class Upgrades:
     def __init__(self, objects: Objects, program: Program, witness: Witness, logger: logging.Logger) -> None:
         self.objects, self.witness, self._logger = objects, witness, logger
-        self._program = program
-        self._has_own_context = settings_of(program.context) != settings_of(decimal.Context())
+        self._program, self._plain_context = program, decimal.Context()
+        self._has_own_context = settings_of(program.context) != settings_of(self._plain_context)
         self.target = self.decree_target = objects.target  # Adapter.claim() reserves this object for one node.
         self.codec, self.methods = objects.codec, objects.methods
         self.progress = Progress()
@@ -135,7 +135,7 @@ class Upgrades:
         # Before any code is in force, keep the thread's decimal context, because release 0.3.0 ran these calls in it.
         if self.progress.code is None:
             return contextlib.nullcontext()
-        return decimal.localcontext(self._program.context if self.progress.revision > 0 else decimal.Context())
+        return decimal.localcontext(self._program.context if self.progress.revision > 0 else self._plain_context)
 
     def _set_image(self, image: bytes) -> None:
         self.image, self.lacks_state, self.calls = image, False, 0

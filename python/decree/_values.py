@@ -26,11 +26,12 @@ import decimal
 import enum
 import functools
 import hashlib
+import itertools
 import json
 import operator
 import types
 import uuid
-from collections.abc import Callable, Iterable, ItemsView, KeysView, ValuesView
+from collections.abc import Callable, Iterable, Iterator, ItemsView, KeysView, ValuesView
 from typing import Any
 
 from . import _exact
@@ -38,6 +39,7 @@ from ._errors import Unknown
 from ._fields import Changes, fields_of, mentions
 
 DEPTH_MAX = 100
+DECODER = json.JSONDecoder()
 ENCODER = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":"))
 SCALARS = {type(None), bool, int, float, str}
 TEXTS: dict[type, tuple[Callable[[Any], str], Callable[[str], Any]]] = {
@@ -115,6 +117,14 @@ def add_new_fields(value: Any) -> None:
             object.__setattr__(value, field.name, field.default)
 
 
+def are_plain(values: Iterable[Any]) -> bool:
+    """Returns True if each value stands for itself in JSON."""
+    for each in values:
+        if type(each) not in SCALARS or (each.bit_length() > 64 if type(each) is int else each != each):
+            return False
+    return True
+
+
 def dump(tree: Any) -> bytes:
     return ENCODER.encode(tree).encode(errors="surrogatepass")
 
@@ -187,6 +197,11 @@ class Codec:
                 raise ValueError(f"a value cannot be replicated, because its copy fails: {error.__cause__!r}") from None
         return data
 
+    def encode_call(self, target: str, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any], fence: object) -> bytes:
+        if not keywords and fence is None and are_plain(arguments):  # the same bytes, sooner
+            return dump(["tuple", target, name, ["tuple", *arguments], ["dict"], None])
+        return self.encode((target, name, arguments, keywords, fence))
+
     def canonical(self, value: object, *known: object, writer_class: "type[Writer] | None" = None) -> bytes | None:
         """Returns bytes that are equal for equal states in all processes, or None if this state has no such bytes."""
         writer = (writer_class or Digester)(self.names, known, takes_views=False)
@@ -205,6 +220,8 @@ class Codec:
             if changes is not None:
                 changes.check(kind, state)
             replace_attributes(value, state, old)
+        elif state is None and kind.__getstate__ is getattr(object, "__getstate__"):  # The object has no attribute.
+            return
         elif changes is None or (setter.__module__ == "dataclasses" and kind not in changes.fields):
             setter(state)
         elif setter.__module__ == "dataclasses":
@@ -217,10 +234,12 @@ class Codec:
         kind, setter = type(value), value.__setstate__
         saved = dict(state) if type(state) is dict else {}
         earlier, before = all_attributes(value), self.outline(state, value)
+        first = {name: self.outline(each, value) for name, each in earlier.items() if name not in saved}
         setter(state)
-        if type(after := attributes_of(value)) is dict:  # A new attribute from __init__ is no conversion.
-            after = {name: each for name, each in after.items()
-                     if name in saved or each is not earlier.get(name, self) or mentions(setter, name)}
+        # A new attribute with its value from __init__ is no conversion, unless it takes the place of an old one.
+        replaces = any(mentions(setter, name) for name in changes.lost(kind, saved))
+        if type(after := attributes_of(value)) is dict and not replaces:
+            after = {name: each for name, each in after.items() if name not in first or self.outline(each, value) != first[name]}
         is_converted = self.outline(after, value) != before
         now = all_attributes(value)
         for name in saved if is_converted and type(after) is dict else ():
@@ -242,7 +261,7 @@ class Codec:
         """Returns the value that encode() has written. Raises Unknown, or ValueError for malformed bytes."""
         try:
             reader = Reader(self, known, changes)
-            value = reader.read(json.loads(data.decode(errors="surrogatepass")), 0)
+            value = reader.read(DECODER.decode(data.decode(errors="surrogatepass")), 0)
             if checks_keys:
                 reader.check_keys()
             return value
@@ -253,6 +272,9 @@ class Codec:
 
 
 class Writer:
+    # Sort keys go only as deep as they must to differ, because they would follow each path through a graph.
+    key_depths: tuple[int, ...] = (2, 4, DEPTH_MAX)
+
     def __init__(self, names: dict[type, str], known: Iterable[object], takes_views: bool) -> None:
         self.names, self.takes_views = names, takes_views
         self.name_of: Callable[[object], str | None] | None = None  # gives the name of a constant
@@ -261,6 +283,7 @@ class Writer:
         self.seen = {id(each): (number, each) for number, each in enumerate(known)}
         self.owned: set[int] = set()  # the id() of the __dict__ of each object written so far
         self.sorting: list[int] = []  # the id() of each object whose sort key is being computed now
+        self.key_depth = 0
         for each in known:
             self.own_attributes(each)
 
@@ -284,6 +307,10 @@ class Writer:
             return ["tuple", *[self.write(part, depth + 1) for part in value]]
         if id(value) in self.owned:
             raise ValueError("the __dict__ of an object cannot be replicated beside that object; use a copy of it")
+        if kind is list or (kind is dict and are_plain(value)):  # the most common values, without the checks below
+            self.seen[id(value)] = len(self.seen), value
+            parts = value if kind is list else itertools.chain.from_iterable(value.items())
+            return [kind.__name__, *[self.write(part, depth + 1) for part in parts]]
         if (exact := _exact.parts_of(value)) is not None:
             return [exact[0], *[self.write(part, depth + 1) for part in exact[1:]]]
         if kind is float:
@@ -316,14 +343,20 @@ class Writer:
             return "#"
         if type(value) not in self.names or type(value) in (*TEXTS, float, str):
             return hex(value) if type(value) is int and value.bit_length() > 64 else repr(value)
+        if len(self.sorting) >= self.key_depth:
+            return "#"
         self.sorting.append(id(value))
         parts = [self.sort_key(part, depth + 1) for part in self.parts(value, depth)]
         self.sorting.pop()
         return f"{type(value).__name__}({', '.join(parts)})"
 
     def sorted_items(self, items: Iterable[object], depth: int) -> list[object]:
-        pairs = sorted(((self.sort_key(item, depth + 1), item) for item in items), key=lambda pair: pair[0])
-        self.has_twins = self.has_twins or len({key for key, _ in pairs}) < len(pairs)
+        for self.key_depth in [self.key_depth] if self.sorting else self.key_depths:
+            pairs = sorted(((self.sort_key(item, depth + 1), item) for item in items), key=lambda pair: pair[0])
+            if self.sorting or len({key for key, _ in pairs}) == len(pairs):
+                break
+        else:
+            self.has_twins = True
         return [item for _, item in pairs]
 
     def parts(self, value: Any, depth: int) -> Iterable[object]:
@@ -367,7 +400,9 @@ class Digester(Writer):
         return {name: state[name] for name in sorted(state, key=ascii)} if type(state) is dict else state
 
     def write(self, value: Any, depth: int) -> Any:
-        if type(value) in SCALARS:
+        if type(value) is str:
+            return value
+        if type(value) in SCALARS or type(value) is tuple:
             return Writer.write(self, value, depth)
         if (known := self._hashes.get(id(value))) is not None:
             return [depth - known if isinstance(known, int) else known]
@@ -379,7 +414,8 @@ class Digester(Writer):
         if id(value) not in self.seen:
             self._hashes.pop(id(value), None)
             return tree
-        self._hashes[id(value)] = hashlib.blake2b(ascii(tree).encode(), digest_size=16).hexdigest()
+        text = ascii(tree)
+        self._hashes[id(value)] = text if len(text) < 32 else hashlib.blake2b(text.encode(), digest_size=16).hexdigest()
         return [self._hashes[id(value)]]
 
 
@@ -426,9 +462,13 @@ class Reader:
             raise ValueError("a part is malformed")
         if tree[0] == "ref":
             return self.seen[tree[1]]
-        parts = (self.read(part, depth + 1) for part in tree[1:])
         if tree[0] == "tuple":
-            return tuple(parts)
+            return tuple([part if type(part) in SCALARS else self.read(part, depth + 1) for part in tree[1:]])
+        parts = (self.read(part, depth + 1) for part in tree[1:])
+        if tree[0] in ("dict", "list"):
+            value: Any = self.kinds[tree[0]]()
+            self.seen.append(value)
+            return self.fill(value, parts, tree) if len(tree) > 1 else value
         if tree[0] in _exact.READERS:
             try:
                 return _exact.READERS[tree[0]](*parts)
@@ -456,20 +496,24 @@ class Reader:
             value = kind() if kind.__name__ == tree[0] else object.__new__(kind)
         number = len(self.seen)
         self.seen.append(value)
-        if kind in MAPPINGS:
+        if kind.__name__ == tree[0]:
+            return self.fill(value, parts, tree)
+        state = next(parts) if hasattr(value, "__setstate__") else dict(next(parts).items())
+        build(kind, self.codec.set_state, value, state, self.changes)
+        if dataclasses.is_dataclass(kind):
+            build(kind, add_new_fields, value)
+        if len(tree) > 2:
+            value = self.seen[number] = self.codec.constant_for(tree[2], value)
+        return value
+
+    def fill(self, value: Any, parts: Iterator[Any], tree: list[Any]) -> Any:
+        if isinstance(value, dict):
             for key in parts:
                 value[key] = next(parts)
             self.keyed.append((value, (len(tree) - 1) // 2))
-        elif kind is set:
+        elif type(value) is set:
             value.update(parts)
             self.keyed.append((value, len(tree) - 1))
-        elif kind.__name__ == tree[0]:
-            value.extend(bytes.__bytes__(next(parts)) if kind is bytearray else parts)
         else:
-            state = next(parts) if hasattr(value, "__setstate__") else dict(next(parts).items())
-            build(kind, self.codec.set_state, value, state, self.changes)
-            if dataclasses.is_dataclass(kind):
-                build(kind, add_new_fields, value)
-            if len(tree) > 2:
-                value = self.seen[number] = self.codec.constant_for(tree[2], value)
+            value.extend(bytes.__bytes__(next(parts)) if type(value) is bytearray else parts)
         return value

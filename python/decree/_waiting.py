@@ -115,8 +115,9 @@ class Latch:
         if not self.is_set and is_patched():
             self._wait_green(deadline, state)
         while not self.is_set:
-            deadline.check(state)
-            if self._lock.acquire(timeout=min(deadline.left(), SIGNAL_CHECK_SECONDS)):
+            if (left := deadline.left()) == 0:
+                raise deadline.error(state)
+            if self._lock.acquire(True, min(left, SIGNAL_CHECK_SECONDS)):
                 self._lock.release()
 
 

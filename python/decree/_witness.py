@@ -20,9 +20,10 @@ from typing import Any
 from ._convert import to_path
 from ._errors import VersionError
 from ._objects import Objects
-from ._values import BUILT_IN, TEXTS, Digester, Writer, attributes_of
+from ._values import BUILT_IN, DEPTH_MAX, TEXTS, Digester, Writer, attributes_of
 from ._waiting import Budget
 
+FILE_NAME = "python.witness"
 NOTE = struct.Struct("<IQI16sI")
 KIND_0_4, KIND_0_5, KIND, KIND_UNCOMPARED = range(0x70790001, 0x70790005)
 TIME_SHARE = 0.05
@@ -30,6 +31,8 @@ TIME_SHARE = 0.05
 
 class Writer05(Writer):
     """The digest of 0.5.0 counts which values are one object, except those of a frozen dataclass."""
+
+    key_depths = (DEPTH_MAX,)
 
     def write(self, value: Any, depth: int) -> Any:
         if id(value) not in self.seen and getattr(getattr(value, "__dataclass_params__", None), "frozen", False):
@@ -62,7 +65,7 @@ def digest_of(contents: bytes) -> bytes:
 
 class Witness:
     def __init__(self, data_dir: Any, compares: bool) -> None:
-        self.path = "" if data_dir is None else os.path.join(os.fsdecode(to_path("data_dir", data_dir)), "python.witness")
+        self.path = "" if data_dir is None else os.path.join(os.fsdecode(to_path("data_dir", data_dir)), FILE_NAME)
         self.remedy = (f"delete the file {self.path}, " + "or pass compare_states=False once, " * compares
                        + "start again, and make a call")
         self.slot = 0  # that of the note, until the replay has reached it
@@ -81,21 +84,30 @@ class Witness:
         noted, self.slot = self.slot, self.slot if slot < self.slot else 0
         if replayed is None or slot != noted or zlib.crc32(command) != self._crc:
             return False
-        writers = [Writer04, PlainWriter04] if self._kind == KIND_0_4 else [Digester]
+        writers: list[type[Writer]] = [Writer04, PlainWriter04] if self._kind == KIND_0_4 else [Digester]
         if any(self._digest) and (digests := [digest_of(each) for each in map(replayed.contents, writers) if each]):
             if self._digest not in digests:
                 raise VersionError(f"the calls up to slot {slot} have given another state than before. If the program has "
                                    "changed, start the earlier one, and stop it cleanly; nothing is lost. If a method is not "
-                                   f"deterministic, replace the member. To accept the new results, {self.remedy}")
+                                   "deterministic, replace the member, and restart the new one if it ends as diverged. "
+                                   f"To accept the new results, {self.remedy}")
             self.unchecked = 0
         return not any(self._digest)
 
     def write(self, kind: int, digest: bytes) -> None:
         note = NOTE.pack(kind, self._last[0], zlib.crc32(self._last[1]), digest, 0)[:-4]
         # A failed write is harmless, because the earlier note is still true.
-        with contextlib.suppress(OSError), open(os.open(self.path, os.O_WRONLY | os.O_CREAT, 0o600), "wb", 0) as file:
-            file.write(note + zlib.crc32(note).to_bytes(4, "little"))
+        with contextlib.suppress(OSError):
+            descriptor = os.open(self.path, os.O_WRONLY | os.O_CREAT, 0o600)
+            try:
+                os.write(descriptor, note + zlib.crc32(note).to_bytes(4, "little"))
+            finally:
+                os.close(descriptor)
 
     def note(self, objects: Objects) -> None:
+        def write_digest() -> None:
+            if contents := objects.contents():
+                self.write(self._own_kind, digest_of(contents))
+
         if self.path and self.has_served and self._budget.has_room():
-            self._budget.spend(lambda: (contents := objects.contents()) and self.write(self._own_kind, digest_of(contents)))
+            self._budget.spend(write_digest)

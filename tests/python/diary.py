@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""diary.py OPTIONS -- a member for this package and that of release 0.4.0. Each line of the input is an expression."""
+"""diary.py OPTIONS -- a member for this package and that of release 0.5.0. Each line of the input is an expression."""
 import collections
 import datetime
 import json
@@ -18,7 +18,8 @@ VALUES = [NOON, Place(1, 2), collections.defaultdict(int, c=1, b=0, a=2), -float
 
 
 class Diary:
-    HOME: object = pathlib.PurePath("/a/b")  # 0.4.0 describes this line differently under later releases of Python.
+    HOME: object = pathlib.PurePath("/a/b")
+    PLAN = ["rest"]
 
     def __init__(self):
         self.entries = []
@@ -26,8 +27,16 @@ class Diary:
     def note(self, value):
         self.entries.append(value)
 
+    def plan(self):
+        self.entries.append(self.PLAN)
+
     def book(self):
         self.entries.append(10 - FEE - int(os.environ.get("DIARY_UNSEEN_FEE", 0)))
+
+
+def close_unsaved():
+    diary.node._session.before_close = lambda: None
+    diary.close()
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ import importlib
 import logging
 import os
 import pathlib
+import re
 import shutil
 import sys
 
@@ -106,8 +107,66 @@ def close_unsaved(member):
     member.close()
 
 
+def test_an_unseen_change_rewrites_nothing(tmp_path, monkeypatch):
+    monkeypatch.setenv("BANK_FEE", "1")
+    with decree.Replicated(Bank(), data_dir=tmp_path / "a", compare_states=False) as bank:
+        assert bank.book() == 99
+        copy = killed_copy(tmp_path / "a", tmp_path / "b")
+    monkeypatch.setenv("BANK_FEE", "7")
+    for _ in range(2):
+        with pytest.raises(decree.VersionError, match="start the earlier one"):
+            decree.Replicated(Bank(), data_dir=copy)
+    monkeypatch.setenv("BANK_FEE", "1")
+    decree.Replicated(Bank(), data_dir=copy).close()
+    monkeypatch.setenv("BANK_FEE", "7")
+    with decree.Replicated(Bank(), data_dir=copy) as bank:
+        assert bank.book() == 192
+
+
+def test_a_start_counts_the_calls_that_it_cannot_check(tmp_path, monkeypatch, caplog):
+    """A state with a value of an unlisted class has no digest."""
+    monkeypatch.setenv("BANK_FEE", "1")
+    for methods, counts in (["book"], []), (["book", "choose", "book"], []), ([], ["2"]):
+        bank = decree.Replicated(Bank(), data_dir=tmp_path)
+        assert re.findall(r"replay_unchecked .*commands=(\d+)", caplog.text) == counts
+        for method in methods:
+            getattr(bank, method)()
+        close_unsaved(bank)
+
+
+@pytest.mark.parametrize("loses_note", [False, True], ids=["kill", "power cut"])
+def test_to_delete_the_note_accepts_new_results(tmp_path, monkeypatch, loses_note):
+    monkeypatch.setenv("BANK_FEE", "1")
+    (bank := decree.Replicated(Bank(), data_dir=tmp_path)).book()
+    close_unsaved(bank)
+    if loses_note:
+        (tmp_path / "python.witness").write_bytes(b"")
+    monkeypatch.setenv("BANK_FEE", "7")
+    with pytest.raises(decree.VersionError, match="another state") as caught:
+        decree.Replicated(Bank(), data_dir=tmp_path)
+    os.remove(re.search("delete the file (.*?), ", str(caught.value))[1])
+    for balance in 186, 279:
+        assert (bank := decree.Replicated(Bank(), data_dir=tmp_path)).book() == balance
+        close_unsaved(bank)
+
+
+def test_a_refused_member_is_replaced(on_hub, tmp_path, monkeypatch):
+    monkeypatch.setenv("BANK_FEE", "1")
+    a, b, c = (decree.Replicated(Bank(), name=name, data_dir=tmp_path / name, **on_hub) for name in NAMES)
+    assert c.book() == a.balance == b.balance == 99
+    close_unsaved(c)
+    monkeypatch.setenv("BANK_FEE", "7")
+    with pytest.raises(decree.VersionError, match="replace the member"):
+        decree.Replicated(Bank(), name="c", data_dir=tmp_path / "c", **on_hub)
+    added = a.node.change(decree.Change.replace("c"))
+    options = dict(name="c", data_dir=tmp_path / "new", join_as=added, **on_hub)
+    with pytest.raises(decree.EndedError):
+        decree.Replicated(Bank(), **options).node.wait_closed(WAIT)
+    assert decree.Replicated(Bank(), **options).balance == 99
+
+
 @pytest.mark.parametrize("compares", [True, False])
-def test_an_unseen_change_rewrites_nothing(tmp_path, monkeypatch, compares):
+def test_an_unseen_change_rewrites_nothing_after_a_close(tmp_path, monkeypatch, compares):
     def start(fee):
         monkeypatch.setenv("BANK_FEE", fee)
         return decree.Replicated(Bank(), data_dir=tmp_path, compare_states=compares)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_earlier.py -- members with the package of release 0.4.0 share a cluster with members that have this one."""
+"""test_earlier.py -- members with the package of release 0.5.0 share a cluster with members that have this one."""
 import json
 import os
 import subprocess
@@ -11,12 +11,12 @@ import pytest
 from bed import NAMES, QUICK, SOURCE, WAIT
 from ports import free_ports
 
-RELEASE = "9dd3c2d9"
+RELEASE = "1546003d"
 
 
 @pytest.fixture(scope="module")
 def released(tmp_path_factory):
-    """Unpacks the package of release 0.4.0 from git, and returns its folder."""
+    """Unpacks the package of release 0.5.0 from git, and returns its folder."""
     archive = subprocess.run(["git", "-C", SOURCE, "archive", RELEASE, "python/decree"], capture_output=True)
     if archive.returncode != 0:
         pytest.skip(f"commit {RELEASE} is missing; fetch the whole history: git fetch --unshallow")
@@ -89,15 +89,23 @@ def test_the_class_changes_together_with_the_package(members):
     for name in "aba":
         members.do(name, "diary.book()")
     members.expect("diary.entries[1:]", "[9, 10, 9]")
-    assert "Place by position" in members.log("a")
 
 
-@pytest.mark.parametrize("value", ["VALUES", "[BERLIN, VALUES]"])
-def test_the_note_of_the_release_is_checked(members, value):
+def test_the_notes_of_the_release_are_checked(members):
     members.cluster = {"a": members.cluster["a"]}
     members.start("a", is_released=True)
-    members.do("a", f"diary.note({value}) or diary.book()")
+    members.do("a", "diary.note([VALUES, VALUES]) or diary.book() or close_unsaved()")
     members.start("a", DIARY_UNSEEN_FEE="1")
-    assert members.processes["a"].wait(WAIT) == 1 and "have given another state" in members.log("a")
+    assert members.processes["a"].wait(WAIT) == 1 and "another state" in members.log("a")
     members.start("a")
     members.expect("diary.entries[1:]", "[10]")
+    assert "unchecked" not in members.log("a")
+
+
+def test_a_folder_opens_whose_notes_count_identity(members):
+    members.cluster = {"a": members.cluster["a"]}
+    members.start("a", is_released=True)
+    members.do("a", "diary.plan() or diary.node.save() or diary.plan() or close_unsaved()")
+    members.start("a")
+    members.expect("diary.entries", "[['rest'], ['rest']]")
+    assert "replay_unchecked commands=1" in members.log("a")

@@ -69,6 +69,14 @@ def test_callbacks_live_as_long_as_the_node_and_no_longer():
     assert machine() is None
 
 
+def test_the_loop_thread_has_one_state_until_the_close(node):
+    local = threading.local()
+    node.read(lambda _: setattr(local, "value", Counter()))
+    value = node.read(lambda _: weakref.ref(local.value))
+    node.close()
+    assert value() is None
+
+
 def test_ctrl_c_interrupts_each_wait(on_hub):
     log, released = decree.Log(**on_hub), threading.Event()
     former = signal.signal(signal.SIGALRM, signal.default_int_handler)

@@ -88,6 +88,20 @@ def test_an_object_on_three_members(on_hub, tmp_path):
     assert len(a.place(2)) == a.count()  # after the restart, orders and same_orders are still one list
 
 
+def test_a_future_times_out_and_its_late_answer_is_dropped(on_hub, tmp_path):
+    def start(name):
+        return decree.Replicated(Shop(), name=name, data_dir=tmp_path / name, timeout=None, **on_hub)
+
+    a, b = map(start, "ab")
+    a.place(1)
+    b.close()
+    hasty, patient = a.with_timeout(0.01), a.place_async(2)
+    for future in hasty.place_async(3), hasty.count_async(), decree.Dict(hasty).set_async("k", 1):
+        assert isinstance(future.exception(WAIT), decree.TimedOutError)
+    with start("b"):
+        assert 2 in patient.result(WAIT) and 4 in a.place(4)
+
+
 def test_the_methods_of_a_container(tmp_path):
     class Shelf:
         def __init__(self):

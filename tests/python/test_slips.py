@@ -148,11 +148,7 @@ def test_a_call_that_changes_what_is_not_saved(statement, name, caplog):
 
     words = f"book has changed {name}, which is not saved"
     with decree.Replicated(new_class()()) as bank:
-        if name.startswith("Ba"):
-            with pytest.raises(decree.MisuseError, match=words):
-                bank.book()
-        else:
-            bank.book()
+        bank.book()
     assert words in caplog.text
     with pytest.raises(decree.SimulationError, match=words):
         simulate(new_class(), "book")
@@ -299,6 +295,20 @@ def test_a_load_through_setstate_keeps_nothing_of_the_replaced_state():
     saved, objects.target.later = objects.save(), 1
     objects.load(saved)
     assert vars(objects.target) == {"cents": 0}
+
+
+def test_a_default_for_a_new_attribute_is_no_conversion(on_hub):
+    class Noted(Euros):
+        def __init__(self):
+            self.notes = []
+
+        def __setstate__(self, saved):
+            vars(self).update({"notes": []} | saved)
+
+    a, b = (decree.Replicated(Euros(), name=name, **on_hub) for name in "ab")
+    a.book(100)
+    c = decree.Replicated(Noted(), name="c", **on_hub)
+    assert (c.book(1), b.book(1), c.notes) == (101, 102, [])
 
 
 class Repeating(Euros):

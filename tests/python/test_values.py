@@ -150,6 +150,27 @@ def test_only_harmless_differences_are_not_compared():
     assert CODEC.canonical([Frozen(1)] * 2) == CODEC.canonical([Frozen(1), Frozen(1)])
 
 
+def test_the_digest_sees_contents_but_not_identity():
+    def ring(*numbers):
+        nodes = [[number] for number in numbers]
+        for node, following in zip(nodes, nodes[1:] + nodes):
+            node.append(following)
+        return nodes[0]
+
+    makers = [list, dict, lambda: ["list"], lambda: [[]], lambda: ["['list']"], lambda: [1], lambda: [True], lambda: [1.0],
+              lambda: ring(1), lambda: ring(1, 2), lambda: ring(2, 1), lambda: [1, [1]], lambda: {Frozen(1), Frozen(2)},
+              lambda: functools.reduce(lambda shared, _: [shared, shared], range(80), [])]
+    digests = [CODEC.canonical([make()] * 2) for make in makers]
+    assert digests == [CODEC.canonical([make(), make()]) for make in makers] and len(set(digests)) == len(makers)
+
+
+def test_a_dense_graph_of_sets_has_a_digest():
+    people = [changed(Plain(), name=name) for name in range(20)]
+    for each in people:
+        each.friends = set(people)
+    assert CODEC.canonical(people) == CODEC.canonical(CODEC.decode(CODEC.encode(people))) is not None
+
+
 class Decorator:
     def __init__(self, function):
         self.function = function

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: MIT
+"""test_sockets.py -- members over TCP: processes that are killed, and TLS."""
+import contextlib
+import subprocess
+import sys
+
+import pytest
+
+import decree
+from bed import NAMES, QUICK, SOURCE, WAIT
+from ports import free_ports
+
+
+def new_cluster(names):
+    return [f"{name}=127.0.0.1:{port}" for name, port in zip(names, free_ports(len(names)))]
+
+
+def test_the_example_survives_kills(tmp_path):
+    def start(name):
+        process = stack.enter_context(subprocess.Popen([sys.executable, "-S", f"{SOURCE}/examples/counter.py", name, cluster],
+                                                       cwd=tmp_path, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+        stack.callback(process.kill)
+        return process
+
+    def ask(process, line):
+        print(line, file=process.stdin, flush=True)
+        return process.stdout.readline().strip()
+
+    def kill(*processes):
+        for process in processes:
+            process.kill()
+            process.wait()
+
+    cluster = ",".join(new_cluster(NAMES))
+    with contextlib.ExitStack() as stack:
+        a, b, c = map(start, NAMES)
+        assert [ask(a, "1"), ask(b, "x"), ask(c, "2")] == ["1", "b'x' is not a number", "3"]
+        kill(a)
+        assert ask(b, "4") == "7"
+        kill(b, c)
+        a, c = start("a"), start("c")
+        assert [ask(a, ""), ask(c, "1")] == ["7", "8"]
+        a.stdin.close()
+        assert a.wait(WAIT) == 0
+
+
+def test_a_member_joins_over_tls(tmp_path):
+    key, certificate = tmp_path / "key.pem", tmp_path / "cert.pem"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=member", "-keyout", key,
+                    "-out", certificate, "-addext", "subjectAltName=IP:127.0.0.1"], check=True, capture_output=True)
+    cluster = new_cluster("ab")
+
+    def start(name, key_file=key, **options):
+        tls = decree.TLS(cert_file=certificate, key_file=key_file, ca_file=certificate, allowed_common_names=["other", "member"])
+        return decree.Log(name=name, data_dir=tmp_path / name, tls=tls, **QUICK, **options)
+
+    with pytest.raises(decree.Error, match="missing.pem"):
+        start("a", tmp_path / "missing.pem", cluster=cluster[:1])
+    with start("a", cluster=cluster[:1]) as a:
+        added = a.change(decree.Change.add(cluster[1]))
+        with start("b", cluster=cluster, join=True) as b:
+            b.append(b"secret", timeout=WAIT)
+            assert next(a.follow(timeout=WAIT)) == decree.Item(1, added, None, (b"secret",))
+            assert [f"{member.name}={member.address}" for member in a.members()] == cluster
