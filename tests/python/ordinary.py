@@ -525,7 +525,7 @@ def serve(name, release, folder, clusters):
         for kind, cluster in json.loads(clusters).items() if name != "plain" else ():
             members[kind] = stack.enter_context(decree.Replicated(
                 members[kind], types=TYPES, name=name, cluster=cluster, data_dir=f"{folder}/{kind}-{name}", timeout=120,
-                journal_bytes=1 << 20))
+                journal_bytes=1 << 20, heartbeat=0.5, election_timeout=3))
         for line in sys.stdin:
             print(json.dumps(dict(zip(members, pool.map(functools.partial(outcome, line), members.values())))), flush=True)
 
