@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """library_scenes.py -- the scenes of programs that embed the library, from release 0.3.0 on. scenes.py explains their parts."""
+import ast
 import os
 import pathlib
 import shutil
@@ -112,7 +113,10 @@ class Replicated(Talk):
     """A replicated Python class with values of all types, a dict and a held lock. Each of these occurs both in a saved state
     and in later calls."""
 
+    starts = 0
+
     def start(self, folder):
+        self.starts += 1
         self.open(sys.executable, "-X", "utf8", os.path.join(HERE, "shelf.py"), os.path.join(folder, "n1"),
                   *["exact"] * (self.release >= (0, 4)),
                   PYTHONPATH=os.path.join(os.environ["DECREE_SOURCE"], "python"), PYTHONDONTWRITEBYTECODE="1",
@@ -136,7 +140,10 @@ class Replicated(Talk):
 
     def check(self, values):
         assert self.ask("check -").split() == values["names"]
-        assert self.release < (0, 4) or self.ask("warnings -") == "[]"
+        # Release 0.5.0 was killed before it had noted the digest after its last call, so the first start says that.
+        unchecked = ["replay_unchecked commands=1"] * (self.release[:2] == (0, 5) and self.starts == 1)
+        warnings = [each.partition(" reason=")[0] for each in ast.literal_eval(self.ask("warnings -"))]
+        assert self.release < (0, 4) or warnings == unchecked
 
     def add(self, values):
         values["names"].append(f"today{len(values['names'])}")
