@@ -6,7 +6,7 @@ The file is not synced, and under load it skips calls. To delete it accepts what
 
 The file has a kind (4 bytes), a slot (8), the CRC-32 of its command (4), the digest of the state after it (16), and the CRC-32 of
 all that (4), little-endian. A digest of zeros says that the state differed from that of a majority. Commit 5d60385f is the first
-that writes it, with KIND_0_4.
+that writes it, with KIND_0_4. Commit db5d7de6 is the first that writes the digests of KIND and KIND_UNCOMPARED.
 """
 import contextlib
 import hashlib
