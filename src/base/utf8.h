@@ -28,6 +28,29 @@ static inline size_t utf8_character(const uint8_t *text, size_t size)
     return bytes;
 }
 
+/* Returns the code point of a valid character of `bytes` bytes. */
+static inline uint32_t utf8_code(const uint8_t *text, size_t bytes)
+{
+    uint32_t code = bytes == 1 ? text[0] : text[0] & (0x7fu >> bytes);
+
+    for (size_t i = 1; i < bytes; i++)
+        code = code << 6 | (text[i] & 0x3fu);
+    return code;
+}
+
+/* Works like utf8_character(), but also returns 0 if a terminal would interpret the character.
+ * Those are control characters, line separators and the marks for the direction of writing. */
+static inline size_t utf8_printable(const uint8_t *text, size_t size)
+{
+    size_t bytes = utf8_character(text, size);
+    uint32_t code = bytes > 0 ? utf8_code(text, bytes) : 0;
+
+    if (code < ' ' || (code >= 0x7f && code < 0xa0) || code == 0x61c || code == 0x200e ||
+        code == 0x200f || (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069))
+        return 0;
+    return bytes;
+}
+
 static inline bool utf8_is_text(const uint8_t *text, size_t size)
 {
     for (size_t at = 0; at < size;) {

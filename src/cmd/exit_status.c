@@ -12,6 +12,7 @@
 #include <decree/error.h>
 
 #include "sentence.h"
+#include "utf8.h"
 
 static const char *error_prefix = "";
 
@@ -50,17 +51,17 @@ void command_set_error_prefix(const char *prefix)
     error_prefix = prefix;
 }
 
-/* Replaces each control character by a question mark, except LF and tab. */
+/* Replaces each unprintable character by a question mark, except LF and tab. */
 static void replace_controls(char *text)
 {
     char *to = text;
 
-    for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
-        bool is_c1 = at[0] == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0; /* U+0080 to U+009F */
-        bool is_control = is_c1 || *at == 0x7f || (*at < ' ' && *at != '\n' && *at != '\t');
+    for (const uint8_t *at = (const uint8_t *)text; *at != '\0';) {
+        size_t size = utf8_character(at, SIZE_MAX);
+        bool is_control = size > 0 && utf8_printable(at, size) == 0 && *at != '\n' && *at != '\t';
 
         *to++ = is_control ? '?' : (char)*at;
-        at += is_c1;
+        at += is_control ? size : 1;
     }
     *to = '\0';
 }

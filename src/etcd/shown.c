@@ -8,26 +8,6 @@
 
 #include "utf8.h"
 
-/* Returns the size of the first character, or 0 if a terminal would interpret it. Those are control
- * characters, line separators and the marks for the direction of writing. */
-static size_t printable_size(const uint8_t *text, size_t size)
-{
-    size_t bytes = utf8_character(text, size);
-    uint32_t code;
-
-    if (bytes == 1)
-        return text[0] >= ' ' && text[0] != 0x7f;
-    if (bytes == 2)
-        return text[0] == 0xc2 && text[1] < 0xa0 ? 0 : bytes;
-    if (bytes != 3)
-        return bytes;
-    code = (text[0] & 0x0fu) << 12 | (text[1] & 0x3fu) << 6 | (text[2] & 0x3fu);
-    return code == 0x200e || code == 0x200f || (code >= 0x2028 && code <= 0x202e) ||
-                   (code >= 0x2066 && code <= 0x2069)
-               ? 0
-               : bytes;
-}
-
 struct shown shown_bytes(const void *data, size_t size)
 {
     const uint8_t *bytes = data;
@@ -36,7 +16,7 @@ struct shown shown_bytes(const void *data, size_t size)
 
     while (at < size && used + strlen("\\xNN...") < sizeof(shown.text)) {
         size_t count = strchr("\\\"`", bytes[at]) != NULL ? 0
-                                                          : printable_size(bytes + at, size - at);
+                                                          : utf8_printable(bytes + at, size - at);
 
         if (count == 0)
             used += (size_t)snprintf(shown.text + used, sizeof("\\xNN"), "\\x%02x", bytes[at++]);
@@ -52,6 +32,19 @@ struct shown shown_bytes(const void *data, size_t size)
 struct shown shown_text(const char *text)
 {
     return shown_bytes(text, strlen(text));
+}
+
+struct shown shown_word(const char *text, const char *placeholder)
+{
+    static const char PLAIN[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:@/+";
+    struct shown shown = shown_text(text);
+
+    if (strcmp(shown.text, text) != 0 || strchr(text, '\'') != NULL || text[0] == '-')
+        return shown_text(placeholder);
+    if (text[0] == '\0' || text[strspn(text, PLAIN)] != '\0')
+        (void)snprintf(shown.text, sizeof(shown.text), "'%.*s'", (int)SHOWN_BYTES - 3, text);
+    return shown;
 }
 
 /* Formats the number in the given unit. Values below ten get one decimal. */
@@ -111,7 +104,7 @@ void shown_copy(char *target, size_t target_bytes, const char *text)
     size_t size = strlen(text), at = 0;
 
     while (at < size) {
-        size_t count = printable_size((const uint8_t *)text + at, size - at);
+        size_t count = utf8_printable((const uint8_t *)text + at, size - at);
 
         if (at + (count > 0 ? count : 1) >= target_bytes)
             break;

@@ -19,6 +19,10 @@ struct shown {
 struct shown shown_bytes(const void *data, size_t size);
 struct shown shown_text(const char *text);
 
+/* Formats a text as one argument of a suggested command, with quotes if a shell needs them. Returns
+ * the placeholder if the text is too long or unprintable, has a quote, or looks like an option. */
+struct shown shown_word(const char *text, const char *placeholder);
+
 struct shown shown_size(uint64_t bytes); /* "1.2 MiB", as in the flags and the console */
 struct shown shown_time(uint64_t us);    /* "0.4 ms", "12 s", "3 min" */
 

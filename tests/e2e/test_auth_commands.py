@@ -10,6 +10,7 @@ import pytest
 from client_commands import Commands
 from marks import thorough
 from nodes import Cluster
+from wait import wait_until
 
 HASH_OF_SECRET = "$2a$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW"
 STORY = [
@@ -76,11 +77,12 @@ def test_a_token_works_at_the_gateway(root, decree, endpoint):
 
 
 def test_control_characters_are_escaped(root):
-    name = "é\x1b[2J\x9b\x7f\nroot"
-    assert root("role", "add", name) == "Role é\\x1b[2J\\xc2\\x9b\\x7f\\x0aroot created\n"
+    name = "é\x1b[2J\x9b\x7f\n\u202eroot"
+    assert root("role", "add", name) == "Role é\\x1b[2J\\xc2\\x9b\\x7f\\x0a\\xe2\\x80\\xaeroot created\n"
     root("role", "grant-permission", name, "read", name, "--prefix")
     for form in ("simple", "json", "fields", "table"):
-        assert not re.search("[\x1b\x9b\x7f]", root("role", "list", "-w", form) + root("role", "get", name, "-w", form)), form
+        shown = root("role", "list", "-w", form) + root("role", "get", name, "-w", form)
+        assert not re.search("[\x1b\x9b\x7f\u202e]", shown), form
     assert name in json.loads(root("role", "list", "--json"))["roles"]
     root("role", "delete", name)
 
@@ -177,3 +179,18 @@ def test_passwd_takes_no_password_after_a_colon(root):
 
 def test_the_help_of_snapshot_names_users():
     assert "users, roles" in Commands()("snapshot", "--help")
+
+
+@pytest.mark.parametrize("name, word", [("a b;$(id)", "'a b;$(id)'"), ("it's", "NAME"), ("a\u202eb", "NAME")])
+def test_a_hint_keeps_a_name_in_one_word(root, decree, name, word):
+    root("user", "add", f"{name}:pw")
+    assert f"`decree user get {word} --detail`" in decree("get", "k", "--user", f"{name}:pw", expect=1)
+    root("user", "delete", name)
+
+
+def test_the_audit_log_escapes_marks_of_direction(make_cluster, tmp_path):
+    log, name = tmp_path / "audit", "a\u202eb\u2066"
+    cluster = make_cluster(1, ["--audit-log", str(log)]).started()
+    Commands("--endpoints", cluster.endpoints)("role", "add", name)
+    line = wait_until(log.read_bytes, 60, "the change is logged")
+    assert line.isascii() and json.loads(line)["role"] == name

@@ -11,20 +11,12 @@
 #include "message_json.h"
 #include "utf8.h"
 
-/* Returns true if `character`, which is valid UTF-8, is a C0 or C1 control character or DEL. For
- * all of these, the last byte equals the code point. */
-static bool is_control_character(const uint8_t *character)
-{
-    return character[0] < ' ' || character[0] == 0x7f ||
-           (character[0] == 0xc2 && character[1] < 0xa0);
-}
-
 static void auth_print_escaped(FILE *stream, const uint8_t *text, size_t size)
 {
     for (size_t at = 0; at < size;) {
-        size_t length = utf8_character(text + at, size - at);
+        size_t length = utf8_printable(text + at, size - at);
 
-        if (length == 0 || is_control_character(text + at)) {
+        if (length == 0) {
             fprintf(stream, "\\x%02x", text[at++]);
         } else {
             fwrite(text + at, 1, length, stream);
@@ -118,8 +110,8 @@ void auth_print_role(const char *name, const Etcdserverpb__AuthRoleGetResponse *
 
 /* ---- JSON and fields ---- */
 
-/* Prints the response as JSON, and escapes DEL and the C1 controls. JSON permits these in strings,
- * but terminals obey them. */
+/* Prints the response as JSON, and escapes all unprintable characters. JSON permits some in
+ * strings, but terminals obey them. */
 static void auth_print_json(const ProtobufCMessage *response)
 {
     char *json = NULL;
@@ -136,8 +128,8 @@ static void auth_print_json(const ProtobufCMessage *response)
         const uint8_t *character = (const uint8_t *)json + at;
         size_t length = utf8_character(character, size - at);
 
-        if (length == 0 || is_control_character(character))
-            printf("\\u%04x", length == 0 ? 0xfffdu : character[length - 1]);
+        if (utf8_printable(character, length) == 0)
+            printf("\\u%04x", length == 0 ? 0xfffdu : (unsigned)utf8_code(character, length));
         else
             fwrite(character, 1, length, stdout);
         at += length == 0 ? 1 : length;

@@ -28,6 +28,14 @@ void member_hint_certificates(FILE *stream, const char *name, const char *addres
         cluster_member_parse_address(&entry, address, error_text) == 0 ? entry.host : "HOST");
 }
 
+/* Prints a part of a command for use between double quotes. systemd removes escapes twice: when it
+ * reads the variable, and when it splits it into words. */
+static void member_hint_quote(FILE *stream, const char *text, size_t size)
+{
+    for (size_t i = 0; i < size; i++)
+        fprintf(stream, "%s%c", strchr("\"\\$`", text[i]) != NULL ? "\\" : "", text[i]);
+}
+
 /* Prints the options for decree.service, if the member has a machine of its own. They lack --data,
  * because the service has its own folder. */
 static void member_hint_service(FILE *stream, const Decree__V1__MemberReport *member)
@@ -41,8 +49,11 @@ static void member_hint_service(FILE *stream, const Decree__V1__MemberReport *me
         listen_address_is_loopback(entry.host))
         return;
     rest = strchr(data + strlen(" --data "), ' ');
-    fprintf(stream, "Or, for systemd, in /etc/default/decree:\n  DAEMON_ARGS=\"%.*s%s\"\n",
-            (int)(data - options), options, rest != NULL ? rest : "");
+    fputs("Or, for systemd, in /etc/default/decree:\n  DAEMON_ARGS=\"", stream);
+    member_hint_quote(stream, options, (size_t)(data - options));
+    if (rest != NULL)
+        member_hint_quote(stream, rest, strlen(rest));
+    fputs("\"\n", stream);
 }
 
 void member_hint_start(FILE *stream, const Decree__V1__MemberReport *member)

@@ -69,6 +69,8 @@ static const struct hint answer_hints[] = {
      "`decree diagnose` says whether the quota, a disk or the memory is full, and what to do. `decree du` shows what fills the store."},
     {"their part of the memory limit",
      "`decree du` shows where the keys are. After a deletion, `decree compact --all` frees their memory."},
+    {"HTTP status is 413",
+     "The request is too large for a proxy. In nginx, raise client_max_body_size."},
     {"root user does not exist", "`decree user add root` adds that user."},
     {"authentication is not enabled", "Clients need no token until `decree auth enable`."},
     {"user name not found", "`decree user list` lists the users, and `decree user add` adds one."},
@@ -112,7 +114,8 @@ static const char *hint_for_denial(const struct client *client,
     snprintf(
         buffer, CLIENT_HINT_BYTES,
         "The %s names the user '%s'. `decree user get %s --detail`, run as root, shows whether that user exists, and its rights. " ADD_RIGHTS,
-        user != NULL ? "login" : "certificate", shown.text, shown.text);
+        user != NULL ? "login" : "certificate", shown.text,
+        shown_word(user != NULL ? user : name, "NAME").text);
     return buffer;
 }
 

@@ -24,11 +24,12 @@ __attribute__((format(printf, 2, 3))) static void shared_append(char *text, cons
 
 static void shared_append_word(char *text, const char *word, size_t size)
 {
-    for (size_t i = 0; i < size; i++)
-        shared_append(text, "%s%c",
-                      (unsigned char)word[i] < 0x80 && strchr(SHELL_SAFE, word[i]) == NULL ? "\\"
-                                                                                           : "",
-                      word[i]);
+    for (size_t i = 0; i < size; i++) {
+        bool is_safe = (unsigned char)word[i] >= 0x80 || strchr(SHELL_SAFE, word[i]) != NULL;
+
+        /* A shell drops a line's end that follows a backslash. */
+        shared_append(text, is_safe ? "%c" : word[i] == '\n' ? "'%c'" : "\\%c", word[i]);
+    }
 }
 
 /* Appends the setting's flag, with the value that is in use. Appends nothing if the flag only

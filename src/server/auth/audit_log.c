@@ -43,22 +43,21 @@ static void audit_put_name(struct audit_line *line, const char *name)
     audit_put(line, line->is_json ? "\":" : "=");
 }
 
-/* Appends one character, and returns its size in the input. The control characters from U+0080 on
- * are escaped too, because terminals interpret them. */
+/* Appends one character, and returns its size in the input. All unprintable characters are
+ * escaped, because terminals interpret them. */
 static size_t audit_put_character(struct audit_line *line, const uint8_t *text, size_t left)
 {
     size_t size = utf8_character(text, left);
-    bool is_high_control = size == 2 && text[0] == 0xc2 && text[1] < 0xa0;
     char escape[8];
 
-    if (size > 0 && !is_high_control && text[0] >= ' ' && text[0] != 0x7f && text[0] != '"' &&
-        text[0] != '\\') {
+    if (utf8_printable(text, size) > 0 && text[0] != '"' && text[0] != '\\') {
         byte_buffer_append(&line->text, text, size);
         return size;
     }
-    (void)snprintf(escape, sizeof(escape), "\\u%04x", text[is_high_control ? 1 : 0]);
+    (void)snprintf(escape, sizeof(escape), "\\u%04x",
+                   (uint16_t)(size > 0 ? utf8_code(text, size) : text[0]));
     audit_put(line, escape);
-    return is_high_control ? 2 : 1;
+    return size > 0 ? size : 1;
 }
 
 static void audit_put_bytes(struct audit_line *line, const char *name, struct kv_bytes value)

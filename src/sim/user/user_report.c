@@ -10,21 +10,11 @@
 #define SHOWN_TEXT_BYTES 80u
 #define SHOWN_HEX_BYTES 24u
 
-/* Returns the length of the first character; 0 if it is malformed or controls a terminal. */
-static size_t report_printable(const uint8_t *text, size_t size)
-{
-    size_t bytes = utf8_character(text, size);
-
-    if (bytes == 0 || text[0] < 0x20 || text[0] == 0x7f || (text[0] == 0xc2 && text[1] < 0xa0))
-        return 0;
-    return bytes;
-}
-
 /* Turns the text into one line of printable UTF-8. */
 static void report_clean(char *text)
 {
     for (size_t at = 0, size = strlen(text); at < size;) {
-        size_t bytes = report_printable((const uint8_t *)text + at, size - at);
+        size_t bytes = utf8_printable((const uint8_t *)text + at, size - at);
 
         if (bytes == 0) {
             text[at] = text[at] == '\n' || text[at] == '\t' ? ' ' : '?';
@@ -60,7 +50,7 @@ const char *user_describe_bytes(const uint8_t *data, size_t size, char *text)
     size_t shown = 0, bytes = 1;
 
     while (bytes != 0 && shown < size && shown < SHOWN_TEXT_BYTES) {
-        bytes = report_printable(data + shown, size - shown);
+        bytes = utf8_printable(data + shown, size - shown);
         shown += bytes;
     }
     text[0] = '\0';

@@ -32,6 +32,7 @@
 #include "kv.h"
 #include "os.h"
 #include "output_finish.h"
+#include "shown.h"
 
 /* If the command refuses to guess which deletion to undo, it lists at most this many deletions for
  * the user to choose from. */
@@ -490,9 +491,10 @@ static int undo_refuse_choice(const struct undo *undo)
     for (size_t i = 0; i < OFFERS_MAX && undo->largest[i].keys > 0; i++)
         undo_print_offer(undo, &undo->largest[i]);
     return command_fail(EXIT_USAGE,
-                        "`decree backup changes %s '%s' --deletions` lists all, and --revision "
+                        "`decree backup changes %s %s --deletions` lists all, and --revision "
                         "FIRST-LAST undoes several\n",
-                        arguments->folder, arguments->second);
+                        shown_word(arguments->folder, "DIR").text,
+                        shown_word(arguments->second, "PREFIX").text);
 }
 
 /* ---- their keys and values ---- */
