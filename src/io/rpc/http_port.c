@@ -92,15 +92,13 @@ void http_port_log_refused(struct http_port *port, const struct channel_peer *pe
     http_port_log(port, "request_refused", peer, reason);
 }
 
-static void newcomer_refuse_tls(struct newcomer *newcomer)
+static void newcomer_refuse(struct newcomer *newcomer, const char *event, const char *reason)
 {
     struct channel_peer peer;
 
     newcomer->port->broken++;
     channel_peer(&newcomer->channel, &peer);
-    http_port_log(
-        newcomer->port, "tls_refused", &peer,
-        "the other side began a TLS handshake, but this port has no TLS; it must use http://, or this port needs a certificate");
+    http_port_log(newcomer->port, event, &peer, reason);
     newcomer_close(newcomer);
 }
 
@@ -189,7 +187,11 @@ static void newcomer_on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t 
     }
     memcpy(port->read_bytes, PREFACE, newcomer->size);
     if (channel_begins_tls(port->read_bytes[0]))
-        newcomer_refuse_tls(newcomer);
+        newcomer_refuse(
+            newcomer, "tls_refused",
+            "the other side began a TLS handshake, but this port has no TLS; it must use http://, or this port needs a certificate");
+    else if (channel_begins_proxy(port->read_bytes, size))
+        newcomer_refuse(newcomer, "client_dropped", CHANNEL_PROXY_REASON);
     else if (memcmp(port->read_bytes, PREFACE, sniffed) != 0)
         greet(newcomer, size, false);
     else if (sniffed == SNIFFED_BYTES)

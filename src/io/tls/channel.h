@@ -76,6 +76,11 @@ bool channel_may_be_truncated(const struct channel *channel);
 /* Returns true if a connection that begins with this byte speaks TLS. */
 bool channel_begins_tls(uint8_t first_byte);
 
+/* Returns true if these first bytes of a connection are a header of the PROXY protocol. */
+bool channel_begins_proxy(const uint8_t *bytes, size_t size);
+#define CHANNEL_PROXY_REASON \
+    "the other side uses the PROXY protocol, which decree does not read; switch it off in the balancer"
+
 /* Gets the other side's address and name. The name is known only after the handshake. The
  * handshake is surely complete once the owner has read the first bytes. */
 void channel_peer(const struct channel *channel, struct channel_peer *ret_peer);

@@ -110,6 +110,8 @@ static void handshake_take_plain(struct channel_tls *tls)
 {
     if (tls->allows_plain) {
         handshake_open(tls);
+    } else if (channel_begins_proxy(tls->wire.input, tls->wire.input_size)) {
+        channel_handshake_refuse(tls, UV_EPROTO, CHANNEL_PROXY_REASON);
     } else if (handshake_is_http(tls->wire.input, tls->wire.input_size)) {
         byte_buffer_append(&tls->wire.unsent, USE_HTTPS, sizeof(USE_HTTPS) - 1);
         channel_send_last(tls);

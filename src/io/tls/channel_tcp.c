@@ -3,6 +3,7 @@
 #include "channel_tcp.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "address_list.h"
 
@@ -17,6 +18,12 @@ int channel_init(struct channel *channel, uv_loop_t *loop)
 bool channel_begins_tls(uint8_t first_byte)
 {
     return first_byte == TLS_RECORD_HANDSHAKE;
+}
+
+bool channel_begins_proxy(const uint8_t *bytes, size_t size)
+{
+    return (size >= 6 && memcmp(bytes, "PROXY ", 6) == 0) ||
+           (size >= 12 && memcmp(bytes, "\r\n\r\n\0\r\nQUIT\n", 12) == 0);
 }
 
 void channel_address(const struct channel *channel, char ret_address[static CHANNEL_ADDRESS_BYTES])

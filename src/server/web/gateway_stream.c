@@ -46,6 +46,8 @@ static void send_head_once(struct gateway_stream *stream, enum grpc_status statu
         return;
     stream->has_head = true;
     http_call_add_header(stream->call, GATEWAY_HEADER);
+    /* nginx would otherwise hold back the end of a long line until the next one comes. */
+    http_call_add_header(stream->call, (struct http_field){"X-Accel-Buffering", "no"});
     http_stream_begin(stream->call, gateway_http_status(status), "application/json", &HTTP_EVENTS,
                       stream);
 }

@@ -130,12 +130,12 @@ def test_a_reset_call_counts_until_it_is_resumed(client):
     assert answer(client, 67) == (200, b"hello")
 
 
-def test_streams_of_a_connection_are_bounded(start):
+def test_many_streams_of_a_connection_leave_room_for_calls(start):
     with Connection(start("unsent=1").port) as client:
         client.send(b"".join(get(id, "/flood?100") for id in range(1, 2051, 2)))
         assert wait_for(client, HEADERS, 2047)[":status"] == "200"
-        assert wait_for(client, HEADERS, 2049)[":status"] == "429"
-        client.send(reset(1) + get(2051, "/hello"))
+        assert wait_for(client, HEADERS, 2049)[":status"] == "200"
+        client.send(get(2051, "/hello"))
         assert wait_for(client, HEADERS, 2051)[":status"] == "200"
 
 

@@ -49,7 +49,7 @@ struct http2_web_client {
     struct list_link ready_link;
     struct list_link queue; /* whole requests that have not started, oldest first */
     uint64_t moved_ms;      /* when a call last ended, or a part of its answer was read */
-    uint32_t call_count, lasting_count, working_count;
+    uint32_t call_count, working_count;
 };
 
 struct http2_web_call {

@@ -9,8 +9,8 @@
  * client has reset still counts until its handler resumes it, because the reset does not stop
  * the work.
  *
- * Watches and locks may last for ever, so a new request cannot wait until such a call ends. If a
- * connection has too many lasting calls, further calls are refused instead.
+ * Watches and locks may last for ever, so a new request cannot wait until such a call ends. They
+ * count only as streams, like those of gRPC, because a proxy may use one connection for all clients.
  */
 #include "http2_connection.h"
 
@@ -18,9 +18,6 @@
 #define TURN_NS 1000000u
 /* When handlers are working on this many calls of a connection, its further requests wait. */
 #define CLIENT_WORKING_MAX 32u
-/* A connection may have this many lasting calls, such as watches and locks. Further ones are
- * refused. */
-#define CLIENT_LASTING_MAX 1024u
 
 struct http2_web_client *http2_web_client_join(struct http2_connection *connection)
 {
@@ -44,7 +41,6 @@ static void client_leave(struct http2_web_client *client, const struct http2_web
 {
     assert(client->call_count > 0);
     client->call_count--;
-    client->lasting_count -= call->is_lasting;
     client->working_count -= call->is_working;
     if (client->connection != NULL)
         http2_web_client_wake(client);
@@ -100,29 +96,21 @@ static void client_dispatch(struct http2_web_client *client, struct http2_web_ca
     call->is_working = !call->is_lasting;
     assert(call->shared.kept > 0 || call->is_lasting || call->stream->answered || call->is_reset);
     client->working_count += call->is_working;
-    client->lasting_count += call->is_lasting;
     client->connection->server->web.open_count++;
-}
-
-static void client_refuse(const struct http2_web_client *client, struct http2_web_call *call,
-                          unsigned status, const char *text)
-{
-    http2_log_refused(client->connection->server, &client->peer, text);
-    http_call_fail(&call->shared, status, text);
 }
 
 static void client_start(struct http2_web_client *client, struct http2_web_call *call)
 {
-    const struct http2_server *server = client->connection->server;
+    static const char FULL[] = "this server has too many open requests; try again";
+    struct http2_server *server = client->connection->server;
 
     list_remove(&call->queue_link);
-    if (server->web.open_count >= call->shared.site->calls_max)
-        client_refuse(client, call, 503, "this server has too many open requests; try again");
-    else if (client->lasting_count >= CLIENT_LASTING_MAX)
-        client_refuse(client, call, 429,
-                      "this connection has too many streams and waiting calls; open another");
-    else
+    if (server->web.open_count < call->shared.site->calls_max) {
         client_dispatch(client, call);
+        return;
+    }
+    http2_log_refused(server, &client->peer, FULL);
+    http_call_fail(&call->shared, 503, FULL);
 }
 
 bool http2_web_turn(struct http2_server *server)
