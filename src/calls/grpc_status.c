@@ -43,12 +43,11 @@ enum grpc_status grpc_status_of_http(unsigned http_status)
         return GRPC_PERMISSION_DENIED;
     case 404:
         return GRPC_UNIMPLEMENTED;
+    case 200: /* The answer has ended before its status. */
+    case 408:
     case 429:
-    case 502:
-    case 503:
-    case 504:
         return GRPC_UNAVAILABLE;
     default: /* any number may come over the wire */
-        return GRPC_UNKNOWN;
+        return http_status == 0 || http_status / 100 == 5 ? GRPC_UNAVAILABLE : GRPC_UNKNOWN;
     }
 }

@@ -12,6 +12,7 @@
 
 #include <decree/error.h>
 
+#include "arithmetic.h"
 #include "grpc_client.h"
 
 #define TIMEOUT_MS_DEFAULT 5000u
@@ -20,6 +21,9 @@
 #define TIMEOUT_MS_MAX 86400000u
 /* Until its first connection, the client pauses this long after each round through all servers. */
 #define AWAIT_PAUSE_MS 100u
+/* A call to a client's only address is repeated at most this often, with this pause. */
+#define ADDRESS_REPEATS_MAX 7u
+#define ADDRESS_PAUSE_MS 20u
 #define LEARNER "etcdserver: rpc not supported for learner"
 #define FULL_DISK_HINT "The disk of this member is nearly full"
 
@@ -268,6 +272,10 @@ static void on_done(struct grpc_client_call *call)
 {
     struct client *client = call->context;
 
+    /* HAProxy also "refuses" a stream whose server has died after it received the request. So a
+     * refusal is believed only as a part of the connection's end. */
+    if (!grpc_client_is_going_away(client->connection))
+        call->surely_not_done = false;
     client->call_is_done = true;
 }
 
@@ -413,22 +421,6 @@ void client_exchange(struct client *client, struct grpc_client_call *call, uint6
         call->reply.code = GRPC_DEADLINE_EXCEEDED;
 }
 
-/* Makes the call at one endpoint. If the server refuses the token, this logs in again and
- * repeats the call. That is safe even for a write, because the refused call has changed nothing. */
-static void attempt(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
-{
-    uint64_t start_ns = uv_hrtime();
-    unsigned repeats = 0;
-
-    while (client_prepare(client, call, client_left_ms(start_ns, timeout_ms))) {
-        client_exchange(client, call, client_left_ms(start_ns, timeout_ms));
-        if (call->reply.code == GRPC_OK ||
-            !client_should_log_in_again(client, call->reply.text, &repeats))
-            return;
-        reply_release(&call->reply);
-    }
-}
-
 /* Returns true if a server sends this text of UNAVAILABLE only for a call that has had no effect. */
 static bool is_refusal(const char *text)
 {
@@ -446,13 +438,13 @@ static bool is_refusal(const char *text)
     return false;
 }
 
-static bool may_try_next(const struct client_method *method, const struct grpc_client_call *call)
+static bool may_try_next(bool is_repeatable, const struct grpc_client_call *call)
 {
     switch (call->reply.code) {
     case GRPC_UNAVAILABLE:
-        return method->repeatable || call->surely_not_done || is_refusal(call->reply.text);
+        return is_repeatable || call->surely_not_done || is_refusal(call->reply.text);
     case GRPC_DEADLINE_EXCEEDED:
-        return method->repeatable || call->surely_not_done;
+        return is_repeatable || call->surely_not_done;
     case GRPC_FAILED_PRECONDITION:
         return strcmp(call->reply.text, LEARNER) == 0;
     case GRPC_RESOURCE_EXHAUSTED:
@@ -475,6 +467,53 @@ static bool may_try_next(const struct client_method *method, const struct grpc_c
         return false;
     }
     return false;
+}
+
+/* Returns true if a further try at the client's only address may reach another member. The time
+ * allows for one dead member, which HAProxy tries for 3 s. A quarter of the timeout must be left,
+ * so that the last try does not hide the error by timing out. */
+static bool may_reach_another(const struct client *client, const struct client_tries *tries)
+{
+    uint64_t limit_ms = min_u64(tries->timeout_ms / 4 * 3, client->dial_timeout_ms * 2);
+
+    if (!client->reached &&
+        (client->handshake_failed || strstr(client->text, uv_strerror(UV_ECONNREFUSED)) != NULL))
+        return false;
+    return client->endpoints.count == 1 && tries->repeats < ADDRESS_REPEATS_MAX &&
+           client_left_ms(tries->start_ns, limit_ms) > ADDRESS_PAUSE_MS;
+}
+
+/* A call whose token was refused has changed nothing, so even a write is repeated after a login. */
+bool client_tries_again(struct client *client, struct grpc_client_call *call,
+                        struct client_tries *tries)
+{
+    if (call->reply.code == GRPC_OK)
+        return false;
+    if (!client_should_log_in_again(client, call->reply.text, &tries->logins)) {
+        if (call->reply.code == GRPC_DEADLINE_EXCEEDED ||
+            !may_try_next(tries->is_repeatable, call) || !may_reach_another(client, tries))
+            return false;
+        tries->repeats++;
+        /* A balancer of TCP needs a new connection to leave the member that has answered. */
+        if (call->reply.has_status)
+            client_next(client);
+        uv_sleep(ADDRESS_PAUSE_MS);
+    }
+    reply_release(&call->reply);
+    return true;
+}
+
+/* Makes the call at one endpoint. */
+static void attempt(struct client *client, struct grpc_client_call *call, bool is_repeatable,
+                    uint64_t timeout_ms)
+{
+    struct client_tries tries = {
+        .start_ns = uv_hrtime(), .timeout_ms = timeout_ms, .is_repeatable = is_repeatable};
+
+    do {
+        if (client_prepare(client, call, client_left_ms(tries.start_ns, timeout_ms)))
+            client_exchange(client, call, client_left_ms(tries.start_ns, timeout_ms));
+    } while (client_tries_again(client, call, &tries));
 }
 
 /* The error to report when all servers have failed. Of their errors, the most informative is
@@ -524,13 +563,14 @@ static void try_all(struct client *client, const struct client_method *method,
         uint64_t left_ms = spent_ms < client->timeout_ms ? client->timeout_ms - spent_ms : 0;
 
         if (tried > 0) {
-            if (left_ms == 0 || !may_try_next(method, call))
+            if (left_ms == 0 || !may_try_next(method->repeatable, call))
                 break;
             note_failure(client, call, &failure);
             client_next(client);
             reply_release(&call->reply);
         }
-        attempt(client, call, method->repeatable ? left_ms / (count - tried) + 1 : left_ms);
+        attempt(client, call, method->repeatable,
+                method->repeatable ? left_ms / (count - tried) + 1 : left_ms);
     }
     tell_failure(client, call, &failure);
 }
@@ -572,7 +612,7 @@ enum grpc_status client_call(struct client *client, const struct client_method *
     client->was_answered = call.reply.has_status;
     client->may_have_written = (call.reply.code == GRPC_UNAVAILABLE ||
                                 call.reply.code == GRPC_DEADLINE_EXCEEDED) &&
-                               !may_try_next(method, &call);
+                               !may_try_next(method->repeatable, &call);
     if (call.reply.code == GRPC_OK) {
         size_t size;
         const uint8_t *message = reply_message(&call.reply, &size);

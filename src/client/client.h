@@ -6,6 +6,9 @@
  * always be sent again, but a write only if the server surely did not see it. A read divides its
  * timeout among the servers not yet tried, so that a frozen server cannot use it all up.
  *
+ * A list with only one address may name a balancer, which can pass each call to another member. So
+ * that address is tried several times, and no caller may assume that two calls reach one member.
+ *
  * If a client was once connected and all servers now refuse its certificate, calls fail as
  * UNAUTHENTICATED.
  *
@@ -25,6 +28,9 @@
 #include "register.pb-c.h"
 #include "rpc.pb-c.h"
 #include "tls_context.h"
+
+/* A command that looks for one member behind a balancer makes at most this many calls. */
+#define CLIENT_SEARCH_CALLS_MAX 32u
 
 struct client;
 struct client_login;
@@ -124,7 +130,6 @@ CLIENT_CALL(client_range, Etcdserverpb__RangeRequest, Etcdserverpb__RangeRespons
 CLIENT_CALL(client_put, Etcdserverpb__PutRequest, Etcdserverpb__PutResponse)
 CLIENT_CALL(client_delete_range, Etcdserverpb__DeleteRangeRequest,
             Etcdserverpb__DeleteRangeResponse)
-CLIENT_CALL(client_grant, Etcdserverpb__LeaseGrantRequest, Etcdserverpb__LeaseGrantResponse)
 CLIENT_CALL(client_member_list, Etcdserverpb__MemberListRequest, Etcdserverpb__MemberListResponse)
 CLIENT_CALL(client_alarm, Etcdserverpb__AlarmRequest, Etcdserverpb__AlarmResponse)
 CLIENT_CALL(client_hash_kv, Etcdserverpb__HashKVRequest, Etcdserverpb__HashKVResponse)
@@ -139,6 +144,14 @@ enum grpc_status client_members_status(struct client *client, bool linearizable,
 enum grpc_status client_register_set(struct client *client,
                                      const Decree__V1__RegisterSetRequest *request,
                                      ProtobufCMessage **ret_response);
+
+/* Works like client_members_status(), but repeats the call until the member `id` answers. Any
+ * member will do if `id` is 0. Returns UNAVAILABLE if only other members answer. */
+enum grpc_status client_members_status_at(struct client *client, uint64_t id, bool linearizable,
+                                          Decree__V1__MembersReport **ret_report);
+
+/* Closes the connection, and makes the next call go to the next server of the list. */
+void client_next(struct client *client);
 
 /* Calls Defragment. The caller gets no response, because it would have no contents. */
 enum grpc_status client_defragment(struct client *client);
@@ -162,9 +175,11 @@ enum client_snapshot_form {
 };
 
 /* Downloads a snapshot of one server's store. A server that lacks the requested form sends another
- * one. timeout_ms limits the wait for each message, not the whole call. */
+ * one. timeout_ms limits the wait for each message, not the whole call. The server first waits up
+ * to confirm_ms for the latest writes; see SnapshotRequest. */
 enum grpc_status client_snapshot(struct client *client, enum client_snapshot_form form,
-                                 uint64_t timeout_ms, client_blob *take, void *context);
+                                 uint32_t confirm_ms, uint64_t timeout_ms, client_blob *take,
+                                 void *context);
 
 /*
  * These return the error text of the last failed call, and the server that it is about. Both are

@@ -126,6 +126,26 @@ enum grpc_status client_members_status(struct client *client, bool linearizable,
     return client_request(client, &request.base, (ProtobufCMessage **)ret_report);
 }
 
+enum grpc_status client_members_status_at(struct client *client, uint64_t id, bool linearizable,
+                                          Decree__V1__MembersReport **ret_report)
+{
+    for (unsigned i = 0; i < CLIENT_SEARCH_CALLS_MAX; i++) {
+        Decree__V1__MembersReport *report;
+        enum grpc_status code = client_members_status(client, linearizable, &report);
+
+        if (code != GRPC_OK)
+            return code;
+        if (id == 0 || report->member_id == id) {
+            *ret_report = report;
+            return GRPC_OK;
+        }
+        decree__v1__members_report__free_unpacked(report, NULL);
+        client_next(client);
+    }
+    client_set_error(client, "only other members answer at this address");
+    return GRPC_UNAVAILABLE;
+}
+
 /* ---- streams ---- */
 
 struct report_receiver {
@@ -176,7 +196,8 @@ static bool take_blob(void *context, const uint8_t *message, size_t size)
 }
 
 enum grpc_status client_snapshot(struct client *client, enum client_snapshot_form form,
-                                 uint64_t timeout_ms, client_blob *take, void *context)
+                                 uint32_t confirm_ms, uint64_t timeout_ms, client_blob *take,
+                                 void *context)
 {
     struct snapshot_receiver receiver = {.take = take, .context = context};
     Etcdserverpb__SnapshotRequest request = ETCDSERVERPB__SNAPSHOT_REQUEST__INIT;
@@ -184,6 +205,7 @@ enum grpc_status client_snapshot(struct client *client, enum client_snapshot_for
 
     request.format = form == CLIENT_SNAPSHOT_NATIVE ? ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE
                                                     : ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__ETCD;
+    request.confirm_ms = confirm_ms;
     request.names_cluster = form == CLIENT_SNAPSHOT_NAMED;
     code = client_stream(client, "/etcdserverpb.Maintenance/Snapshot", &request.base, timeout_ms,
                          take_blob, &receiver);

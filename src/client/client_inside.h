@@ -88,9 +88,6 @@ enum grpc_status client_talk(struct client *client, const char *path,
                              const ProtobufCMessage *request, const struct client_talk *talk,
                              void *context);
 
-/* Makes the next call go to the next server of the list. */
-void client_next(struct client *client);
-
 void client_set_error(struct client *client, const char *text);
 
 /* ---- the steps of a call ---- */
@@ -122,6 +119,18 @@ bool client_prepare(struct client *client, struct grpc_client_call *call, uint64
 
 /* Sends a call over the open connection, and waits for its outcome. */
 void client_exchange(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms);
+
+/* The tries of one call at one address. The counts begin at 0. */
+struct client_tries {
+    uint64_t start_ns, timeout_ms;
+    bool is_repeatable;
+    unsigned logins, repeats;
+};
+
+/* Returns true if a call that has ended should be made again at the same address, and then releases
+ * its reply. */
+bool client_tries_again(struct client *client, struct grpc_client_call *call,
+                        struct client_tries *tries);
 
 /* Gets a token for the client's calls: from the login that it shares with other clients, or by
  * logging in over the open connection. Returns false, with the reason in `failure`, if the login

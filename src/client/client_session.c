@@ -6,14 +6,17 @@
 
 #include "client_inside.h"
 
+/* The call is safe to repeat, because a lease whose answer is lost has no keys, and expires. */
 enum grpc_status client_lease_grant(struct client *client, int64_t seconds, int64_t *ret_lease)
 {
+    static const struct client_method method = {
+        "/etcdserverpb.Lease/LeaseGrant", &etcdserverpb__lease_grant_response__descriptor, true};
     Etcdserverpb__LeaseGrantRequest request = ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
     Etcdserverpb__LeaseGrantResponse *response;
     enum grpc_status code;
 
     request.ttl = seconds;
-    code = client_grant(client, &request, &response);
+    code = client_call(client, &method, &request.base, (ProtobufCMessage **)&response);
     if (code != GRPC_OK)
         return code;
     *ret_lease = response->id;

@@ -91,21 +91,17 @@ static void run_stream(struct client *client, struct stream *stream, uint64_t fi
     client->wakeup.data = NULL;
 }
 
-/* Runs the stream at one endpoint, and again after a new login if its token is refused. A stream
- * that has delivered messages is not repeated, because its reader would get them twice. */
+/* Runs the stream at one endpoint. A stream that has delivered messages is not repeated, because
+ * its reader would get them twice. */
 static void stream_attempt(struct client *client, struct stream *stream, uint64_t timeout_ms)
 {
-    struct reply *reply = &stream->call.reply;
-    uint64_t start_ns = uv_hrtime();
-    unsigned repeats = 0;
+    struct client_tries tries = {
+        .start_ns = uv_hrtime(), .timeout_ms = timeout_ms, .is_repeatable = true};
 
-    while (client_prepare(client, &stream->call, client_left_ms(start_ns, timeout_ms))) {
-        run_stream(client, stream, client_left_ms(start_ns, timeout_ms), timeout_ms);
-        if (reply->code == GRPC_OK || stream->has_delivered ||
-            !client_should_log_in_again(client, reply->text, &repeats))
-            return;
-        reply_release(reply);
-    }
+    do {
+        if (client_prepare(client, &stream->call, client_left_ms(tries.start_ns, timeout_ms)))
+            run_stream(client, stream, client_left_ms(tries.start_ns, timeout_ms), timeout_ms);
+    } while (!stream->has_delivered && client_tries_again(client, &stream->call, &tries));
 }
 
 static enum grpc_status open_stream(struct client *client, const ProtobufCMessage *request,

@@ -198,7 +198,8 @@ static void test_what_is_sent_to_the_next_server(void **state)
     static const struct fake_answer resets[] = {{FAKE_RESET, "1", "", NULL, 0},
                                                 {FAKE_RESET, "8", "", NULL, 0},
                                                 {FAKE_RESET, "11", "", NULL, 0},
-                                                {FAKE_RESET, "12", "", NULL, 0}};
+                                                {FAKE_RESET, "12", "", NULL, 0},
+                                                {FAKE_RESET, "0", "", NULL, 0}};
     static const struct fake_answer hang_up = {.behaviour = FAKE_HANG_UP};
     static const struct fake_answer no_answer = {.behaviour = FAKE_NO_ANSWER};
     static const struct fake_answer plain = {
@@ -214,13 +215,17 @@ static void test_what_is_sent_to_the_next_server(void **state)
     } rows[] = {
         {&mute, false, GRPC_OK, 0, 1, ""},
         {&garbage, false, GRPC_OK, 0, 1, ""},
-        {&refuse, false, GRPC_OK, 1, 1, ""},
-        {&resets[0], false, GRPC_INTERNAL, 1, 0, "the server has reset the stream: PROTOCOL_ERROR"},
-        {&resets[1], false, GRPC_CANCELLED, 1, 0, "the server has reset the stream: CANCEL"},
-        {&resets[2], false, GRPC_RESOURCE_EXHAUSTED, 1, 0,
+        {&refuse, false, GRPC_UNAVAILABLE, 1, 0, "the server has reset the stream: REFUSED_STREAM"},
+        {&refuse, true, GRPC_OK, 1, 1, ""},
+        {&resets[0], false, GRPC_UNAVAILABLE, 1, 0,
+         "the server has reset the stream: PROTOCOL_ERROR"},
+        {&resets[1], false, GRPC_UNAVAILABLE, 1, 0, "the server has reset the stream: CANCEL"},
+        {&resets[2], false, GRPC_UNAVAILABLE, 1, 0,
          "the server has reset the stream: ENHANCE_YOUR_CALM"},
-        {&resets[3], false, GRPC_PERMISSION_DENIED, 1, 0,
+        {&resets[3], false, GRPC_UNAVAILABLE, 1, 0,
          "the server has reset the stream: INADEQUATE_SECURITY"},
+        {&resets[4], false, GRPC_UNAVAILABLE, 1, 0, "the answer has ended without a gRPC status"},
+        {&resets[0], true, GRPC_OK, 1, 1, ""},
         {&no_leader, false, GRPC_OK, 1, 1, ""},
         {&timed_out, false, GRPC_UNAVAILABLE, 1, 0, "etcdserver: request timed out"},
         {&timed_out, true, GRPC_OK, 1, 1, ""},
@@ -244,6 +249,31 @@ static void test_what_is_sent_to_the_next_server(void **state)
             fail_msg("row %zu: %s, asked %u and %u times, said '%s'", i, grpc_status_name(code),
                      first_calls, second_calls, text);
     }
+}
+
+static void test_only_a_read_is_repeated_at_the_only_address(void **state)
+{
+    static const struct fake_answer answers[] = {{FAKE_RESET, "2", "", NULL, 0},
+                                                 {FAKE_PLAIN_HTTP, "0", "", NULL, 0},
+                                                 {FAKE_HANG_UP, "0", "", NULL, 0}};
+
+    (void)state;
+    for (size_t i = 0; i < 2 * sizeof(answers) / sizeof(answers[0]); i++) {
+        struct fake_server *server = fake_server_start(&answers[i / 2]);
+        struct client *client = open_client_with(
+            &(struct client_options){.endpoints = fake_server_endpoint(server),
+                                     .timeout_ms = 60000,
+                                     .dial_timeout_ms = 60000});
+        bool writes = i % 2 == 0;
+        int64_t revision;
+
+        assert_int_equal((writes ? put : get)(client, &revision), GRPC_UNAVAILABLE);
+        assert_int_equal(client_may_have_written(client), writes);
+        client_free(client);
+        assert_int_equal(fake_server_stop(server), writes ? 1 : 8);
+    }
+    for (unsigned status = 500; status < 600; status++)
+        assert_int_equal(grpc_status_of_http(status), GRPC_UNAVAILABLE);
 }
 
 static void check_refusal(const struct fake_answer *answer, bool goes_on)
@@ -390,6 +420,7 @@ int main(void)
         cmocka_unit_test(test_nobody_listens),
         cmocka_unit_test(test_next_server_is_tried_when_one_refuses_connections),
         cmocka_unit_test(test_next_address_is_tried_when_one_is_silent),
+        cmocka_unit_test(test_only_a_read_is_repeated_at_the_only_address),
         cmocka_unit_test(test_what_a_server_said_is_told),
         cmocka_unit_test(test_what_is_sent_to_the_next_server),
         cmocka_unit_test(test_a_refused_write_goes_to_the_next_server),

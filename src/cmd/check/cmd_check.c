@@ -440,17 +440,32 @@ static int check_measure_speed(struct check *check)
     return status;
 }
 
-static int check_read_memory(const struct check *check, const char *when, double *bytes)
+/* Returns the text that follows `start` in a page of metrics, or "" if the page lacks it. */
+static const char *check_find_metric(const struct http_answer *answer, const char *start)
 {
-    static const char start[] = "\n" MEMORY_METRIC " ";
+    const char *line = answer->status == 200 ? strstr(answer->body, start) : NULL;
+
+    return line != NULL ? line + strlen(start) : "";
+}
+
+/* Reads the memory of the member *id, which may take several calls behind a balancer. If *id is 0,
+ * it is set to the member that answers. */
+static int check_read_memory(const struct check *check, const char *when, uint64_t *id,
+                             double *bytes)
+{
     const struct endpoint *endpoint = client_first_endpoint(check->client);
     struct http_answer answer;
-    const char *line;
+    unsigned calls = 0;
+    uint64_t answered;
 
-    http_get(endpoint, "/metrics", check->settings.timeout_ms, &answer);
-    line = answer.status == 200 ? strstr(answer.body, start) : NULL;
-    *bytes = line != NULL ? strtod(line + strlen(start), NULL) : 0;
-    http_answer_release(&answer);
+    do {
+        http_get(endpoint, "/metrics", check->settings.timeout_ms, &answer);
+        answered = strtoull(check_find_metric(&answer, "\netcd_server_id{server_id=\""), NULL, 16);
+        *id = *id != 0 ? *id : answered;
+        *bytes = answered == *id ? strtod(check_find_metric(&answer, "\n" MEMORY_METRIC " "), NULL)
+                                 : 0;
+        http_answer_release(&answer);
+    } while (answered != 0 && answered != *id && ++calls < CLIENT_SEARCH_CALLS_MAX);
     if (*bytes > 0)
         return EXIT_OK;
     fprintf(stderr, "decree check: %s/metrics: %s\n", endpoint->url,
@@ -462,7 +477,8 @@ static int check_read_memory(const struct check *check, const char *when, double
 static int check_measure_memory(struct check *check)
 {
     double before, after = 0;
-    int status = check_read_memory(check, "before", &before);
+    uint64_t id = 0;
+    int status = check_read_memory(check, "before", &id, &before);
 
     if (status != EXIT_OK)
         return status;
@@ -472,7 +488,7 @@ static int check_measure_memory(struct check *check)
         check->size->keys, check->load.key_bytes + check->load.value_bytes, check->load.clients);
     status = check_load_run(&check->load, &check->settings, &check->tally);
     if (status == EXIT_OK)
-        status = check_read_memory(check, "after", &after);
+        status = check_read_memory(check, "after", &id, &after);
     status = check_clean_up(check, status);
     if (!check_tally_judge_errors(&check->tally, stdout))
         return EXIT_FAILED;

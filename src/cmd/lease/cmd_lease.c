@@ -246,13 +246,11 @@ static int on_renewal(const struct lease_arguments *arguments,
     return *ret_ms == 0 ? tell_gone(arguments) : status;
 }
 
-/* Returns the timeout of one renewal. With several servers it is at most a third of the TTL, which
- * leaves time to ask another server if one is silent. ttl_ms is 0 until the first renewal. */
-static uint64_t renewal_timeout_ms(const struct client *client, uint64_t ttl_ms)
+/* Returns the timeout of one renewal. It is at most a third of the TTL, which leaves time to ask
+ * another member if one is silent. ttl_ms is 0 until the first renewal. */
+static uint64_t renewal_timeout_ms(uint64_t ttl_ms)
 {
-    bool is_short = ttl_ms > 0 && ttl_ms / 3 < RENEWAL_MS_MAX;
-
-    return is_short && client_endpoint_count(client) > 1 ? ttl_ms / 3 : RENEWAL_MS_MAX;
+    return ttl_ms > 0 && ttl_ms / 3 < RENEWAL_MS_MAX ? ttl_ms / 3 : RENEWAL_MS_MAX;
 }
 
 /* Renews the lease again and again. If a server does not answer, it keeps trying the other
@@ -269,8 +267,7 @@ static int renew_repeatedly(const struct lease_arguments *arguments, struct clie
         command_end_on_signal();
     for (;;) {
         begun_ms = uv_hrtime() / 1000000u;
-        code = client_renew(client, arguments->lease, renewal_timeout_ms(client, good_ms),
-                            &response);
+        code = client_renew(client, arguments->lease, renewal_timeout_ms(good_ms), &response);
         if (code == GRPC_OK) {
             int status = on_renewal(arguments, response, &good_ms);
 

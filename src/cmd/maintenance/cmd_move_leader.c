@@ -3,6 +3,7 @@
  *
  * Only the leader accepts the request. The command looks for the leader among the given endpoints.
  * If it is not among them, the command uses the client URLs that the leader has published.
+ * An address may be that of a balancer, so calls are repeated until one reaches the leader.
  */
 #include <argp.h>
 #include <errno.h>
@@ -17,6 +18,7 @@
 #include "commands.h"
 #include "etcdctl_name.h"
 #include "output.h"
+#include "output_finish.h"
 
 #define ENDPOINTS_BYTES 4096u
 
@@ -120,20 +122,24 @@ static int move_leader_look(struct move *move, const struct move_arguments *argu
     if (error != EXIT_OK)
         return error;
     code = client_member_list(client, &request, &move->members);
-    if (code == GRPC_OK)
+    for (unsigned i = 0; code == GRPC_OK && move->leader == NULL && i < CLIENT_SEARCH_CALLS_MAX;
+         i++) {
         code = client_status(client, &status);
-    if (code != GRPC_OK) {
-        error = client_failure(client, code);
-    } else {
+        if (code != GRPC_OK)
+            break;
         move->leader = find_id(move->members, status->leader);
         etcdserverpb__status_response__free_unpacked(status, NULL);
+        client_next(client); /* A member that is cut off knows no leader. */
     }
+    if (code != GRPC_OK)
+        error = client_failure(client, code);
     client_free(client);
     return error;
 }
 
-/* Returns true if the server at this endpoint answers, and is the leader. */
-static bool is_leaders(const struct move *move, const struct client_settings *settings)
+/* Returns true if the leader answers one of `calls` calls to this endpoint. */
+static bool is_leaders(const struct move *move, const struct client_settings *settings,
+                       unsigned calls)
 {
     Etcdserverpb__StatusResponse *status;
     struct client *client;
@@ -141,7 +147,8 @@ static bool is_leaders(const struct move *move, const struct client_settings *se
 
     if (client_connect(settings, &client) != EXIT_OK)
         return false;
-    if (client_status(client, &status) == GRPC_OK) {
+    for (; !is && calls > 0 && client_status(client, &status) == GRPC_OK; calls--) {
+        client_next(client);
         is = status->header != NULL && status->header->member_id == move->leader->id;
         etcdserverpb__status_response__free_unpacked(status, NULL);
     }
@@ -159,7 +166,7 @@ static int move_leader_find_endpoint(struct move *move, const struct client_sett
         return error;
     for (size_t i = 0; i < endpoints.count; i++) {
         settings.chosen = endpoints.items[i].url;
-        if (!is_leaders(move, &settings))
+        if (!is_leaders(move, &settings, endpoints.count == 1 ? CLIENT_SEARCH_CALLS_MAX : 1))
             continue;
         snprintf(move->endpoints, sizeof(move->endpoints), "%s", endpoints.items[i].url);
         return EXIT_OK;
@@ -187,9 +194,8 @@ static int move_leader_find_endpoint(struct move *move, const struct client_sett
         move->leader->name);
 }
 
-static void move_leader_print(const void *context, const ProtobufCMessage *response)
+static void move_leader_print(const struct move *move, const ProtobufCMessage *response)
 {
-    const struct move *move = context;
     enum output_format format = move->settings->format;
 
     if (format == OUTPUT_JSON && move->settings->native)
@@ -201,14 +207,40 @@ static void move_leader_print(const void *context, const ProtobufCMessage *respo
                move->target->id);
 }
 
+/* Returns true if a follower has refused the request, or if the request was lost on its way. It is
+ * safe to repeat, because a target that leads already accepts it. */
+static bool has_missed_leader(const struct client *client, enum grpc_status code)
+{
+    if (code == GRPC_UNAVAILABLE)
+        return client_may_have_written(client) && !client_was_answered(client);
+    return code != GRPC_OK && strstr(client_error_text(client), "not leader") != NULL;
+}
+
 static int move_leader(const struct move *move)
 {
     Etcdserverpb__MoveLeaderRequest request = ETCDSERVERPB__MOVE_LEADER_REQUEST__INIT;
     struct client_settings settings = *move->settings;
+    ProtobufCMessage *response = NULL;
+    struct client *client;
+    enum grpc_status code;
+    unsigned calls = 0;
+    int status;
 
     settings.chosen = move->endpoints;
     request.targetid = move->target->id;
-    return client_ask(&settings, &request.base, move_leader_print, move);
+    status = client_connect(&settings, &client);
+    if (status != EXIT_OK)
+        return status;
+    do {
+        code = client_request(client, &request.base, &response);
+        client_next(client);
+    } while (has_missed_leader(client, code) && ++calls < CLIENT_SEARCH_CALLS_MAX);
+    if (code == GRPC_OK)
+        move_leader_print(move, response);
+    status = code == GRPC_OK ? output_finish() : client_failure(client, code);
+    protobuf_c_message_free_unpacked(response, NULL);
+    client_free(client);
+    return status;
 }
 
 static int move_leader_run(struct move *move, const struct move_arguments *arguments)

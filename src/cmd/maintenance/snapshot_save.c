@@ -17,6 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "arithmetic.h"
 #include "client_connection.h"
 #include "client_options.h"
 #include "command_line.h"
@@ -394,6 +395,7 @@ struct saving {
     uint8_t sum[SHA256_BYTES];
     bool all_came, sum_came, sum_is_right;
     bool is_unconfirmed; /* The server may lack writes that the cluster has acknowledged. */
+    uint32_t confirm_ms; /* If this is not 0, the stream has to say whether it is confirmed. */
     int write_status;
     /* A failed attempt has left its pipe open for the fallback, because the reader of a named pipe
      * takes a close for the end of the data. */
@@ -448,6 +450,13 @@ static bool take_blob(void *context, const Etcdserverpb__SnapshotResponse *respo
     const uint8_t *data = response->blob.data;
     size_t size = response->blob.len;
 
+    if (saving->confirm_ms > 0 &&
+        response->confirmation == ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__NOT_ASKED) {
+        saving->confirm_ms = 0;
+        return false;
+    }
+    if (response->confirmation == ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__UNCONFIRMED)
+        saving->is_unconfirmed = true;
     if (saving->sum_came)
         saving->sum_is_right = false; /* no data may follow the sum */
     else if (saving->all_came)
@@ -481,28 +490,23 @@ static enum client_snapshot_form form_of(const struct save_arguments *arguments)
     return arguments->pattern != NULL ? CLIENT_SNAPSHOT_NAMED : CLIENT_SNAPSHOT_ETCD;
 }
 
-/* Waits until the server has all acknowledged writes, and sets is_unconfirmed if no quorum confirms
- * that in time. The snapshot itself needs no quorum, so it would not show that the server is
- * behind. Of the server's errors, only a refused login fails the command, because the snapshot's
- * call would be refused too. */
-static int await_latest_writes(struct saving *saving, const struct client *client,
-                               uint64_t silence_ms)
+/* Downloads the snapshot. A release before 0.6.0 cannot confirm it in its stream, so the download
+ * from such a server begins again after a linearizable read. etcd lacks that call too. */
+static enum grpc_status download(struct saving *saving, struct client *client,
+                                 enum client_snapshot_form form, uint64_t silence_ms)
 {
-    Decree__V1__MembersReport *members;
-    struct client *probe;
+    Decree__V1__MembersStatusRequest read = DECREE__V1__MEMBERS_STATUS_REQUEST__INIT;
     enum grpc_status code;
-    int status;
 
-    if (client_new_probe(&probe, client, silence_ms < CONFIRM_MS ? silence_ms : CONFIRM_MS) != 0)
-        return command_fail(EXIT_FAILED, "decree snapshot save: out of memory\n");
-    code = client_members_status(probe, true, &members);
-    if (code == GRPC_OK)
-        decree__v1__members_report__free_unpacked(members, NULL);
-    saving->is_unconfirmed = code != GRPC_OK &&
-                             code != GRPC_UNIMPLEMENTED; /* etcd lacks the call */
-    status = code == GRPC_INVALID_ARGUMENT ? client_failure(probe, code) : EXIT_OK;
-    client_free(probe);
-    return status;
+    saving->confirm_ms = (uint32_t)min_u64(silence_ms, CONFIRM_MS);
+    code = client_snapshot(client, form, saving->confirm_ms, silence_ms + saving->confirm_ms,
+                           take_blob, saving);
+    if (saving->confirm_ms > 0)
+        return code;
+    read.linearizable = true;
+    code = client_request_only(client, &read.base);
+    saving->is_unconfirmed = code != GRPC_OK && code != GRPC_UNIMPLEMENTED;
+    return client_snapshot(client, form, 0, silence_ms, take_blob, saving);
 }
 
 static int receive(struct saving *saving, const struct save_arguments *arguments)
@@ -514,10 +518,7 @@ static int receive(struct saving *saving, const struct save_arguments *arguments
     if (status != EXIT_OK)
         return status;
     silence_ms = silence_ms > 0 ? silence_ms : SILENCE_MS;
-    status = await_latest_writes(saving, client, silence_ms);
-    if (status == EXIT_OK)
-        status = judge(saving, client,
-                       client_snapshot(client, form_of(arguments), silence_ms, take_blob, saving));
+    status = judge(saving, client, download(saving, client, form_of(arguments), silence_ms));
     client_free(client);
     return status;
 }
@@ -608,7 +609,7 @@ static struct snapshot_origin ask_cluster(const struct save_arguments *arguments
 
     if (cluster.revision == 0 || client_connect(&arguments->settings, &client) != EXIT_OK)
         return (struct snapshot_origin){0};
-    (void)client_snapshot(client, CLIENT_SNAPSHOT_NAMED, SILENCE_MS, take_identity, &cluster);
+    (void)client_snapshot(client, CLIENT_SNAPSHOT_NAMED, 0, SILENCE_MS, take_identity, &cluster);
     client_free(client);
     return cluster;
 }

@@ -407,8 +407,8 @@ static bool replace_finds_running(struct client_settings settings,
     settings.timeout_ms = PROBE_TIMEOUT_MS;
     if (client_connect(&settings, &client) != EXIT_OK)
         return false;
-    runs = client_members_status(client, false, &report) == GRPC_OK &&
-           report->member_id == member->id && report->leader_id != 0;
+    runs = client_members_status_at(client, member->id, false, &report) == GRPC_OK &&
+           report->leader_id != 0;
     report_free(report);
     client_free(client);
     return runs;

@@ -9,6 +9,7 @@
 #include "snapshot.h"
 
 #define SNAPSHOT_FORMAT_FIELD 1001u
+#define SNAPSHOT_CONFIRM_FIELD 1003u
 
 struct archivist {
     struct etcd_client client;
@@ -94,6 +95,9 @@ static uint64_t archivist_act(struct etcd_client *client)
         client_trace(client, client->node, "snapshot");
         pb_number(&client->clients->out, SNAPSHOT_FORMAT_FIELD,
                   archivist->is_native ? ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE : 0);
+        if (archivist->due_ns % 4 == 0) /* That time is random. */
+            pb_number(&client->clients->out, SNAPSHOT_CONFIRM_FIELD,
+                      (int64_t)(options->heartbeat / 500000 + 1));
         client_send(client);
     }
     return client_pause(client, 2 * options->heartbeat);
@@ -111,6 +115,10 @@ static bool archivist_receive(struct etcd_client *client, const uint8_t *message
     response = client_read(client, &etcdserverpb__snapshot_response__descriptor, message, size);
     if (response == NULL)
         return true;
+    /* A confirmed snapshot must have all that was acknowledged before its call, as a read must. */
+    if (response->confirmation == ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__CONFIRMED &&
+        client->stream_call.own_step < client->stream_call.floor)
+        client->stream_call.own_step = client->stream_call.floor;
     if (archivist->file == NULL) {
         archivist->size = response->blob.len + (size_t)response->remaining_bytes;
         archivist->file = model_new(&client_model(client)->heap, archivist->size + SHA256_BYTES);

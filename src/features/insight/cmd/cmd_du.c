@@ -185,7 +185,7 @@ static int du_print(const Decree__V1__UsageReport *report, ProtobufCBinaryData p
  *
  * The test reads the list of members instead of a key, so that `decree top` does not show it as a
  * client's load. */
-static void du_warn_if_behind(const struct client *answered)
+static void du_warn_if_behind(const struct client *answered, const Decree__V1__UsageReport *report)
 {
     Decree__V1__MembersReport *members;
     struct client *client;
@@ -193,7 +193,7 @@ static void du_warn_if_behind(const struct client *answered)
 
     if (client_new_probe(&client, answered, CONFIRM_MS) != 0)
         return;
-    code = client_members_status(client, true, &members);
+    code = client_members_status_at(client, report->member_id, true, &members);
     if (code == GRPC_OK)
         decree__v1__members_report__free_unpacked(members, NULL);
     if (code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED)
@@ -242,7 +242,7 @@ int cmd_du(int argc, char **argv)
     if (status == EXIT_OK)
         status = output_finish();
     if (status == EXIT_OK)
-        du_warn_if_behind(client);
+        du_warn_if_behind(client, (const void *)report);
     protobuf_c_message_free_unpacked(report, NULL);
     client_free(client);
     return status;

@@ -593,6 +593,7 @@ static void usage_reply(struct grpc_call *call, const struct usage_scan *scan)
     number_write(out, 7, (uint64_t)kv_revision(call_kv(call)));
     number_write(out, 8, status.storage_in_use_bytes);
     number_write(out, 9, quota_of(&status));
+    number_write(out, 10, call_backend(call)->member_id);
     grpc_reply_end(call);
 }
 

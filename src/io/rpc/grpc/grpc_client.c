@@ -147,23 +147,8 @@ static int client_call_on_frame(nghttp2_session *session, const nghttp2_frame *f
     return 0;
 }
 
-/* Maps the error code of an RST_STREAM to a status, by the table in "gRPC over HTTP2". */
-static enum grpc_status status_of_reset(uint32_t error_code)
-{
-    switch (error_code) {
-    case NGHTTP2_REFUSED_STREAM:
-        return GRPC_UNAVAILABLE;
-    case NGHTTP2_CANCEL:
-        return GRPC_CANCELLED;
-    case NGHTTP2_ENHANCE_YOUR_CALM:
-        return GRPC_RESOURCE_EXHAUSTED;
-    case NGHTTP2_INADEQUATE_SECURITY:
-        return GRPC_PERMISSION_DENIED;
-    default:
-        return GRPC_INTERNAL;
-    }
-}
-
+/* A reset counts as a lost connection, whatever its code. Proxies report the death of a server so,
+ * and each uses another code. */
 static int client_call_on_closed(nghttp2_session *session, int32_t stream_id, uint32_t error_code,
                                  void *user)
 {
@@ -173,14 +158,14 @@ static int client_call_on_closed(nghttp2_session *session, int32_t stream_id, ui
 
     if (call == NULL)
         return 0;
-    if (error_code == NGHTTP2_NO_ERROR || call->reply.has_status) {
+    if (error_code == NGHTTP2_NO_ERROR || call->reply.has_status || call->reply.http_status > 200) {
         reply_finish(&call->reply, call->message != NULL);
         if (call->reply.code == GRPC_OK && call->piece_bytes_left > 0)
             reply_fail(&call->reply, GRPC_INTERNAL, "the answer ends within a message");
     } else {
         snprintf(text, sizeof(text), "the server has reset the stream: %s",
                  nghttp2_http2_strerror(error_code));
-        reply_fail(&call->reply, status_of_reset(error_code), text);
+        reply_fail(&call->reply, GRPC_UNAVAILABLE, text);
         call->surely_not_done = error_code == NGHTTP2_REFUSED_STREAM;
     }
     client_call_finish(client, call);

@@ -136,7 +136,8 @@ void reply_finish(struct reply *reply, bool is_stream)
     if (!reply->has_status) {
         snprintf(text, sizeof(text), "the answer is not gRPC; its HTTP status is %u",
                  reply->http_status);
-        reply_fail(reply, grpc_status_of_http(reply->http_status), text);
+        reply_fail(reply, grpc_status_of_http(reply->http_status),
+                   reply->http_status > 200 ? text : "the answer has ended without a gRPC status");
     } else if (reply->code != GRPC_OK) {
         return;
     } else if (reply->too_large) {
