@@ -16,6 +16,7 @@ forget_other_servers()
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "thorough: takes long, and `make test` has another case of the same part")
+    config.addinivalue_line("markers", "direct: needs the members' own addresses, so the runs through proxies leave it out")
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -36,7 +36,7 @@ e2e_thorough = ['admin_tools', 'alerts', 'hidden_troubles', 'auto_join', 'backup
 e2e_thorough += ['relay_restarts', 'relay_scripted', 'restored_slabs']
 e2e_thorough += ['changing_limit', 'lost_links', 'old_copies', 'register_trust', 'streams']
 e2e_thorough += ['damaged_states', 'lone_damage', 'small_disks']
-e2e_thorough += ['freeing_room', 'unread_lists']
+e2e_thorough += ['balancers', 'freeing_room', 'unread_lists']
 
 # These need ports and mounts of their own.
 e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders', 'full_disk', 'machines', 'partition', 'readme',
@@ -87,3 +87,15 @@ test('e2e-slab_files', e2e_python, suite: 'slow', timeout: 600, depends: decree_
   args: [files('sandbox.py'), pytest, files('test_slab_files.py')])
 test('e2e-slab_files-damage', e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
   args: [pytest, files('test_slab_files.py'), '-k', 'does_not_stop or missing'])
+
+# The tests of the commands and of the JSON gateway run again through real proxies; see proxies.py.
+e2e_commands = files('test_admin_tools.py', 'test_auth_commands.py', 'test_command_line.py', 'test_etcdctl_scripts.py',
+  'test_lock.py', 'test_maintenance.py', 'test_member_command.py', 'test_snapshot.py', 'test_watch_command.py')
+# nginx's port for gRPC takes neither HTTP/1.1 nor requests above 1 MiB.
+e2e_only_grpc = ['-k', 'not (datascale or at_the_gateway or failures_have_exit_statuses)']
+foreach kind : ['nginx-http', 'nginx-grpc', 'haproxy-tcp', 'haproxy-h2', 'traefik']
+  test('e2e-through-' + kind, e2e_python, suite: ['e2e', 'processes', 'thorough'], timeout: 300, depends: decree_exe,
+    env: e2e_environment + {'DECREE_TEST_PROXY': kind},
+    args: [pytest, kind == 'nginx-http' ? [] : e2e_commands, kind == 'nginx-grpc' ? e2e_only_grpc : files('test_gateway.py'),
+      '-m', 'not thorough and not direct'])
+endforeach

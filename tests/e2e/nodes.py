@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """nodes.py -- real `decree serve` processes on free ports in a temporary folder."""
+import functools
 import os
 import re
 import shutil
@@ -11,6 +12,7 @@ from wait import wait_until
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), os.pardir))
 from ports import free_ports
+from proxies import CHOSEN, Proxy
 
 DECREE = os.environ["DECREE"]
 # Whatever is started so is killed when the test's own process ends. (To do it between fork and exec upsets gRPC.)
@@ -21,6 +23,7 @@ STEADY = ["--election-ms", "4000"]  # whose process ends is missed at once all t
 
 class Node:
     program = DECREE  # an upgrade changes it
+    founded = None  # the cluster, if this node is one of its founders
 
     def __init__(self, name, folder, client_port, peer_port, host="127.0.0.1", prefix=()):
         self.name = name
@@ -34,6 +37,11 @@ class Node:
         self.certs = None  # its folder for --certs
         self.process = None
         self.client = rpc.Client(self.endpoint)
+
+    @property
+    def entrance(self):
+        """The address for a call that any member may answer: that of this node, or of its cluster's proxy."""
+        return self.founded.endpoints if CHOSEN and self.founded else self.endpoint
 
     def start(self, cluster, arguments=()):
         self.serve("--name", self.name, "--cluster", cluster, *arguments)
@@ -84,12 +92,29 @@ class Node:
 
 
 class Cluster:
+    proxy = ca = None
+
     def __init__(self, folder, count=3, arguments=(), nodes=None):
         ports = free_ports(2 * count)
         self.arguments = list(arguments)
         self.nodes = nodes or [Node(f"n{i + 1}", str(folder), ports[2 * i], ports[2 * i + 1]) for i in range(count)]
         self.spec = ",".join(f"{node.name}={node.peer}" for node in self.nodes)
-        self.endpoints = ",".join(node.endpoint for node in self.nodes)
+        self.founders = [node.endpoint for node in self.nodes]
+        for node in self.nodes:
+            node.founded = self
+
+    @functools.cached_property
+    def endpoints(self):
+        """The value for --endpoints: the founders, or the proxy that DECREE_TEST_PROXY names. Only one of TCP passes TLS."""
+        if CHOSEN and (self.ca is None or CHOSEN == "haproxy-tcp"):
+            return self.behind(CHOSEN)
+        return ",".join(self.founders)
+
+    def behind(self, kind):
+        """Starts a proxy for all founders, and returns its address."""
+        assert self.proxy is None
+        self.proxy = Proxy(kind, os.path.dirname(self.nodes[0].data), self.founders, WITH_PARENT)
+        return self.proxy.endpoint
 
     def start(self, *nodes):
         for node in nodes or self.nodes:
@@ -154,6 +179,8 @@ class Cluster:
         return wait_until(self.settled_leader, seconds, "all nodes name the same leader, who has the highest ballot")
 
     def close(self):
+        if self.proxy is not None:
+            self.proxy.close()
         for node in self.nodes:
             node.kill()
             node.client.close()

@@ -66,6 +66,7 @@ def test_bytes_go_through_as_they_are(endpoint):
     assert decree("get", "--", "-dash", **at) == b"-dash\n-value\n"
 
 
+@pytest.mark.direct
 def test_status_and_members(steady):
     at = dict(endpoints=steady.endpoints)
     table = decree("status", **at).decode()
@@ -79,6 +80,7 @@ def test_status_and_members(steady):
     assert [member["name"] for member in json.loads(decree("member", "list", "--json", **at))["members"]] == ["n1", "n2", "n3"]
 
 
+@pytest.mark.direct
 def test_the_next_endpoint_is_tried(cluster):
     cluster.nodes[0].kill()
     cluster.wait_for_leader()
@@ -214,6 +216,7 @@ def test_options_may_come_first(endpoint):
     assert b"usage: decree" in decree("--endpoints", expect=64)
 
 
+@pytest.mark.direct
 def test_words_of_etcdctl(cluster):
     wait_until(lambda: all_know(cluster), 60, "all members have told of themselves")
     one = dict(endpoints=cluster.nodes[0].endpoint)
@@ -237,6 +240,7 @@ def test_words_of_etcdctl(cluster):
     assert told.count(" is unhealthy: failed to commit proposal: ") == 3
 
 
+@pytest.mark.direct
 def test_a_voter_that_has_never_run_fails_a_command_for_all_members(make_cluster, tmp_path):
     cluster = make_cluster()
     cluster.start(*cluster.nodes[:2])

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
 """test_gateway.py -- the client port as HTTP/1.1, over a cluster, by curl and by OpenStack's client of the gateway."""
+import base64
+import contextlib
+import http.client
 import json
 import os
 import subprocess
@@ -12,7 +15,8 @@ from wait import wait_until
 
 def curl(node, path, body=None):
     """The status and the text."""
-    command = ["curl", "-s", "-m", "20", "--noproxy", "*", "-w", "\n%{http_code}", f"http://{node.endpoint}{path}"]
+    address = node.endpoint if path == "/metrics" else node.entrance
+    command = ["curl", "-s", "-m", "20", "--noproxy", "*", "-w", "\n%{http_code}", f"http://{address}{path}"]
     if body is not None:
         command += ["-d", body]
     text = subprocess.run(command, check=True, capture_output=True, text=True, timeout=30).stdout
@@ -22,7 +26,8 @@ def curl(node, path, body=None):
 
 def connect(node):
     from etcd3gw.client import Etcd3Client
-    client = Etcd3Client(port=node.client_port, host="127.0.0.1", timeout=20, api_path="/v3/")
+    host, port = node.entrance.split(":")
+    client = Etcd3Client(port=port, host=host, timeout=20, api_path="/v3/")
     client.session.trust_env = False  # no proxy
     return client
 
@@ -40,6 +45,7 @@ def test_curl_at_each_node(shared):
     assert sum("\netcd_server_is_leader 1\n" in curl(node, "/metrics")[1] for node in shared.nodes) == 1
 
 
+@pytest.mark.direct
 def test_health_without_a_quorum(cluster):
     left = cluster.nodes[0]
     for node in cluster.nodes[1:]:
@@ -91,6 +97,25 @@ def test_etcd3gw_watches(shared):
     cancel()
 
 
+def open_watch(address, stack):
+    """Returns the lines of a watch of the key "a", once it is created."""
+    connection = http.client.HTTPConnection(address, timeout=30)
+    stack.callback(connection.close)
+    connection.request("POST", "/v3/watch", '{"create_request": {"key": "YQ=="}}')
+    lines = connection.getresponse()
+    assert json.loads(lines.readline())["result"]["created"]
+    return lines
+
+
+def test_an_event_arrives_without_a_later_one(shared):
+    with contextlib.ExitStack() as stack:
+        lines = open_watch(shared.nodes[0].entrance, stack)
+        for size in (100, 3500, 20_000, 1_000_000):
+            shared.nodes[0].client.put(b"a", bytes(size))
+            assert base64.b64decode(json.loads(lines.readline())["result"]["events"][0]["kv"]["value"]) == bytes(size)
+
+
+@pytest.mark.direct
 def test_pages_and_names_of_hosts(make_cluster):
     cluster = make_cluster(1, ["--cors", "http://page.example", "--host-whitelist", "127.0.0.1,known.example"]).started()
     address = f"http://{cluster.nodes[0].endpoint}/version"

@@ -27,7 +27,7 @@ def decree(line, expect=0):
 
 
 def member(node, line, expect=0):
-    return decree(f"member --endpoints {node.endpoint} --timeout 30s {line}", expect)
+    return decree(f"member --endpoints {node.entrance} --timeout 30s {line}", expect)
 
 
 def report(node):
@@ -200,6 +200,7 @@ def test_no_member_of_a_minority_is_listed_as_ready(make_cluster, size):
     wait_until(lambda: states() == ["ready"] * size, 60, "all run again")
 
 
+@pytest.mark.direct
 def test_a_lost_disk_and_then_a_lost_majority(make_cluster, spawn, tmp_path):
     cluster = make_cluster(arguments=STEADY).started()
     n1, n2, _ = cluster.nodes
@@ -285,3 +286,14 @@ def test_the_server_checks_names_addresses_and_quorums(single):
         assert "--help" in member(node, line, expect=64)
     assert "NAME=HOST:PORT for the new member 'n2'" in member(node, "set n1,n2", expect=1)
     assert roles(node) == [("n1", "voter")]
+
+
+def test_the_printed_options_survive_a_shell_and_systemd(make_cluster):
+    """systemd reads a quoted variable as a shell does, and then splits it by a shell's rules. The new member's address
+    is not a loopback address by its form, but still means this machine."""
+    token = "a \"b\" \\c 'd' $e `f` é"
+    node = make_cluster(1, ["--host-whitelist", token]).started().nodes[0]
+    text = member(node, f"add n2=[::ffff:7f00:1]:{free_ports(1)[0]} --no-wait")
+    assert token in shlex.split(re.search("decree serve .*", text)[0])
+    script = re.search("DAEMON_ARGS=.*", text)[0] + '; printf %s "$DAEMON_ARGS"'
+    assert token in shlex.split(subprocess.check_output(["sh", "-c", script], text=True))

@@ -30,7 +30,7 @@ def decree(*arguments, status=0):
 
 
 def save(node, file, *options):
-    decree("snapshot", "save", file, "--endpoints", node.endpoint, *options)
+    decree("snapshot", "save", file, "--endpoints", node.entrance, *options)
     return file.read_bytes()
 
 

@@ -10,6 +10,7 @@ import pytest
 
 from nodes import DECREE
 from rpc import Failure
+from test_gateway import curl
 from wait import wait_until
 
 
@@ -161,19 +162,19 @@ def test_what_makes_no_sense(words, sentence):
 def test_nothing_is_lost_and_nothing_comes_twice_when_the_server_goes(cluster, number):
     """The watched server is killed, or frozen, in the midst of a stream of writes."""
     decree("put", "w", "first", endpoints=cluster.endpoints)
-    victim = cluster.nodes[0]
-    rest = ",".join(node.endpoint for node in cluster.nodes[1:])
     watch = Watch("w", "--json", "--rev", "2", endpoints=cluster.endpoints)
     try:
         watch.wait_for(1)
+        victim, = (node for node in cluster.nodes if "mvcc_watcher_total 1\n" in curl(node, "/metrics")[1])
+        rest = [node for node in cluster.nodes if node is not victim]
         for index in range(60):
             if index == 20:
                 victim.signal(number)
             try:
-                cluster.nodes[1].client.put(b"w", b"%d" % index, timeout=5)
+                rest[0].client.put(b"w", b"%d" % index, timeout=5)
             except Failure:
                 continue  # while there is no leader; it may or may not have been done
-        pairs = decree("get", "w", "--json", endpoints=rest)
+        pairs = decree("get", "w", "--json", endpoints=",".join(node.endpoint for node in rest))
         last = json.loads(pairs)["kvs"][0]["mod_revision"]
 
         def revisions():
@@ -184,8 +185,6 @@ def test_nothing_is_lost_and_nothing_comes_twice_when_the_server_goes(cluster, n
         wait_until(lambda: b"the watch continues at the next server" in b"\n".join(watch.errors), 60, "it says that it continues")
     finally:
         assert watch.end() == 0
-        if number == signal.SIGSTOP:
-            victim.signal(signal.SIGCONT)
 
 
 def test_standard_output_that_is_full(single):
