@@ -69,8 +69,6 @@ static const struct hint answer_hints[] = {
      "`decree diagnose` says whether the quota, a disk or the memory is full, and what to do. `decree du` shows what fills the store."},
     {"their part of the memory limit",
      "`decree du` shows where the keys are. After a deletion, `decree compact --all` frees their memory."},
-    {"HTTP status is 413",
-     "The request is too large for a proxy. In nginx, raise client_max_body_size."},
     {"root user does not exist", "`decree user add root` adds that user."},
     {"authentication is not enabled", "Clients need no token until `decree auth enable`."},
     {"user name not found", "`decree user list` lists the users, and `decree user add` adds one."},

@@ -138,6 +138,9 @@ void reply_finish(struct reply *reply, bool is_stream)
                  reply->http_status);
         reply_fail(reply, grpc_status_of_http(reply->http_status),
                    reply->http_status > 200 ? text : "the answer has ended without a gRPC status");
+        if (reply->http_status == 413)
+            snprintf(reply->hint, sizeof(reply->hint),
+                     "The request is too large for a proxy. In nginx, raise client_max_body_size.");
     } else if (reply->code != GRPC_OK) {
         return;
     } else if (reply->too_large) {
