@@ -77,6 +77,13 @@ def test_old_figures_of_du_have_a_warning(steady):
     assert "late" not in done.stdout and "may be behind" in done.stderr
 
 
+def test_a_timeout_is_explained_by_the_member_that_is_cut_off(steady):
+    leader, lonely = a_follower(steady)
+    cut_off(steady, lonely)
+    steady.founders = [lonely.endpoint, leader.endpoint]
+    assert " reports: " in Commands("--endpoints", steady.behind("nginx-grpc"))("get", "a", "--command-timeout=2s", expect=69)
+
+
 @each_proxy
 def test_long_commands_outlive_each_member(steady, single, follower, kind):  # noqa: F811
     address = steady.behind(kind)

@@ -159,6 +159,7 @@ def test_a_plan_does_not_pretend_to_change_a_scheme(single, form):
 
 
 @pytest.mark.parametrize("stale", [[], [dict(id=7, name="db1")]])
+@pytest.mark.direct
 def test_a_name_of_hexadecimal_digits_is_looked_up_in_the_latest_list(stale):
     messages, = load_messages("members")
 
@@ -182,6 +183,7 @@ def test_a_name_of_hexadecimal_digits_is_looked_up_in_the_latest_list(stale):
 
 
 @pytest.mark.parametrize("size", [3, pytest.param(5, marks=pytest.mark.thorough)])
+@pytest.mark.direct
 def test_no_member_of_a_minority_is_listed_as_ready(make_cluster, size):
     cluster = make_cluster(size).started()
     n1, majority = cluster.nodes[0], cluster.nodes[size // 2:]
@@ -257,6 +259,7 @@ def test_a_recovery_that_is_cut_off_after_keeping_the_damaged_files_can_be_repea
 
 
 @pytest.mark.thorough
+@pytest.mark.direct
 def test_a_move_that_waits_for_a_lost_voter_is_settled(make_cluster):
     nodes = make_cluster(2, [*STEADY, "--prepare-quorum", "2", "--vote-quorum", "1"]).started().nodes
     assert "no change waits" in member(nodes[0], "settle", expect=1)
@@ -293,7 +296,7 @@ def test_the_printed_options_survive_a_shell_and_systemd(make_cluster):
     is not a loopback address by its form, but still means this machine."""
     token = "a \"b\" \\c 'd' $e `f` é"
     node = make_cluster(1, ["--host-whitelist", token]).started().nodes[0]
-    text = member(node, f"add n2=[::ffff:7f00:1]:{free_ports(1)[0]} --no-wait")
+    text = member(node, f"set --no-wait n1,n2=[::ffff:7f00:1]:{free_ports(1)[0]}")
     assert token in shlex.split(re.search("decree serve .*", text)[0])
     script = re.search("DAEMON_ARGS=.*", text)[0] + '; printf %s "$DAEMON_ARGS"'
     assert token in shlex.split(subprocess.check_output(["sh", "-c", script], text=True))

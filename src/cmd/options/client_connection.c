@@ -167,16 +167,24 @@ int client_connect(const struct client_settings *settings, struct client **ret_c
 
 /* Explains why a call got no answer. It asks the same server for its status, and prints the
  * errors in it, such as members that the server cannot reach. It waits only a second, which is
- * enough if the server answers at all. */
+ * enough if the server answers at all. Behind a balancer, it asks until a member has errors or the
+ * first one answers again. */
 static void explain_silence(const struct client *silent)
 {
     const char *endpoint = client_endpoint(silent);
     Etcdserverpb__StatusResponse *status;
     struct client *client;
+    uint64_t first = 0;
+    bool is_over = false;
 
     if (client_new_probe(&client, silent, 1000) != 0)
         return;
-    if (client_status(client, &status) == GRPC_OK) {
+    for (unsigned calls = 1; !is_over && client_status(client, &status) == GRPC_OK; calls++) {
+        uint64_t id = status->header != NULL ? status->header->member_id : 0;
+
+        is_over = status->n_errors > 0 || id == first || calls == CLIENT_SEARCH_CALLS_MAX;
+        first = calls == 1 ? id : first;
+        client_next(client);
         for (size_t i = 0; i < status->n_errors; i++)
             fprintf(stderr, "decree: %s reports: %s\n", endpoint, status->errors[i]);
         etcdserverpb__status_response__free_unpacked(status, NULL);
