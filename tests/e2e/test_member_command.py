@@ -294,9 +294,9 @@ def test_the_server_checks_names_addresses_and_quorums(single):
 def test_the_printed_options_survive_a_shell_and_systemd(make_cluster):
     """systemd reads a quoted variable as a shell does, and then splits it by a shell's rules. The new member's address
     is not a loopback address by its form, but still means this machine."""
-    token = "a \"b\" \\c 'd' $e `f` é"
-    node = make_cluster(1, ["--host-whitelist", token]).started().nodes[0]
+    flag = "--host-whitelist=a \"b\" \\c 'd' $e `f` é"
+    node = make_cluster(1, [flag]).started().nodes[0]
     text = member(node, f"set --no-wait n1,n2=[::ffff:7f00:1]:{free_ports(1)[0]}")
-    assert token in shlex.split(re.search("decree serve .*", text)[0])
+    assert flag in shlex.split(re.search("decree serve .*", text)[0])
     script = re.search("DAEMON_ARGS=.*", text)[0] + '; printf %s "$DAEMON_ARGS"'
-    assert token in shlex.split(subprocess.check_output(["sh", "-c", script], text=True))
+    assert flag in shlex.split(subprocess.check_output(["sh", "-c", script], text=True))
