@@ -103,7 +103,7 @@ def test_long_commands_outlive_each_member(steady, single, follower, kind):  # n
             revision = put(steady.wait_for_leader(), b"city/1", f"after {node.name}".encode())
             watch.expect(f"after {node.name}")
             listener.expect(f"after {node.name}")
-        wait_until(lambda: [kv.value for kv in single.nodes[0].client.range(b"city/1").kvs] == [b"after n3"], 60, "it is mirrored")
+        wait_until(lambda: [kv.value for kv in single.nodes[0].client.range(b"city/1").kvs] == [b"after n3"], 60, "it is copied")
         follower.reach(revision)
         Commands("--endpoints", steady.endpoints)("lease", "revoke", lease)
         waiter.expect("locked")
@@ -144,7 +144,7 @@ def test_a_mirror_outlasts_the_1000_requests_of_a_connection_to_nginx(single):
         single.nodes[0].client.put(b"from/", b"%d" % i)
     line = ["make-mirror", "--prefix=from/", "--dest-prefix=to/", "--rev=2", single.behind("nginx-grpc")]
     with Commands("--endpoints", single.endpoints).start(*line):
-        last, = wait_until(lambda: [kv for kv in single.nodes[0].client.range(b"to/").kvs if kv.value == b"1099"], 120, "all came")
+        last, = wait_until(lambda: [kv for kv in single.nodes[0].client.range(b"to/").kvs if kv.value == b"1099"], 90, "all came")
     assert last.version == 1100
 
 

@@ -116,8 +116,7 @@ static bool archivist_receive(struct etcd_client *client, const uint8_t *message
     if (response == NULL)
         return true;
     /* A confirmed snapshot must have all that was acknowledged before its call, as a read must. */
-    if (response->confirmation == ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__CONFIRMED &&
-        client->stream_call.own_step < client->stream_call.floor)
+    if (response->confirmation == ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__CONFIRMED)
         client->stream_call.own_step = client->stream_call.floor;
     if (archivist->file == NULL) {
         archivist->size = response->blob.len + (size_t)response->remaining_bytes;
