@@ -175,11 +175,9 @@ enum client_snapshot_form {
 };
 
 /* Downloads a snapshot of one server's store. A server that lacks the requested form sends another
- * one. timeout_ms limits the wait for each message, not the whole call. The server first waits up
- * to confirm_ms for the latest writes; see SnapshotRequest. */
+ * one. timeout_ms limits the wait for each message, not the whole call. */
 enum grpc_status client_snapshot(struct client *client, enum client_snapshot_form form,
-                                 uint32_t confirm_ms, uint64_t timeout_ms, client_blob *take,
-                                 void *context);
+                                 uint64_t timeout_ms, client_blob *take, void *context);
 
 /*
  * These return the error text of the last failed call, and the server that it is about. Both are

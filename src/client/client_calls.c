@@ -196,8 +196,7 @@ static bool take_blob(void *context, const uint8_t *message, size_t size)
 }
 
 enum grpc_status client_snapshot(struct client *client, enum client_snapshot_form form,
-                                 uint32_t confirm_ms, uint64_t timeout_ms, client_blob *take,
-                                 void *context)
+                                 uint64_t timeout_ms, client_blob *take, void *context)
 {
     struct snapshot_receiver receiver = {.take = take, .context = context};
     Etcdserverpb__SnapshotRequest request = ETCDSERVERPB__SNAPSHOT_REQUEST__INIT;
@@ -205,7 +204,7 @@ enum grpc_status client_snapshot(struct client *client, enum client_snapshot_for
 
     request.format = form == CLIENT_SNAPSHOT_NATIVE ? ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE
                                                     : ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__ETCD;
-    request.confirm_ms = confirm_ms;
+    request.wants_confirmation = true;
     request.names_cluster = form == CLIENT_SNAPSHOT_NAMED;
     code = client_stream(client, "/etcdserverpb.Maintenance/Snapshot", &request.base, timeout_ms,
                          take_blob, &receiver);

@@ -17,7 +17,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "arithmetic.h"
 #include "client_connection.h"
 #include "client_options.h"
 #include "command_line.h"
@@ -36,7 +35,6 @@
 #include "snapshot_target.h"
 
 #define SILENCE_MS 60000u
-#define CONFIRM_MS 3000u
 
 /* ---- rotation ---- */
 
@@ -394,8 +392,8 @@ struct saving {
     struct sha256 *sha256;
     uint8_t sum[SHA256_BYTES];
     bool all_came, sum_came, sum_is_right;
-    bool is_unconfirmed; /* The server may lack writes that the cluster has acknowledged. */
-    uint32_t confirm_ms; /* If this is not 0, the stream has to say whether it is confirmed. */
+    bool is_unconfirmed;  /* The server may lack writes that the cluster has acknowledged. */
+    bool is_older_server; /* Its stream does not say whether it is confirmed. */
     int write_status;
     /* A failed attempt has left its pipe open for the fallback, because the reader of a named pipe
      * takes a close for the end of the data. */
@@ -450,9 +448,9 @@ static bool take_blob(void *context, const Etcdserverpb__SnapshotResponse *respo
     const uint8_t *data = response->blob.data;
     size_t size = response->blob.len;
 
-    if (saving->confirm_ms > 0 &&
+    if (!saving->is_older_server &&
         response->confirmation == ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__NOT_ASKED) {
-        saving->confirm_ms = 0;
+        saving->is_older_server = true;
         return false;
     }
     if (response->confirmation == ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__UNCONFIRMED)
@@ -498,15 +496,13 @@ static enum grpc_status download(struct saving *saving, struct client *client,
     Decree__V1__MembersStatusRequest read = DECREE__V1__MEMBERS_STATUS_REQUEST__INIT;
     enum grpc_status code;
 
-    saving->confirm_ms = (uint32_t)min_u64(silence_ms, CONFIRM_MS);
-    code = client_snapshot(client, form, saving->confirm_ms, silence_ms + saving->confirm_ms,
-                           take_blob, saving);
-    if (saving->confirm_ms > 0)
+    code = client_snapshot(client, form, silence_ms, take_blob, saving);
+    if (!saving->is_older_server)
         return code;
     read.linearizable = true;
     code = client_request_only(client, &read.base);
     saving->is_unconfirmed = code != GRPC_OK && code != GRPC_UNIMPLEMENTED;
-    return client_snapshot(client, form, 0, silence_ms, take_blob, saving);
+    return client_snapshot(client, form, silence_ms, take_blob, saving);
 }
 
 static int receive(struct saving *saving, const struct save_arguments *arguments)
@@ -609,7 +605,7 @@ static struct snapshot_origin ask_cluster(const struct save_arguments *arguments
 
     if (cluster.revision == 0 || client_connect(&arguments->settings, &client) != EXIT_OK)
         return (struct snapshot_origin){0};
-    (void)client_snapshot(client, CLIENT_SNAPSHOT_NAMED, 0, SILENCE_MS, take_identity, &cluster);
+    (void)client_snapshot(client, CLIENT_SNAPSHOT_NAMED, SILENCE_MS, take_identity, &cluster);
     client_free(client);
     return cluster;
 }

@@ -10,8 +10,8 @@
  * format. So the server recognizes that client by its user-agent.
  *
  * As in etcd, a snapshot needs no quorum, so it can be taken of the last member that is left.
- * On request, the member first tries a linearizable read, and the stream says whether it succeeded.
- * A separate call could not show that, because a balancer may pass it to another member.
+ * The member first tries a linearizable read (rights_barrier.h). On request, the stream says whether
+ * that has succeeded. A separate call could not, because a balancer may pass it to another member.
  *
  * Clients check that the total size modulo 512 is 32, the size of the SHA-256.
  */
@@ -22,7 +22,6 @@
 
 #include <decree/error.h>
 
-#include "arithmetic.h"
 #include "etcd_version.h"
 #include "etcd_writer.h"
 #include "grpc_counters.h"
@@ -44,7 +43,6 @@
 /* Before a snapshot, a leader waits at most this long for the remaining times of its leases to
  * reach the log. */
 #define LEASES_MS_MAX 1000u
-#define CONFIRM_MS_MAX 10000u
 
 /* ---- a stream ---- */
 
@@ -53,18 +51,16 @@ struct snapshot_stream {
     struct list_link link;
     struct snapshot_pump *pump; /* NULL: it has ended, or has not begun */
     /* A stream uses either `native` or `writer`, depending on the format. Both are NULL while it
-     * waits for its confirmation, or for the remaining times of the leases. */
+     * waits for the remaining times of the leases. */
     struct snapshot_writer *native;
     struct etcd_writer *writer;
     struct sha256 *sum;
     uint8_t *blob;
     size_t blob_size;
     uint64_t begun_ms, waiting_since_ms;
-    uint64_t time_ms;     /* the time that the snapshot may take, once it is measured */
-    uint64_t read_before; /* This read began before the call, so only a later one confirms it. */
-    uint32_t confirm_ms;
+    uint64_t time_ms; /* the time that the snapshot may take, once it is measured */
     Etcdserverpb__SnapshotResponse__Confirmation confirmation;
-    bool is_native, measured, summed;
+    bool measured, summed;
     bool names_cluster; /* The client wants the cluster's identity in the file. */
 };
 
@@ -195,46 +191,6 @@ static void make_sum(struct snapshot_stream *stream)
     stream->summed = true;
 }
 
-static void pump_on_read(void *argument, int error, decree_slot slot, void *result)
-{
-    struct snapshot_pump *pump = argument;
-
-    (void)slot;
-    (void)result;
-    pump->is_reading = false;
-    if (error == 0)
-        pump->read_done = pump->read_begun;
-}
-
-/* Returns true while the stream has to wait for its confirmation. */
-static bool stream_awaits_read(struct snapshot_stream *stream)
-{
-    struct snapshot_pump *pump = stream->pump;
-
-    if (stream->confirm_ms == 0)
-        return false;
-    if (pump->read_done > stream->read_before) {
-        stream->confirmation = ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__CONFIRMED;
-        return false;
-    }
-    stream->confirmation = ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__UNCONFIRMED;
-    if (!pump->is_reading) {
-        pump->read_begun++;
-        pump->is_reading = pump->backend->ops->read(pump->backend, pump_on_read, pump) == 0;
-    }
-    return tasks_now_ms(pump->tasks) - stream->begun_ms <
-           min_u64(stream->confirm_ms, CONFIRM_MS_MAX);
-}
-
-static int stream_open_native(struct snapshot_stream *stream)
-{
-    stream->native = snapshot_writer_new(stream->pump->backend->ops->kv(stream->pump->backend));
-    if (stream->native == NULL)
-        return DECREE_NOMEM;
-    snapshot_writer_stay_released(stream->native);
-    return EXTRAS_MORE;
-}
-
 /* Makes the writer for etcd's format. Only the leader knows the remaining times of the leases,
  * so a leader first waits until it has put them into the log. Snapshots of all members then have
  * the same bytes. The results are those of etcd_writer_measure(). */
@@ -264,10 +220,8 @@ static void stream_measure(struct snapshot_stream *stream)
         state = snapshot_writer_measure(stream->native) ? EXTRAS_MORE : 0;
     else if (stream->writer != NULL)
         state = etcd_writer_measure(stream->writer);
-    else if (stream_awaits_read(stream))
-        state = EXTRAS_WAITS;
     else
-        state = stream->is_native ? stream_open_native(stream) : stream_open_writer(stream);
+        state = stream_open_writer(stream);
     stream->measured = state == 0;
     if (state < 0)
         stream_fail(stream, state);
@@ -448,14 +402,14 @@ static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *p
                          const Etcdserverpb__SnapshotRequest *request)
 {
     const char *why_not = stream_refusal(pump);
-    int state = 0;
 
     *stream = (struct snapshot_stream){.pump = pump,
                                        .begun_ms = tasks_now_ms(pump->tasks),
-                                       .read_before = pump->read_begun,
-                                       .confirm_ms = request->confirm_ms,
-                                       .is_native = is_native,
                                        .names_cluster = request->names_cluster};
+    if (request->wants_confirmation)
+        stream->confirmation = rights_barrier_has_read(snapshot_call_of(stream))
+                                   ? ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__CONFIRMED
+                                   : ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__UNCONFIRMED;
     list_init(&stream->link);
     list_append(&pump->working, &stream->link);
     if (++pump->count == 1) {
@@ -466,13 +420,15 @@ static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *p
         stream_end(stream, GRPC_RESOURCE_EXHAUSTED, why_not);
         return;
     }
-    if (!is_native)
+    if (is_native)
+        stream->native = snapshot_writer_new(pump->backend->ops->kv(pump->backend));
+    else
         lessor_checkpoint_stale(call_services(snapshot_call_of(stream))->lessor);
-    else if (stream->confirm_ms == 0)
-        state = stream_open_native(stream);
+    if (stream->native != NULL)
+        snapshot_writer_stay_released(stream->native);
     stream->sum = pump->crypto->sum_new();
     stream->blob = malloc(SNAPSHOT_BLOB_BYTES);
-    if (state < 0 || stream->sum == NULL || stream->blob == NULL)
+    if ((is_native && stream->native == NULL) || stream->sum == NULL || stream->blob == NULL)
         stream_fail(stream, DECREE_NOMEM);
     else
         tasks_add(pump->tasks, &pump->work);

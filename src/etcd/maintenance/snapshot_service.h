@@ -37,10 +37,6 @@ struct snapshot_pump {
     /* The size of the store's records when the first of the present snapshots began. */
     uint64_t pinned_bytes;
     uint64_t growth_max;
-    /* Snapshots share linearizable reads, one at a time. These are the numbers of the last read that
-     * has begun, and of the last one that has succeeded. */
-    uint64_t read_begun, read_done;
-    bool is_reading;
 };
 
 /* Initializes the writing of snapshots. A timeout_ms of 0 selects the default of two minutes. The

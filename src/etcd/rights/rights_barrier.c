@@ -294,6 +294,11 @@ bool rights_barrier_has(const struct grpc_call *call)
     return (call->waits & IS_WAITING) != 0;
 }
 
+bool rights_barrier_has_read(const struct grpc_call *call)
+{
+    return call->waits == PASSED_ALL;
+}
+
 void rights_barrier_reset(struct grpc_call *call)
 {
     call->waits &= IS_WAITING;

@@ -42,6 +42,9 @@ bool rights_barrier_is_rebuilding(struct backend *backend);
  * waits. */
 bool rights_barrier_has(const struct grpc_call *call);
 
+/* Returns true if the request has waited, and its linearizable read has completed. */
+bool rights_barrier_has_read(const struct grpc_call *call);
+
 /* Call this when a stream has taken a request, so that its next request can wait again. */
 void rights_barrier_reset(struct grpc_call *call);
 

@@ -95,9 +95,7 @@ static uint64_t archivist_act(struct etcd_client *client)
         client_trace(client, client->node, "snapshot");
         pb_number(&client->clients->out, SNAPSHOT_FORMAT_FIELD,
                   archivist->is_native ? ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE : 0);
-        if (archivist->due_ns % 4 == 0) /* That time is random. */
-            pb_number(&client->clients->out, SNAPSHOT_CONFIRM_FIELD,
-                      (int64_t)(options->heartbeat / 500000 + 1));
+        pb_number(&client->clients->out, SNAPSHOT_CONFIRM_FIELD, 1);
         client_send(client);
     }
     return client_pause(client, 2 * options->heartbeat);

@@ -143,8 +143,8 @@ static const char *full_receive(struct full_saving *saving)
 
     if (fault != NULL)
         return fault;
-    code = client_snapshot(job->client, CLIENT_SNAPSHOT_ETCD, 0, SNAPSHOT_SILENCE_MS,
-                           full_take_blob, saving);
+    code = client_snapshot(job->client, CLIENT_SNAPSHOT_ETCD, SNAPSHOT_SILENCE_MS, full_take_blob,
+                           saving);
     if (code != GRPC_OK)
         return code == GRPC_CANCELLED ? "it cannot be written" : client_error_text(job->client);
     job->connection = client_connection_number(job->client);
