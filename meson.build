@@ -248,8 +248,10 @@ if with_tests
   # The tests take longer to compile and to link than to run. lld cannot read what gcc leaves for the link to optimise.
   has_lld = not get_option('b_lto') and not meson.is_cross_build() and cc.has_link_argument('-fuse-ld=lld')
   fast_link_args = has_lld ? ['-fuse-ld=lld'] : []
+  # cmocka 2 deprecates checks whose successors cmocka 1 lacks.
+  cmocka_args = cmocka_dep.version().version_compare('>=2') ? ['-DCMOCKA_DISABLE_DEPRECATION_WARNINGS'] : []
   cmocka_dep = declare_dependency(dependencies: cmocka_dep, link_args: fast_link_args,
-    compile_args: get_option('optimization') == '2' ? ['-Og'] : cold_args)
+    compile_args: cmocka_args + (get_option('optimization') == '2' ? ['-Og'] : cold_args))
   if without == []
     subdir('web/lab')
   endif

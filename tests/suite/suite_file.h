@@ -5,6 +5,15 @@
  * that function becomes a static one, which is added to the list of suite_main.c. */
 #pragma once
 
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#undef stop /* cmocka 2 has this macro, and many tests have a function of that name. */
+
 struct suite_file {
     const char *path;
     int (*run)(void); /* one of these two is NULL */
