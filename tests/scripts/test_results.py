@@ -43,6 +43,10 @@ class ResultsTest(unittest.TestCase):
                          ["flaky: build: kill: failed among others, passed alone", "failed: build: stop: TIMEOUT",
                           "failed: build: index: FAIL", "2 passed, 2 failed"])
 
+    def test_the_names_of_a_later_meson(self):
+        tests = log(("e2e+processes", "kill", "FAIL", 1, "")).replace("decree:e2e+processes / ", "e2e+processes - decree:")
+        self.assertEqual(self.run_script("--again", testlog=tests), ["kill"])
+
     def test_the_second_run_of_an_earlier_run_does_not_count(self):
         again = log(("e2e+processes", "kill", "OK", 5, ""))
         self.assertEqual(self.run_script(testlog=log(("e2e+processes", "kill", "FAIL", 7, "")), again=again),
