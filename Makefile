@@ -96,6 +96,7 @@ slow:
 	meson configure $(BUILD) -Dtests=enabled
 	ninja -C $(BUILD)
 	tests/clients/kubernetes_fetch $(BUILD)/kubernetes
+	tests/clients/seaweedfs_fetch $(BUILD)/seaweedfs
 	meson test -C $(BUILD) --print-errorlogs --suite slow; status=$$?; scripts/test-results $(BUILD); exit $$status
 
 # The model within its larger bounds, and many runs of the simulator against it: docs/internals/model.md.
