@@ -611,6 +611,23 @@ void grpc_each_stream(struct grpc_server *server, void (*visit)(struct grpc_call
     }
 }
 
+void grpc_each_timed(struct grpc_server *server, void (*visit)(struct grpc_call *call))
+{
+    for (size_t i = 0; i < DEADLINE_SLOTS; i++) {
+        struct list_link waiting;
+
+        list_init(&waiting);
+        list_move_all(&waiting, &server->wheel.slots[i]);
+        while (!list_alone(&waiting)) {
+            struct grpc_call *call = list_owner(waiting.next, struct grpc_call, deadline.link);
+
+            list_remove(&call->deadline.link);
+            list_append(&server->wheel.slots[i], &call->deadline.link);
+            visit(call);
+        }
+    }
+}
+
 /* ---- detours ---- */
 
 int grpc_set_detour(struct grpc_server *server, grpc_handle *handle,

@@ -36,6 +36,9 @@
 #define GRPC_SMALL_ANSWER_BYTES 2048u /* Such an answer never waits until others are read. */
 #define GRPC_PATH_BYTES_MAX 127u
 #define GRPC_ROOM_BYTES 5u /* gRPC puts a prefix of this size before each message. */
+/* gRPC for Go reports a missing connection with this text. When etcd's client sees it, the
+ * client knows that nothing was done, and repeats even a write. */
+#define GRPC_UNREACHABLE_TEXT "there is no connection available"
 
 struct grpc_call;
 struct grpc_server;
@@ -262,6 +265,9 @@ void grpc_end_detour(struct grpc_call *call);
 /* Works like grpc_each_stream(), but includes methods with answers_once, and leaves out calls that
  * grpc_detour() has diverted. */
 void grpc_each_undiverted(struct grpc_server *server, void (*visit)(struct grpc_call *call));
+
+/* Calls visit() for each open call that has a deadline. visit() may end the call. */
+void grpc_each_timed(struct grpc_server *server, void (*visit)(struct grpc_call *call));
 
 /* Returns the descriptor of a method's request and response, or NULL if no service has the
  * method. */

@@ -44,6 +44,7 @@ struct backend {
     uint64_t cluster_id;
     uint64_t member_id;
     enum backend_role role; /* this member's role, as of the last turn */
+    bool has_lost_file;     /* The member sends its clients away. */
     const char *client_url; /* this member's first URL for clients, or NULL */
     uint64_t repairs;       /* how often this member has been repaired */
     /* How many promotions MemberPromote has made at this member, and how many have failed. */
@@ -115,10 +116,9 @@ struct backend_status {
     const char *trouble;
 };
 
-#define LOST_FILE_ADVICE                                                                                   \
-    "If the other members have no quorum, first save this member's data with `decree snapshot save FILE` " \
-    "at its endpoint, because a stop loses them. Then put the files back and restart it, or replace it, "  \
-    "or restore the snapshot."
+#define LOST_FILE_ADVICE                                                                               \
+    "Put the files back, and the member continues by itself. If they are gone and the others have no " \
+    "quorum, run `decree snapshot save FILE` at its endpoint before you stop it, because it may have the last copy."
 
 /* The completion of call_acceptor(), which is called once. `reply` is borrowed for the call.
  * `error` is 0 or LOST, and with LOST `reply` is NULL. */

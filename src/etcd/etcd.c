@@ -9,6 +9,7 @@
 #include "auth_state.h"
 #include "auto_compactor.h"
 #include "grpc_counters.h"
+#include "health_service.h"
 #include "kept_call.h"
 #include "kv_mend.h"
 #include "lessor.h"
@@ -57,6 +58,7 @@ struct etcd {
     uint64_t leaderless_since_ms;  /* the first check without a leader; 0: a leader is known */
     uint64_t leaderless_logged_ms; /* when the lack of a leader was last logged; 0: never */
     bool is_draining;
+    bool has_lost_file; /* The open calls know of the loss. */
 };
 
 /* ---- times without a leader ---- */
@@ -108,6 +110,57 @@ static void check_for_leader(struct task *task)
     }
 }
 
+/* ---- times with a lost file ---- */
+
+#define LOST_FILE_TEXT \
+    "decree: this member has lost a file, and cannot serve now; see file_lost in its log"
+
+/* Returns true for the calls with which an operator examines the member, and saves its state. */
+static bool outlasts_loss(const struct grpc_call *call)
+{
+    const struct method *method = call_method(call);
+
+    if (method->login == LOGIN_WITH_QUORUM)
+        return call_meets_last_copy(call);
+    return call->is_own || method->copies_store || method->alone == ALONE_ALWAYS ||
+           (method->on_learner && method->need == RIGHTS_NOBODY);
+}
+
+/* etcd's client repeats a write at another member only after one text. */
+static void refuse_for_loss(struct grpc_call *call)
+{
+    bool needs_text = !call->is_of_decree && !call->is_local && !grpc_is_stream(call) &&
+                      !call_method(call)->is_repeatable && !call_meets_last_copy(call);
+
+    grpc_fail(call, GRPC_UNAVAILABLE, needs_text ? GRPC_UNREACHABLE_TEXT : LOST_FILE_TEXT);
+}
+
+/* An open write goes on waiting, because its outcome is unknown. */
+static void end_read_for_loss(struct grpc_call *call)
+{
+    if (!call->is_over && call->is_taken && call_method(call)->is_repeatable &&
+        !outlasts_loss(call))
+        refuse_for_loss(call);
+}
+
+static void tell_stream_of_loss(struct grpc_call *call)
+{
+    if (call_method(call)->stream == &health_watch_handler)
+        health_watch_renew(call);
+    else if (call_backend(call)->has_lost_file && !outlasts_loss(call))
+        grpc_fail(call, GRPC_UNAVAILABLE, LOST_FILE_TEXT);
+}
+
+static void follow_loss(struct etcd *etcd)
+{
+    if (etcd->has_lost_file == etcd->services.backend->has_lost_file)
+        return;
+    etcd->has_lost_file = !etcd->has_lost_file;
+    grpc_each_undiverted(etcd->calls, tell_stream_of_loss);
+    if (etcd->has_lost_file)
+        grpc_each_timed(etcd->calls, end_read_for_loss);
+}
+
 /* ---- admission ---- */
 
 /* Returns true if a call that requires a leader may begin. Streams are admitted even without a
@@ -147,6 +200,10 @@ static bool admit(struct grpc_call *call)
 
     if (call->bad_version) {
         etcd_fail(call, ETCD_API_VERSION);
+        return false;
+    }
+    if (call_backend(call)->has_lost_file && !outlasts_loss(call)) {
+        refuse_for_loss(call);
         return false;
     }
     if (!call_method(call)->on_learner && learner_gate_refuses(call))
@@ -363,6 +420,7 @@ void etcd_follow(struct etcd *etcd)
         return;
     if (etcd->services.hooks.follow != NULL)
         etcd->services.hooks.follow(etcd->services.hooks.follower);
+    follow_loss(etcd);
     watch_hub_turn(etcd->services.watch_hub);
     lessor_turn(etcd->services.lessor);
     members_observers_turn(&etcd->services);

@@ -269,6 +269,7 @@ int checkpoint_writer_open(struct checkpoint_writer *writer, const struct checkp
     result = place->fs->ops->open(place->fs, path, FS_OPEN_CREATE, &writer->file);
     if (result != 0)
         return writer_fail(writer, result, "make", ret_error);
+    writer->file_id = fs_file_id(place->fs, path);
     writer->stage = CHECKPOINT_COMPLETE;
     writer->piece = malloc(CHECKPOINT_PIECE_BYTES);
     if (writer->piece == NULL)
@@ -390,7 +391,7 @@ static int writer_name(struct checkpoint_writer *writer, struct store_error *err
     fs_path(from, writer->place.directory, CHECKPOINT_NEW_NAME);
     checkpoint_name(name, writer->header.number);
     fs_path(to, writer->place.directory, name);
-    if ((result = fs->ops->rename(fs, from, to)) != 0)
+    if ((result = fs_rename_own(fs, writer->file_id, from, to)) != 0)
         return writer_fail(writer, result, "rename", error);
     if ((result = fs->ops->sync_directory(fs, writer->place.directory)) != 0)
         return writer_fail_sync(writer, result, "sync the directory of", error);

@@ -119,6 +119,7 @@ struct checkpoint_writer {
     enum checkpoint_stage stage;
     /* The new file. In the stage CHECKPOINT_FREE, it is the previous checkpoint's file. */
     int file;
+    uint64_t file_id;
     uint8_t *piece; /* the next piece, and room for its checksum */
     size_t filled;
     uint64_t at;     /* where the next piece is written */

@@ -21,6 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arithmetic.h"
 #include "disk_journal_inside.h"
 
 /* A frame has at most this size, unless a single record is larger. */
@@ -185,6 +186,59 @@ bool disk_journal_needs_segment(const struct disk_journal *journal,
     return !journal_fits(journal, frame.bytes);
 }
 
+/* Writes the blocks of the current segment in which a copy differs. Returns 0 or a negative errno,
+ * which is -ESTALE if the file is no copy of this segment. */
+static int journal_update_copy(const struct disk_journal *journal, int copy)
+{
+    uint8_t ours[4 * FS_BLOCK_BYTES], theirs[sizeof(ours)];
+    struct fs *fs = journal->fs;
+    int result = 0;
+
+    for (uint64_t at = 0; at < journal->segment_size && result == 0; at += sizeof(ours)) {
+        ssize_t size = fs_read_all(fs, journal->file, ours, sizeof(ours), at);
+        ssize_t found = size < 0 ? size : fs_read_all(fs, copy, theirs, sizeof(theirs), at);
+
+        if (found < 0)
+            return (int)found;
+        if (found != size || (at == 0 && (size < (ssize_t)SEGMENT_HEADER_BYTES ||
+                                          memcmp(ours, theirs, SEGMENT_HEADER_BYTES) != 0)))
+            return -ESTALE;
+        if (memcmp(ours, theirs, (size_t)size) != 0)
+            result = fs_write_all(fs, copy, ours, (size_t)size, at);
+    }
+    return result;
+}
+
+int disk_journal_follow(struct disk_journal *journal, struct store_error *error)
+{
+    struct fs *fs = journal->fs;
+    char path[FS_PATH_MAX];
+    int copy, result;
+    uint64_t id;
+
+    disk_journal_path(journal, journal->segment, path);
+    if (journal->file_id == 0 || journal->dead || (id = fs_file_id(fs, path)) == journal->file_id)
+        return 0;
+    if ((result = disk_journal_sync(journal, error)) != 0)
+        return result;
+    if ((result = fs->ops->open(fs, path, FS_OPEN_WRITE, &copy)) != 0)
+        return fs_fail(error, result, "open", path);
+    if ((result = journal_update_copy(journal, copy)) != 0 ||
+        (result = fs->ops->sync_directory(fs, journal->directory)) != 0) {
+        fs->ops->close(fs, copy);
+        return fs_fail(error, result, "continue in", path);
+    }
+    fs->ops->close(fs, journal->file);
+    fetch_window_release(&journal->window, fs);
+    journal->file = copy;
+    journal->file_id = max_u64(id, 1);
+    journal->appender_segment = 0;
+    result = disk_journal_sync_file(journal, error);
+    if (fs->ops->uncache != NULL)
+        fs->ops->uncache(fs, copy);
+    return result;
+}
+
 /* Continues the journal in the next segment. If that is not prepared, it is made now, with room for
  * a frame of frame_bytes. */
 static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
@@ -199,6 +253,8 @@ static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
     assert(journal->dirty_end == 0);
     assert(journal->segments.first + journal->segments.count == journal->segment + 1);
     if ((result = disk_journal_sync(journal, error)) != 0)
+        return result;
+    if ((result = disk_journal_follow(journal, error)) != 0)
         return result;
     if (journal->segment_last == journal->segment) {
         assert(!journal->ordered);
@@ -216,6 +272,8 @@ static int journal_roll(struct disk_journal *journal, uint64_t frame_bytes,
         fs->ops->close(fs, file);
         return fs_fail(error, result, "stat", path);
     }
+    if (journal->file_id != 0)
+        journal->file_id = max_u64(fs_file_id(fs, path), 1);
     /* Drop the full segment from the page cache, so that the next segment can reuse its pages.
      * The first use of a fresh page costs several times as much as the write itself. */
     if (fs->ops->uncache != NULL)
@@ -313,6 +371,9 @@ static bool journal_attach(struct disk_journal *journal)
     disk_journal_path(journal, journal->segment, path);
     result = journal->fs->ops->direct->attach(journal->appender, path, journal->offset,
                                               journal->segment_size);
+    /* All frames must go to one file, which disk_journal_follow() can then copy. */
+    if (result == 0 && journal->file_id != 0 && fs_file_id(journal->fs, path) != journal->file_id)
+        result = -ESTALE;
     journal->appender_segment = result == 0 ? journal->segment : 0;
     if (result == -EINVAL)
         journal_drop_appender(journal);

@@ -252,4 +252,8 @@ struct journal_files {
 /* needed_lsn is the first record that a restart needs, or 0 for that of the last cut. */
 struct journal_files disk_journal_files(const struct disk_journal *journal, decree_lsn needed_lsn);
 
+/* Gives the journal another path of its directory, before a driver has it. The journal frees the
+ * path. NULL changes nothing. */
+void disk_journal_set_path(struct disk_journal *journal, char *directory);
+
 #endif

@@ -47,6 +47,7 @@ struct disk_journal {
     uint64_t dropped_bytes;   /* the size of the torn tail that recovery has dropped */
 
     int file;         /* the segment that is written to */
+    uint64_t file_id; /* If not 0, this is its id, and the journal moves over to copies. */
     uint64_t segment; /* the number of that segment */
     /* The length of the current segment, without the table that ends a reused file (format.h). */
     uint64_t segment_size;
@@ -139,6 +140,10 @@ void disk_journal_note_record(struct disk_journal *journal, const struct decree_
 
 /* Syncs the current file; a failure is fatal. recovery.c uses it too. */
 int disk_journal_sync_file(struct disk_journal *journal, struct store_error *error);
+
+/* If a copy has taken the place of the current segment, this brings the copy up to date, and
+ * continues in it. Errors: IO, also if the path leads to neither of the two. */
+int disk_journal_follow(struct disk_journal *journal, struct store_error *error);
 
 /* Writes the seal (format.h), which records how far the journal is synced, if that position lies in
  * the current segment. */

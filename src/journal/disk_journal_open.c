@@ -282,3 +282,11 @@ bool disk_journal_is_new(const struct disk_journal *journal)
 {
     return journal->is_new;
 }
+
+void disk_journal_set_path(struct disk_journal *journal, char *directory)
+{
+    if (directory == NULL)
+        return;
+    free(journal->directory);
+    journal->directory = directory;
+}

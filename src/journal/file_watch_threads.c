@@ -2,16 +2,13 @@
 /* file_watch_threads.c -- gives a watch of files (file_watch.h) a mutex, which a simulation does not need. */
 #include <pthread.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "file_watch.h"
-#include "fs_util.h"
 #include "os.h"
 
 struct locked_watch {
     struct file_watch watch; /* must be first */
     pthread_mutex_t mutex;
-    char origin[FS_PATH_MAX];
 };
 
 static void locked_watch_set(struct file_watch *watch, bool is_locked)
@@ -33,7 +30,6 @@ struct file_watch *file_watch_new(struct fs *fs)
     locked->watch.set_lock = locked_watch_set;
     locked->watch.sample_fs = fs_system();
     locked->watch.set_direct = os_direct_set;
-    locked->watch.origin = getcwd(locked->origin, sizeof(locked->origin));
     return &locked->watch;
 }
 

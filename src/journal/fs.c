@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
 #include "checksum.h"
 #include "fs_direct.h"
 #include "fs_owner.h"
+#include "fs_util.h"
 #include "os.h"
 #include "standard_files.h"
 
@@ -215,18 +217,17 @@ static int system_lock(struct fs *fs, const char *path, int *ret_file)
 
 static int system_stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stamp)
 {
-    struct os_file_facts facts;
-    int result = os_file_describe(path, &facts);
+    struct stat status;
+    uint64_t number;
 
     (void)fs;
-    if (result == 0) {
-        const uint64_t parts[] = {facts.device, facts.number, facts.born_ns};
-
-        *ret_stamp = (struct fs_stamp){.id = checksum(parts, sizeof(parts), 0),
-                                       .bytes = facts.bytes,
-                                       .modified_ns = facts.modified_ns};
-    }
-    return result;
+    if (stat(path, &status) != 0)
+        return -errno;
+    number = status.st_ino;
+    *ret_stamp = (struct fs_stamp){.id = checksum(&number, sizeof(number), (uint64_t)status.st_dev),
+                                   .bytes = (uint64_t)status.st_size,
+                                   .is_shared = status.st_nlink > 1};
+    return 0;
 }
 
 /* The number need not be secret. It only has to differ from the numbers of other directories. */
@@ -270,4 +271,15 @@ struct fs *fs_system(void)
     static struct fs fs = {.ops = &system_ops};
 
     return &fs;
+}
+
+char *fs_system_path(const char *path)
+{
+    char origin[FS_PATH_MAX], whole[FS_PATH_MAX];
+
+    if (path[0] == '/' || path[0] == '\0' || getcwd(origin, sizeof(origin)) == NULL ||
+        access(origin, X_OK) != 0 || strlen(origin) + strlen(path) > FS_PATH_MAX / 2)
+        return strdup(path);
+    fs_path(whole, origin[1] != '\0' ? origin : "", path);
+    return strdup(whole);
 }

@@ -18,6 +18,7 @@
 #ifndef DECREE_STORE_FS_H
 #define DECREE_STORE_FS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -37,8 +38,9 @@ enum fs_open_mode {
 
 /* Describes the file at a path. */
 struct fs_stamp {
-    uint64_t id; /* differs between files */
-    uint64_t bytes, modified_ns;
+    uint64_t id; /* is not 0, and differs between files that exist at the same time */
+    uint64_t bytes;
+    bool is_shared;        /* The file has further names. */
     const char *directory; /* where the file is, if not in the path's directory; otherwise NULL */
 };
 
@@ -101,5 +103,9 @@ struct fs_ops {
 /* Returns the operating system's file system. It is static and has no state, so any thread may use
  * it. */
 struct fs *fs_system(void);
+
+/* Returns a copy of the path, or NULL without memory. The copy is absolute, unless the process cannot
+ * reach its working directory by name. The caller frees it. */
+char *fs_system_path(const char *path);
 
 #endif

@@ -149,6 +149,20 @@ void fs_path(char *path, const char *directory, const char *name)
     assert((size_t)length < FS_PATH_MAX);
 }
 
+uint64_t fs_file_id(struct fs *fs, const char *path)
+{
+    struct fs_stamp stamp;
+
+    return fs->ops->stamp != NULL && fs->ops->stamp(fs, path, &stamp) == 0 ? stamp.id : 0;
+}
+
+int fs_rename_own(struct fs *fs, uint64_t id, const char *from, const char *to)
+{
+    uint64_t found = fs_file_id(fs, from);
+
+    return found != 0 && id != 0 && found != id ? -ESTALE : fs->ops->rename(fs, from, to);
+}
+
 int fs_fail(struct store_error *error, int result, const char *what, const char *path)
 {
     assert(result < 0);

@@ -36,6 +36,13 @@ int fs_write_zeros(struct fs *fs, int file, uint64_t size, uint64_t offset);
  * enough. */
 void fs_path(char *path, const char *directory, const char *name);
 
+/* Returns the id of the file at this path (struct fs_stamp), or 0 if that is unknown. */
+uint64_t fs_file_id(struct fs *fs, const char *path);
+
+/* Renames a file that had this id when it was opened. Returns -ESTALE if a copy has taken its place,
+ * because the copy may lack the last writes. */
+int fs_rename_own(struct fs *fs, uint64_t id, const char *from, const char *to);
+
 /* Describes a negative errno as "cannot WHAT PATH: ...". Returns DECREE_IO. */
 int fs_fail(struct store_error *error, int result, const char *what, const char *path);
 

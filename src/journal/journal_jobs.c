@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "arithmetic.h"
 #include "checksum.h"
 #include "directory.h"
 #include "disk_journal_inside.h"
@@ -59,9 +60,10 @@ static void jobs_watch(const struct journal_jobs *jobs, const char *name, unsign
     file_watch_add(jobs->options.watch, jobs->place.directory, name, flags);
 }
 
-static void jobs_suspend(const struct journal_jobs *jobs, const char *name)
+/* Only the journal that checks the files writes them again, because its writer has no rival. */
+static void jobs_watch_small(const struct journal_jobs *jobs, const char *name, unsigned flags)
 {
-    file_watch_suspend(jobs->options.watch, jobs->place.directory, name);
+    jobs_watch(jobs, name, jobs->checks_files ? flags | FILE_KEPT : flags);
 }
 
 static void jobs_unwatch(const struct journal_jobs *jobs, const char *name)
@@ -70,14 +72,16 @@ static void jobs_unwatch(const struct journal_jobs *jobs, const char *name)
 }
 
 /* All new frames may lie in the one block that each direct write repeats. So the last full block of
- * frames from before the start is a sample too, or else the segment's header. */
+ * frames from before the start is a sample too. */
 static void jobs_watch_current(const struct journal_jobs *jobs, const char *name, bool is_start)
 {
     uint64_t end = jobs->disk->offset / FS_BLOCK_BYTES * FS_BLOCK_BYTES;
 
-    jobs_watch(jobs, name, FILE_OPEN);
-    file_watch_sample(jobs->options.watch, jobs->place.directory, name,
-                      is_start && end > SEGMENT_FRAMES_AT ? end - FS_BLOCK_BYTES : 0);
+    jobs_watch(jobs, name, 0);
+    file_watch_change(jobs->options.watch, jobs->place.directory, name,
+                      jobs->checks_files ? FILE_OPEN : 0, jobs->disk->file_id);
+    if (is_start && end > SEGMENT_FRAMES_AT)
+        file_watch_sample(jobs->options.watch, jobs->place.directory, name, end - FS_BLOCK_BYTES);
 }
 
 /* Brings the watched segments up to date. Call it before a cut, with the cut's lsn, and after any
@@ -91,17 +95,15 @@ static void jobs_watch_segments(struct journal_jobs *jobs, decree_lsn needed_lsn
     if (old.first == now.first && old.current == now.current && old.last == now.last)
         return;
     for (uint64_t number = old.first != 0 ? old.first : now.first; number <= now.last; number++) {
-        bool changes_role = (number == old.current) != (number == now.current);
-
         segment_name(name, number);
-        if (changes_role && number == old.current)
-            file_watch_note_close(jobs->options.watch, jobs->place.directory, name);
-        if (number < now.first || (changes_role && number == now.current))
+        if (number >= old.current && number < now.current)
+            file_watch_change(jobs->options.watch, jobs->place.directory, name, 0, 0);
+        if (number < now.first)
             jobs_unwatch(jobs, name);
-        if (changes_role && number == now.current)
+        if (number == now.current && number != old.current)
             jobs_watch_current(jobs, name, old.first == 0);
         else if (number >= now.first && number > old.last)
-            jobs_watch(jobs, name, number < now.current ? FILE_SEALED : 0);
+            jobs_watch(jobs, name, number < now.current ? FILE_SEALED : FILE_SPARE);
     }
 }
 
@@ -146,10 +148,17 @@ static void jobs_watch_checkpoint(struct journal_jobs *jobs, uint64_t number, un
 
 static void jobs_watch_all(struct journal_jobs *jobs)
 {
-    jobs_watch(jobs, IDENTITY_NAME, 0);
-    jobs_watch(jobs, MEMBERS_NAME, FILE_OPTIONAL);
-    jobs_watch(jobs, END_MARK_NAME, FILE_OPTIONAL | FILE_OPEN);
-    jobs_watch(jobs, LOCK_NAME, FILE_OPTIONAL | FILE_OPEN);
+    char path[FS_PATH_MAX];
+
+    if (jobs->checks_files) {
+        jobs->options.watch->logger = jobs->options.logger;
+        disk_journal_path(jobs->disk, jobs->disk->segment, path);
+        jobs->disk->file_id = max_u64(fs_file_id(jobs->place.fs, path), 1);
+        jobs_watch(jobs, END_MARK_NAME, FILE_SPARE | FILE_OPEN);
+        jobs_watch(jobs, LOCK_NAME, FILE_LOCK);
+    }
+    jobs_watch_small(jobs, IDENTITY_NAME, 0);
+    jobs_watch_small(jobs, MEMBERS_NAME, FILE_OPTIONAL);
     if (jobs->options.other_file != NULL)
         jobs_watch(jobs, jobs->options.other_file, FILE_OPTIONAL);
     jobs_watch_segments(jobs, 0);
@@ -177,8 +186,14 @@ static int run_check(struct journal_jobs *jobs, struct job *job)
     char name[FS_NAME_MAX];
     bool has_checkpoint = jobs_name_checkpoint(jobs, name);
     bool was_missing = has_checkpoint && file_watch_misses(watch, jobs->place.directory, name);
+    bool had_loss = file_watch_has_loss(watch);
+    unsigned alarms = atomic_load(&watch->alarms);
     int result = file_watch_check(watch, CHECKED_FILES_MAX, &job->error);
 
+    job->outcome.wants_renewal = atomic_load(&watch->alarms) != alarms;
+    if (result == 0 && had_loss)
+        log_info(jobs->options.logger, "files_back", "path=%s effect=\"the member votes again\"",
+                 jobs->place.directory);
     if (result != 0 || !has_checkpoint)
         return result;
     job->outcome.is_damaged = file_watch_misses(watch, jobs->place.directory, name);
@@ -188,6 +203,84 @@ static int run_check(struct journal_jobs *jobs, struct job *job)
                  "files in this folder\"",
                  jobs->place.directory, name);
     return 0;
+}
+
+/* Gives up a prepared segment that is missing. It has no records, and the journal makes another. */
+static int renew_next_segment(struct journal_jobs *jobs, struct store_error *error)
+{
+    struct disk_journal *disk = jobs->disk;
+    const struct directory directory = disk_journal_directory(disk, error);
+    char name[FS_NAME_MAX];
+    int result;
+
+    segment_name(name, disk->segment_last);
+    if (disk->segment_last == disk->segment ||
+        !file_watch_misses(jobs->options.watch, directory.path, name))
+        return 0;
+    if ((result = directory_remove(&directory, name)) != 0)
+        return result;
+    jobs_unwatch(jobs, name);
+    jobs->watched.last = --disk->segment_last;
+    log_info(jobs->options.logger, "file_renewed", "path=%s/%s", directory.path, name);
+    return 0;
+}
+
+static int renew_current_segment(struct journal_jobs *jobs, struct store_error *error)
+{
+    char name[FS_NAME_MAX];
+    int result;
+
+    segment_name(name, jobs->disk->segment);
+    if (!file_watch_misses(jobs->options.watch, jobs->place.directory, name))
+        return 0;
+    if ((result = disk_journal_follow(jobs->disk, error)) != 0)
+        return result;
+    jobs_watch_current(jobs, name, false);
+    log_info(jobs->options.logger, "file_renewed", "path=%s/%s", jobs->place.directory, name);
+    return 0;
+}
+
+static int renew_end_mark(struct journal_jobs *jobs, struct store_error *error)
+{
+    struct disk_journal *disk = jobs->disk;
+    struct end_mark_file file = {.fs = NULL};
+    int result;
+
+    if (!file_watch_misses(jobs->options.watch, disk->directory, END_MARK_NAME))
+        return 0;
+    if ((result = disk_journal_sync(disk, error)) != 0)
+        return result;
+    if ((result = end_mark_open(&file, disk->fs, disk->directory, jobs->place.incarnation)) != 0)
+        return fs_fail(error, result, "make the file " END_MARK_NAME " in", disk->directory);
+    end_mark_close(&disk->end_mark);
+    disk->end_mark = file;
+    if ((result = end_mark_write_both(&disk->end_mark, disk_journal_end_mark(disk), true)) != 0 ||
+        (result = disk->fs->ops->sync_directory(disk->fs, disk->directory)) != 0)
+        return fs_fail(error, result, "write the file " END_MARK_NAME " in", disk->directory);
+    jobs_unwatch(jobs, END_MARK_NAME);
+    jobs_watch(jobs, END_MARK_NAME, FILE_SPARE | FILE_OPEN);
+    log_info(jobs->options.logger, "file_renewed", "path=%s/" END_MARK_NAME, disk->directory);
+    return 0;
+}
+
+/* Nothing is written into a folder that lacks the journal, or that another process has locked. */
+static int run_renew(struct journal_jobs *jobs, struct job *job)
+{
+    char path[FS_PATH_MAX];
+    int result;
+
+    disk_journal_path(jobs->disk, jobs->disk->segment, path);
+    if (fs_file_id(jobs->place.fs, path) == 0)
+        return 0;
+    if ((result = file_watch_renew(jobs->options.watch, FILE_LOCK, &job->error)) == 0 &&
+        (result = renew_current_segment(jobs, &job->error)) == 0 &&
+        (result = file_watch_renew(jobs->options.watch, FILE_KEPT, &job->error)) == 0 &&
+        (result = renew_next_segment(jobs, &job->error)) == 0)
+        result = renew_end_mark(jobs, &job->error);
+    if (result != 0 && !jobs->renewal_fails && !job->error.fatal)
+        log_failure(jobs, "file_not_renewed", job);
+    jobs->renewal_fails = result != 0;
+    return result;
 }
 
 /* ---- beginning and end ---- */
@@ -221,6 +314,10 @@ void jobs_init(struct journal_jobs *jobs, struct disk_journal *disk,
 
 void jobs_release(struct journal_jobs *jobs)
 {
+    struct store_error ignored;
+
+    if (jobs->checks_files && !file_watch_has_loss(jobs->options.watch))
+        (void)disk_journal_follow(jobs->disk, &ignored);
     jobs_unwatch_all(jobs);
     segment_abandon(&jobs->segment);
     checkpoint_writer_abandon(&jobs->checkpoint);
@@ -245,6 +342,8 @@ static int run_write(struct journal_jobs *jobs, struct job *job)
     jobs_watch_segments(jobs, 0);
     if (result == 0)
         jobs_watch_frame(jobs);
+    else if (!jobs->checks_files && !job->error.fatal) /* This journal gets no JOB_RENEW. */
+        (void)renew_next_segment(jobs, &job->error);
     outcome->bytes = disk_journal_frame_bytes(jobs->disk);
     outcome->wants_segment = disk_journal_wants_segment(jobs->disk);
     outcome->is_direct = disk_journal_is_direct(jobs->disk);
@@ -284,12 +383,13 @@ bool jobs_end_direct(struct journal_jobs *jobs, struct job *job, bool wait)
     return true;
 }
 
-/* A sync of a directory fails if the directory is gone, so this first looks for lost files. */
+/* A sync may have failed because its file is gone, so this first looks for lost files. */
 static int run_fail(struct journal_jobs *jobs, struct job *job)
 {
     int result = file_watch_check(jobs->options.watch, CHECKED_FILES_MAX, &job->error);
     const struct store_error *error = result != 0 ? &job->error : job->u.failure;
 
+    job->error.fatal = true;
     disk_journal_abandon(jobs->disk, error);
     log_store_error(jobs, DECREE_LOG_ERROR,
                     error->code == DECREE_NOMEM || result != 0 ? "journal_failed"
@@ -307,11 +407,12 @@ static int run_members(struct journal_jobs *jobs, struct job *job)
     int result;
 
     assert(job->u.members.after <= disk_journal_synced_lsn(jobs->disk));
-    jobs_suspend(jobs, IDENTITY_NAME);
-    jobs_suspend(jobs, MEMBERS_NAME);
+    if (job->u.members.members.binding && !identity_has(&jobs->disk->identity, IDENTITY_MEMBERS))
+        jobs_unwatch(jobs, IDENTITY_NAME);
+    jobs_unwatch(jobs, MEMBERS_NAME);
     result = members_file_write(jobs->disk, &job->u.members.members, &job->error);
-    jobs_watch(jobs, IDENTITY_NAME, 0);
-    jobs_watch(jobs, MEMBERS_NAME, result == 0 ? 0 : FILE_OPTIONAL);
+    jobs_watch_small(jobs, IDENTITY_NAME, 0);
+    jobs_watch_small(jobs, MEMBERS_NAME, result == 0 ? 0 : FILE_OPTIONAL);
     if (result != 0 && !jobs->members_fail && !job->error.fatal)
         log_failure(jobs, "members_not_stored", job);
     jobs->members_fail = result != 0;
@@ -322,9 +423,10 @@ static int run_permit(struct journal_jobs *jobs, struct job *job)
 {
     int result;
 
-    jobs_suspend(jobs, IDENTITY_NAME);
+    if (!disk_journal_permits_checkpoints(jobs->disk))
+        jobs_unwatch(jobs, IDENTITY_NAME);
     result = disk_journal_permit_checkpoints(jobs->disk, &job->error);
-    jobs_watch(jobs, IDENTITY_NAME, 0);
+    jobs_watch_small(jobs, IDENTITY_NAME, 0);
     if (result != 0 && !job->error.fatal)
         log_warn(jobs->options.logger, "checkpoints_not_permitted", "reason=\"%s\"",
                  job->error.text);
@@ -518,6 +620,8 @@ static int job_run(struct journal_jobs *jobs, struct job *job)
         return run_fail(jobs, job);
     case JOB_CHECK:
         return run_check(jobs, job);
+    case JOB_RENEW:
+        return run_renew(jobs, job);
     case JOB_MAKE_ROOM:
     case JOB_CUT:
         run_cut(jobs, job);

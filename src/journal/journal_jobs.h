@@ -37,13 +37,13 @@ struct journal_jobs {
     struct checkpoint_reader sending;
     struct journal_answer *answer; /* the answer of the last job, which the caller takes, or NULL */
     uint64_t cut_bytes;            /* the size of the segments that JOB_CUT has deleted so far */
-    /* Whether writes are direct, and whether writing the file "members" fails, as last logged. Only
+    /* Whether writes are direct, and whether JOB_MEMBERS and JOB_RENEW fail, as last logged. Only
      * changes are logged. */
-    bool is_direct, members_fail;
+    bool is_direct, members_fail, renewal_fails;
 };
 
 /* Takes over the disk, which is open and recovered. Without checks_files, another journal checks
- * options->watch, so this one cannot renew a missing checkpoint. */
+ * options->watch, so this one cannot renew missing files. */
 void jobs_init(struct journal_jobs *jobs, struct disk_journal *disk,
                const struct journal_thread_options *options, bool checks_files,
                struct schedule_start *ret_start);

@@ -347,6 +347,8 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
  * write that seal, and the seal will cover the owner's writes too. */
 static bool may_borrow(const struct journal_schedule *schedule, uint64_t now_ns)
 {
+    if (schedule->loss.code != 0)
+        return false;
     return schedule->is_direct && schedule->workers[WORKER_WRITER].asleep_until_ns != 0 &&
            schedule->failure.code == 0 && schedule->batch.count == 0 &&
            schedule->synced == schedule->written && schedule->is_unsealed &&
@@ -502,10 +504,29 @@ static void done_members(struct journal_schedule *schedule, const struct job *jo
 static void done_check(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
 {
     schedule->check_ns = now_ns + schedule->limits.check_ns;
+    schedule->wants_renewal = job->outcome.wants_renewal;
+    if (schedule->wants_renewal)
+        wake(schedule, WORKER_WRITER);
+    if (job->outcome.result != 0 || schedule->loss.code != 0) {
+        schedule->loss = job->error;
+        schedule->loss.code = job->outcome.result;
+        schedule->loss.fatal = false; /* JOB_FAIL reports a fatal one. */
+        schedule->trouble.is_news = true;
+        wake_owner(schedule);
+        wake(schedule, WORKER_WRITER);
+        wake(schedule, WORKER_CHECKPOINTS);
+    }
     if (!job->outcome.is_damaged)
         return;
     schedule->state.is_damaged = true;
     wake_owner(schedule);
+}
+
+/* See rule 9 in journal_schedule.h. */
+static bool job_runs_during_loss(enum job_type type)
+{
+    return type == JOB_FAIL || type == JOB_CHECK || type == JOB_RENEW || type == JOB_DROP_SEGMENT ||
+           type == JOB_TAKE_SEGMENT;
 }
 
 static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_type type)
@@ -513,7 +534,11 @@ static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_typ
     bool is_filling = schedule->segment.state == SEGMENT_FILLING;
     bool is_cancelled = schedule->checkpoint.is_cancelled;
 
+    if (schedule->loss.code != 0 && !job_runs_during_loss(type))
+        return NEVER;
     switch (type) {
+    case JOB_RENEW:
+        return due_if(schedule->wants_renewal, 0);
     case JOB_FAIL:
         return due_if(schedule->failure.code != 0 && !schedule->is_dead, 0);
     case JOB_MAKE_ROOM:
@@ -628,6 +653,9 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
         break;
     case JOB_ORDER_SEGMENT:
         schedule_give_tail(schedule, job);
+        break;
+    case JOB_RENEW:
+        schedule->wants_renewal = false;
         break;
     case JOB_CHECK:
     case JOB_PERMIT:
@@ -750,6 +778,7 @@ void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64
     case JOB_FINISH:
         schedule_done_checkpoint(schedule, job, now_ns);
         break;
+    case JOB_RENEW:
     case JOB_TAKE_SEGMENT:
     case JOB_END_SENDING:
     case JOB_SEAL:
@@ -771,6 +800,7 @@ void schedule_take_news(struct journal_schedule *schedule, struct schedule_news 
     ret_news->has_report = schedule->checkpoint.is_news;
     if (ret_news->has_trouble)
         ret_news->trouble = schedule->is_dead            ? schedule->failure
+                            : schedule->loss.code != 0   ? schedule->loss
                             : schedule->trouble.is_stuck ? schedule->trouble.error
                                                          : none;
     schedule->trouble.is_news = false;

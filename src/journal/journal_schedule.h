@@ -40,7 +40,8 @@
  * A durable record is of no use if a restart does not find its file:
  *
  *  9. The files are checked every check_ns, by a worker for which no batch waits. A missing checkpoint counts as a
- *     damaged one, so a new one is due. After the loss of any other file the schedule fails, as in rule 3.
+ *     damaged one, so a new one is due. The writer renews other files. While a file is lost, no other job writes or
+ *     deletes, so nothing more is reported durable.
  */
 #ifndef DECREE_STORE_JOURNAL_SCHEDULE_H
 #define DECREE_STORE_JOURNAL_SCHEDULE_H
@@ -93,6 +94,7 @@ enum job_type {
     JOB_DIRECT,
     /* These are the writer's jobs, in the order in which it looks for them. */
     JOB_FAIL,         /* closes the journal to all writes, and logs why */
+    JOB_RENEW,        /* writes missing files again */
     JOB_MAKE_ROOM,    /* deletes all segments that a checkpoint has replaced */
     JOB_TAKE_SEGMENT, /* takes over the next segment from the worker that made it */
     JOB_WRITE,        /* writes one frame */
@@ -164,7 +166,8 @@ struct job_outcome {
     /* After this step, no written bytes of the checkpoint are only in the page cache. The worker
      * may then pause, to leave the disk to the journal. */
     bool has_flushed;
-    bool is_damaged; /* The latest checkpoint is damaged or missing. */
+    bool is_damaged;    /* The latest checkpoint is damaged or missing. */
+    bool wants_renewal; /* A check has missed a file that can be written again. */
     /* The number and the digest of the checkpoint that is being sent. They are 0 if none is
      * open. */
     uint64_t number, digest;
@@ -227,6 +230,7 @@ struct journal_schedule {
     bool is_direct, is_stopping, is_dead;
     /* Why the journal has failed. Its code is 0 until then. JOB_FAIL may find a deeper cause. */
     struct store_error failure;
+    struct store_error loss; /* Its code is 0 unless a file is lost. */
 
     struct record_list queued, batch;
     uint32_t batch_written; /* the number of the batch's records that are written */
@@ -289,7 +293,7 @@ struct journal_schedule {
     /* This many bytes of the segments that a checkpoint has replaced are kept for peers that are
      * receiving a state. They need those records afterwards, to catch up. */
     uint64_t kept_bytes;
-    bool wants_permit;
+    bool wants_permit, wants_renewal;
     bool may_have_spares;
     /* The last checkpoint that was begun has a format that earlier releases cannot read. */
     bool is_upgraded;

@@ -11,7 +11,7 @@
  *
  * When a sync of any file fails, the page cache cannot be trusted any more. The journal has then failed: it
  * writes nothing more, and reports no further record as persisted. It also fails if it has no memory for a
- * record, or if a file is lost (file_watch.h).
+ * record, or if a file stays lost (file_watch.h).
  */
 #ifndef DECREE_STORE_JOURNAL_THREAD_H
 #define DECREE_STORE_JOURNAL_THREAD_H

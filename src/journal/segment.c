@@ -84,6 +84,7 @@ static int segment_begin(struct segment_maker *maker, struct store_error *error)
         if ((result = fs->ops->open(fs, path, FS_OPEN_CREATE, &maker->file)) != 0)
             return segment_fail(maker, result, "make", error);
         maker->is_open = true;
+        maker->file_id = fs_file_id(fs, path);
         result = fs->ops->reserve(fs, maker->file, maker->bytes);
         if (!store_errno_is_full(-result) || order->bytes_min == 0 ||
             maker->bytes / 2 < order->bytes_min)
@@ -149,7 +150,7 @@ static int segment_complete(struct segment_maker *maker, struct store_error *err
     segment_name(name, order->number);
     fs_path(path, order->directory, name);
     fs_path(new_path, order->directory, SEGMENT_NEW_NAME);
-    if ((result = fs->ops->rename(fs, new_path, path)) != 0)
+    if ((result = fs_rename_own(fs, maker->file_id, new_path, path)) != 0)
         return fs_fail(error, result, "rename to", path);
     result = segment_sync_directory(maker, error);
     maker->is_complete = result == 0;
@@ -182,6 +183,7 @@ static int reuse_begin(struct segment_maker *maker, struct store_error *error)
     if ((result = fs->ops->open(fs, path, FS_OPEN_WRITE, &maker->file)) != 0)
         return segment_fail(maker, result, "open", error);
     maker->is_open = true;
+    maker->file_id = fs_file_id(fs, path);
     maker->bytes = maker->order.bytes;
     maker->edges = calloc(1, (size_t)segment_edges_bytes(maker->bytes) + READ_BYTES);
     return maker->edges != NULL ? 0 : segment_fail(maker, -ENOMEM, "read", error);

@@ -33,6 +33,7 @@ struct segment_maker {
     struct segment_order order;
     bool is_open, is_reserved, is_complete;
     int file;
+    uint64_t file_id;
     /* The file's length, and how much of it was filled with zeros. In a reused file, `filled`
      * counts the bytes that were read instead. */
     uint64_t bytes, filled;

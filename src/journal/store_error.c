@@ -27,12 +27,13 @@ bool store_errno_is_full(int system_errno)
     return system_errno == ENOSPC || system_errno == EDQUOT;
 }
 
-/* A directory is opened for its sync. Without a free descriptor, no sync has begun, so none has
- * failed. */
+/* A directory is opened for its sync. If that fails for lack of a descriptor, a name or a right,
+ * no sync has begun, so none has failed. */
 int store_error_of_sync(struct store_error *error)
 {
     assert(error->system_errno > 0);
     error->fatal = !store_errno_is_full(error->system_errno) && error->system_errno != EMFILE &&
-                   error->system_errno != ENFILE;
+                   error->system_errno != ENFILE && error->system_errno != ENOENT &&
+                   error->system_errno != EACCES;
     return error->code;
 }

@@ -59,17 +59,6 @@ void os_file_advise(int file, uint64_t offset, uint64_t size, enum os_file_use u
  */
 int os_lock(int file);
 
-struct os_file_facts {
-    /* These identify a file. A new file may get the number of a deleted one, but has a later time
-     * of birth. That time is 0 if it is unknown. */
-    uint64_t device, number, born_ns;
-    uint64_t bytes, modified_ns;
-};
-
-/* Both describe the file at a path. The second uses only stat(), and gives whole seconds. */
-int os_file_describe(const char *path, struct os_file_facts *ret_facts);
-int os_file_describe_roughly(const char *path, struct os_file_facts *ret_facts);
-
 /* Returns a new file without a name, or -EOPNOTSUPP if that is impossible in this directory. */
 int os_open_unnamed(const char *directory);
 

@@ -16,19 +16,6 @@
 
 #include "os.h"
 
-int os_file_describe_roughly(const char *path, struct os_file_facts *ret_facts)
-{
-    struct stat status;
-
-    if (stat(path, &status) != 0)
-        return -errno;
-    *ret_facts = (struct os_file_facts){.device = (uint64_t)status.st_dev,
-                                        .number = status.st_ino,
-                                        .bytes = (uint64_t)status.st_size,
-                                        .modified_ns = (uint64_t)status.st_mtime * 1000000000};
-    return 0;
-}
-
 /* This uses flock() instead of fcntl(). A lock of fcntl() belongs to the whole process, so it
  * would not keep two nodes in one process from opening the same data directory. */
 int os_lock(int file)

@@ -143,30 +143,6 @@ bool os_direct_takes_sectors(int file)
 #endif
 }
 
-/* Old kernels lack statx(), and old container runtimes forbid it. */
-int os_file_describe(const char *path, struct os_file_facts *ret_facts)
-{
-#ifdef STATX_BTIME
-    struct statx status;
-
-    if (statx(AT_FDCWD, path, 0, STATX_BASIC_STATS | STATX_BTIME, &status) == 0) {
-        *ret_facts = (struct os_file_facts){
-            .device = (uint64_t)status.stx_dev_major << 32 | status.stx_dev_minor,
-            .number = status.stx_ino,
-            .bytes = status.stx_size,
-            .modified_ns = (uint64_t)status.stx_mtime.tv_sec * 1000000000 +
-                           status.stx_mtime.tv_nsec};
-        if ((status.stx_mask & STATX_BTIME) != 0)
-            ret_facts->born_ns = (uint64_t)status.stx_btime.tv_sec * 1000000000 +
-                                 status.stx_btime.tv_nsec;
-        return 0;
-    }
-    if (errno != ENOSYS && errno != EPERM)
-        return -errno;
-#endif
-    return os_file_describe_roughly(path, ret_facts);
-}
-
 int os_direct_set(int file, bool is_direct)
 {
     int flags = fcntl(file, F_GETFL);

@@ -290,8 +290,3 @@ bool os_random(uint64_t *ret_number)
         (void)close(file);
     return got == (ssize_t)sizeof(*ret_number);
 }
-
-int os_file_describe(const char *path, struct os_file_facts *ret_facts)
-{
-    return os_file_describe_roughly(path, ret_facts);
-}

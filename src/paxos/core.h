@@ -35,6 +35,7 @@ struct decree_paxos {
      * sends none on its own initiative. */
     bool speaking;
     bool passive; /* The core never tries to become leader. */
+    bool absent;  /* Nor does it while this is set. */
     /* The core waits this much longer than others before it tries to become leader. */
     uint64_t reluctance_ns;
     /* Since this time, the node could have tried to become leader but has let others go first. It

@@ -115,7 +115,7 @@ static bool leadership_can_scout(const struct decree_paxos *paxos)
 {
     const struct outbox *outbox = &paxos->outbox;
 
-    if (paxos->passive)
+    if (paxos->passive || paxos->absent)
         return false;
     return !paxos->scout.running && !outbox_is_stalled(outbox) && paxos->log.end == 0 &&
            membership_votes(&outbox->members) && election_can_lead(&paxos->election, outbox);

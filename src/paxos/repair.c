@@ -53,6 +53,11 @@ void paxos_set_passive(struct decree_paxos *paxos, bool passive)
     paxos->passive = passive;
 }
 
+void paxos_set_absent(struct decree_paxos *paxos, bool absent)
+{
+    paxos->absent = absent;
+}
+
 void paxos_skip_incarnations(struct decree_paxos *paxos, uint64_t incarnation)
 {
     assert(!paxos->started);

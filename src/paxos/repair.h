@@ -15,6 +15,10 @@ int core_adopt(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, 
  * only voter. */
 void paxos_set_passive(struct decree_paxos *paxos, bool passive);
 
+/* An absent core never tries to become leader either. The end of its absence, unlike that of a
+ * repair, does not make its promise count as durable. */
+void paxos_set_absent(struct decree_paxos *paxos, bool absent);
+
 /* Makes the core wait this much longer for another leader before it tries to become leader itself.
  * A requested campaign does not wait. */
 void paxos_set_reluctance(struct decree_paxos *paxos, uint64_t reluctance_ns);

@@ -123,7 +123,7 @@ static struct slab_limits store_limits(const struct memory_budget *budget, const
         .block = SLAB_FILES_BLOCK_BYTES};
 }
 
-/* Has the store write missing slab files again, from their mappings. After a final loss, it keeps
+/* Has the store write missing slab files again, from their mappings. During a loss, it keeps
  * telling the operator what to do. */
 static void follow_needed_files(struct host_store *store, uint64_t now_ns)
 {
@@ -131,6 +131,9 @@ static void follow_needed_files(struct host_store *store, uint64_t now_ns)
     const char *loss = host_lost_file(store->host);
     struct slab_file *file = NULL;
 
+    store->backend.base.has_lost_file = loss != NULL;
+    if (loss == NULL)
+        store->warn_of_loss_ns = 0;
     if (loss != NULL && now_ns >= store->warn_of_loss_ns) {
         store->warn_of_loss_ns = now_ns + WARN_OF_LOSS_NS;
         log_error(store->backend.stores.logger, "file_lost",
@@ -410,6 +413,11 @@ uint64_t host_store_segment_bytes_max(const struct host_store *store)
     return file_bytes_for(journal_dir != NULL ? journal_dir : store->data_dir);
 }
 
+static int enter_origin(const char *origin)
+{
+    return chdir(origin) == 0 ? 0 : -errno;
+}
+
 int host_store_use_disks(struct host_store *store, struct fs *fs, const char *journal_dir,
                          char *error_text)
 {
@@ -420,6 +428,12 @@ int host_store_use_disks(struct host_store *store, struct fs *fs, const char *jo
         return sentence_fail(error_text, error, HOST_STORE_NO_ROOM);
     if ((store->needed_files = file_watch_new(fs != NULL ? fs : fs_system())) == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
+    store->needed_files->waits = true;
+    store->needed_files->enter = enter_origin;
+    if (store->data_dir[0] != '/' || (journal_dir != NULL && journal_dir[0] != '/'))
+        store->needed_files->origin = getcwd(store->origin, sizeof(store->origin));
+    if (journal_dir != NULL)
+        file_watch_add(store->needed_files, journal_dir, LOCK_NAME, FILE_LOCK);
     slab_files_watch(store->files, store->needed_files);
     find_existing(store->data_dir, folder);
     error = slab_files_try_mapping(folder);

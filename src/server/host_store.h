@@ -31,7 +31,8 @@ struct host_store {
     struct file_watch *needed_files; /* NULL until host_store_use_disks() */
     unsigned seen_alarms;            /* the alarms of needed_files that were handled */
     uint64_t warn_of_loss_ns;
-    struct slab_files *files; /* NULL: the folder is not open */
+    char origin[SLAB_FILES_PATH_BYTES]; /* holds needed_files->origin */
+    struct slab_files *files;           /* NULL: the folder is not open */
     struct slab_folder folder;
     /* If this is set, host_store_release() deletes the slab files, to make room for a peer's state;
      * see shortage.h. */

@@ -139,6 +139,23 @@ static void member_give_up_store(struct member *member)
     serve_stop(member);
 }
 
+/* Ends a member that has lost a file, once its state is not the last copy. A closed port sends every
+ * kind of client away, and the next start repairs what it can. */
+static void member_end_after_loss(struct member *member)
+{
+    char text[SENTENCE_BYTES];
+
+    if (member->stopping || !member->store.backend.base.has_lost_file ||
+        !host_is_dispensable(member->host))
+        return;
+    (void)snprintf(
+        text, sizeof(text),
+        "%.600s; the other members have the data and a quorum, so this one ends. Start "
+        "it again, with its files if they still exist. If the start is refused, replace the member",
+        host_lost_file(member->host));
+    serve_on_fate(member, ENGINE_FATE_FAILED, text);
+}
+
 static void after_node_turn(void *context)
 {
     struct member *member = context;
@@ -152,6 +169,7 @@ static void after_node_turn(void *context)
         member->options->founding->after_turn(member->options->founding->context, member->host);
     member_notice_auth(member);
     member_give_up_store(member);
+    member_end_after_loss(member);
     serve_follow_limit(member);
     serve_warn_of_lost_lines(member->options->logger, uv_now(&member->loop));
     serve_tell_ready(member);
@@ -521,7 +539,7 @@ static int member_run(struct member *member, char *error_text)
         for (const char *const *name = member->options->needed_files; name != NULL && *name != NULL;
              name++)
             file_watch_add(member->store.needed_files, member->options->data_dir, *name,
-                           FILE_OPTIONAL);
+                           FILE_OPTIONAL | FILE_KEPT);
         serve_warn_of_hosts(member->options, &member->tls);
         member_notice_auth(member);
         member_log_console(member);
@@ -529,7 +547,9 @@ static int member_run(struct member *member, char *error_text)
     }
     uv_run(&member->loop, UV_RUN_DEFAULT);
     if (error == 0 && member->fate != ENGINE_FATE_NONE && member->fate != ENGINE_FATE_REMOVED)
-        return sentence_fail(error_text, DECREE_IDENTITY, "%s", member->fate_text);
+        return sentence_fail(error_text,
+                             member->store.backend.base.has_lost_file ? DECREE_IO : DECREE_IDENTITY,
+                             "%s", member->fate_text);
     if (error == 0)
         log_info(member->options->logger, "stopped", "node=%s",
                  cluster_spec_name(&member->options->cluster, member->options->self));

@@ -77,6 +77,8 @@ void serve_follow_limit(struct member *member)
 
     if (member->stopping || member->store.host == NULL || !is_time_to_look(member))
         return;
+    if (member->store.backend.base.has_lost_file) /* A restart would lose the state. */
+        return;
     limit = memory_limit_renew("", &member->options->memory_limit);
     /* If the memory limit cannot be read now, the CPU quota cannot be read either. */
     if (limit.is_in_doubt)

@@ -117,6 +117,8 @@ const char *sim_choice_options(const struct sim_choice *choice, struct sim_optio
         (choice->etcd ? sim_options_draw_etcd : sim_options_draw)(options, choice->seed);
     if (!choice->calm && scenario == NULL)
         sim_options_draw_comparison(options);
+    if (!choice->calm && scenario == NULL && !choice->etcd)
+        sim_options_draw_files(options);
     if (scenario != NULL) {
         scenario->prepare(options);
         roles = options->nodes;

@@ -123,10 +123,10 @@ void scenario_prepare_lost_file(struct sim_options *options)
     scenario_prepare_cuts(options);
     options->nodes = 3;
     options->spare_bytes = 2 * options->segment_bytes;
-    options->checks_files = true;
+    options->files = options->seconds; /* In a scenario, this only turns the checks on. */
 }
 
-/* Harms one file of the node, or all of them. Returns true if a checkpoint was the only one. */
+/* Harms one file of the node, or all of them. Returns true if the node has to get over that. */
 static bool script_harm_files(const struct sim_run *run, struct sim_node *node)
 {
     struct fs *fs = disk_fs(node->disk);
@@ -139,7 +139,8 @@ static bool script_harm_files(const struct sim_run *run, struct sim_node *node)
         if (chosen == i || chosen == list.count)
             disk_harm(node->disk, list.paths[i],
                       (enum disk_harm)(1 + run->options.seed % DISK_PUT_COPY));
-    return chosen < list.count && strstr(list.paths[chosen], ".checkpoint") != NULL;
+    return 1 + run->options.seed % DISK_PUT_COPY == DISK_PUT_COPY ||
+           (chosen < list.count && strstr(list.paths[chosen], ".journal") == NULL);
 }
 
 /* Either the node stops counting for its peers, or a restart finds all that it needs. The other
@@ -156,7 +157,7 @@ void scenario_script_lost_file(struct sim_run *run)
     can_renew = script_harm_files(run, node);
     sim_run_for(run, 3 * run->options.election);
     is_counted = engine_progress(peer->engine, node->member.id).heard;
-    sim_run_expect(run, is_counted || !can_renew, "that a new checkpoint replaces the lost one");
+    sim_run_expect(run, is_counted || !can_renew, "that the node writes its files again");
     sim_run_expect(run, is_counted != sim_journal_has_lost_file(&node->journal),
                    "that a node is silent exactly if it has lost a file");
     if (!is_counted)
@@ -169,6 +170,56 @@ void scenario_script_lost_file(struct sim_run *run)
         sim_member_wipe(node);
     sim_node_restart(node);
     sim_run_restore_roster(run);
+    script_serve(run, FIRST_THREE);
+}
+
+static void script_expect_losses(struct sim_run *run, unsigned lost, unsigned dispensable)
+{
+    sim_run_for(run, 4 * SIM_SECOND + 6 * run->options.election);
+    for (unsigned id = 1; id <= 3; id++) {
+        const struct sim_node *node = &run->cluster.nodes[id];
+
+        sim_run_expect(run,
+                       sim_journal_has_lost_file(&node->journal) == ((lost & NODE(id)) != 0) &&
+                           engine_is_dispensable(node->engine) == ((dispensable & NODE(id)) != 0),
+                       "losses at %#x, of which %#x may end; node %u differs", lost >> 1,
+                       dispensable >> 1, id);
+    }
+}
+
+/* Copies replace all files of all nodes under load, and a loss of power shows what they hold. Then
+ * the folders vanish for a while. A node may end only if the others go on without it. */
+void scenario_script_moved_files(struct sim_run *run)
+{
+    struct sim_node *nodes = run->cluster.nodes;
+    unsigned first = 1 + (unsigned)(run->options.seed % 3), lost = 0;
+
+    script_begin(run);
+    for (unsigned id = 1; id <= 3; id++) {
+        struct fs *fs = disk_fs(nodes[id].disk);
+        struct file_list list = {.count = 0};
+
+        (void)fs->ops->list(fs, SIM_FOLDER, file_list_add, &list);
+        for (unsigned i = 0; i < list.count; i++)
+            disk_harm(nodes[id].disk, list.paths[i], DISK_PUT_COPY);
+    }
+    sim_run_for(run, 2 * run->options.heartbeat);
+    for (unsigned id = 1; id <= 3; id++) {
+        sim_node_crash(&nodes[id], true);
+        sim_node_restart(&nodes[id]);
+    }
+    script_serve(run, FIRST_THREE);
+    script_drain(run, FIRST_THREE);
+    for (unsigned count = 0; count < 3 && !run->world.stopped; count++) {
+        lost |= NODE(1 + (first - 1 + count) % 3);
+        for (unsigned id = 1; id <= 3; id++)
+            if ((lost & NODE(id)) != 0)
+                disk_hide(nodes[id].disk);
+        script_expect_losses(run, lost, count == 0 ? lost : 0);
+        for (unsigned id = 1; id <= 3; id++)
+            disk_put_back(nodes[id].disk);
+        script_expect_losses(run, 0, 0);
+    }
     script_serve(run, FIRST_THREE);
 }
 

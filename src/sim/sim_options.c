@@ -672,6 +672,15 @@ void sim_options_draw_comparison(struct sim_options *options)
     options->diverge = choose_fault(&prng, options->election / 2, 6 * options->election);
 }
 
+void sim_options_draw_files(struct sim_options *options)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("files", 5, options->seed));
+    if (prng_below(&prng, 6) == 0)
+        options->files = random_magnitude(&prng, options->election / 2, 4 * options->election);
+}
+
 void sim_options_prefer_registers(struct sim_options *options,
                                   const struct sim_overrides *overrides)
 {

@@ -69,6 +69,7 @@
     X(change, DURATION, "mean time between requests to change the roster")                        \
     X(wipe, DURATION, "mean time between tries to wipe a disk; with a roster")                    \
     X(damage, DURATION, "mean time between tries to damage a disk; with a roster")                \
+    X(files, DURATION, "mean time until files of running nodes are moved, hidden or copied")      \
     X(old_copy, DURATION, "mean time between tries to copy a disk or put it back; with a roster") \
     X(clone, DURATION, "mean time between tries to run a member twice; with a roster")            \
     X(counters, COUNT, "1: counters of rounds start near their ends; with a roster")              \
@@ -147,7 +148,6 @@ struct sim_options {
     /* The nodes do not look for missing register versions by themselves. The lab sets this; see
      * struct engine_members_config. */
     bool without_catch_up;
-    bool checks_files; /* The journals check their files once in a heartbeat (file_watch.h). */
 #define SIM_KNOB_FIELD(name, unit, text) uint64_t name;
     SIM_KNOB_TABLE(SIM_KNOB_FIELD)
 #undef SIM_KNOB_FIELD
@@ -193,6 +193,9 @@ void sim_options_draw_bursts(struct sim_options *options);
 
 /* Draws the options `compare` and `diverge` from the seed. */
 void sim_options_draw_comparison(struct sim_options *options);
+
+/* Draws the option `files`. */
+void sim_options_draw_files(struct sim_options *options);
 
 /* Moves the load to the registers: the log's clients become clients of the registers, and the log
  * is idle. Overrides for the registers or for broadcasts stay in force. */

@@ -559,6 +559,8 @@ static const struct sim_scenario scenarios[] = {
      scenario_prepare_crawling_links, scenario_script_crawling_links},
     {"lost_file", "the seed selects a file of a running node, and how it loses its name",
      scenario_prepare_lost_file, scenario_script_lost_file},
+    {"moved_files", "the files of all running nodes are copied, hidden and put back",
+     scenario_prepare_lost_file, scenario_script_moved_files},
     {"damaged_records", "the bits of the seed select the damaged records of each node",
      scenario_prepare_damaged_records, scenario_script_damaged_records},
     {NULL, NULL, NULL, NULL},

@@ -19,6 +19,7 @@ void scenario_prepare_no_witness(struct sim_options *options);
 void scenario_prepare_six(struct sim_options *options);
 void scenario_prepare_damaged_records(struct sim_options *options);
 void scenario_prepare_lost_file(struct sim_options *options);
+void scenario_script_moved_files(struct sim_run *run);
 void scenario_script_lost_file(struct sim_run *run);
 void scenario_script_wiped_disk(struct sim_run *run);
 void scenario_script_wiped_alone(struct sim_run *run);

@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 #include <ftw.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -222,6 +223,21 @@ static void test_a_node_ends_when_its_folder_is_emptied(void **state)
     decree_node_close(node);
 }
 
+static void test_a_node_renews_its_files_after_the_program_has_left_its_directory(void **state)
+{
+    struct decree_node *node;
+
+    (void)state;
+    assert_int_equal(decree_node_open(&node, &program.options, NULL), 0);
+    assert_int_equal(chdir(program.folder), 0);
+    assert_int_equal(unlink("lock"), 0);
+    while (access("lock", F_OK) != 0 && decree_node_fate(node, NULL, NULL) != DECREE_FATE_FAILED)
+        (void)poll(NULL, 0, 2);
+    assert_int_equal(chdir(".."), 0);
+    assert_int_equal(outcome_of(decree_node_read(node, on_done, NULL)), 0);
+    decree_node_close(node);
+}
+
 /* ---- a failed sync ---- */
 
 static void test_a_node_ends_and_can_be_opened_again(void **state)
@@ -389,6 +405,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(test_a_node_ends_and_can_be_opened_again),
         STORY(test_a_node_ends_when_its_folder_is_emptied),
+        STORY(test_a_node_renews_its_files_after_the_program_has_left_its_directory),
         STORY(test_a_log_ends_its_waits),
         STORY(test_a_broadcast_loses_its_message),
         STORY(test_a_journal_without_memory_ends_the_node),

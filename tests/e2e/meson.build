@@ -43,8 +43,8 @@ e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders
   'small_disks', 'start_scripts', 'synod_partition', 'users_certificates']
 e2e_sandboxed += ['freeing_room']
 e2e_sandboxed += ['changing_limit', 'surroundings']
-e2e_thorough += ['lost_files']
-e2e_sandboxed += ['lost_files']
+e2e_thorough += ['handled_files', 'lost_files']
+e2e_sandboxed += ['handled_files', 'lost_files']
 e2e_thorough += ['backup_copy', 'recipes']
 e2e_sandboxed += ['alerts', 'recipes']
 # These take longest, so they begin first, in this order.

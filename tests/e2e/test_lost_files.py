@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_lost_files.py -- files and folders that lose their names while their member runs."""
 import concurrent.futures
+import fcntl
 import os
 import pathlib
 import shutil
@@ -8,12 +9,14 @@ import subprocess
 import urllib.error
 import urllib.request
 
+import grpc
 import pytest
 
 import rpc
 from client_commands import Commands
+from etcd_files import program
 from etcd_members import Member
-from nodes import DECREE
+from nodes import DECREE, STEADY
 from registers import Registers
 from test_checkpoint import away_while_others_write, has_caught_up, last_values, values, write
 from test_from_etcd import run
@@ -22,11 +25,6 @@ from test_slab_files import ALL, KEYS, SMALL_JOURNAL, has_list
 from wait import wait_until
 
 pytestmark = pytest.mark.usefixtures("sandbox")
-
-
-def copy_of(path):
-    subprocess.run(["cp", "-r", "--sparse=always", path, f"{path}~"], check=True)
-    return f"{path}~"
 
 
 def delete(path):
@@ -47,7 +45,9 @@ def replace(path):
 
 
 def mount_over(path):
-    subprocess.run(["mount", "--bind", copy_of(path), path], check=True)
+    empty = pathlib.Path(f"{path}~")
+    empty.mkdir() if path.is_dir() else empty.touch()
+    subprocess.run(["mount", "--bind", empty, path], check=True)
 
 
 def truncate(path):
@@ -94,15 +94,25 @@ def start(member, *more):
 
 def check_harm(member, harm, path):
     # No start needs these. If that is wrong, the restart below fails.
-    is_unneeded = path.name in ("events", "spare") or (path.name == "lock" and (harm is truncate or "wal" in path.parts)) or (
-        harm is overwrite and path.name in ("lock", "synced"))
-    # A truncated slab file cannot be written again.
-    is_renewed = path.suffix == ".checkpoint" or (path.suffix == ".slabs" and harm is not truncate)
+    is_unneeded = path.name in ("events", "spare") or (harm, path.name) in (
+        (truncate, "lock"), (overwrite, "lock"), (overwrite, "synced"))
+    # The restore has put the first segment into the data directory, so the journal's folder has only the next, unused one.
+    unused, = (member.data.parent / "wal").rglob("*.journal")
     start(member)
     harm(path)
-    if is_renewed:
+    is_renewed = True
+    if path == unused and harm is mount_over:  # Nobody can delete a mount point, and a start refuses the empty file.
+        is_renewed = False
+    elif path == unused or (path.name == "wal" and harm in (truncate, replace)):
+        member.says(f"file_renewed path={member.data}/member/{unused.name}")
+    elif path.suffix == ".checkpoint" or (path.suffix == ".slabs" and harm is not truncate):
         event = "slab_file_flawed" if path.suffix == ".slabs" else "checkpoint_missing"
         wait_until(lambda: "info checkpoint " in member.text().partition(event)[2], 60, f"{path} is written again")
+    elif is_unneeded or path.suffix in (".journal", ".slabs") or path.parent == member.data.parent or (
+            harm is mount_over and path.name not in ("lock", "synced")):
+        is_renewed = False
+    else:
+        member.says(f"file_renewed path={path}")
     if is_renewed or is_unneeded:
         member.client.put(b"after", b"1", timeout=60)
         member.kill()
@@ -218,7 +228,7 @@ def test_the_last_member_gives_a_snapshot(new_member, tmp_path):
 
 
 def test_the_others_go_on_and_diagnose_counts_the_failure(make_cluster):
-    cluster = make_cluster(3).started()
+    cluster = make_cluster(3, STEADY).started()
     leader = cluster.wait_for_leader()
     other = next(node for node in cluster.nodes if node is not leader)
     leader.client.put(b"k", b"1")
@@ -236,9 +246,81 @@ def test_the_others_go_on_and_diagnose_counts_the_failure(make_cluster):
         quorum, findings = diagnosis(node)
         assert "one more failure stops the cluster" in quorum["text"] and leader.data in findings["file_lost"]
         assert not findings.keys() & {"link_cut", "no_quorum", "peer_lost"}
-    assert leader.terminate() == 0
+    for words in [["put", "other", "1"], ["get", "k"]] * 6:
+        run(program("etcdctl"), "--endpoints", cluster.endpoints, "--command-timeout=60s", *words)
+    run(DECREE, "put", "other", "1", "--endpoints", f"{leader.endpoint},{other.endpoint}")
+    assert leader.wait() == 74 and "the other members have the data" in leader.text_of_log()
     assert "errno=43" not in leader.text_of_log() and "is stuck" not in leader.text_of_log().split("file_lost", 1)[1]
     os.rename(leader.data + "~", leader.data)
     cluster.start(leader)
     cluster.wait_for_leader()
     assert leader.client.range(b"k").kvs[0].value == b"2"
+
+
+def test_each_sign_sends_clients_away_until_the_files_are_back(make_cluster):
+    cluster = make_cluster(2, STEADY).started()
+    peer = cluster.wait_for_leader()  # The leader of two members could read alone.
+    node, = (each for each in cluster.nodes if each is not peer)
+    node.client.put(b"k", b"1")
+    serving, not_serving, key = b"\x08\x01", b"\x08\x02", b"\x0a\x01k"
+    with grpc.insecure_channel(node.endpoint) as channel:
+        def call(path, message):
+            return channel.unary_unary(path).future(message, timeout=120)
+
+        def stream(path, message):
+            return channel.unary_stream(path)(message, timeout=120)
+        health, watch = stream("/grpc.health.v1.Health/Watch", b""), stream("/etcdserverpb.Watch/Watch", b"\x0a\x03" + key)
+        assert next(health) == serving and next(watch)
+        call("/v3lockpb.Lock/Lock", key).result()
+        lock = call("/v3lockpb.Lock/Lock", key)
+        wait_until(lambda: node.client.range(b"k/", b"k0").count == 2, 60, "the second lock waits")
+        peer.kill()
+        open_read = call("/etcdserverpb.KV/Range", key)
+        rename(pathlib.Path(node.data))
+        assert next(health) == not_serving == call("/grpc.health.v1.Health/Check", b"").result()
+        with pytest.raises(grpc.RpcError, match="has lost a file"):
+            next(watch)
+        for each in lock, open_read, call("/etcdserverpb.KV/Range", key + b"\x38\x01"):
+            assert each.code() == grpc.StatusCode.UNAVAILABLE and "has lost a file" in each.details()
+        assert call("/etcdserverpb.KV/Put", key).details() == "there is no connection available"
+        for path, body in ("health", None), ("readyz", None), ("v3/kv/put", b'{"key": "aw=="}'):
+            with pytest.raises(urllib.error.HTTPError, match="503"):
+                urllib.request.urlopen(f"http://{node.endpoint}/{path}", body, timeout=60)
+        urllib.request.urlopen(f"http://{node.endpoint}/livez", timeout=60).close()  # A restart could lose the last copy.
+        run(DECREE, "snapshot", "save", node.data + ".saved", "--endpoints", node.endpoint)
+        os.rename(node.data + "~", node.data)
+        assert next(health) == serving
+    cluster.start(peer)
+    cluster.wait_for_leader()
+    assert node.client.range(b"k").kvs[0].value == b"1"
+
+
+@pytest.mark.parametrize("harm, remedy", [
+    ("mv home away", "mv away home"), ("mv home away; mkdir home", "cp -a away/data home"),
+    ("mount -t tmpfs new home", "umount --lazy home")])
+def test_the_parent_of_a_relative_folder_is_watched(make_cluster, tmp_path, harm, remedy):
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    (tmp_path / "home").mkdir()
+    node.data, node.prefix = "data", ["env", "-C", tmp_path / "home"]
+    cluster.started()
+    node.client.put(b"a", b"1")
+    subprocess.run(harm, shell=True, cwd=tmp_path, check=True)
+    wait_until(lambda: "file_lost" in node.text_of_log(), 60, "the member notices")
+    assert_stopped(node)
+    subprocess.run(remedy, shell=True, cwd=tmp_path, check=True)
+    wait_until(cluster.leader, 60, "the member leads again")
+    node.client.put(b"b", b"1")
+    node.kill()
+    cluster.started()
+    assert node.client.range(b"a", b"c").count == 2
+
+
+def test_a_member_waits_while_another_process_has_its_lock(make_cluster):
+    node = make_cluster(1).started().nodes[0]
+    with open(f"{node.data}/other", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        os.rename(lock.name, f"{node.data}/lock")
+        wait_until(lambda: "is locked by another process" in node.text_of_log(), 60, "the member notices")
+        assert_stopped(node)
+    wait_until(lambda: "files_back" in node.text_of_log(), 60, "the member has the lock")

@@ -22,7 +22,8 @@
 static struct fixture fixture;
 static struct journal_jobs jobs;
 static struct file_watch watch;
-static uint64_t warnings, stamps;
+static uint64_t warnings, stamps, file_id;
+static int stamp_result;
 static void (*during_look)(void);
 
 static void count_warning(void *context, enum decree_log_level level, const char *event,
@@ -32,7 +33,7 @@ static void count_warning(void *context, enum decree_log_level level, const char
     warnings++;
 }
 
-/* Every file exists, and has a new time at each look. But a look that is interrupted finds none. */
+/* Every file exists, and has the id file_id. But a look that is interrupted finds none. */
 static int stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stamp)
 {
     void (*interrupt)(void) = during_look;
@@ -43,8 +44,9 @@ static int stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stamp)
         interrupt();
         return -ENOENT;
     }
-    *ret_stamp = (struct fs_stamp){.modified_ns = ++stamps};
-    return 0;
+    *ret_stamp = (struct fs_stamp){.id = file_id};
+    stamps++;
+    return stamp_result;
 }
 
 static int begin(void **state)
@@ -60,6 +62,8 @@ static int begin(void **state)
     assert_int_equal(fixture_append(&fixture, 8), 0);
     jobs_init(&jobs, fixture.journal, &(struct journal_thread_options){.logger = &logger}, false,
               &start);
+    file_id = 1;
+    stamp_result = 0;
     file_watch_init(&watch, &stamper);
     watch.sample_fs = &fixture.disk->fs;
     return 0;
@@ -132,6 +136,60 @@ static void test_an_old_copy_is_noticed_although_its_last_block_is_right(void **
     assert_non_null(strstr(fixture.error.text, "was overwritten"));
 }
 
+/* A group reopens its segment by name, so it may write to the original first, and then to a copy. */
+static void test_a_copy_counts_unless_it_has_a_gap(void **state)
+{
+    uint8_t *data = fake_disk_file(fixture.disk, FIXTURE_DIRECTORY "/" SEGMENT)->seen;
+    const size_t size = DISK_FRAME_HEADER_BYTES;
+
+    (void)state;
+    file_watch_add(&watch, FIXTURE_DIRECTORY, SEGMENT, 0);
+    for (size_t at = SEGMENT_FRAMES_AT; at < SEGMENT_FRAMES_AT + 3 * size; at += size) {
+        (void)frame_header_encode(&(struct disk_frame_header){.record_count = 1, .first_lsn = at},
+                                  1, at, data + at);
+        file_watch_expect(
+            &watch, FIXTURE_DIRECTORY, SEGMENT,
+            (struct file_sample){at, checksum(data + at, size, 0), DISK_FRAME_HEADER_BYTES, false});
+    }
+    file_id++;
+    data[SEGMENT_FRAMES_AT + size] ^= 1;
+    assert_int_equal(file_watch_check(&watch, 1, &fixture.error), DECREE_IO);
+    data[SEGMENT_FRAMES_AT + size] ^= 1;
+    assert_int_equal(file_watch_check(&watch, 1, &fixture.error), 0);
+}
+
+static void test_only_a_lasting_proof_is_fatal(void **state)
+{
+    (void)state;
+    file_watch_add(&watch, FIXTURE_DIRECTORY, SEGMENT, 0);
+    for (unsigned i = 0; i < 3 * FILE_WATCH_LONG_PATIENCE; i++) {
+        stamp_result = i % 2 == 0 ? -EACCES : -EIO;
+        assert_int_equal(file_watch_check(&watch, 1, &fixture.error), 0);
+    }
+    stamp_result = -ENOENT;
+    for (unsigned i = 1; i <= FILE_WATCH_PATIENCE; i++) {
+        assert_int_equal(file_watch_check(&watch, 1, &fixture.error), DECREE_IO);
+        assert_int_equal(fixture.error.fatal, i == FILE_WATCH_PATIENCE);
+    }
+}
+
+static void test_the_copy_of_an_unfinished_file_gets_no_name(void **state)
+{
+    const struct fs_ops *plain = fixture.disk->fs.ops;
+    struct job fill = {.type = JOB_FILL, .u.fill.bytes = FS_BLOCK_BYTES};
+    struct fs_ops ops = *plain;
+
+    (void)state;
+    ops.stamp = stamp;
+    fixture.disk->fs.ops = &ops;
+    assert_true(run((struct job){.type = JOB_ORDER_SEGMENT}, FAKE_WRITE, 0).is_complete);
+    for (; fill.outcome.result == 0 && !fill.outcome.is_complete; file_id++)
+        jobs_run(&jobs, &fill);
+    fixture.disk->fs.ops = plain;
+    assert_int_equal(fill.error.system_errno, ESTALE);
+    assert_false(fill.error.fatal);
+}
+
 static void test_a_check_looks_at_few_files_and_at_none_twice(void **state)
 {
     (void)state;
@@ -168,6 +226,10 @@ static void test_a_file_that_its_owner_deletes_during_a_check_is_not_lost(void *
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_copy_counts_unless_it_has_a_gap, begin, end),
+        cmocka_unit_test_setup_teardown(test_only_a_lasting_proof_is_fatal, begin, end),
+        cmocka_unit_test_setup_teardown(test_the_copy_of_an_unfinished_file_gets_no_name, begin,
+                                        end),
         cmocka_unit_test_setup_teardown(
             test_an_unreadable_checkpoint_is_damaged_unless_resources_are_lacking, begin, end),
         cmocka_unit_test_setup_teardown(test_a_new_segment_brings_a_warning_only_if_it_fails, begin,

@@ -20,9 +20,9 @@ further_seeds = unsanitized + 'thorough'
 test('sim-seeds-1..50', simulate, args: ['--seeds', '1..50'], suite: 'sim', timeout: 180)
 test('sim-seeds-51..250', simulate, args: ['--seeds', '51..250'], suite: ['sim', thorough_unless_sanitized], timeout: 360, priority: 1)
 # This run once failed when the next decision needed peers that lacked the slots of the leader's last DECIDE record.
-test('sim-seed-50063847', simulate, args: ['--seed', '50063847'], suite: unsanitized, timeout: 180)
+test('sim-seed-50063847', simulate, args: ['--files', '0', '--seed', '50063847'], suite: unsanitized, timeout: 180)
 # This run once failed when the sender of a checkpoint was cut off, and the other peers had an equal one.
-test('sim-seed-70149215', simulate, args: ['--seed', '70149215'], suite: unsanitized, timeout: 180)
+test('sim-seed-70149215', simulate, args: ['--files', '0', '--seed', '70149215'], suite: unsanitized, timeout: 180)
 foreach range : ['251..500', '501..750', '751..1000']
   test('sim-seeds-' + range, simulate, args: ['--seeds', range], suite: further_seeds, timeout: 180)
 endforeach
@@ -33,6 +33,8 @@ cuts_under_faults = frequent_cuts + ['--checkpoint-crash', '30%', '--partition',
 foreach name, run : {
   # Journals that are cut all the time, in partitions and with broken disks: members miss what they need, and load it.
   'checkpoints': ['1..10', '11..100', cuts_under_faults],
+  # Files of running nodes are deleted, copied, hidden and put back all the time.
+  'files': ['1..4', '5..60', [frequent_cuts, '--files', '150ms', '--spare-bytes', '64k']],
   # Segments whose files are reused, and direct writes of sectors.
   'reuse': ['1..4', '5..12', [frequent_cuts, '--spare-bytes', '128k', '--direct-writes', '50%', '--value-bytes', '2500']],
   # Machines with local checkpoints pass their states as streams. Some starts lack that ability, as in a rolling upgrade.
@@ -57,7 +59,7 @@ foreach name : ['quorum_loss', 'constrained_election', 'chained', 'chained_five'
     'large_packets', 'slow_links',
     'returning_node', 'frozen_leader', 'slow_disk_leader', 'full_disk', 'stale_read', 'power_loss', 'busy_disk',
     'wiped_disk', 'wiped_alone', 'foreign_folder', 'removed_returns', 'all_others_replaced', 'recovery',
-    'last_member', 'repair_waits', 'stale_roster',
+    'last_member', 'repair_waits', 'stale_roster', 'moved_files',
     'follower_removed', 'late_founder', 'unheard_member', 'slow_heartbeats', 'two_sites', 'flapping_site', 'last_resort',
     'leader_sends_small', 'leader_gets_small', 'first_sends_small', 'no_better_leader', 'crawling_links']
   test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seed', '1'], suite: unsanitized, timeout: 120)
@@ -173,7 +175,8 @@ test('register-quick-restarts', simulate, suite: further_seeds, timeout: 180, ar
   '--keys', '1', '--clients', '5', '--crash', '100ms', '--crash-time', '1ms', '--delay-spread', '100ms', '--loss', '10%', '--seeds', '101..200'])
 # In these runs, many operations compete for the runs of one key. In the last one, the final gets complete a run.
 foreach seed : ['60019960', '60027071', '60039009', '70026872', '60035383']
-  test('register-seed-' + seed, simulate, args: ['--registers', '--register-mix', '0', '--seed', seed], suite: unsanitized, timeout: 180)
+  test('register-seed-' + seed, simulate, args: ['--registers', '--register-mix', '0', '--files', '0', '--seed', seed],
+    suite: unsanitized, timeout: 180)
 endforeach
 test('register-seed-with-tiny-pages', simulate, args: ['--registers', '--seed', '871', '--nodes', '5', '--keys', '1', '--keep-versions', '0',
   '--register-burst', '60%', '--register-mix', '0', '--roster', '1', '--founders', '1', '--change', '1s'], suite: unsanitized, timeout: 180)

@@ -23,7 +23,7 @@
 #include <decree/paxos.h>
 
 /* trouble() gets this errno if a file that a restart needs is lost. The journal then writes nothing
- * more. No operation on files has this errno. */
+ * until the file is back. No operation on files has this errno. */
 #define JOURNAL_FILE_LOST EIDRM
 
 struct journal {

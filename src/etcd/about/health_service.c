@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* health_service.c -- implements grpc.health.v1. The only service name that it knows is "", which
- * means the whole server. The status is SERVING whenever the server can answer. The HTTP path
+ * means the whole server. The status is SERVING unless the member has lost a file. The HTTP path
  * /health gives more detail (health.h). */
+#include "health_service.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -18,11 +20,14 @@ static const Grpc__Health__V1__HealthCheckRequest *read_request(struct grpc_call
     return grpc_decode(call, &grpc__health__v1__health_check_request__descriptor, message, size);
 }
 
-static Grpc__Health__V1__HealthCheckResponse status_of(const char *service)
+static Grpc__Health__V1__HealthCheckResponse status_of(const struct grpc_call *call,
+                                                       const char *service)
 {
     Grpc__Health__V1__HealthCheckResponse response = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__INIT;
 
-    response.status = *service == '\0' ? STATUS(SERVING) : STATUS(SERVICE_UNKNOWN);
+    response.status = call_backend(call)->has_lost_file ? STATUS(NOT_SERVING) : STATUS(SERVING);
+    if (*service != '\0')
+        response.status = STATUS(SERVICE_UNKNOWN);
     return response;
 }
 
@@ -33,8 +38,8 @@ int health_check_call(struct grpc_call *call, const uint8_t *message, size_t siz
 
     if (request == NULL)
         return 0;
-    response = status_of(request->service);
-    if (response.status == STATUS(SERVING))
+    response = status_of(call, request->service);
+    if (response.status != STATUS(SERVICE_UNKNOWN))
         grpc_reply(call, &response.base);
     else
         grpc_fail(call, GRPC_NOT_FOUND, "unknown service");
@@ -48,7 +53,7 @@ int health_list_call(struct grpc_call *call, const uint8_t *message, size_t size
     Grpc__Health__V1__HealthListResponse__StatusesEntry entry =
         GRPC__HEALTH__V1__HEALTH_LIST_RESPONSE__STATUSES_ENTRY__INIT;
     Grpc__Health__V1__HealthListResponse__StatusesEntry *entries[] = {&entry};
-    Grpc__Health__V1__HealthCheckResponse status = status_of(whole);
+    Grpc__Health__V1__HealthCheckResponse status = status_of(call, whole);
 
     if (grpc_decode(call, &grpc__health__v1__health_list_request__descriptor, message, size) ==
         NULL)
@@ -61,12 +66,25 @@ int health_list_call(struct grpc_call *call, const uint8_t *message, size_t size
     return 0;
 }
 
-/* ---- Watch: sends the status once, since it does not change ---- */
+/* ---- Watch; the first byte of its state says whether it is about the whole server ---- */
+
+static void health_watch_send(struct grpc_call *call, const char *service)
+{
+    Grpc__Health__V1__HealthCheckResponse response = status_of(call, service);
+
+    if (grpc_stream_send_message(call, &response.base) == DECREE_NOMEM)
+        etcd_fail(call, ETCD_NO_MEMORY);
+}
+
+void health_watch_renew(struct grpc_call *call)
+{
+    if (call->has_message && call->state[0] != 0)
+        health_watch_send(call, "");
+}
 
 static int health_watch_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Grpc__Health__V1__HealthCheckRequest *request = read_request(call, message, size);
-    Grpc__Health__V1__HealthCheckResponse response;
 
     if (request == NULL)
         return 0;
@@ -74,9 +92,8 @@ static int health_watch_message(struct grpc_call *call, const uint8_t *message, 
         grpc_refuse(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
         return 0;
     }
-    response = status_of(request->service);
-    if (grpc_stream_send_message(call, &response.base) == DECREE_NOMEM)
-        etcd_fail(call, ETCD_NO_MEMORY);
+    call->state[0] = request->service[0] == '\0';
+    health_watch_send(call, request->service);
     return 0;
 }
 

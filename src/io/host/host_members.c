@@ -128,6 +128,11 @@ struct engine_progress host_progress(const struct host *host, decree_node_id mem
     return progress;
 }
 
+bool host_is_dispensable(const struct host *host)
+{
+    return engine_is_dispensable(host->engine);
+}
+
 /* ---- notifying the owner ---- */
 
 void host_fail(struct host *host, int system_errno, const char *what)

@@ -85,6 +85,9 @@ const struct roster *host_roster(const struct host *host);
 
 struct engine_progress host_progress(const struct host *host, decree_node_id member);
 
+/* See engine_is_dispensable(). */
+bool host_is_dispensable(const struct host *host);
+
 struct host_recovery {
     struct engine_recovery log;
     /* The members before the recovery. Its count is 0 if the data directory does not list them. */

@@ -533,6 +533,9 @@ static int start_journal(struct host *host, const struct host_start *start, char
         return start_carried(host, &thread, error_text);
     if (host->common.disk == NULL)
         return sentence_explain(error_text, host_open_volatile_journal(host));
+    /* The program may leave its working directory, or somebody may move that. */
+    if (options->watch == NULL && !options->is_offline && host->fs->ops->stamp != NULL)
+        disk_journal_set_path(host->common.disk, fs_system_path(host->data_dir));
     if (!options->cached_writes)
         disk_journal_write_directly(host->common.disk);
     return host_common_start_journal(&host->common, &thread, error_text);

@@ -21,11 +21,13 @@
 #include <decree/error.h>
 
 #include "arithmetic.h"
+#include "checksum.h"
 #include "directory.h"
 #include "file_watch.h"
 #include "fs_owner.h"
 #include "fs_util.h"
 #include "safe_map.h"
+#include "slab_file.h"
 #include "slab_job.h"
 #include "sudden_end.h"
 #include "thread_util.h"
@@ -129,7 +131,11 @@ static int open_numbered(const struct slab_files *files, uint64_t number, int fl
     if ((flags & O_CREAT) != 0)
         fs_owner_inherit(path);
     file_watch_add(files->watch, files->options.directory, name_in(path),
-                   FILE_RENEWABLE | FILE_MAPPED | FILE_CHANGING);
+                   FILE_RENEWABLE | FILE_MAPPED);
+    file_watch_expect(
+        files->watch, files->options.directory, name_in(path),
+        (struct file_sample){.sum = checksum(SLAB_FILE_HEADER, SLAB_FILE_HEADER_BYTES, 0),
+                             .bytes = SLAB_FILE_HEADER_BYTES});
     return file;
 }
 

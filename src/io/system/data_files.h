@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "directory.h"
 #include "file_watch.h" /* The server adds its files to the journal's watch. */
 
 /* Returns true if the directory has a checkpoint from which the state machine starts. */

@@ -134,7 +134,9 @@ struct engine {
     decree_slot restored_change; /* the last slot with a restored vote for a change of members */
     struct preference preference;
     struct stall stall;
-    bool has_lost_file; /* The journal has reported JOURNAL_FILE_LOST. */
+    bool has_lost_file; /* The journal reports JOURNAL_FILE_LOST. */
+    /* Between these times of that loss, the others have had a leader and all of this node's slots. */
+    uint64_t spared_from_ns, spared_until_ns;
     struct repair repair;
     struct state_sender sender;
     struct state_receiver receiver;

@@ -96,6 +96,9 @@ bool engine_note_emptied(struct engine *engine, decree_node_id member);
 
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member);
 
+/* Returns true if this node has lost a file, and knows that its state is not the last copy. */
+bool engine_is_dispensable(const struct engine *engine);
+
 struct engine_witness { /* the latest point in a member's journal that this node has seen */
     uint64_t incarnation;
     decree_lsn lsn;

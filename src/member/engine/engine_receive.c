@@ -4,9 +4,13 @@
  * engine_admit() and engine_on_message(). The next turn (engine.c) carries out its effects. */
 #include "engine_inside.h"
 
+#include "ballot.h"
 #include "give_way.h"
 #include "numbers.h"
 #include "repair.h"
+
+/* Peers that have lost their files at the same moment notice that within this time. */
+#define SPARED_NS UINT64_C(3000000000)
 
 /* ---- messages ---- */
 
@@ -189,10 +193,33 @@ static void engine_on_other_message(struct engine *engine, const struct peer_mes
         engine_on_register_message(engine, peer, message->u.reg);
 }
 
+/* A heartbeat names a leader only if that leader reaches a quorum. After an election timeout, a
+ * silent node is no part of that quorum. */
+static void engine_overhear(struct engine *engine, const struct decree_message *message)
+{
+    const struct view *view = &engine->view;
+
+    if (message->type != DECREE_HEARTBEAT || ballot_is_bottom(message->ballot) ||
+        message->ballot.node == view->self || message->decided < view->applied ||
+        !peers_is_partner(&engine->peers, peers_find(&engine->peers, message->from)))
+        return;
+    if (engine->spared_until_ns == 0 || view->now_ns > engine->spared_until_ns + view->election_ns)
+        engine->spared_from_ns = view->now_ns;
+    engine->spared_until_ns = view->now_ns;
+}
+
+bool engine_is_dispensable(const struct engine *engine)
+{
+    return engine->spared_until_ns >
+           engine->spared_from_ns + SPARED_NS + 3 * engine->view.election_ns;
+}
+
 static void engine_on_peer_message(void *context, const struct peer_message *message)
 {
     struct engine *engine = context;
 
+    if (engine->has_lost_file && message->protocol == PEER_PAXOS)
+        engine_overhear(engine, message->u.paxos);
     if (engine->view.has_roster &&
         (engine_is_silent(engine) || peer_message_to(message) != engine->view.self))
         return;
@@ -241,16 +268,18 @@ static void engine_on_fetched(void *context, decree_node_id to, const struct dec
         engine_offer_checkpoint(engine, to);
 }
 
-/* After the loss of a file, the member falls silent, so its peers count it as failed. It still has
+/* While a file is lost, the member is silent, so its peers count it as failed. It still has
  * its state, which may be the last copy. */
 static void engine_on_trouble(void *context, int system_errno, const char *what)
 {
     struct engine *engine = context;
 
-    if (system_errno == JOURNAL_FILE_LOST) {
-        engine->has_lost_file = true;
-        paxos_set_passive(engine->log.paxos, true);
-    }
+    if (engine->has_lost_file != (system_errno == JOURNAL_FILE_LOST))
+        engine->log.stepped = true; /* The owner learns of it after the next turn. */
+    engine->has_lost_file = system_errno == JOURNAL_FILE_LOST;
+    paxos_set_absent(engine->log.paxos, engine->has_lost_file);
+    if (!engine->has_lost_file)
+        engine->spared_until_ns = 0;
     if (engine->hooks.on_trouble != NULL)
         engine->hooks.on_trouble(engine->hooks.context, system_errno, what);
 }

@@ -283,7 +283,7 @@ static struct schedule_limits draw_limits(struct sim_journal *journal)
     return (struct schedule_limits){
         .idle_ns = journal->options->idle_time,
         .second_ns = 20 * SIM_MILLISECOND,
-        .check_ns = journal->options->checks_files ? journal->options->heartbeat : 0,
+        .check_ns = journal->options->files != 0 ? journal->options->heartbeat : 0,
         .hold_ns = SIM_SECOND,
         .checkpoint_bytes = scales && prng_below(&journal->luck, 2) == 0 ? 0 : bytes,
         .weight = scales ? CHECKPOINT_DUE_BYTES / bytes : 1,
@@ -328,7 +328,8 @@ void sim_journal_start(struct sim_journal *journal, const struct journal_sink *s
         prng_chance(&journal->luck, (uint32_t)journal->options->direct_writes))
         disk_journal_write_directly(journal->journal);
     file_watch_init(&executor->watch, disk_fs(journal->disk));
-    options.watch = journal->options->checks_files ? &executor->watch : NULL;
+    executor->watch.waits = true;
+    options.watch = journal->options->files != 0 ? &executor->watch : NULL;
     driver_init(&executor->driver, &calls, journal->journal, &options, &limits);
     executor->shipped = *ops;
     ops->append = port_append;

@@ -61,6 +61,7 @@ void sim_member_wipe(struct sim_node *node)
 void sim_member_copy(struct sim_node *node)
 {
     assert(node->state != SIM_NODE_DOWN);
+    disk_put_back(node->disk);
     disk_copy(node->copy, node->disk);
     node->member.copy_incarnation = sim_node_status(node).incarnation;
     node->member.copy_lsn = node->journal.appended_lsn;

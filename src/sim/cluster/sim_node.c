@@ -241,10 +241,7 @@ static void node_on_fatal(void *context, const char *text)
     struct sim_node *node = context;
     struct sim_cluster *cluster = node->cluster;
 
-    if (sim_journal_has_lost_file(&node->journal)) { /* The process stays, as a server does. */
-        sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "FILE LOST: %s", text);
-        return;
-    }
+    (void)text;
     cluster->disk_errors++;
     sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "SYNC FAILS");
     world_at(cluster->world, cluster->world->now_ns, node_on_fatal_later, node, node->life, NULL);

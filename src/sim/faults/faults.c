@@ -772,6 +772,52 @@ static void fault_old_copy(struct faults *faults)
         sim_member_copy(node);
 }
 
+/* ---- a job handles the files of one running node, or of all at once ---- */
+
+static void on_files_back(void *context, uint64_t life, void *memory)
+{
+    struct faults *faults = context;
+    struct sim_node *node = sim_cluster_node(faults->cluster, (unsigned)(life % 16));
+
+    (void)memory;
+    if (life_of(node) != life)
+        return;
+    sim_trace_put(faults->cluster->trace, faults_now(faults), node->id, "files back");
+    disk_put_back(node->disk);
+    if (prng_below(&faults->prng, 2) == 0)
+        disk_renumber(node->disk);
+}
+
+/* A hidden folder returns after a while. A node has to write a small file again by itself. */
+static void fault_files(struct faults *faults)
+{
+    static const char *const paths[] = {SIM_FOLDER "/lock", SIM_FOLDER "/identity",
+                                        SIM_FOLDER "/members", SIM_FOLDER "/synced"};
+    struct sim_cluster *cluster = faults->cluster;
+    const struct sim_node *only = prng_below(&faults->prng, 2) == 0 ? faults_pick_node(faults)
+                                                                    : NULL;
+    uint64_t job = prng_below(&faults->prng, 8), now_ns = faults_now(faults);
+
+    for (unsigned id = 1; id <= cluster->node_count; id++) {
+        struct sim_node *node = sim_cluster_node(cluster, id);
+
+        if (node->state == SIM_NODE_DOWN || (only != NULL && only != node))
+            continue;
+        if (job < 4) {
+            sim_trace_put(cluster->trace, now_ns, id, "FILE DELETED: %s", paths[job]);
+            disk_take(node->disk, paths[job]);
+        } else if (job < 6) {
+            sim_trace_put(cluster->trace, now_ns, id, "FILES COPIED");
+            disk_renumber(node->disk);
+        } else {
+            sim_trace_put(cluster->trace, now_ns, id, "FILES LOST");
+            disk_hide(node->disk);
+            world_at(cluster->world, now_ns + faults_time(faults, cluster->options->election),
+                     on_files_back, faults, life_of(node), NULL);
+        }
+    }
+}
+
 /* ---- the state of one node becomes wrong, if the others can repair it; see sim_tally.h ---- */
 
 static void fault_diverge(struct faults *faults)
@@ -814,6 +860,7 @@ static const struct fault_kind fault_kinds[] = {
     {fault_damage, offsetof(struct sim_options, damage)},
     {fault_old_copy, offsetof(struct sim_options, old_copy)},
     {fault_diverge, offsetof(struct sim_options, diverge)},
+    {fault_files, offsetof(struct sim_options, files)},
 };
 
 #define KIND_COUNT (sizeof(fault_kinds) / sizeof(fault_kinds[0]))

@@ -37,6 +37,8 @@ struct disk {
     struct disk_file *handles[DISK_HANDLES_MAX];
     bool is_direct[DISK_HANDLES_MAX];
     bool takes_sectors;
+    bool is_hidden;         /* see disk_hide() */
+    struct disk_name taken; /* see disk_take(); its file may be NULL */
     /* The appender that has begun a write of writing_bytes bytes, or NULL. */
     struct fs_appender *writing;
     size_t writing_bytes;
@@ -108,6 +110,8 @@ static int disk_open(struct fs *fs, const char *path, enum fs_open_mode mode, in
 
     if (disk->stopped)
         return -EIO;
+    if (disk->is_hidden)
+        return -ENOENT;
     if (file == NULL) {
         if (mode != FS_OPEN_CREATE || !disk_names_has_parent(&disk->seen, path))
             return -ENOENT;
@@ -243,6 +247,8 @@ static int disk_sync_directory(struct fs *fs, const char *path)
 
     if (disk_refuses(disk))
         return -EIO;
+    if (disk->is_hidden)
+        return -ENOENT;
     for (unsigned i = 0; i < disk->change_count; i++) {
         if (disk_change_in(&disk->changes[i], path))
             disk_names_change(&disk->platter, &disk->changes[i]);
@@ -274,7 +280,7 @@ static int disk_rename(struct fs *fs, const char *from, const char *to)
 
     if (disk_refuses(disk))
         return -EIO;
-    if (name == NULL)
+    if (name == NULL || disk->is_hidden)
         return -ENOENT;
     disk_change(disk, from, to, name->file);
     return 0;
@@ -286,7 +292,7 @@ static int disk_unlink(struct fs *fs, const char *path)
 
     if (disk_refuses(disk))
         return -EIO;
-    if (disk_names_find(&disk->seen, path) == NULL)
+    if (disk_names_find(&disk->seen, path) == NULL || disk->is_hidden)
         return -ENOENT;
     disk_change(disk, path, "", NULL);
     return 0;
@@ -299,7 +305,7 @@ static int disk_list(struct fs *fs, const char *path, int (*entry)(void *context
 
     if (disk->stopped)
         return -EIO;
-    if (disk_names_find(&disk->seen, path) == NULL)
+    if (disk_names_find(&disk->seen, path) == NULL || disk->is_hidden)
         return -ENOENT;
     for (unsigned i = 0; i < disk->seen.count; i++) {
         const char *found = disk->seen.names[i].path;
@@ -320,6 +326,8 @@ static int disk_lock(struct fs *fs, const char *path, int *ret_file)
 
     if (disk->stopped)
         return -EIO;
+    if (disk->is_hidden)
+        return -ENOENT;
     if (file != NULL && file->locked)
         return -EWOULDBLOCK;
     if (file == NULL) {
@@ -336,10 +344,9 @@ static int disk_stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stam
 {
     const struct disk_name *name = disk_names_find(&disk_of(fs)->seen, path);
 
-    if (name == NULL)
+    if (name == NULL || disk_of(fs)->is_hidden)
         return -ENOENT;
-    *ret_stamp = (struct fs_stamp){
-        .id = name->file->id, .bytes = name->file->size, .modified_ns = name->file->id};
+    *ret_stamp = (struct fs_stamp){.id = name->file->id, .bytes = name->file->size};
     return 0;
 }
 
@@ -504,6 +511,7 @@ struct disk_faults *disk_faults(struct disk *disk)
 
 void disk_stop(struct disk *disk)
 {
+    disk_put_back(disk);
     disk->stopped = true;
 }
 
@@ -608,6 +616,42 @@ void disk_harm(struct disk *disk, const char *path, enum disk_harm harm)
         disk_change(disk, "", path, other);
         break;
     }
+}
+
+void disk_renumber(struct disk *disk)
+{
+    for (unsigned i = 0; i < disk->file_count; i++)
+        if (!disk->files[i]->locked)
+            disk->files[i]->id = ++disk->files_made;
+}
+
+void disk_hide(struct disk *disk)
+{
+    disk->is_hidden = true;
+}
+
+void disk_take(struct disk *disk, const char *path)
+{
+    struct disk_change change;
+
+    disk_put_back(disk);
+    if (disk_names_find(&disk->seen, path) == NULL)
+        return;
+    disk->taken = *disk_names_find(&disk->seen, path);
+    disk_change_make(&change, path, "", NULL);
+    disk_names_change(&disk->seen, &change);
+}
+
+void disk_put_back(struct disk *disk)
+{
+    struct disk_change change;
+
+    if (disk->taken.file != NULL && disk_names_find(&disk->seen, disk->taken.path) == NULL) {
+        disk_change_make(&change, "", disk->taken.path, disk->taken.file);
+        disk_names_change(&disk->seen, &change);
+    }
+    disk->taken.file = NULL;
+    disk->is_hidden = false;
 }
 
 uint64_t disk_unsynced_bytes(const struct disk *disk)

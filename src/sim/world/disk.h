@@ -77,6 +77,15 @@ enum disk_harm { DISK_DELETE = 1, DISK_RENAME, DISK_PUT_EMPTY, DISK_PUT_COPY };
 /* Takes the name of an existing file away. A process that has the file open can still use it. */
 void disk_harm(struct disk *disk, const char *path, enum disk_harm harm);
 
+/* Gives all files that are not locked new ids, so they look like exact copies. */
+void disk_renumber(struct disk *disk);
+
+/* The first hides all names, as a mount does, and the second moves one file away. The third undoes
+ * both, unless a new file has the name. disk_stop() undoes them too, so no start lacks a file. */
+void disk_hide(struct disk *disk);
+void disk_take(struct disk *disk, const char *path);
+void disk_put_back(struct disk *disk);
+
 /* Returns how many bytes a crash could lose now. */
 uint64_t disk_unsynced_bytes(const struct disk *disk);
 

@@ -101,7 +101,7 @@ static int read_process(struct decree_groups *groups, const struct decree_groups
     options->name = groups->cluster.members[self - 1].name;
     options->cluster = NULL;
     options->cluster_token = groups->token = strdup(options->cluster_token);
-    options->data_dir = groups->data_dir = strdup(options->data_dir);
+    options->data_dir = groups->data_dir = fs_system_path(options->data_dir);
     options->network = groups->network = strdup(options->network != NULL ? options->network
                                                                          : "tcp");
     return groups->token == NULL || groups->data_dir == NULL || groups->network == NULL

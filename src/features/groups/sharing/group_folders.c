@@ -550,7 +550,7 @@ int group_folders_write_notes(const struct group_folders *folders, const uint8_t
     int result;
 
     folders_path(folders, NULL, "", path);
-    file_watch_suspend(folders->watch, path, NOTES_NAME);
+    file_watch_drop(folders->watch, path, NOTES_NAME);
     result = directory_replace(&(struct directory){folders->fs, path, ret_error}, NOTES_NAME, data,
                                size);
     file_watch_add(folders->watch, path, NOTES_NAME, result == 0 ? 0 : FILE_OPTIONAL);

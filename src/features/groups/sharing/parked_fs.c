@@ -226,6 +226,13 @@ static int parked_lock(struct fs *fs, const char *path, int *ret_file)
     return 0;
 }
 
+static int parked_stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stamp)
+{
+    struct fs *inner = inner_of(fs);
+
+    return inner->ops->stamp != NULL ? inner->ops->stamp(inner, path, ret_stamp) : -ENOSYS;
+}
+
 static uint64_t parked_random(struct fs *fs)
 {
     return inner_of(fs)->ops->random(inner_of(fs));
@@ -248,6 +255,7 @@ void parked_fs_init(struct parked_fs *parked, struct fs *inner, atomic_uint *ope
                                       .unlink = parked_unlink,
                                       .list = parked_list,
                                       .lock = parked_lock,
+                                      .stamp = parked_stamp,
                                       .random = parked_random};
 
     *parked = (struct parked_fs){.fs = {&ops}, .inner = inner, .open_count = open_count};

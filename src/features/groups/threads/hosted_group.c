@@ -169,7 +169,7 @@ static bool group_keep_life(struct group *inner, uint64_t life)
     struct store_error error;
     int result;
 
-    file_watch_suspend(group->shared->watch, group->path, LIFE_NAME);
+    file_watch_drop(group->shared->watch, group->path, LIFE_NAME);
     result = group_folder_keep_life(&group->shared->folders, group->name, life, &error);
     file_watch_add(group->shared->watch, group->path, LIFE_NAME, FILE_OPTIONAL);
     if (result == 0)

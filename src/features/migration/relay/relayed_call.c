@@ -268,9 +268,6 @@ void relayed_forget_taken(struct relayed_call *relayed)
 #define NO_TOKEN "none"
 #define UNHEARD_TEXT \
     "decree: cannot ask etcd for the rights of this certificate; try again, or see the log of this member"
-/* gRPC for Go reports a missing connection with this text. When etcd's client sees it, the
- * client knows that nothing was done, and repeats even a write. */
-#define UNREACHABLE_TEXT "there is no connection available"
 
 /* Copies the call's token into `text`. Returns false if the token has a character that never
  * occurs in etcd's tokens. Such a token might reach etcd cut short, and etcd would then use the
@@ -463,7 +460,7 @@ static void relayed_depart(struct relayed_call *relayed)
         (migration->delay_ms == 0 || tasks_now_ms(relayed_tasks(relayed)) >= relayed->due_ms)) {
         relayed_go_home(relayed);
     } else if (is_late && lacks_etcd(relayed)) {
-        relayed_end(relayed, GRPC_UNAVAILABLE, UNREACHABLE_TEXT);
+        relayed_end(relayed, GRPC_UNAVAILABLE, GRPC_UNREACHABLE_TEXT);
     } else if (is_late) {
         relayed_fail(relayed, ETCD_TIMEOUT);
     } else if (migration_serves(migration) || migration_pauses(migration) ||
