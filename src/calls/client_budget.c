@@ -16,6 +16,8 @@ enum { CONNECTION_QUARTERS = 2, CLIENT_QUARTERS, PORT_QUARTERS };
 /* The size that a client announces for a body is not trusted. The whole size is allocated only when
  * the missing bytes are at most this many times the bytes that have arrived. */
 #define EXPECTED_TIMES 4u
+/* A stream whose watches take at most this much may use a reserve beyond its client's part. */
+#define FEW_WATCHES_BYTES (32u << 10)
 #define INFLATERS_PER_TURN 64u
 /* A client counts as stalled after this many checks, which come once a second. */
 #define STALLED_CHECKS_MAX 3u
@@ -183,25 +185,22 @@ static struct budget_account **account_place(struct budget_account **buckets, ui
     return place;
 }
 
-static void account_join(struct budget_account *account, uint64_t client_key)
+static struct budget_account *client_account_ref(struct client_budget *budget, uint64_t key)
 {
-    struct client_budget *budget = account->budget;
-    struct budget_account **place = account_place(budget->clients, client_key);
+    struct budget_account **place = account_place(budget->clients, key), *client;
 
     if (*place == NULL && (*place = malloc(sizeof(**place))) != NULL)
-        account_begin(*place, budget, &budget->port, client_key);
-    account->parent = *place != NULL ? *place : &budget->others;
-    account->parent->connections++;
+        account_begin(*place, budget, &budget->port, key);
+    client = *place != NULL ? *place : &budget->others;
+    client->references++;
+    return client;
 }
 
-static void account_leave(struct budget_account *account)
+static void client_account_unref(struct budget_account *client)
 {
-    struct budget_account *client = account->parent;
-
-    account->parent = NULL;
-    if (--client->connections > 0 || client == &account->budget->others)
+    if (--client->references > 0 || client == &client->budget->others)
         return;
-    *account_place(account->budget->clients, client->key) = client->next;
+    *account_place(client->budget->clients, client->key) = client->next;
     free(client);
 }
 
@@ -211,7 +210,7 @@ void budget_account_init(struct budget_account *account, struct client_budget *b
     account_begin(account, budget, NULL, client_key_of_connection(peer));
     account->next = budget->connections[account->key % BUDGET_BUCKETS];
     budget->connections[account->key % BUDGET_BUCKETS] = account;
-    account_join(account, client_key_of_peer(peer));
+    account->parent = client_account_ref(budget, client_key_of_peer(peer));
 }
 
 void budget_account_release(struct budget_account *account)
@@ -223,14 +222,20 @@ void budget_account_release(struct budget_account *account)
     while (*place != account)
         place = &(*place)->next;
     *place = account->next;
-    account_leave(account);
+    client_account_unref(account->parent);
+    account->parent = NULL;
+}
+
+struct budget_account *client_budget_find(struct client_budget *budget,
+                                          const struct channel_peer *peer)
+{
+    return *account_place(budget->connections, client_key_of_connection(peer));
 }
 
 void client_budget_name_user(struct client_budget *budget, const struct channel_peer *peer,
                              const void *name, size_t name_size)
 {
-    struct budget_account *account = *account_place(budget->connections,
-                                                    client_key_of_connection(peer));
+    struct budget_account *account = client_budget_find(budget, peer);
     size_t bytes[BUDGET_POOLS];
 
     if (account == NULL || account->has_user)
@@ -244,8 +249,8 @@ void client_budget_name_user(struct client_budget *budget, const struct channel_
         queue_place_client(account->parent, pool);
         account->queues[pool - 1].start = 0;
     }
-    account_leave(account);
-    account_join(account, client_key_of_name(name, name_size));
+    client_account_unref(account->parent);
+    account->parent = client_account_ref(budget, client_key_of_name(name, name_size));
     for (enum budget_pool pool = 1; pool < BUDGET_POOLS; pool++)
         account_count(account, pool, 0, bytes[pool]);
     for (enum budget_pool pool = 1; pool <= BUDGET_QUEUES; pool++)
@@ -291,22 +296,50 @@ bool budget_account_is_idle(const struct budget_account *account)
            account->bytes[BUDGET_GRANTED] == 0 && !account_awaits_grant(account);
 }
 
-static bool budget_has_spare_room(const struct client_budget *budget, size_t bytes)
+static size_t bytes_below(size_t limit, size_t used)
 {
-    return client_budget_unsent(budget) + bytes < budget->limits.answer_bytes / 4 * 3;
+    return limit > used ? limit - used : 0;
+}
+
+size_t client_budget_plenty(const struct client_budget *budget)
+{
+    return bytes_below(budget->limits.answer_bytes / 2, client_budget_unsent(budget));
+}
+
+static size_t budget_spare_bytes(const struct client_budget *budget)
+{
+    return bytes_below(budget->limits.answer_bytes / 4 * 3, client_budget_unsent(budget));
 }
 
 /* The last quarter of the memory is only for connections below their share of a 16th, in each pool. */
+static size_t account_send_room(const struct budget_account *account, enum budget_pool pool)
+{
+    const struct budget_limits *limits = &account->budget->limits;
+    size_t room = bytes_below(limits->connection_answer_bytes, account->bytes[pool]);
+    size_t spare = budget_spare_bytes(account->budget), share;
+
+    if (room <= spare)
+        return room;
+    share = account_share(account, pool,
+                          account_share(account->parent, pool, limits->answer_bytes / 16));
+    return (size_t)min_u64(room, max_u64(spare, bytes_below(share, account->bytes[pool])));
+}
+
 bool budget_account_may_send(const struct budget_account *account, enum budget_pool pool,
                              size_t bytes)
 {
-    const struct budget_limits *limits = &account->budget->limits;
-    size_t own = account->bytes[pool] + bytes, part = limits->answer_bytes / 16;
+    return account->bytes[pool] + bytes == 0 || bytes < account_send_room(account, pool);
+}
 
-    return own == 0 ||
-           (own < limits->connection_answer_bytes &&
-            (budget_has_spare_room(account->budget, bytes) ||
-             own < account_share(account, pool, account_share(account->parent, pool, part))));
+size_t budget_account_event_room(const struct budget_account *account, int64_t window)
+{
+    size_t plenty = client_budget_plenty(account->budget);
+    uint64_t room = max_u64(plenty, account_send_room(account, BUDGET_EVENTS));
+
+    if (room < BUDGET_SMALL_BYTES && account->bytes[BUDGET_EVENTS] > 0)
+        return 0;
+    room = min_u64(max_u64(room, BUDGET_SMALL_BYTES), window > 0 ? (uint64_t)window : 0);
+    return (size_t)max_u64(max_u64(room, plenty), BUDGET_FREE_BYTES);
 }
 
 size_t budget_account_answer_room(const struct budget_account *account, int64_t window)
@@ -453,10 +486,17 @@ void budget_claim_set_unsent(struct budget_claim *claim, size_t bytes, int64_t w
     claim->is_still = false;
 }
 
+void budget_claim_set_events(struct budget_claim *claim, size_t bytes, int64_t window)
+{
+    size_t room = bytes > BUDGET_FREE_BYTES ? (size_t)min_u64(bytes, BUDGET_SMALL_BYTES) : 0;
+
+    budget_claim_set_unsent(claim, bytes + room, window + (int64_t)room, true);
+}
+
 void budget_claim_check_unread(struct budget_claim *claim)
 {
     if (claim->is_still && claim->pool == BUDGET_BLOCKED &&
-        budget_has_spare_room(claim->account->budget, 0))
+        budget_spare_bytes(claim->account->budget) > 0)
         budget_claim_set(claim, BUDGET_UNREAD, claim->bytes);
     claim->is_still = true;
 }
@@ -468,6 +508,50 @@ bool budget_claim_may_add(const struct budget_claim *claim, size_t bytes, int64_
     return (is_stream || (int64_t)claim->bytes < window) &&
            budget_account_may_send(claim->account,
                                    pool_of_unsent(claim->bytes + bytes, window, is_stream), bytes);
+}
+
+/* ---- watches ---- */
+
+/* A client may take six eighths of the pool, and all clients seven. Streams with few watches get one
+ * eighth more, because they may belong to other programs on the host of a leak, or behind its
+ * proxy. One ordinary watch always fits, since the number of streams has its own limit. */
+static bool watches_have_room(const struct budget_watches *watches, size_t bytes)
+{
+    const struct budget_account *client = watches->client;
+    size_t eighth = client->budget->limits.watch_bytes / 8;
+    size_t reserve = watches->bytes + bytes <= FEW_WATCHES_BYTES ? eighth : 0;
+
+    return watches->bytes + bytes <= BUDGET_FREE_BYTES ||
+           (client->bytes[BUDGET_WATCHES] + bytes <= 6 * eighth + reserve &&
+            client->parent->bytes[BUDGET_WATCHES] + bytes <= 7 * eighth + reserve);
+}
+
+static void watches_count(struct budget_watches *watches, size_t bytes)
+{
+    account_count(watches->client, BUDGET_WATCHES, watches->bytes, bytes);
+    watches->bytes = bytes;
+    if (bytes > 0)
+        return;
+    client_account_unref(watches->client);
+    watches->client = NULL;
+}
+
+bool budget_watches_add(struct budget_watches *watches, struct client_budget *budget,
+                        uint64_t client_key, size_t bytes)
+{
+    bool has_room;
+
+    if (watches->client == NULL)
+        watches->client = client_account_ref(budget, client_key);
+    has_room = watches_have_room(watches, bytes);
+    watches_count(watches, watches->bytes + (has_room ? bytes : 0));
+    return has_room;
+}
+
+void budget_watches_remove(struct budget_watches *watches, size_t bytes)
+{
+    assert(bytes > 0 && bytes <= watches->bytes);
+    watches_count(watches, watches->bytes - bytes);
 }
 
 /* ---- bodies ---- */

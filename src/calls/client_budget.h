@@ -17,9 +17,11 @@
  *     ANSWERS            unsent answers of unary calls
  *     BLOCKED            the same, if they exceed the window of their stream
  *     EVENTS             unsent messages of streams
- *     UNREAD             the same, if they exceed the window of their stream; also answers that nobody reads
+ *     UNREAD             the same, if they exceed the window of their stream; also other bytes that nobody reads
  *
- * The last four have a limit of their own.
+ *     WATCHES            the watches themselves
+ *
+ * The four pools of unsent bytes have one limit together, and WATCHES has its own.
  *
  * A connection is *parked* while it waits for BURST, and is not read. The LOOSE bytes of the other
  * connections count against the size of BURST too. Those of parked connections do not, so that these
@@ -58,6 +60,7 @@ enum budget_pool {
     BUDGET_BLOCKED,
     BUDGET_EVENTS,
     BUDGET_UNREAD,
+    BUDGET_WATCHES,
     BUDGET_POOLS
 };
 
@@ -83,7 +86,7 @@ struct budget_account {
     struct budget_queue queues[BUDGET_QUEUES];
     uint64_t key;
     struct budget_account *next; /* the next account in the same bucket */
-    uint32_t connections;
+    uint32_t references;         /* a client's connections, and its streams with watches */
     /* The other fields are for connections. */
     size_t moved_bytes; /* what it has transferred since the last check for a stall */
     uint32_t stalled_checks;
@@ -92,7 +95,7 @@ struct budget_account {
 };
 
 struct budget_limits {
-    size_t request_bytes, answer_bytes, connection_answer_bytes;
+    size_t request_bytes, answer_bytes, connection_answer_bytes, watch_bytes;
 };
 
 struct client_budget {
@@ -115,6 +118,13 @@ struct budget_claim {
     size_t bytes, wanted_bytes;
     enum budget_pool pool, wanted_pool;
     bool is_still; /* Nothing of its answer was sent since budget_claim_check_unread(). */
+};
+
+/* The memory of one stream's watches. It counts for a client and not for a connection, because a
+ * proxy has many users on one connection. It is all zero at first. */
+struct budget_watches {
+    struct budget_account *client;
+    size_t bytes;
 };
 
 void client_budget_init(struct client_budget *budget, struct budget_limits limits);
@@ -140,18 +150,35 @@ size_t client_budget_burst_bytes(const struct client_budget *budget);
 void client_budget_name_user(struct client_budget *budget, const struct channel_peer *peer,
                              const void *name, size_t name_size);
 
+/* Returns the account of a connection, or NULL. */
+struct budget_account *client_budget_find(struct client_budget *budget,
+                                          const struct channel_peer *peer);
+
+/* Returns how many unsent bytes any stream may add, whether or not its client reads them. */
+size_t client_budget_plenty(const struct client_budget *budget);
+
+/* Counts the memory of a new watch. Returns false if the client has no room for it. */
+bool budget_watches_add(struct budget_watches *watches, struct client_budget *budget,
+                        uint64_t client_key, size_t bytes);
+void budget_watches_remove(struct budget_watches *watches, size_t bytes);
+
 /* These open and close the account of a connection. Its claims must be released before it. */
 void budget_account_init(struct budget_account *account, struct client_budget *budget,
                          const struct channel_peer *peer);
 void budget_account_release(struct budget_account *account);
 
-/* Returns true if the connection may add this many unsent bytes to one of the last four pools. */
+/* Returns true if the connection may add this many unsent bytes to a pool. */
 bool budget_account_may_send(const struct budget_account *account, enum budget_pool pool,
                              size_t bytes);
 
 /* Returns the size of the largest answer that may be made now for a stream with this window, or
  * SIZE_MAX for any size. */
 size_t budget_account_answer_room(const struct budget_account *account, int64_t window);
+
+/* Returns how many bytes a stream with this window, and with nothing unsent, may add now. It is 0
+ * only while the connection has events within their windows. So a stream never waits for one that
+ * is not read. */
+size_t budget_account_event_room(const struct budget_account *account, int64_t window);
 
 /* Returns true if the account has at most BUDGET_SMALL_BYTES in the pool LOOSE, has nothing in the
  * pool GRANTED, and waits for no grant. */
@@ -183,6 +210,15 @@ bool budget_claim_admit(struct budget_claim *claim, size_t expected_bytes);
 /* Counts the unsent bytes of a call. `window` is what its client is ready to take of them. */
 void budget_claim_set_unsent(struct budget_claim *claim, size_t bytes, int64_t window,
                              bool is_stream);
+
+/* Counts the unsent bytes of a stream in steps: the claim also gets room for the next events. Those
+ * that it covers need no accounting. */
+void budget_claim_set_events(struct budget_claim *claim, size_t bytes, int64_t window);
+
+static inline bool budget_claim_covers(const struct budget_claim *claim, size_t unsent, size_t more)
+{
+    return unsent > 0 && unsent + more <= claim->bytes;
+}
 
 /* Call this once a second for an answer whose window is used up. If nobody reads it, it stops
  * holding up the other answers of its connection, as far as the port has memory for that. */

@@ -513,6 +513,20 @@ void grpc_stream_resume(struct grpc_call *call)
         call->wire->offer(call);
 }
 
+size_t grpc_stream_room(const struct grpc_call *call)
+{
+    size_t room = call->is_over ? SIZE_MAX : call->wire->stream_room(call);
+
+    return room > GRPC_PREFIX_BYTES ? room - GRPC_PREFIX_BYTES : 0;
+}
+
+void grpc_stream_await_room(struct grpc_call *call)
+{
+    assert(call->opened && !call->is_over);
+    call->wants_writable = true;
+    call->wire->await_room(call);
+}
+
 /* Reserves room for a message of a stream, and writes its prefix. */
 static int begin_message(struct grpc_call *call, size_t size, uint8_t **ret_room)
 {
@@ -683,6 +697,21 @@ void grpc_each_undiverted(struct grpc_server *server, void (*visit)(struct grpc_
 }
 
 /* ---- the server ---- */
+
+void grpc_set_budget(struct grpc_server *server, struct client_budget *budget)
+{
+    server->budget = budget;
+}
+
+struct client_budget *grpc_budget(const struct grpc_call *call)
+{
+    return call->server->budget;
+}
+
+uint32_t grpc_reached_limit(const struct grpc_server *server)
+{
+    return server->port != NULL ? server->reached_limit(server->port) : 0;
+}
 
 const ProtobufCMethodDescriptor *grpc_method_descriptor(const struct grpc_server *server,
                                                         const char *path)

@@ -30,7 +30,7 @@
 #include "grpc_status.h"
 #include "tasks.h"
 
-#define GRPC_STATE_BYTES 160u     /* Each call has this much room for the state of its service. */
+#define GRPC_STATE_BYTES 176u     /* Each call has this much room for the state of its service. */
 #define GRPC_ADMISSION_BYTES 304u /* Each call has this much room for the state of admit(). */
 #define GRPC_TOKEN_BYTES_MAX 4096u
 #define GRPC_SMALL_ANSWER_BYTES 2048u /* Such an answer never waits until others are read. */
@@ -40,6 +40,7 @@
  * client knows that nothing was done, and repeats even a write. */
 #define GRPC_UNREACHABLE_TEXT "there is no connection available"
 
+struct client_budget;
 struct grpc_call;
 struct grpc_server;
 struct grpc_head;
@@ -204,6 +205,15 @@ int grpc_server_new(struct grpc_server **ret_server, struct tasks *tasks,
 
 /* Frees the server. No call may be left, not even one that a handler keeps. NULL is allowed. */
 void grpc_server_free(struct grpc_server *server);
+
+/* Gives a server without a port the budget that a port would bring. It is borrowed. */
+void grpc_set_budget(struct grpc_server *server, struct client_budget *budget);
+
+/* Returns the budget of the call's server, or NULL. */
+struct client_budget *grpc_budget(const struct grpc_call *call);
+
+/* Returns the port's limit of connections if it is reached, or else 0. */
+uint32_t grpc_reached_limit(const struct grpc_server *server);
 
 /* Ends all open streams and refuses new ones, because the server stops. */
 void grpc_end_streams(struct grpc_server *server);
@@ -377,6 +387,12 @@ int grpc_send_piece(struct grpc_call *call, const struct grpc_piece *piece);
 void grpc_reply_pieces_end(struct grpc_call *call);
 
 /* ---- for handlers of streams ---- */
+
+/* A stream with nothing unsent takes a message of any size. So a handler that sends to many streams
+ * at once first asks how large a message or piece the budget allows. Sending may still return FULL.
+ * After the result 0, grpc_stream_await_room() makes writable() report when there is room. */
+size_t grpc_stream_room(const struct grpc_call *call);
+void grpc_stream_await_room(struct grpc_call *call);
 
 /* Sends a copy of the message. After an error, nothing was sent:
  *

@@ -19,10 +19,14 @@
 
 #include <decree/error.h>
 
+#include "arithmetic.h"
 #include "client_key.h"
 #include "grpc_wire.h"
 
 #define PIECE_BYTES_PER_TURN ((size_t)512 << 10)
+/* A connection with nothing unsent gets a message of this size whole, however short memory is. Some
+ * clients of the gateway take each chunk for a message. */
+#define WHOLE_MESSAGE_BYTES ((size_t)32 << 10)
 
 struct grpc_local {
     struct grpc_call call;
@@ -33,6 +37,7 @@ struct grpc_local {
     uint32_t refs;
     struct byte_buffer in, out;
     size_t out_taken;                       /* the bytes of `out` that the caller has taken */
+    size_t passing_bytes;                   /* its part of grpc_server.passing_bytes */
     grpc_local_done *done;                  /* receives the answer of a unary call */
     const struct grpc_local_events *events; /* the callbacks of a stream */
     grpc_local_piece *piece;
@@ -111,6 +116,30 @@ static void local_offer(struct grpc_call *call)
     local_wake(call);
 }
 
+/* The caller copies each message to a connection, where it counts only if the socket does not take
+ * it. So only a part of the budget may be on its way to the callers at a time. */
+static size_t local_stream_room(const struct grpc_call *call)
+{
+    struct client_budget *budget = call->server->budget;
+    const struct budget_account *account;
+    bool is_read;
+
+    if (budget == NULL)
+        return SIZE_MAX;
+    if (local_of(call)->blocked || call->server->passing_bytes > budget->limits.answer_bytes / 4)
+        return 0;
+    account = client_budget_find(budget, local_peer(call));
+    is_read = account != NULL && account->bytes[BUDGET_EVENTS] + account->bytes[BUDGET_UNREAD] == 0;
+    return (size_t)max_u64(client_budget_plenty(budget),
+                           is_read ? WHOLE_MESSAGE_BYTES : BUDGET_FREE_BYTES);
+}
+
+static void local_end_passing(struct grpc_local *local)
+{
+    local->call.server->passing_bytes -= local->passing_bytes;
+    local->passing_bytes = 0;
+}
+
 static int local_room(struct grpc_call *call, size_t size, uint8_t **ret_room)
 {
     struct grpc_local *local = local_of(call);
@@ -131,6 +160,8 @@ static int local_room(struct grpc_call *call, size_t size, uint8_t **ret_room)
 static void local_more(struct grpc_call *call, size_t size)
 {
     byte_buffer_grew(call->out, size);
+    local_of(call)->passing_bytes += size;
+    call->server->passing_bytes += size;
     local_wake(call);
 }
 
@@ -167,6 +198,8 @@ static const struct grpc_wire LOCAL_WIRE = {.keep = local_keep,
                                             .reply = local_wake,
                                             .end = local_end,
                                             .offer = local_offer,
+                                            .stream_room = local_stream_room,
+                                            .await_room = local_wake,
                                             .room = local_room,
                                             .more = local_more,
                                             .takes_pieces = local_takes_pieces,
@@ -179,6 +212,7 @@ static void local_close(struct grpc_local *local)
     list_remove(&local->link);
     grpc_call_close(&local->call);
     task_cancel(&local->task);
+    local_end_passing(local);
 }
 
 /* Calls done() with the answer. Its message is empty if the answer came in pieces. */
@@ -368,8 +402,9 @@ static void local_report_messages(struct grpc_local *local)
         if (!local->blocked)
             local->out_taken += GRPC_PREFIX_BYTES + size;
     }
+    local_end_passing(local);
     if (local_unsent(local) == 0) {
-        byte_buffer_reset(&local->out, local->call.server->options.stream_unsent_bytes_max);
+        byte_buffer_reset(&local->out, BUDGET_FREE_BYTES);
         local->out_taken = 0;
     }
 }

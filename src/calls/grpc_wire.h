@@ -33,6 +33,9 @@ struct grpc_wire {
     void (*end)(struct grpc_call *call, enum grpc_status status, const char *text);
     /* Gives the call another turn, in which it is admitted, handled or answered. */
     void (*offer)(struct grpc_call *call);
+    /* See grpc_stream_room(). Here the room includes the message's prefix. */
+    size_t (*stream_room)(const struct grpc_call *call);
+    void (*await_room)(struct grpc_call *call);
     /* Reserves room for `size` bytes in a stream's output. The wire's more() then sends them.
      * Errors: FULL, NOMEM. */
     int (*room)(struct grpc_call *call, size_t size, uint8_t **ret_room);
@@ -69,6 +72,7 @@ struct grpc_server {
     struct list_link streams; /* the open streams, until their handler's gone() is called */
     bool has_ended_streams;
     struct list_link locals; /* local calls whose ends are not reported yet */
+    size_t passing_bytes; /* the messages of local streams that their callers have not seen yet */
     /* The last time that a handler accepted a call for which it had returned FULL before. */
     uint64_t moved_ms;
     struct arena arena;
@@ -78,6 +82,7 @@ struct grpc_server {
     void *port;
     struct client_budget *budget;
     void (*log_refused)(void *port, const struct channel_peer *peer, const char *reason);
+    uint32_t (*reached_limit)(void *port);
 };
 
 /* Initialises a call in memory that is all zero. The same struct may then be reused for later

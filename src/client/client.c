@@ -85,6 +85,7 @@ int client_new(struct client **ret_client, const struct client_options *options,
     client->keepalive_ms = options->keepalive_ms;
     client->keepalive_timeout_ms = options->keepalive_timeout_ms;
     client->trace = options->trace;
+    client->asks_reserve = options->asks_reserve;
     client->timeout_ms = options->timeout_ms != 0 ? options->timeout_ms : TIMEOUT_MS_DEFAULT;
     if (client->timeout_ms > TIMEOUT_MS_MAX)
         client->timeout_ms = TIMEOUT_MS_MAX;
@@ -300,6 +301,8 @@ static bool connect_within(struct client *client, uint64_t timeout_ms)
         snprintf(client->text, sizeof(client->text), "cannot connect: out of memory");
         return false;
     }
+    if (client->asks_reserve)
+        grpc_client_ask_reserve(client->connection);
     if (timeout_ms > client->dial_timeout_ms)
         timeout_ms = client->dial_timeout_ms;
     client_wait_for(client, &client->connection_is_ready, timeout_ms);

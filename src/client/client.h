@@ -58,6 +58,7 @@ struct client_options {       /* A field that is 0 gets its default. */
     struct tls_policy tls;
     /* The client reloads the TLS context before it reconnects, and frees it at the end. */
     bool owns_tls;
+    bool asks_reserve;          /* A member with too many connections still takes this client. */
     struct client_login *login; /* borrowed; NULL: there is no user */
     /* If there is no login, calls carry a copy of this token. By default they carry none. */
     const char *token;

@@ -24,6 +24,7 @@ struct client {
     atomic_uint progress_wanted;
     uint64_t await_ms;
     FILE *trace;
+    bool asks_reserve;
     struct endpoints endpoints;
     size_t at;    /* the index of the present endpoint */
     size_t about; /* the index of the endpoint that `text` is about */

@@ -57,6 +57,7 @@ static void budget_for_clients(struct memory_budget *budget, uint64_t shared, ui
     budget->whole_event = budget_between(shared / 1024, 256 * KIB, 16 * MIB);
     budget->streams = (uint32_t)budget_between(shared / 10 / STREAM_BYTES, STREAMS_MIN,
                                                STREAMS_MAX);
+    budget->watches = shared / 10;
     budget->spools = budget_between(shared / 32, 0, 1024 * MIB);
 }
 
@@ -80,8 +81,8 @@ struct memory_budget memory_budget_divide(struct memory_supply supply)
 
     budget_for_node(&budget, shared);
     budget_for_clients(&budget, shared, supply.message_bytes);
-    /* A tenth is left for fragmentation of the heap, for connections, for the kernel, and for
-     * budget.json, which is taken only for moments. */
+    /* A tenth is left for fragmentation of the heap, for connections and their watches, for the
+     * kernel, and for budget.json, which is taken only for moments. */
     taken = budget_of_buffers(&budget) + shared / 10;
     budget.state = taken < shared - shared / 8 ? shared - taken : shared / 8;
     budget.heap = budget.state + budget.slabs;

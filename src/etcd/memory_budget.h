@@ -56,6 +56,7 @@ struct memory_budget {
      * until the client has read the answer. */
     uint64_t whole_answer;
     uint64_t whole_event; /* A watch response above this size moves to a spool (spool.h). */
+    uint64_t watches;     /* the watches themselves, without their events */
     uint32_t streams;     /* the number of open calls */
     /* This limits the answers that wait for their clients, and the ranges being sorted. Beyond it
      * they use files. */

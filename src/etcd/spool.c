@@ -7,19 +7,24 @@
 
 #include <decree/error.h>
 
+#include "arithmetic.h"
+
 #define BLOCK_BYTES (((size_t)16 << 10) - sizeof(struct spool_block))
 /* One call of spool_send() sends at most this many blocks. */
 #define BLOCKS_PER_CALL 32u
 
-static struct spool_block *spool_add_block(struct spool *spool)
+/* The first block has no spare room, because many spools have only a few bytes of their own. */
+static struct spool_block *spool_add_block(struct spool *spool, size_t wanted)
 {
-    struct spool_block *block = spool_heap_resize(spool->heap, NULL, sizeof(*block) + BLOCK_BYTES);
+    size_t capacity = spool->size == 0 && wanted < BLOCK_BYTES ? wanted : BLOCK_BYTES;
+    struct spool_block *block = spool_heap_resize(spool->heap, NULL, sizeof(*block) + capacity);
 
     spool->failed = block == NULL;
     if (block == NULL)
         return NULL;
     block->next = NULL;
     block->size = 0;
+    block->capacity = (uint16_t)capacity;
     block->references = 1;
     if (spool->last != NULL)
         spool->last->next = block;
@@ -35,13 +40,13 @@ void spool_append(struct spool *spool, const uint8_t *data, size_t size)
         struct spool_block *block = spool->last;
         size_t part;
 
-        if (block == NULL || block->size == BLOCK_BYTES)
-            block = spool_add_block(spool);
+        if (block == NULL || block->size == block->capacity)
+            block = spool_add_block(spool, size);
         if (block == NULL)
             return;
-        part = size < BLOCK_BYTES - block->size ? size : BLOCK_BYTES - block->size;
+        part = (size_t)min_u64(size, (size_t)block->capacity - block->size);
         memcpy(block->bytes + block->size, data, part);
-        block->size += (uint32_t)part;
+        block->size += (uint16_t)part;
         spool->size += part;
         data += part;
         size -= part;
@@ -65,6 +70,7 @@ static void spool_drop_first(struct spool *spool)
     struct spool_block *block = spool->first;
 
     spool->first = block->next;
+    spool->first_sent = 0;
     if (spool->first == NULL)
         spool->last = NULL;
     if (--block->references == 0)
@@ -73,20 +79,42 @@ static void spool_drop_first(struct spool *spool)
         block->next->references++;
 }
 
+/* Sends as much of the first block as the call has room for. */
+static int spool_send_piece(struct spool *spool, struct grpc_call *call, size_t message_bytes)
+{
+    size_t left = (size_t)spool->first->size - spool->first_sent;
+    size_t room = spool->refused > 0 ? spool->refused
+                  : call->opened     ? grpc_stream_room(call)
+                                     : left;
+    const struct grpc_piece piece = {spool->first->bytes + spool->first_sent,
+                                     (size_t)min_u64(left, room), spool->sent, message_bytes};
+    int error;
+
+    if (room == 0) {
+        grpc_stream_await_room(call);
+        return DECREE_FULL;
+    }
+    error = grpc_send_piece(call, &piece);
+    spool->refused = error != 0 && call->is_local ? (uint16_t)piece.size : 0;
+    if (error != 0)
+        return error;
+    spool->sent += piece.size;
+    spool->first_sent += (uint16_t)piece.size;
+    if (piece.size == left)
+        spool_drop_first(spool);
+    return 0;
+}
+
 int spool_send(struct spool *spool, struct grpc_call *call, size_t message_bytes)
 {
     if (spool->failed)
         return DECREE_NOMEM;
     assert(spool->size <= message_bytes);
     for (unsigned i = 0; i < BLOCKS_PER_CALL && spool->first != NULL; i++) {
-        const struct grpc_piece piece = {spool->first->bytes, spool->first->size, spool->sent,
-                                         message_bytes};
-        int error = grpc_send_piece(call, &piece);
+        int error = spool_send_piece(spool, call, message_bytes);
 
         if (error != 0)
             return error;
-        spool->sent += piece.size;
-        spool_drop_first(spool);
     }
     return spool->first != NULL;
 }

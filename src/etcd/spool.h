@@ -12,11 +12,11 @@
 #include "grpc.h"
 #include "memory_budget.h"
 
-#define SPOOL_WORTH_BYTES ((size_t)32 << 10) /* a smaller answer never waits in a spool */
+#define SPOOL_WORTH_BYTES ((size_t)32 << 10) /* a smaller unary answer never waits in a spool */
 
 struct spool_block {
     struct spool_block *next;
-    uint32_t size;
+    uint16_t size, capacity;
     uint32_t references; /* the spools that begin with this block, and the blocks that lead to it */
     uint8_t bytes[];
 };
@@ -26,6 +26,9 @@ struct spool { /* the owner sets heap, and zeros the rest */
     struct spool_block *first, *last;
     size_t size; /* the total of all appended bytes */
     size_t sent;
+    uint16_t first_sent; /* the bytes of the first block that are sent */
+    /* The size of a piece that a local caller has refused, or 0. It must get the same piece again. */
+    uint16_t refused;
     bool failed;
 };
 

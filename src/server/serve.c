@@ -410,6 +410,7 @@ static int open_front(struct member *member, char *error_text)
         .request_bytes_max = (size_t)budget->requests,
         .answer_bytes_max = (size_t)budget->answers,
         .connection_answer_bytes_max = (size_t)budget->connection_answers,
+        .watch_bytes_max = (size_t)budget->watches,
         .request_ms = options->settings.request_read_ms,
         .ping_interval_ms = (uint32_t)options->settings.ping_interval_ms,
         .ping_timeout_ms = (uint32_t)options->settings.ping_timeout_ms,

@@ -69,15 +69,17 @@ def test_a_client_with_a_wrong_password(make_cluster):
     wait_for_warning(node, "wrong name or password", act=lambda: [subprocess.run(call, timeout=60) for _ in range(10)])
 
 
-def test_a_leak_of_connections(make_cluster):
+@pytest.mark.parametrize("first_bytes", [b"", b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"], ids=["silent", "grpc"])
+def test_a_leak_of_connections(make_cluster, first_bytes):
     cluster = make_cluster(2, STEADY)
     n1, n2 = cluster.nodes
     n2.prefix = ["prlimit", "--nofile=128"]
     cluster.started()
     with contextlib.ExitStack() as leak:
         for _ in range(100):
-            leak.enter_context(socket.create_connection(("127.0.0.1", n2.client_port)))
-        wait_for_warning(n1, "no descriptors left")
+            leak.enter_context(socket.create_connection(("127.0.0.1", n2.client_port))).sendall(first_bytes)
+        for node in n2, n1:
+            wait_for_warning(node, "n2 has reached its limit of 64 connections")
     wait_until(lambda: "the port has too many connections" in str(findings(n1, "--no-probe")), 60, "n2 tells", pause=0.5)
 
 

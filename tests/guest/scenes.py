@@ -30,6 +30,7 @@ SCENES = {
     **on_each_file_system("read-errors", "read_errors", "read errors give no wrong answer, and leave nothing behind"),
     **on_each_file_system("power-cut", "power_cut", "a power cut loses no acknowledged write"),
     "memory-limit": Scene("limits", "memory_limit", (), "a member serves ten times as much data as its cgroup has memory"),
+    "memory-watches": Scene("limits", "memory_watches", (), "thousands of watches, read, unread and leaked, fit into 64 MiB"),
     "memory-change": Scene("limits", "memory_change", (), "a running member follows a change of its cgroup's limit"),
     "cpu-quota": Scene("limits", "cpu_quota", (), "a quota of half a core causes no election"),
     "restarts-decree": Scene("units", "restarts", ("decree",), "decree.service restarts after the statuses that ask for it"),

@@ -297,7 +297,8 @@ def test_more_connections_than_descriptors(start):
     connections = [Connection(server.port) for _ in range(50)]
     for _ in range(200):
         with Connection(server.port, greet=False) as connection:
-            assert connection.wait_for_close() is None
+            connection.send(h2.PREFACE + frame(h2.SETTINGS, 0, 0))
+            assert connection.next_frame() is None
     for connection in connections:
         connection.put(1)
         connection.socket.close()

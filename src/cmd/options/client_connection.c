@@ -144,6 +144,7 @@ int client_connect(const struct client_settings *settings, struct client **ret_c
                                      .await_ms = client_await_ms(settings),
                                      .trace = settings->debug ? stderr : NULL,
                                      .owns_tls = true,
+                                     .asks_reserve = settings->asks_reserve,
                                      .request_bytes_max = settings->request_bytes_max,
                                      .answer_bytes_max = settings->answer_bytes_max,
                                      .token = settings->access.token,

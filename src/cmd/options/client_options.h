@@ -36,6 +36,7 @@ struct client_settings { /* A field is NULL or 0 if its option is not given. */
      * this is set, clients connect to these servers instead of `endpoints`. But `endpoints`
      * still decides whether they must use TLS. */
     const char *chosen;
+    bool asks_reserve; /* see struct client_options */
 };
 
 extern const struct argp client_options_argp;

@@ -5,6 +5,9 @@
 
 #include "grpc.h"
 
+/* Returns the key of an admitted call's client. */
+uint64_t call_client_key(const struct grpc_call *call);
+
 /* Returns the account in `queue` of an admitted call's connection, or NULL when out of memory. */
 struct fair_share *call_share(const struct grpc_call *call, struct fair_queue *queue);
 

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "call_share.h"
 #include "index_leaf.h"
 #include "memory_budget.h"
 #include "rights.h"
@@ -15,6 +16,9 @@
 /* A response has this watch id if the watch could not be created, or if it reports the progress of
  * a whole stream. */
 #define INVALID_ID (-1)
+/* A watch counts as this much memory, and twice its keys: the watcher, its range in a watch_set, and
+ * its place in the table of ids. The number is the same on all platforms. */
+#define WATCH_BYTES 288u
 
 /* Sends a response without events. Errors: as watch_sink.send. */
 static int hub_respond(struct watch_stream *stream, const struct watch_response *response)
@@ -26,8 +30,28 @@ static int hub_respond(struct watch_stream *stream, const struct watch_response 
     return out->failed ? DECREE_NOMEM : stream->sink->send(stream, out->data, out->size);
 }
 
+/* Counts a new watch in its client's account. Returns false if that has no room. */
+static bool charge_watch(struct watch_stream *stream, size_t key_bytes)
+{
+    struct grpc_call *call = stream->sink->call != NULL ? stream->sink->call(stream) : NULL;
+
+    if (call == NULL || grpc_budget(call) == NULL ||
+        budget_watches_add(&stream->charge, grpc_budget(call), call_client_key(call),
+                           WATCH_BYTES + 2 * key_bytes))
+        return true;
+    grpc_log_refused(call, "too many watches are open for this member's memory");
+    return false;
+}
+
+static void refund_watch(struct watch_stream *stream, size_t key_bytes)
+{
+    if (stream->charge.client != NULL)
+        budget_watches_remove(&stream->charge, WATCH_BYTES + 2 * key_bytes);
+}
+
 static void hub_free_watcher(struct watcher *watcher)
 {
+    refund_watch(watcher->stream, (size_t)watcher->key_size + watcher->range_end_size);
     hub_leave(watcher);
     list_remove(&watcher->stream_link);
     watcher_ids_remove(&watcher->stream->ids, watcher);
@@ -78,20 +102,19 @@ static int64_t first_revision(const struct watch_stream *stream,
                                         : kv_revision(backend->ops->kv(backend)) + 1;
 }
 
-static void add_watcher(struct watch_stream *stream, const struct watch_request *request,
-                        int64_t id)
+static int add_watcher(struct watch_stream *stream, const struct watch_request *request, int64_t id)
 {
     struct watcher *watcher = watcher_new(stream, request, id, first_revision(stream, request));
 
     if (watcher == NULL || !watcher_ids_add(&stream->ids, watcher)) {
         free(watcher);
-        hub_fail_stream(stream, DECREE_NOMEM);
-        return;
+        return DECREE_NOMEM;
     }
     if (request->id == 0)
         stream->next_id++;
     list_append(&stream->watchers, &watcher->stream_link);
     hub_place(stream->hub, watcher);
+    return 0;
 }
 
 /* Creates a watch. The response is sent first, because it must come before the watch's events. */
@@ -99,6 +122,7 @@ static int create(struct watch_stream *stream, const struct watch_request *reque
 {
     struct watch_request complete = *request;
     struct watch_response response = {.created = true, .id = INVALID_ID};
+    size_t key_bytes = watch_request_key(request).size + request->range_end.size;
     int error;
 
     complete.key = watch_request_key(request);
@@ -106,12 +130,17 @@ static int create(struct watch_stream *stream, const struct watch_request *reque
                                                   ? hub_revision(stream->hub)
                                                   : first_revision(stream, request) - 1);
     response.cancel_reason = refusal(stream, &complete);
+    if (response.cancel_reason == NULL && !charge_watch(stream, key_bytes))
+        response.cancel_reason = WATCH_NO_ROOM_TEXT;
     response.cancelled = response.cancel_reason != NULL;
-    if (!response.cancelled)
-        response.id = request->id != 0 ? request->id : choose_id(stream);
+    if (response.cancelled)
+        return hub_respond(stream, &response);
+    response.id = request->id != 0 ? request->id : choose_id(stream);
     error = hub_respond(stream, &response);
-    if (error == 0 && !response.cancelled)
-        add_watcher(stream, &complete, response.id);
+    if (error == 0)
+        error = add_watcher(stream, &complete, response.id);
+    if (error != 0)
+        refund_watch(stream, key_bytes);
     return error;
 }
 
@@ -200,7 +229,7 @@ void watch_stream_close(struct watch_stream *stream)
 {
     while (!list_alone(&stream->watchers))
         hub_free_watcher(list_owner(stream->watchers.next, struct watcher, stream_link));
-    assert(list_alone(&stream->blocked));
+    assert(list_alone(&stream->blocked) && stream->charge.bytes == 0);
     list_remove(&stream->hub_link);
 }
 
@@ -218,10 +247,10 @@ static const struct kv *hub_kv(struct watch_hub *hub)
 /* ---- events to one watcher ---- */
 
 /* Appends the watcher's events to the response, beginning with batch.hits[hit]. They all go to the
- * spool if they are too large for the memory. Returns the index of the hit that begins the next
+ * spool if the response exceeds `room`. Returns the index of the hit that begins the next
  * fragment, or 0 if all are appended. */
 static uint32_t append_events(struct watch_hub *hub, const struct watcher *watcher, uint32_t hit,
-                              struct spool *spool)
+                              size_t room, struct spool *spool)
 {
     struct watch_batch *batch = &hub->batch;
     struct byte_buffer *out = &hub->out;
@@ -235,13 +264,13 @@ static uint32_t append_events(struct watch_hub *hub, const struct watcher *watch
             break;
         out->failed = out->failed || event.size == 0;
         byte_buffer_append(out, event.data, event.size);
-        if (out->size >= SPOOL_WORTH_BYTES)
-            hub_spool_response(watcher->stream, out, head_bytes, spool);
+        if (out->size > room)
+            hub_spool_response(hub, out, head_bytes, spool);
     }
     if (hit != 0)
         watch_response_fragment(out);
     if (spool->size > 0)
-        hub_spool_response(watcher->stream, out, head_bytes, spool);
+        hub_spool_response(hub, out, head_bytes, spool);
     return hit;
 }
 
@@ -251,7 +280,7 @@ static bool skip_spooled(const struct watch_batch *batch, const struct spooled_e
 {
     uint32_t own = *hit;
 
-    if (spooled->spool.size == 0 || spooled->spool.failed)
+    if (spooled->spool.failed)
         return false;
     for (uint32_t other = spooled->first_hit; other != spooled->end_hit;
          other = batch->hits[other].next, own = batch->hits[own].next)
@@ -283,19 +312,45 @@ static int send_spooled(struct watch_hub *hub, struct watch_stream *stream,
     return error;
 }
 
-/* Sends one response with the events from *hit on, and moves *hit past them. */
+/* Returns true if the response with the events from `hit` on has at most bytes_max. */
+static bool events_fit(struct watch_hub *hub, const struct watcher *watcher, uint32_t hit,
+                       size_t bytes_max)
+{
+    size_t size = GRPC_ROOM_BYTES + hub->out.size;
+
+    for (; hit != 0 && size <= bytes_max; hit = hub->batch.hits[hit].next)
+        size += watch_batch_event(&hub->batch, hub->batch.hits[hit].event, watcher->prev_kv).size;
+    return size <= bytes_max;
+}
+
+/* Returns true if the stream should share spooled events of this size. The gateway sends a spool in
+ * several chunks, so its stream rather waits for room if the events could then come whole. */
+static bool wants_spooled(struct watch_stream *stream, size_t size, size_t room)
+{
+    if (room == 0 && stream->sink->call(stream)->is_local)
+        return size > stream->hub->backend->memory->budget.whole_event;
+    return size > room;
+}
+
+/* Sends one response with the events from *hit on, and moves *hit past them. A stream without room
+ * gets only what costs no memory: a tiny response, or events that are spooled already. */
 static int send_next_events(struct watch_hub *hub, const struct watcher *watcher, uint32_t *hit)
 {
     struct spooled_events *spooled = &hub->spooled[2 * watcher->prev_kv + watcher->fragment];
     struct watch_stream *stream = watcher->stream;
     struct spool events = {0};
+    size_t room = hub_stream_room(stream);
     uint32_t first = *hit;
 
     byte_buffer_reset(&hub->out, KEPT_BYTES);
     watch_events_begin(&hub->out, &hub->head, watcher->by_id.id);
-    if (stream->sink->send_spool != NULL && skip_spooled(&hub->batch, spooled, hit))
+    if (wants_spooled(stream, spooled->spool.size, room) && skip_spooled(&hub->batch, spooled, hit))
         return send_spooled(hub, stream, &spooled->spool);
-    *hit = append_events(hub, watcher, first, &events);
+    if (room == 0 && !events_fit(hub, watcher, first, BUDGET_FREE_BYTES)) {
+        grpc_stream_await_room(stream->sink->call(stream));
+        return DECREE_FULL;
+    }
+    *hit = append_events(hub, watcher, first, room > 0 ? room : BUDGET_FREE_BYTES, &events);
     if (events.size == 0 && !events.failed)
         return hub->out.failed ? DECREE_NOMEM
                                : stream->sink->send(stream, hub->out.data, hub->out.size);
@@ -318,6 +373,8 @@ static int send_watcher_events(struct watch_hub *hub, struct watcher *watcher)
 
         if (error != 0) {
             continue_at(watcher, &batch->events[batch->hits[first].event].change);
+            for (; first != 0; first = batch->hits[first].next)
+                hub->events--; /* These count when they are read again. */
             return error;
         }
     }

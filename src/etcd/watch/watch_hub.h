@@ -5,7 +5,7 @@
  *     synced    has all changes; gets new ones after the turn in which they were made
  *     behind    began in the past, or fell back; reads history, a slice in each round of tasks
  *     waiting   needs older history than its group is reading; waits until the group has caught up
- *     blocked   its client does not read; the hub keeps only the next revision that it gets
+ *     blocked   its stream has no room; the hub keeps only the next revision that it gets
  *     large     gets a revision with very many changes, which takes many turns
  *
  *     new --> synced <--> blocked --> behind | waiting --> behind --> synced
@@ -23,9 +23,13 @@
 #define DECREE_ETCD_WATCH_HUB_H
 
 #include "backend.h"
+#include "client_budget.h"
 #include "etcd_errors.h"
 #include "tasks.h"
 #include "watcher.h"
+
+#define WATCH_NO_ROOM_TEXT \
+    "decree: too many watches for this member's memory; cancel unused ones, or raise its memory limit"
 
 struct grpc_call;
 struct watch_hub;
@@ -60,6 +64,7 @@ struct watch_stream { /* the owner provides this memory */
     struct list_link watchers; /* all its watchers, linked by stream_link */
     struct list_link blocked;  /* its blocked watchers, linked by place_link */
     struct id_table ids;
+    struct budget_watches charge;
     int64_t next_id;
     bool request_waits; /* The last request has returned FULL. */
 };

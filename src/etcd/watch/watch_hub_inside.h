@@ -10,6 +10,7 @@
 #ifndef DECREE_ETCD_WATCH_HUB_INSIDE_H
 #define DECREE_ETCD_WATCH_HUB_INSIDE_H
 
+#include "arithmetic.h"
 #include "prng.h"
 #include "spool.h"
 #include "watch_batch.h"
@@ -102,6 +103,18 @@ static inline bool hub_stream_is_full(struct watch_stream *stream)
     return stream->sink->call != NULL && stream->sink->call(stream)->wants_writable;
 }
 
+/* Returns the size above which a response for this stream goes to a spool. It is 0 while the
+ * stream's connection has to send other events first. */
+static inline size_t hub_stream_room(struct watch_stream *stream)
+{
+    const struct member_memory *memory = stream->hub->backend->memory;
+
+    if (memory == NULL || stream->sink->send_spool == NULL)
+        return SIZE_MAX;
+    return (size_t)min_u64(memory->budget.whole_event,
+                           grpc_stream_room(stream->sink->call(stream)));
+}
+
 /* ---- watch_places.c ---- */
 
 void hub_places_init(struct watch_hub *hub, uint64_t seed);
@@ -139,9 +152,8 @@ void hub_large_turn(struct watch_hub *hub);
  * of the present store. */
 void hub_stop_large(struct watch_hub *hub);
 
-/* If the response for this stream is too large for the memory, moves the bytes of `out` after the
- * offset `from` to the spool. Once the spool has some bytes, all later ones go there too. */
-void hub_spool_response(struct watch_stream *stream, struct byte_buffer *out, size_t from,
+/* Moves the bytes of `out` after the offset `from` to the spool. */
+void hub_spool_response(const struct watch_hub *hub, struct byte_buffer *out, size_t from,
                         struct spool *spool);
 
 static inline struct response_header hub_header(const struct watch_hub *hub, int64_t revision)

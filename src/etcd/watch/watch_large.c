@@ -92,28 +92,21 @@ static void search_some(struct watch_hub *hub)
 
 /* ---- events of one watcher ---- */
 
-static bool response_fits_memory(struct watch_stream *stream, size_t size)
-{
-    const struct memory_budget *budget = &stream->hub->backend->memory->budget;
-    const struct grpc_call *call = stream->sink->call(stream);
-
-    return size <= budget->whole_event && (size < SPOOL_WORTH_BYTES || call->is_local ||
-                                           grpc_unsent_bytes(call) + size <= budget->answers / 2);
-}
-
-void hub_spool_response(struct watch_stream *stream, struct byte_buffer *out, size_t from,
+void hub_spool_response(const struct watch_hub *hub, struct byte_buffer *out, size_t from,
                         struct spool *spool)
 {
-    const struct member_memory *memory = stream->hub->backend->memory;
-
-    if (memory == NULL || stream->sink->send_spool == NULL ||
-        (spool->size == 0 && response_fits_memory(stream, out->size)))
-        return;
-    spool->heap = &memory->spool_heap;
+    spool->heap = &hub->backend->memory->spool_heap;
     spool->failed = spool->failed || out->failed;
     if (out->size > from)
         spool_append(spool, out->data + from, out->size - from);
     out->size = from;
+}
+
+/* Once the spool has some bytes of a response, all later ones go there too. */
+static void spool_without_room(struct watch_hub *hub, struct watch_stream *stream)
+{
+    if (hub->large.spool.size > 0 || hub->large.out.size > hub_stream_room(stream))
+        hub_spool_response(hub, &hub->large.out, GRPC_ROOM_BYTES, &hub->large.spool);
 }
 
 static bool has_key(const struct watcher *watcher, struct kv_bytes key)
@@ -148,7 +141,7 @@ static int send_out(struct watch_hub *hub, struct watch_stream *stream)
 
     if (out->failed)
         return DECREE_NOMEM;
-    hub_spool_response(stream, out, GRPC_ROOM_BYTES, &hub->large.spool);
+    spool_without_room(hub, stream);
     if (hub->large.spool.size > 0 || hub->large.spool.failed)
         return stream->sink->send_spool(stream, &hub->large.spool);
     if (stream->sink->send_whole != NULL)
@@ -194,7 +187,7 @@ static bool add_large_event(void *context, const struct kv_change *change)
         hub->large.first_sub = change->sub;
     watch_event_write_whole(&hub->large.out, hub->large.kv, change, watcher->prev_kv);
     if (hub->large.out.size >= SPOOL_WORTH_BYTES)
-        hub_spool_response(watcher->stream, &hub->large.out, GRPC_ROOM_BYTES, &hub->large.spool);
+        spool_without_room(hub, watcher->stream);
     /* A watcher of a single key is done after that key's last change in this revision. There may be
      * several: a txn may delete a key that it has put, and a txn of etcd may also put a key that it
      * has deleted (txn_duplicates.c). */
@@ -210,6 +203,8 @@ static void serve_some(struct watch_hub *hub)
 
     if (watcher == NULL) {
         watcher = large->served = list_owner(large->watchers.next, struct watcher, place_link);
+        if (!hub_stream_is_full(watcher->stream) && hub_stream_room(watcher->stream) == 0)
+            grpc_stream_await_room(watcher->stream->sink->call(watcher->stream));
         if (hub_stream_is_full(watcher->stream)) {
             hub_block(watcher);
             return;

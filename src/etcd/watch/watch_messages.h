@@ -2,14 +2,22 @@
 /* watch_messages.h -- decodes the requests of etcdserverpb.Watch, and encodes its responses.
  *
  * Events are most of a response, and one event may go to many watches. So an event is encoded once,
- * as field 11 of a response, and those bytes are copied into each response. */
+ * as a field of a response, and those bytes are copied into each response. */
 #ifndef DECREE_ETCD_WATCH_MESSAGES_H
 #define DECREE_ETCD_WATCH_MESSAGES_H
 
 #include "kv_messages.h"
 
-/* The fields of a response that the server's own watchers, such as locks, have to recognise. */
-enum watch_response_field { WATCH_RESPONSE_CANCELLED = 4, WATCH_RESPONSE_EVENTS = 11 };
+/* The fields of a WatchResponse. The server's own watchers, such as locks, read some of them. */
+enum watch_response_field {
+    WATCH_RESPONSE_ID = 2,
+    WATCH_RESPONSE_CREATED = 3,
+    WATCH_RESPONSE_CANCELLED = 4,
+    WATCH_RESPONSE_COMPACT_REVISION = 5,
+    WATCH_RESPONSE_CANCEL_REASON = 6,
+    WATCH_RESPONSE_FRAGMENT = 7,
+    WATCH_RESPONSE_EVENTS = 11,
+};
 
 enum watch_request_kind { WATCH_REQUEST_NONE, WATCH_CREATE, WATCH_CANCEL, WATCH_PROGRESS };
 

@@ -10,8 +10,10 @@
 
 #include <decree/error.h>
 
+#include "arithmetic.h"
 #include "fork_guard.h"
 #include "listen_address.h"
+#include "port_reserve.h"
 #include "socket_progress.h"
 
 #define LISTEN_BACKLOG 4096
@@ -102,6 +104,25 @@ static void newcomer_refuse(struct newcomer *newcomer, const char *event, const 
     newcomer_close(newcomer);
 }
 
+uint32_t http_port_connections(const struct http_port *port)
+{
+    return port->sink.connections(port->sink.context) + port->newcomer_count;
+}
+
+/* Counts a connection for which the port has no room, and logs that at a limited rate. */
+static void note_refused(struct http_port *port)
+{
+    port->refused++;
+    if (uv_now(port->loop) < port->full_line_due_ms)
+        return;
+    port->full_line_due_ms = uv_now(port->loop) + REFUSAL_LOG_INTERVAL_MS / 2;
+    log_warn(port->logger, "client_refused",
+             "connections=%u refused=%" PRIu64 " reason=\"the port has too many connections\" "
+             "hint=\"look for a client that leaks connections with `ss -tn`, or raise the limit of "
+             "descriptors (ulimit -n, LimitNOFILE)\"",
+             http_port_connections(port), port->refused);
+}
+
 /* ---- the first bytes ---- */
 
 static void newcomer_on_allocate(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
@@ -150,6 +171,12 @@ static void greet(struct newcomer *newcomer, size_t size, bool is_http2)
 {
     struct http_port *port = newcomer->port;
 
+    if (port->sink.connections(port->sink.context) >= port->connections_max &&
+        !(is_http2 && port_reserve_is_asked(port->read_bytes, size))) {
+        note_refused(port);
+        newcomer_close(newcomer);
+        return;
+    }
     if (port->greetings_left == 0) {
         newcomer_wait(newcomer, size, is_http2);
         return;
@@ -202,31 +229,18 @@ static void newcomer_on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t 
 
 /* ---- accepting ---- */
 
-/* Counts a connection for which the port has no room, and logs that at a limited rate. */
-static void note_refused(struct http_port *port)
-{
-    port->refused++;
-    if (uv_now(port->loop) < port->full_line_due_ms)
-        return;
-    port->full_line_due_ms = uv_now(port->loop) + REFUSAL_LOG_INTERVAL_MS / 2;
-    log_warn(port->logger, "client_refused",
-             "connections=%u refused=%" PRIu64 " reason=\"the port has too many connections\" "
-             "hint=\"look for a client that leaks connections with `ss -tn`, or raise the limit of "
-             "descriptors (ulimit -n, LimitNOFILE)\"",
-             port->sink.connections(port->sink.context) + port->newcomer_count, port->refused);
-}
-
 /* Makes room for the newest connection, which is already included in the port's count. If the port
- * is over its limit, this closes the oldest connection whose protocol is not known yet, but only if
- * that connection uses TLS. Returns false if no room could be made. */
+ * has used up its reserve too, this closes the oldest connection whose protocol is not known yet.
+ * Returns false if no room could be made. */
 static bool http_port_make_room(struct http_port *port, const struct newcomer *newest)
 {
     struct newcomer *oldest = list_owner(port->newcomers.next, struct newcomer, link);
+    uint64_t reserve = min_u64(port->connections_max / 8, PORT_RESERVE_CONNECTIONS_MAX);
 
-    if (port->sink.connections(port->sink.context) + port->newcomer_count <= port->connections_max)
+    if (http_port_connections(port) <= port->connections_max + reserve)
         return true;
     note_refused(port);
-    if (oldest == newest || oldest->channel.tls == NULL)
+    if (oldest == newest)
         return false;
     newcomer_close(oldest);
     return true;

@@ -7,8 +7,11 @@
  * HTTP/2 with prior knowledge begins with "PRI * HTTP/2.0", and no method of HTTP/1.1 begins so. A
  * connection is called a newcomer until it has sent its first bytes, and is closed if they take too long.
  *
- * With TLS, those bytes come after the handshake. A TLS port that is full closes its oldest newcomer to
- * admit a new connection. So connections that never finish their handshake cannot lock other clients out.
+ * With TLS, those bytes come after the handshake.
+ *
+ * A full port accepts a few more connections, to see their first bytes. It keeps those that ask for its
+ * reserve (port_reserve.h), and closes the others without an answer. Beyond that it closes its oldest
+ * newcomer, so silent connections cannot lock other clients out.
  */
 #ifndef DECREE_RPC_HTTP_PORT_H
 #define DECREE_RPC_HTTP_PORT_H
@@ -63,7 +66,7 @@ struct http_port {
     const struct logger *logger;
     struct http_port_sink sink;
     uint64_t full_line_due_ms; /* when client_refused may be logged again */
-    uint32_t connections_max;  /* includes connections whose protocol is not known yet */
+    uint32_t connections_max;  /* without the reserve */
     uint32_t greeting_ms;      /* the time within which the first bytes must come */
     uint64_t accepted, refused;
     uint64_t broken; /* connections closed for an unexpected TLS handshake */
@@ -122,6 +125,9 @@ void http_port_log_dropped(struct http_port *port, const struct channel_peer *pe
 /* Logs that a request is refused for lack of room. */
 void http_port_log_refused(struct http_port *port, const struct channel_peer *peer,
                            const char *reason);
+
+/* Returns the number of open connections, with the newcomers. */
+uint32_t http_port_connections(const struct http_port *port);
 
 /* Returns the number of accepted connections that have not been handed to a server yet. */
 uint32_t http_port_newcomers(const struct http_port *port);

@@ -13,6 +13,8 @@
 
 #include <inttypes.h>
 
+#include "watch_hub.h"
+
 #define WATCHES_FEW 4u
 /* Some watchers have this many watches, so that the server's first table of ids must grow. */
 #define WATCHES_MANY 10u
@@ -54,6 +56,14 @@ struct watching {
 static bool is_open(const struct client_watch *watch)
 {
     return watch->state >= WATCH_OPEN;
+}
+
+static bool has_open_watch(const struct watching *watching)
+{
+    for (unsigned i = 0; i < WATCHES_MAX; i++)
+        if (is_open(&watching->watches[i]))
+            return true;
+    return false;
 }
 
 static struct client_watch *find_open(struct watching *watching, int64_t id)
@@ -317,6 +327,10 @@ static void on_created(struct watching *watching, const Etcdserverpb__WatchRespo
     } else if (watch->is_wrong) {
         if (!response->canceled || response->watch_id != STREAM_ID)
             watcher_fail(client, response, "a refusal of an empty range or a negative revision");
+        watch->state = WATCH_FREE;
+    } else if (response->canceled && strcmp(response->cancel_reason, WATCH_NO_ROOM_TEXT) == 0) {
+        if (!has_open_watch(watching))
+            watcher_fail(client, response, "that a stream has room for one watch");
         watch->state = WATCH_FREE;
     } else if (watch->id != 0 && find_open(watching, watch->id) != NULL && response->canceled) {
         watch->state = WATCH_WANTED;

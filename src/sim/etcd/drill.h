@@ -149,6 +149,7 @@ void drill_disks(struct drill *drill);
 void drill_quotas(struct drill *drill);
 void drill_members(struct drill *drill);
 void drill_loads(struct drill *drill);
+void drill_events(struct drill *drill); /* the last part of drill_loads() */
 void drill_lists(struct drill *drill);
 void drill_elections(struct drill *drill);
 void drill_requests(struct drill *drill);

@@ -226,9 +226,9 @@ void drill_loads(struct drill *drill)
     port->count = (size_t)random_between(&drill->prng, 40, 80);
     port->connections = model_new(&drill->heap, port->count * sizeof(*port->connections));
     list_init(&port->log);
-    client_budget_init(
-        &port->budget,
-        (struct budget_limits){LOAD_MEMORY_BYTES, LOAD_MEMORY_BYTES / 2, LOAD_MEMORY_BYTES / 16});
+    client_budget_init(&port->budget,
+                       (struct budget_limits){LOAD_MEMORY_BYTES, LOAD_MEMORY_BYTES / 2,
+                                              LOAD_MEMORY_BYTES / 16, LOAD_MEMORY_BYTES});
     for (unsigned i = 0; i < port->count; i++)
         load_connect(port, i, large_bytes);
     load_leave_unread(port, &port->connections[0], large_bytes);
@@ -244,4 +244,5 @@ void drill_loads(struct drill *drill)
                      "connection %zu starves; expected that it is only slowed", i);
         load_disconnect(&port->connections[i]);
     }
+    drill_events(drill);
 }

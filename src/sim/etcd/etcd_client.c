@@ -258,9 +258,10 @@ static void client_on_done(void *context, enum grpc_status status, const char *t
     }
     client->answers++;
     clients->answers++;
-    if (client->is_chunked) {
+    if (client->is_chunked || client->reads_late) {
         byte_buffer_append(&client->pieces, message, size);
-        pb_join_chunks(&client->pieces);
+        if (client->is_chunked)
+            pb_join_chunks(&client->pieces);
         message = client->pieces.data;
         size = client->pieces.size;
     }
@@ -300,10 +301,34 @@ static struct grpc_local_request client_request(struct etcd_client *client, cons
                                        .context = client};
 }
 
+static void client_end_pause(void *context, uint64_t number, void *memory)
+{
+    struct etcd_client *client = context;
+
+    (void)number;
+    (void)memory;
+    if (client->local == NULL || client->paused_call == NULL)
+        return;
+    grpc_local_piece_writable(client->paused_call);
+    client->paused_call = NULL;
+    etcd_member_wake(member_of(client, client->call.node));
+}
+
 static int client_on_chunk(void *context, struct grpc_call *call, const struct grpc_piece *piece)
 {
-    (void)call;
-    byte_buffer_append(&((struct etcd_client *)context)->pieces, piece->data, piece->size);
+    struct etcd_client *client = context;
+
+    if (client->reads_late && !client->has_paused && client_one_in(client, 2)) {
+        uint64_t pause_ns = random_between(&client->prng, 1, client->clients->options->election);
+
+        client_trace(client, client->call.node, "pauses within its answer");
+        client->has_paused = true;
+        client->paused_call = call;
+        world_at(client->clients->checks->world, client_now(client) + pause_ns, client_end_pause,
+                 client, 0, NULL);
+        return DECREE_FULL;
+    }
+    byte_buffer_append(&client->pieces, piece->data, piece->size);
     return 0;
 }
 
@@ -317,7 +342,12 @@ static void client_begin(struct etcd_client *client, const char *path)
     int error;
 
     request.done = client_on_done;
-    if (client->is_chunked) {
+    /* In one run of four, writes and compactions overtake answers that are read late. */
+    client->reads_late = client->is_modelled && client->stream == NULL &&
+                         world_seed(client->clients->checks->world, "late", 0) % 4 == 0;
+    client->has_paused = false;
+    client->paused_call = NULL;
+    if (client->is_chunked || client->reads_late) {
         request.piece = client_on_chunk;
         client->pieces.size = 0;
     }

@@ -110,6 +110,9 @@ struct etcd_client {
     void (*answered)(struct etcd_client *client, const uint8_t *message, size_t size);
     /* The client reads its range through RangeStream, and gathers the chunks in `pieces`. */
     bool is_chunked;
+    bool reads_late; /* The client takes this answer in pieces, and pauses before one of them. */
+    bool has_paused;
+    struct grpc_call *paused_call; /* the call that waits for the end of that pause, or NULL */
     bool is_modelled; /* call.op describes the request, so check_txns.c can check the answer. */
 };
 

@@ -575,6 +575,23 @@ static void draw_shares(struct etcd_member *member, struct etcd_options *options
     options->read_turn_ns = (uint32_t)random_magnitude(&member->prng, 64, 1024);
 }
 
+/* In one run of four, a member has so little memory for its clients that new watches are refused,
+ * and events wait for room, or leave in small pieces. */
+static void draw_budget(struct etcd_member *member)
+{
+    struct budget_limits limits = {.request_bytes = 1};
+
+    if (world_seed(member->members->cluster->world, "budget", 0) % 4 != 0 ||
+        member->members->has_usual_turns)
+        return;
+    limits.answer_bytes = (size_t)random_magnitude(&member->prng, 16, 8192);
+    limits.watch_bytes = (size_t)random_magnitude(&member->prng, 1024, 16384);
+    member->budget = malloc(sizeof(*member->budget));
+    assert(member->budget != NULL);
+    client_budget_init(member->budget, limits);
+    grpc_set_budget(etcd_calls(member->etcd), member->budget);
+}
+
 static void guest_start(void *context, struct sim_node *node)
 {
     struct etcd_members *members = context;
@@ -609,6 +626,7 @@ static void guest_start(void *context, struct sim_node *node)
     draw_shares(member, &options);
     error = etcd_new(&member->etcd, &options);
     assert(error == 0);
+    draw_budget(member);
 }
 
 static void member_attach(struct etcd_member *member)
@@ -726,6 +744,9 @@ static void guest_stop(void *context, struct sim_node *node)
         member_end_job(member, true);
     etcd_free(member->etcd);
     member->etcd = NULL;
+    assert(member->budget == NULL || member->budget->port.bytes[BUDGET_WATCHES] == 0);
+    free(member->budget);
+    member->budget = NULL;
     kv_backend_release(&member->backend);
     if (member->members->options->slab_bytes != 0)
         slab_folder_release(&member->folder);

@@ -17,6 +17,7 @@
 #define DECREE_SIM_ETCD_MEMBERS_H
 
 #include "admin.h"
+#include "client_budget.h"
 #include "etcd.h"
 #include "etcd_checks.h"
 #include "joint_exchange.h"
@@ -56,6 +57,7 @@ struct etcd_member {
     struct backend_ops ops;
     const struct backend_ops *own_ops;
     struct member_memory memory;
+    struct client_budget *budget; /* NULL unless the memory for watches is short */
     struct decree_status status;
     uint64_t leader_changes;
     /* The number (epoch) of the list of members for which kv_backend_follow_roster() was last

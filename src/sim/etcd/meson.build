@@ -3,7 +3,7 @@
 sim_etcd_sources = [
   'check_hashes.c', 'check_leases.c', 'check_lessors.c', 'check_locks.c', 'check_restores.c', 'check_txns.c', 'check_watches.c',
   'client_archivist.c', 'client_inspector.c', 'client_keepers.c', 'client_keys.c', 'client_leases.c', 'client_observer.c',
-  'client_registers.c', 'client_watches.c', 'drill.c', 'drill_calls.c', 'drill_disks.c', 'drill_elections.c', 'drill_files.c',
+  'client_registers.c', 'client_watches.c', 'drill.c', 'drill_calls.c', 'drill_disks.c', 'drill_elections.c', 'drill_events.c', 'drill_files.c',
   'drill_journals.c', 'drill_lists.c', 'drill_loads.c', 'drill_members.c', 'drill_quotas.c', 'drill_requests.c', 'drill_root.c',
   'drill_salvage.c', 'drill_snapshots.c', 'drill_tails.c', 'etcd_checks.c', 'etcd_client.c', 'etcd_fakes.c', 'etcd_faults.c',
   'etcd_links.c', 'etcd_members.c', 'etcd_recovery.c', 'etcd_replicas.c', 'etcd_slabs.c', 'etcd_wire.c',

@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: MIT
 """limits.py -- the scenes with limits of memory and processor time, which the guest's kernel enforces."""
+import contextlib
 import subprocess
 
 from disks import file_system
 from host import show
-from members import SECONDS, check, command, members, metric, put, restart
+from members import SECONDS, check, command, members, metric, put, restart, value_of
 from nodes import DECREE
 from system import MIB, Group
 from wait import wait_until
+from watch_crowd import Crowd
 
 LIMIT_BYTES = 64 * MIB  # the least that the manual allows
 
@@ -32,6 +34,33 @@ def memory_limit():
         reached = group.counter("memory.events", "max")
         show(f"After a kill it has started and returned them all. The group has reached its limit {reached} times.")
         assert reached > 0, "the kernel has not enforced the limit, so the scene shows nothing"
+
+
+def memory_watches():
+    group, sizes = Group("watches", MemoryMax=LIMIT_BYTES), [30_000, 100, 10_000]
+    values = [value_of(b"config", size) for size in sizes]
+    with file_system("ext4", 1024 * MIB) as disk, members(disk, group=group) as cluster, contextlib.ExitStack() as stack:
+        node = cluster.nodes[0]
+        assert metric(node, "decree_memory_limit_bytes") == LIMIT_BYTES, "the member has not found its limit"
+        leaker, *readers = [stack.enter_context(Crowd(node.client_port)) for _ in range(9)]
+        sleeper = stack.enter_context(Crowd(node.client_port, window=1000))
+        try:
+            count, reason = leaker.leak(leaker.watch([b"leak"])[0], 300_000)
+            show(f"A client has leaked {count} watches, and was then told: {reason}")
+            assert "too many watches" in str(reason), "no watch was refused"
+            unread = sleeper.watch([b"config"] * 2000)
+            streams = [reader.watch([b"config"] * 500) for reader in readers]
+            for size in sizes:
+                put(node, b"config", size)
+            for reader, own in zip(readers, streams):
+                reader.expect(dict.fromkeys(own, values))
+            sleeper.widen(unread[-1])
+            sleeper.expect({unread[-1]: values})
+        finally:
+            check_survival(node, group)
+        show(f"4000 streams have got {sum(sizes)} bytes each, beside 2000 that are not read. "
+             f"The member has {group.counter('memory.stat', 'anon') // MIB} MiB of its own, "
+             f"and the group's peak was {int((group.folder / 'memory.peak').read_text()) // MIB} MiB.")
 
 
 def memory_change():

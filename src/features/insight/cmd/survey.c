@@ -60,6 +60,7 @@ static int member_prepare(const struct survey *survey, struct survey_member *mem
     member->client = NULL;
     member->login.token[0] = '\0';
     settings.chosen = member->url;
+    settings.asks_reserve = true;
     if (settings.access.login != NULL)
         settings.access.login = &member->login;
     return client_connect(&settings, &member->client);

@@ -298,8 +298,25 @@ static void find_failing_calls(struct findings *findings, size_t method, enum ca
                  failures->latest[end] == GRPC_CANCELLED ? ": the client timed out or left" : "");
 }
 
+static void find_full_port(struct findings *findings)
+{
+    uint32_t limit = grpc_reached_limit(findings->insight->calls);
+
+    if (limit == 0)
+        return;
+    findings_add(
+        findings,
+        &(struct finding){
+            "connections",
+            "Look for a client that leaks connections with `ss -tn`, or raise the limit of descriptors (ulimit -n, LimitNOFILE).",
+            SEVERITY_WARNING, .subject = findings->insight->services->backend->member_id},
+        "%s has reached its limit of %" PRIu32 " connections, and closes further ones.",
+        findings->self.text, limit);
+}
+
 void findings_of_calls(struct findings *findings)
 {
+    find_full_port(findings);
     for (size_t i = 0; method_table[i].path != NULL; i++) {
         find_failing_calls(findings, i, CALL_FAILED);
         find_failing_calls(findings, i, CALL_REFUSED);

@@ -15,6 +15,7 @@
 #include "arithmetic.h"
 #include "client_socket.h"
 #include "grpc_parse.h"
+#include "port_reserve.h"
 
 #define GRPC_CLIENT_WINDOW_BYTES (16 * 1024 * 1024)
 #define TIMEOUT_NUMBER_MAX 99999999u
@@ -29,6 +30,7 @@ struct grpc_client {
     bool is_ready;  /* the server has sent its SETTINGS */
     bool is_silent; /* nothing has arrived since the last ping */
     bool has_goaway;
+    bool asks_reserve;
 };
 
 /* ---- calls ---- */
@@ -496,12 +498,19 @@ static void grpc_client_on_written(void *context)
 
 /* ---- the connection ---- */
 
+void grpc_client_ask_reserve(struct grpc_client *client)
+{
+    client->asks_reserve = true;
+}
+
 static int grpc_client_open_session(struct grpc_client *client)
 {
     static const nghttp2_settings_entry settings[] = {
+        {PORT_RESERVE_SETTING, 1},
         {NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
         {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, GRPC_CLIENT_WINDOW_BYTES},
     };
+    size_t skipped = client->asks_reserve ? 0 : 1;
     nghttp2_session_callbacks *callbacks;
     int error = nghttp2_session_callbacks_new(&callbacks);
 
@@ -511,7 +520,8 @@ static int grpc_client_open_session(struct grpc_client *client)
     error = nghttp2_session_client_new(&client->session, callbacks, client);
     nghttp2_session_callbacks_del(callbacks);
     if (error == 0)
-        error = nghttp2_submit_settings(client->session, NGHTTP2_FLAG_NONE, settings, 2);
+        error = nghttp2_submit_settings(client->session, NGHTTP2_FLAG_NONE, settings + skipped,
+                                        3 - skipped);
     if (error == 0)
         error = nghttp2_session_set_local_window_size(client->session, NGHTTP2_FLAG_NONE, 0,
                                                       GRPC_CLIENT_WINDOW_BYTES);

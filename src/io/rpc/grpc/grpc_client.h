@@ -90,6 +90,10 @@ struct grpc_client_call {
 struct grpc_client *grpc_client_open(uv_loop_t *loop, const struct endpoint *endpoint,
                                      const struct grpc_client_sink *sink);
 
+/* Asks for a connection even if the server has too many (port_reserve.h). Call it right after
+ * grpc_client_open(). */
+void grpc_client_ask_reserve(struct grpc_client *client);
+
 /* Begins to close. Each call that is still open completes with UNAVAILABLE and this reason.
  * sink.closed is called after that. */
 void grpc_client_close(struct grpc_client *client, const char *reason);

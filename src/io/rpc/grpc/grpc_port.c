@@ -165,6 +165,16 @@ static void wire_end(struct grpc_call *call, enum grpc_status status, const char
         http2_answer_end(stream, NO_MEMORY_TRAILERS, 1);
 }
 
+static size_t wire_stream_room(const struct grpc_call *call)
+{
+    return http2_event_room(stream_of(call));
+}
+
+static void wire_await_room(struct grpc_call *call)
+{
+    http2_await_event_room(stream_of(call));
+}
+
 static int wire_room(struct grpc_call *call, size_t size, uint8_t **ret_room)
 {
     return http2_answer_room(stream_of(call), size, call->server->options.stream_unsent_bytes_max,
@@ -254,6 +264,8 @@ static const struct grpc_wire WIRE = {.keep = wire_keep,
                                       .reply = wire_reply,
                                       .end = wire_end,
                                       .offer = wire_offer,
+                                      .stream_room = wire_stream_room,
+                                      .await_room = wire_await_room,
                                       .room = wire_room,
                                       .more = wire_more,
                                       .take = wire_take,
@@ -707,6 +719,11 @@ static void port_log_refused(void *port, const struct channel_peer *peer, const 
     http2_log_refused(((struct grpc_port *)port)->http2, peer, reason);
 }
 
+static uint32_t port_reached_limit(void *port)
+{
+    return http2_reached_limit(((struct grpc_port *)port)->http2);
+}
+
 static int port_open(struct grpc_port *port, uv_loop_t *loop,
                      const struct grpc_port_options *options)
 {
@@ -721,6 +738,7 @@ static int port_open(struct grpc_port *port, uv_loop_t *loop,
     port->server->port = port;
     port->server->budget = http2_budget(port->http2);
     port->server->log_refused = port_log_refused;
+    port->server->reached_limit = port_reached_limit;
     return 0;
 }
 

@@ -76,6 +76,21 @@ static void write_rest(struct http1_connection *connection)
     connection->failed = true;
 }
 
+/* A stream keeps next to nothing, because thousands of them may wait for their next event. */
+static void empty_output(const struct http1_connection *connection, struct byte_buffer *buffer)
+{
+    byte_buffer_reset(buffer,
+                      connection->phase == HTTP1_STREAMING ? BUDGET_FREE_BYTES : KEPT_BYTES_MAX);
+}
+
+static void count_unread(struct http1_connection *connection)
+{
+    bool is_unread = connection->phase == HTTP1_STREAMING && connection->writing.size > 0;
+
+    budget_claim_set(&connection->unread, BUDGET_UNREAD,
+                     is_unread ? connection->writing.capacity + connection->out.capacity : 0);
+}
+
 /* Tries to write the output at once. The bytes that the socket does not take move to `writing`. */
 static void write_out(struct http1_connection *connection)
 {
@@ -89,7 +104,7 @@ static void write_out(struct http1_connection *connection)
     }
     connection->progress_ms = uv_now(connection->server->loop);
     if (written == (int)connection->out.size) {
-        byte_buffer_reset(&connection->out, KEPT_BYTES_MAX);
+        empty_output(connection, &connection->out);
         return;
     }
     connection->writing = connection->out;
@@ -154,6 +169,7 @@ void http1_connection_flush(struct http1_connection *connection)
         connection->failed = true;
     if (!connection->failed && connection->writing.size == 0 && connection->out.size > 0)
         write_out(connection);
+    count_unread(connection);
     if (connection->phase == HTTP1_LEAVING && !connection->shut && !connection->failed &&
         http1_connection_unsent(connection) == 0)
         take_leave(connection);
@@ -282,7 +298,7 @@ static void on_written(uv_write_t *write, int status)
 {
     struct http1_connection *connection = connection_of(write->handle);
 
-    byte_buffer_reset(&connection->writing, KEPT_BYTES_MAX);
+    empty_output(connection, &connection->writing);
     connection->writing_at = 0;
     connection->progress_ms = uv_now(connection->server->loop);
     if (connection->closing)
@@ -314,6 +330,7 @@ static void on_closed(uv_handle_t *handle)
     connection->channel = NULL;
     list_remove(&connection->link);
     http1_connection_forget_body(connection);
+    budget_claim_release(&connection->unread);
     budget_account_release(&connection->account);
     http_call_report_gone(&connection->call);
     if (connection->call.kept == 0)
@@ -360,6 +377,7 @@ void http1_adopt(struct http1_server *server, struct channel *channel, const uin
     connection->progress_ms = connection->since_ms;
     budget_account_init(&connection->account, server->budget, &connection->peer);
     budget_claim_init(&connection->claim, &connection->account);
+    budget_claim_init(&connection->unread, &connection->account);
     list_init(&connection->link);
     list_init(&connection->waiting_link);
     list_append(&server->connections, &connection->link);

@@ -71,6 +71,7 @@ struct http1_connection {
     /* Counts the memory of `body` in the port's budget. While the claim waits for room in the
      * budget, the socket is not read. */
     struct budget_claim claim;
+    struct budget_claim unread; /* counts the buffers of a stream while its socket is full */
     struct http_delivery delivery;
     /* The bytes that came while an earlier request was being served. Those before pending_at
      * have been parsed. */

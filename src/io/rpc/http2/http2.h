@@ -128,6 +128,7 @@ struct http2_limits {
     uint32_t header_count_max;       /* per request; default 256 */
     size_t request_bytes_max;        /* the budget of the whole port; default 512 MiB */
     size_t answer_bytes_max;         /* unsent bytes over all connections; default 1 GiB */
+    size_t watch_bytes_max;          /* the memory of all watches; default 1 GiB */
     /* The limit for the unsent bytes of one connection. The default is 16 MiB, but a single answer
      * may be larger. */
     size_t connection_answer_bytes_max;
@@ -186,6 +187,9 @@ void http2_free(struct http2_server *server);
 
 struct client_budget *http2_budget(struct http2_server *server);
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters);
+
+/* Returns the limit of connections if it is reached, or else 0. */
+uint32_t http2_reached_limit(const struct http2_server *server);
 
 /* Logs that a request is refused for lack of room, or because of a limit. The rate of these lines
  * is limited. */
@@ -248,6 +252,12 @@ void http2_answer_begin(struct http2_stream *stream, const struct http2_field *h
 int http2_answer_room(struct http2_stream *stream, size_t size, size_t unsent_bytes_max,
                       uint8_t **ret_room);
 void http2_answer_more(struct http2_stream *stream, size_t size);
+
+/* Returns the size of the largest piece that the budget allows a stream with nothing unsent. It is
+ * SIZE_MAX for other streams, which http2_answer_room() limits. After the result 0,
+ * http2_await_event_room() queues the stream for a call of handler.request(). */
+size_t http2_event_room(const struct http2_stream *stream);
+void http2_await_event_room(struct http2_stream *stream);
 
 /* Ends an answer in pieces, with trailers as in http2_answer(). */
 void http2_answer_end(struct http2_stream *stream, const struct http2_field *trailers,

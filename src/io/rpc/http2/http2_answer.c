@@ -81,9 +81,20 @@ static void drop_sent(struct http2_stream *stream)
 /* Returns true if the stream already waits to be sent, and its claim has room for `size` more. */
 static bool is_counted(const struct http2_stream *stream, size_t size)
 {
-    size_t unsent = stream->out.size - stream->out_sent;
+    return budget_claim_covers(&stream->unsent, stream->out.size - stream->out_sent, size);
+}
 
-    return unsent > 0 && unsent + size <= stream->unsent.bytes;
+size_t http2_event_room(const struct http2_stream *stream)
+{
+    if (stream->out.size > stream->out_sent || !stream->begun)
+        return SIZE_MAX;
+    return budget_account_event_room(&stream->connection->account, http2_send_window(stream));
+}
+
+void http2_await_event_room(struct http2_stream *stream)
+{
+    stream->wants_room = true;
+    http2_send_note(stream);
 }
 
 int http2_answer_room(struct http2_stream *stream, size_t size, size_t unsent_bytes_max,

@@ -101,6 +101,23 @@ static void hand_on_large(struct http2_connection *connection)
     connection->charged_bytes = charged_bytes;
 }
 
+/* Lets the streams that wait for room add their events, in the order in which they began to wait. */
+static void hand_on_waiting(struct http2_connection *connection)
+{
+    struct list_link *waiting = &connection->sending[HTTP2_SEND_WAITING];
+
+    while (!list_alone(waiting)) {
+        struct http2_stream *stream = list_owner(waiting->next, struct http2_stream, send_link);
+
+        if (http2_event_room(stream) == 0)
+            return;
+        list_remove(&stream->send_link);
+        stream->wants_room = false;
+        (void)hand_on_one(stream);
+        http2_server_note_dirty(connection->server, connection);
+    }
+}
+
 /* ---- writing ---- */
 
 static void http2_connection_on_written(uv_write_t *write, int status)
@@ -109,6 +126,7 @@ static void http2_connection_on_written(uv_write_t *write, int status)
 
     assert(connection->writing != NULL);
     free(connection->writing);
+    budget_claim_release(&connection->unwritten);
     connection->writing = NULL;
     if (connection->closing)
         return;
@@ -142,7 +160,9 @@ static void http2_connection_write_out(struct http2_connection *connection, cons
         free(connection->writing);
         connection->writing = NULL;
         connection->failed = true;
+        return;
     }
+    budget_claim_set(&connection->unwritten, BUDGET_UNREAD, left);
 }
 
 static void send_frames(struct http2_connection *connection)
@@ -287,6 +307,7 @@ void http2_connection_flush(struct http2_connection *connection)
     if (connection->web_client != NULL)
         http2_web_client_wake(connection->web_client);
     hand_on_large(connection);
+    hand_on_waiting(connection);
     if (!list_alone(&connection->ready) || (room && !list_alone(&connection->held)))
         http2_server_note_dirty(connection->server, connection);
     else if (!room && list_alone(&connection->turn_link))
@@ -397,6 +418,7 @@ static struct http2_connection *new_connection(struct http2_server *server, stru
     channel_peer(channel, &connection->peer);
     budget_account_init(&connection->account, &server->budget, &connection->peer);
     budget_claim_init(&connection->burst, &connection->account);
+    budget_claim_init(&connection->unwritten, &connection->account);
     connection->settings_unacked = 1;
     channel->tcp.data = connection;
     list_append(&server->newcomers, &connection->link);

@@ -54,6 +54,7 @@ enum http2_send_list {
     HTTP2_SEND_SMALL,
     HTTP2_SEND_BULK,
     HTTP2_SEND_BLOCKED,
+    HTTP2_SEND_WAITING,
     HTTP2_SEND_LISTS
 };
 
@@ -136,6 +137,7 @@ struct http2_connection {
     uint8_t *writing;            /* bytes that the socket has not taken yet, or NULL */
     struct budget_account account;
     struct budget_claim burst;
+    struct budget_claim unwritten; /* accounts for `writing` */
     struct http_delivery delivery;
     struct http2_pings pings;
     size_t answer_bytes;

@@ -9,6 +9,7 @@
  *     BULK      like SMALL, for large answers. They are served only while SMALL is empty. Otherwise a page of keys, or a
  *               snapshot, would hold up the answers to all later writes on its connection.
  *     BLOCKED   its flow-control window is used up
+ *     WAITING   its next events are made only when those of other streams have left
  *
  * A stream is closed only in this file, or when a frame arrives. So it never closes within a call of its handler.
  */
@@ -25,18 +26,39 @@ static size_t unsent_bytes(const struct http2_stream *stream)
 }
 
 /* The size of a web answer is not known before it is made. So it counts as within its window, and
- * web requests wait for each other, but not for blocked answers of gRPC.
- *
- * A lasting stream also counts room for its next events, so that most of them need no accounting. */
+ * web requests wait for each other, but not for blocked answers of gRPC. */
 static void count_unsent(struct http2_stream *stream)
 {
-    bool is_lasting = http2_is_lasting(stream);
-    int64_t window = stream->web_call != NULL && !is_lasting ? INT64_MAX
-                                                             : http2_send_window(stream);
-    size_t bytes = unsent_bytes(stream);
-    size_t room = is_lasting && bytes > BUDGET_FREE_BYTES ? min_u64(bytes, BUDGET_SMALL_BYTES) : 0;
+    if (http2_is_lasting(stream))
+        budget_claim_set_events(&stream->unsent, unsent_bytes(stream), http2_send_window(stream));
+    else
+        budget_claim_set_unsent(&stream->unsent, unsent_bytes(stream),
+                                stream->web_call != NULL ? INT64_MAX : http2_send_window(stream),
+                                false);
+}
 
-    budget_claim_set_unsent(&stream->unsent, bytes + room, window + (int64_t)room, is_lasting);
+/* The budget counts only unsent bytes. This returns how much a stream's buffer may keep besides. */
+static size_t kept_bytes(const struct http2_stream *stream)
+{
+    const struct http2_server *server = stream->connection->server;
+    uint64_t share = server->limits.answer_bytes_max / max_u64(server->counters.streams, 1024);
+
+    return (size_t)max_u64(share, BUDGET_FREE_BYTES);
+}
+
+/* Moves the last bytes of a large message out of its buffer, because they may never be read. */
+static void shrink_blocked(struct http2_stream *stream)
+{
+    struct byte_buffer rest = {0};
+
+    if (!stream->begun || stream->out.capacity <= 4 * unsent_bytes(stream) + kept_bytes(stream))
+        return;
+    byte_buffer_append(&rest, stream->out.data + stream->out_sent, unsent_bytes(stream));
+    if (rest.failed)
+        return;
+    byte_buffer_release(&stream->out);
+    stream->out = rest;
+    stream->out_sent = 0;
 }
 
 void http2_send_note(struct http2_stream *stream)
@@ -51,12 +73,16 @@ void http2_send_note(struct http2_stream *stream)
     stream->is_bulk |= unsent_bytes(stream) >= BULK_ANSWER_BYTES;
     if (stream->is_reset || (stream->answered && unsent_bytes(stream) == 0))
         list = HTTP2_SEND_ENDING;
+    else if (unsent_bytes(stream) == 0 && stream->wants_room)
+        list = HTTP2_SEND_WAITING;
     else if (unsent_bytes(stream) == 0)
         return;
     else if (http2_send_window(stream) <= 0)
         list = HTTP2_SEND_BLOCKED;
     else
         list = stream->is_bulk ? HTTP2_SEND_BULK : HTTP2_SEND_SMALL;
+    if (list == HTTP2_SEND_BLOCKED)
+        shrink_blocked(stream);
     list_append(&stream->connection->sending[list], &stream->send_link);
 }
 
@@ -127,9 +153,8 @@ static void note_drained(struct http2_stream *stream)
 {
     size_t left = unsent_bytes(stream);
 
-    /* When all is sent, the stream may keep a buffer of up to 1/1024 of answer_bytes_max. */
     if (left == 0) {
-        byte_buffer_reset(&stream->out, stream->connection->server->limits.answer_bytes_max / 1024);
+        byte_buffer_reset(&stream->out, kept_bytes(stream));
         stream->out_sent = 0;
     }
     if (stream->wants_room && left <= stream->out_sent) {
@@ -144,7 +169,8 @@ static void count_sent(struct http2_stream *stream, size_t size)
 
     http2_limit_earn_frames(connection, size);
     connection->pings.has_sent_answer = true;
-    if (stream->claim.bytes > 0 || !list_alone(&connection->large))
+    if (stream->claim.bytes > 0 || !list_alone(&connection->large) ||
+        !list_alone(&connection->sending[HTTP2_SEND_WAITING]))
         connection->account.moved_bytes += size;
     stream->out_sent += size;
     stream->send_credit -= (int64_t)size;

@@ -32,6 +32,7 @@ static const struct http2_limits DEFAULTS = {
     .request_bytes_max = (size_t)512 * 1024 * 1024,
     .answer_bytes_max = (size_t)1024 * 1024 * 1024,
     .connection_answer_bytes_max = (size_t)16 * 1024 * 1024,
+    .watch_bytes_max = (size_t)1024 * 1024 * 1024,
     .control_frames_max = 10000,
     .greeting_ms = 10000,
     .request_ms = 30000,
@@ -50,6 +51,7 @@ static void http2_fill_limits(struct http2_limits *limits)
     OR_DEFAULT(limits, request_bytes_max);
     OR_DEFAULT(limits, answer_bytes_max);
     OR_DEFAULT(limits, connection_answer_bytes_max);
+    OR_DEFAULT(limits, watch_bytes_max);
     OR_DEFAULT(limits, control_frames_max);
     OR_DEFAULT(limits, greeting_ms);
     OR_DEFAULT(limits, request_ms);
@@ -239,7 +241,8 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
     client_budget_init(&server->budget,
                        (struct budget_limits){server->limits.request_bytes_max,
                                               server->limits.answer_bytes_max,
-                                              server->limits.connection_answer_bytes_max});
+                                              server->limits.connection_answer_bytes_max,
+                                              server->limits.watch_bytes_max});
     list_init(&server->web.calls);
     list_init(&server->web.ready);
     list_init(&server->free_streams);
@@ -278,6 +281,13 @@ void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(
 struct client_budget *http2_budget(struct http2_server *server)
 {
     return &server->budget;
+}
+
+uint32_t http2_reached_limit(const struct http2_server *server)
+{
+    uint32_t limit = server->limits.connections_max;
+
+    return http_port_connections(&server->port) >= limit ? limit : 0;
 }
 
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters)
