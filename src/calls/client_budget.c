@@ -490,6 +490,9 @@ void budget_claim_set_events(struct budget_claim *claim, size_t bytes, int64_t w
 {
     size_t room = bytes > BUDGET_FREE_BYTES ? (size_t)min_u64(bytes, BUDGET_SMALL_BYTES) : 0;
 
+    /* Otherwise each stream that is hardly read would grow by one step after another. */
+    if (room > 0 && client_budget_plenty(claim->account->budget) == 0)
+        room = 0;
     budget_claim_set_unsent(claim, bytes + room, window + (int64_t)room, true);
 }
 
@@ -505,9 +508,11 @@ void budget_claim_check_unread(struct budget_claim *claim)
 bool budget_claim_may_add(const struct budget_claim *claim, size_t bytes, int64_t window,
                           bool is_stream)
 {
+    size_t unsent = is_stream && claim->bytes == 0 ? BUDGET_FREE_BYTES : claim->bytes;
+
     return (is_stream || (int64_t)claim->bytes < window) &&
            budget_account_may_send(claim->account,
-                                   pool_of_unsent(claim->bytes + bytes, window, is_stream), bytes);
+                                   pool_of_unsent(unsent + bytes, window, is_stream), bytes);
 }
 
 /* ---- watches ---- */

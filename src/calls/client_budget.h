@@ -211,8 +211,8 @@ bool budget_claim_admit(struct budget_claim *claim, size_t expected_bytes);
 void budget_claim_set_unsent(struct budget_claim *claim, size_t bytes, int64_t window,
                              bool is_stream);
 
-/* Counts the unsent bytes of a stream in steps: the claim also gets room for the next events. Those
- * that it covers need no accounting. */
+/* Counts the unsent bytes of a stream in steps: while memory is plentiful, the claim also gets room
+ * for the next events. Those that it covers need no accounting. */
 void budget_claim_set_events(struct budget_claim *claim, size_t bytes, int64_t window);
 
 static inline bool budget_claim_covers(const struct budget_claim *claim, size_t unsent, size_t more)

@@ -26,7 +26,7 @@ def put_all(node, key, values):
         node.client.put(key, value, timeout=SECONDS)
 
 
-@pytest.mark.parametrize("connections, streams, size", [(1, 4000, 17_000), (500, 1, 140_000)])
+@pytest.mark.parametrize("connections, streams, size", [(1, 4000, 17_000), (200, 15, 20_000)])
 def test_many_streams_get_the_same_events(node, connections, streams, size):
     values = [NOISE[:size], b"small", NOISE[:1000]]
     with contextlib.ExitStack() as stack:

@@ -3,6 +3,7 @@
 streams are cheap, and can stay unread."""
 import collections
 import os
+import socket
 import sys
 
 from rpc import messages
@@ -16,6 +17,7 @@ SECONDS = 300
 class Crowd(h2.Connection):
     def __init__(self, port, window=1 << 30):
         super().__init__(port)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket.settimeout(SECONDS)
         self.received, self.next_stream = collections.defaultdict(bytearray), 1
         self.latest = 0  # Only the stream of the latest frame can have a whole response.
