@@ -334,8 +334,11 @@ bool budget_account_may_send(const struct budget_account *account, enum budget_p
 size_t budget_account_event_room(const struct budget_account *account, int64_t window)
 {
     size_t plenty = client_budget_plenty(account->budget);
-    uint64_t room = max_u64(plenty, account_send_room(account, BUDGET_EVENTS));
+    uint64_t room;
 
+    if (plenty >= account->budget->limits.connection_answer_bytes + BUDGET_SMALL_BYTES)
+        return plenty;
+    room = max_u64(plenty, account_send_room(account, BUDGET_EVENTS));
     if (room < BUDGET_SMALL_BYTES && account->bytes[BUDGET_EVENTS] > 0)
         return 0;
     room = min_u64(max_u64(room, BUDGET_SMALL_BYTES), window > 0 ? (uint64_t)window : 0);

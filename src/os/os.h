@@ -150,6 +150,10 @@ void os_tcp_packets(int socket, uint32_t *ret_sent, uint32_t *ret_lost);
  * machine, or 0 if that is unknown. */
 uint64_t os_tcp_waiting(int socket);
 
+/* Makes the socket count as full while this many bytes have not begun to leave, if the system can.
+ * Bytes on their way do not count, so a long link stays as fast. */
+void os_tcp_limit_unsent(int socket, int bytes);
+
 /* Returns true if the connection has been reset. */
 bool os_tcp_is_reset(int socket);
 

@@ -96,6 +96,16 @@ bool os_tcp_is_reset(int socket)
     return getpeername(socket, (struct sockaddr *)&peer, &(socklen_t){sizeof(peer)}) != 0;
 }
 
+void os_tcp_limit_unsent(int socket, int bytes)
+{
+#ifdef TCP_NOTSENT_LOWAT
+    (void)setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
+#else
+    (void)socket;
+    (void)bytes;
+#endif
+}
+
 void os_tcp_probes(int socket, int interval_s, int count)
 {
     (void)setsockopt(socket, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s));

@@ -332,6 +332,19 @@ static bool wants_spooled(struct watch_stream *stream, size_t size, size_t room)
     return size > room;
 }
 
+/* Appends a watcher's last event if the response stays tiny, and returns true then. Most responses
+ * are of this kind, and need no look at the budget. */
+static bool append_tiny(struct watch_hub *hub, const struct watcher *watcher, struct watch_hit hit)
+{
+    struct kv_bytes event = watch_batch_event(&hub->batch, hit.event, watcher->prev_kv);
+
+    if (hit.next != 0 || event.size == 0 || event.size > hub->batch.bytes_max ||
+        GRPC_ROOM_BYTES + hub->out.size + event.size > BUDGET_FREE_BYTES)
+        return false;
+    byte_buffer_append(&hub->out, event.data, event.size);
+    return !hub->out.failed;
+}
+
 /* Sends one response with the events from *hit on, and moves *hit past them. A stream without room
  * gets only what costs no memory: a tiny response, or events that are spooled already. */
 static int send_next_events(struct watch_hub *hub, const struct watcher *watcher, uint32_t *hit)
@@ -339,11 +352,16 @@ static int send_next_events(struct watch_hub *hub, const struct watcher *watcher
     struct spooled_events *spooled = &hub->spooled[2 * watcher->prev_kv + watcher->fragment];
     struct watch_stream *stream = watcher->stream;
     struct spool events = {0};
-    size_t room = hub_stream_room(stream);
+    size_t room;
     uint32_t first = *hit;
 
     byte_buffer_reset(&hub->out, KEPT_BYTES);
     watch_events_begin(&hub->out, &hub->head, watcher->by_id.id);
+    if (append_tiny(hub, watcher, hub->batch.hits[first])) {
+        *hit = 0;
+        return stream->sink->send(stream, hub->out.data, hub->out.size);
+    }
+    room = hub_stream_room(stream);
     if (wants_spooled(stream, spooled->spool.size, room) && skip_spooled(&hub->batch, spooled, hit))
         return send_spooled(hub, stream, &spooled->spool);
     if (room == 0 && !events_fit(hub, watcher, first, BUDGET_FREE_BYTES)) {

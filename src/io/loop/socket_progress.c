@@ -36,6 +36,11 @@ bool socket_has_moved(const uv_tcp_t *socket, uint64_t *mark)
     return *mark != before;
 }
 
+void socket_limit_unsent(uv_tcp_t *socket, int bytes)
+{
+    os_tcp_limit_unsent(socket_of(socket), bytes);
+}
+
 void socket_keep_alive(uv_tcp_t *socket, unsigned interval_s)
 {
     if (uv_tcp_keepalive(socket, 1, interval_s) == 0)

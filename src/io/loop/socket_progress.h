@@ -26,6 +26,9 @@ uint64_t socket_waiting(const uv_tcp_t *socket);
 /* Returns true if the output has moved since the last call with this `mark`, which begins as 0. */
 bool socket_has_moved(const uv_tcp_t *socket, uint64_t *mark);
 
+/* See os_tcp_limit_unsent(). */
+void socket_limit_unsent(uv_tcp_t *socket, int bytes);
+
 /* Turns TCP keepalive on, as etcd does. An idle connection is probed at this interval, and ends
  * after nine probes without an answer. With libuv's own setting, unanswered probes are repeated
  * each second, so an outage of ten seconds could end every idle watch. */

@@ -45,10 +45,14 @@ def memory_watches():
         leaker, *readers = [stack.enter_context(Crowd(node.client_port)) for _ in range(9)]
         sleeper = stack.enter_context(Crowd(node.client_port, window=1000))
         try:
+            for number in range(30):
+                put(node, b"key/%d" % number, MIB)
             count, reason = leaker.leak(leaker.watch([b"leak"])[0], 300_000)
             show(f"A client has leaked {count} watches, and was then told: {reason}")
             assert "too many watches" in str(reason), "no watch was refused"
             unread = sleeper.watch([b"config"] * 2000)
+            for _ in range(100):  # Nobody reads these sockets, whose buffers count for the group too.
+                stack.enter_context(Crowd(node.client_port)).watch([b"config"] * 20)
             streams = [reader.watch([b"config"] * 500) for reader in readers]
             for size in sizes:
                 put(node, b"config", size)
@@ -58,9 +62,9 @@ def memory_watches():
             sleeper.expect({unread[-1]: values})
         finally:
             check_survival(node, group)
-        show(f"4000 streams have got {sum(sizes)} bytes each, beside 2000 that are not read. "
+        show(f"4000 streams have got {sum(sizes)} bytes each, beside 4000 that are not read. "
              f"The member has {group.counter('memory.stat', 'anon') // MIB} MiB of its own, "
-             f"and the group's peak was {int((group.folder / 'memory.peak').read_text()) // MIB} MiB.")
+             f"and its sockets have {group.counter('memory.stat', 'sock') // MIB} MiB.")
 
 
 def memory_change():

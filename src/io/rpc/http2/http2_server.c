@@ -19,7 +19,9 @@
 
 #include <decree/error.h>
 
+#include "arithmetic.h"
 #include "prng.h"
+#include "socket_progress.h"
 
 #define CLOSING_TIMER_MS 50u
 
@@ -144,6 +146,10 @@ static void http2_server_take(void *context, struct channel *channel, bool is_ht
     struct http2_server *server = context;
 
     assert(!server->closing);
+    /* The kernel would keep megabytes for each client that does not read, and they count for a
+     * container's limit. */
+    socket_limit_unsent(&channel->tcp, (int)max_u64(server->limits.answer_bytes_max / 256,
+                                                    HTTP2_PAYLOAD_BYTES_MAX));
     if (is_http2)
         http2_connection_adopt(server, channel, bytes, size);
     else if (server->http1 != NULL)
