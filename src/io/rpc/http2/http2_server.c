@@ -148,8 +148,8 @@ static void http2_server_take(void *context, struct channel *channel, bool is_ht
     assert(!server->closing);
     /* The kernel would keep megabytes for each client that does not read, and they count for a
      * container's limit. */
-    socket_limit_unsent(&channel->tcp, (int)max_u64(server->limits.answer_bytes_max / 256,
-                                                    HTTP2_PAYLOAD_BYTES_MAX));
+    socket_limit_unsent(
+        &channel->tcp, (int)max_u64(server->limits.answer_bytes_max / 64, HTTP2_PAYLOAD_BYTES_MAX));
     if (is_http2)
         http2_connection_adopt(server, channel, bytes, size);
     else if (server->http1 != NULL)
