@@ -178,6 +178,9 @@ void sim_backup_add(struct sim_backup *backup, const Decree__V1__BackupChanges *
     if (backup->is_first &&
         (backup->is_new_chain || backup->files[backup->newest].snapshot.revision != 0))
         folder_begin_file(backup, changes->cluster_id);
+    /* A new stream often means a restart, which must judge the files' ages across a wrong date. */
+    if (backup->is_first && folder_one_in(backup, 2))
+        backup->is_running = false;
     backup->is_first = false;
     if (backup->is_full)
         return;
