@@ -118,7 +118,8 @@ static bool leadership_can_scout(const struct decree_paxos *paxos)
     if (paxos->passive || paxos->absent)
         return false;
     return !paxos->scout.running && !outbox_is_stalled(outbox) && paxos->log.end == 0 &&
-           membership_votes(&outbox->members) && election_can_lead(&paxos->election, outbox);
+           membership_votes(&outbox->members) && election_can_lead(&paxos->election, outbox) &&
+           outbox->record_count < outbox->records_max;
 }
 
 /* With the setting scout_on_demand, a node runs phase 1 only while it has something to propose. */

@@ -212,6 +212,18 @@ static void test_a_read_waits_while_too_many_rounds_are_under_way(void **state)
     assert_int_equal(effects.read_count, 1);
 }
 
+static void test_a_ballot_waits_for_room_for_its_promise(void **state)
+{
+    (void)state;
+    reach_quorum();
+    fill_records();
+    STEP(CAMPAIGN);
+    wake_after(400);
+    assert_int_equal(status().promised.round, 0);
+    wake_after(400);
+    assert_int_equal(status().promised.round, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -228,6 +240,7 @@ int main(void)
         STORY(test_no_journal_is_cut_before_its_decisions_are_recorded),
         STORY(test_reads_wait_until_new_numbers_are_durable),
         STORY(test_a_read_waits_while_too_many_rounds_are_under_way),
+        STORY(test_a_ballot_waits_for_room_for_its_promise),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
