@@ -590,7 +590,7 @@ static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_typ
                       is_cancelled ? 0 : schedule->checkpoint.due_ns);
     case JOB_DIRECT:
     case JOB_NONE:
-        break;
+        assert(false);
     }
     return NEVER;
 }
@@ -660,9 +660,10 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
     case JOB_CHECK:
     case JOB_PERMIT:
     case JOB_DROP_SEGMENT:
+        break;
     case JOB_DIRECT:
     case JOB_NONE:
-        break;
+        assert(false);
     }
 }
 
@@ -726,7 +727,6 @@ void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64
 {
     struct job *job = &schedule->workers[worker].job;
 
-    assert(job->type != JOB_NONE);
     assert((worker == WORKER_OWNER) == (job->type == JOB_DIRECT));
     if (job->outcome.result != 0 && job->type != JOB_DIRECT && job->error.fatal)
         fail(schedule, &job->error);
@@ -783,8 +783,9 @@ void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64
     case JOB_END_SENDING:
     case JOB_SEAL:
     case JOB_DROP_CHECKPOINT:
-    case JOB_NONE:
         break;
+    case JOB_NONE:
+        assert(false);
     }
     job->type = JOB_NONE;
 }

@@ -344,17 +344,34 @@ static void test_a_failed_journal_fills_and_awaits_no_segment(void **state)
     assert_true(schedule_has_ended(&schedule, WORKER_WRITER));
 }
 
-static void test_a_failed_sync_is_fatal_unless_it_lacks_room_or_a_descriptor(void **state)
+static void test_a_failed_sync_is_fatal_unless_it_lacks_room_or_has_not_begun(void **state)
 {
-    static const int causes[] = {ENOSPC, EDQUOT, EMFILE, ENFILE, EIO, ETIMEDOUT};
+    static const int causes[] = {ENOSPC, EDQUOT, EMFILE, ENFILE, ENOENT, EACCES, EIO, ETIMEDOUT};
 
     (void)state;
-    for (int i = 0; i < 6; i++) {
+    for (size_t i = 0; i < sizeof(causes) / sizeof(*causes); i++) {
         struct store_error error = {.code = DECREE_IO, .system_errno = causes[i]};
 
         assert_int_equal(store_error_of_sync(&error), DECREE_IO);
         assert_int_equal(error.fatal, causes[i] == EIO || causes[i] == ETIMEDOUT);
     }
+}
+
+static void test_nothing_is_written_while_a_file_is_lost(void **state)
+{
+    (void)state;
+    schedule.limits.check_ns = MS;
+    fail_job(WORKER_SEGMENTS, JOB_CHECK, ENOENT, false);
+    assert_null(append_and_flush());
+    assert_int_equal(sleeps(WORKER_WRITER), SCHEDULE_NEVER);
+    assert_int_equal(reported(), 1);
+    assert_true(news.has_trouble && news.trouble.system_errno == ENOENT && !news.trouble.fatal);
+    now_ns = sleeps(WORKER_SEGMENTS);
+    take(WORKER_SEGMENTS, JOB_CHECK)->outcome.wants_renewal = true;
+    done(WORKER_SEGMENTS);
+    succeed(JOB_RENEW);
+    write_and_sync();
+    assert_true(news.has_trouble && news.trouble.code == 0);
 }
 
 int main(void)
@@ -379,7 +396,8 @@ int main(void)
         STORY(test_a_stop_orders_no_segment),
         STORY(test_a_stop_drops_the_segment_and_still_writes_the_records),
         STORY(test_a_failed_journal_fills_and_awaits_no_segment),
-        STORY(test_a_failed_sync_is_fatal_unless_it_lacks_room_or_a_descriptor),
+        STORY(test_a_failed_sync_is_fatal_unless_it_lacks_room_or_has_not_begun),
+        STORY(test_nothing_is_written_while_a_file_is_lost),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

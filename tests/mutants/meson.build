@@ -41,3 +41,12 @@ test('mutants-sample', mutants_python, suite: 'mutants', timeout: 600, depends: 
 test('mutants-affected', mutants_python, suite: 'mutants', timeout: 60, args: ['-B', files('test_affected.py')])
 test('mutants-changes', mutants_python, suite: ['mutants', 'thorough'], timeout: 60, args: ['-B', files('../mutation/test_changes.py')])
 test('mutants-switches', mutants_python, suite: ['mutants', 'thorough'], timeout: 60, args: ['-B', files('../mutation/test_switches.py')])
+
+# Each branch of these parts has to be taken by a test.
+foreach part, programs : {
+  'paxos': [suite_programs['paxos'], suite_programs['paxos_no_memory'], suite_programs['paper'], golden],
+  'journal': [suite_programs['journal'], suite_programs['schedule_no_memory']],
+}
+  test('branches-' + part, mutants_python, suite: ['mutants', 'thorough', 'unsanitized'], timeout: 120, depends: programs,
+    args: ['-B', files('branches.py'), meson.project_build_root(), part])
+endforeach

@@ -26,7 +26,7 @@ def compile_commands(build):
     for entry in json.load(open(os.path.join(build, "compile_commands.json"), encoding="utf-8")):
         path = os.path.realpath(os.path.join(build, entry["file"]))
         sources = [path]
-        if os.path.basename(path).startswith("unit-"):
+        if os.path.basename(path).startswith("unit-") and os.path.exists(path):  # A partial build lacks some units.
             names = re.findall(r'"(.*)"', open(path, encoding="utf-8").read())
             sources = [os.path.realpath(os.path.join(build, name)) for name in names]
         for source in sources:

@@ -235,6 +235,15 @@ static int begin(void **state)
 
 #define WITH_PEERS(name) cmocka_unit_test_setup_teardown(name, begin, story_end)
 
+static void test_an_absent_member_scouts_only_after_its_return(void **state)
+{
+    (void)state;
+    paxos_set_absent(core, true);
+    assert_false(scouts_within(3000));
+    paxos_set_absent(core, false);
+    assert_true(scouts_within(300));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -250,6 +259,7 @@ int main(void)
         WITH_PEERS(test_it_lets_others_try_first_during_its_rest),
         WITH_PEERS(test_a_reluctant_member_waits_unless_it_succeeds_itself),
         WITH_PEERS(test_a_passive_member_says_so_and_never_scouts),
+        WITH_PEERS(test_an_absent_member_scouts_only_after_its_return),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
