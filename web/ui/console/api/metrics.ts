@@ -31,6 +31,11 @@ export class Metrics {
     return this.all("etcd_server_id")[0]?.labels.server_id ?? "";
   }
 
+  /** The cluster's id in hexadecimal, as the commands print it. */
+  get clusterId(): string {
+    return this.all("decree_cluster_info")[0]?.labels.cluster_id ?? "";
+  }
+
   /**
    * A text that distinguishes clusters, even those with the same names and addresses. It is empty before a member has
    * joined.

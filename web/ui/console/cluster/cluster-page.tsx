@@ -10,7 +10,7 @@ import { mergeEvents } from "../model/chronicle";
 import type { ClusterView } from "../model/view";
 import { say } from "../say";
 import { ClusterRing } from "./cluster-ring";
-import { Latencies, Throughput } from "./curves";
+import { Latencies, Requests, Slots } from "./curves";
 import { MemberCard, MemberFigures } from "./member-card";
 import { Fact, LivePage, Panel, ToneSign } from "./parts";
 
@@ -24,8 +24,8 @@ export function ClusterPage() {
         <>
           <Findings />
           <div class="cluster-top">
-            <ClusterRing view={view} />
             <Summary view={view} />
+            <ClusterRing view={view} />
             <Events />
           </div>
           <Latencies view={view} />
@@ -35,6 +35,9 @@ export function ClusterPage() {
                 <MemberFigures member={member} />
               </MemberCard>
             ))}
+          </div>
+          <div class="card">
+            <Slots view={view} />
           </div>
           <p class="muted">{say("source", { witness: view.witnessName })}</p>
         </>
@@ -47,18 +50,18 @@ function Summary({ view }: { view: ClusterView }) {
   const { leader, ballot, quorum, alarms, witness } = view;
   return (
     <section class="card cluster-summary" aria-label={say("summary")}>
-      <h2 class="unseen">{say("summary")}</h2>
+      <h2>{say("summary.cluster", { id: witness.metrics.clusterId })}</h2>
+      <Requests view={view} />
       <dl class="live-tiles">
         <Fact label="role.leader">{leader?.name ?? say("value.none")}</Fact>
-        <Fact label="fact.ballot">{ballot ?? count()}</Fact>
         <Fact label="fact.heard">{say("value.of", { part: quorum.heard, whole: quorum.voters })}</Fact>
         <Fact label="fact.keys">{count(witness.metrics.get("etcd_debugging_mvcc_keys_total"))}</Fact>
         <Fact label="fact.revision">{count(witness.metrics.get("etcd_debugging_mvcc_current_revision"))}</Fact>
         <Fact label="fact.alarms">
           {alarms.length > 0 ? <span class="toned tone-bad">{alarms.join(", ")}</span> : say("value.none")}
         </Fact>
+        <Fact label="fact.ballot">{ballot ?? count()}</Fact>
       </dl>
-      <Throughput view={view} />
     </section>
   );
 }

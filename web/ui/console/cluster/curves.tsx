@@ -23,7 +23,21 @@ function curveOf(id: string, view: ClusterView) {
   };
 }
 
-export function Throughput({ view }: { view: ClusterView }) {
+export function Requests({ view }: { view: ClusterView }) {
+  const lines: Line<Point>[] = [
+    { label: say("chart.writes"), value: ({ writes }) => writes },
+    { label: say("chart.reads"), isDashed: true, value: ({ reads }) => reads },
+  ];
+  const missing = view.members.filter(({ reach }) => reach !== "ok");
+  return (
+    <>
+      <Chart title={say("chart.requests")} {...curveOf(WHOLE_CLUSTER, view)} lines={lines} topMin={10} format={count} />
+      {missing.length > 0 && <p class="muted">{say("chart.without", { names: names(missing) })}</p>}
+    </>
+  );
+}
+
+export function Slots({ view }: { view: ClusterView }) {
   const lines: Line<Point>[] = [{ label: say("chart.decided"), value: ({ slots }) => slots }];
   return (
     <Chart title={say("chart.slots")} {...curveOf(WHOLE_CLUSTER, view)} lines={lines} topMin={10} format={count} />

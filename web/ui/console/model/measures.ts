@@ -64,6 +64,14 @@ export function latency(kind: LatencyKind, intervals: readonly Interval[]): Late
   return { mean: sum / total, p99: p99 ?? bounds.at(-1) ?? 0, isBeyond: p99 === undefined };
 }
 
+/** Returns the number of reads or writes of keys that have ended in this interval. */
+export function requests(kind: "read" | "write", interval: Interval): number {
+  const { name, methods } = HISTOGRAMS[kind];
+  return seriesGrowth(interval, `${name}_count`)
+    .filter(({ labels }) => methods.includes(labels.grpc_method ?? ""))
+    .reduce((sum, { value }) => sum + value, 0);
+}
+
 function seriesGrowth({ before, after }: Interval, name: string): Series[] {
   const earlier = new Map(before.all(name).map(({ labels, value }) => [JSON.stringify(labels), value]));
   return after

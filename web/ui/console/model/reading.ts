@@ -3,7 +3,7 @@
 
 import type { MembersReport } from "../api/messages";
 import type { Metrics } from "../api/metrics";
-import { hasRestarted, type Interval } from "./measures";
+import { hasRestarted, type Interval, requests } from "./measures";
 
 /**
  * Rates are computed only between polls that are at most this far apart. An average over a longer time would not show
@@ -26,6 +26,8 @@ export interface Reading extends Answers {
   /** The metrics of this poll and the previous one. Absent at first, after a gap in the polls, and after a restart. */
   interval?: Interval;
   slotsPerSecond?: number;
+  readsPerSecond?: number;
+  writesPerSecond?: number;
 }
 
 export function nextReading(previous: Reading | undefined, answers: Answers): Reading {
@@ -34,7 +36,13 @@ export function nextReading(previous: Reading | undefined, answers: Answers): Re
   const ms = answers.at - previous.at;
   const slots = answers.metrics.slot - previous.metrics.slot;
   if (ms <= 0 || ms > INTERVAL_MS_MAX || slots < 0 || hasRestarted(interval)) return answers;
-  return { ...answers, interval, slotsPerSecond: (1000 * slots) / ms };
+  return {
+    ...answers,
+    interval,
+    slotsPerSecond: (1000 * slots) / ms,
+    readsPerSecond: (1000 * requests("read", interval)) / ms,
+    writesPerSecond: (1000 * requests("write", interval)) / ms,
+  };
 }
 
 export const ALARM = /^memberID:(\d+) alarm:(NOSPACE|CORRUPT)/;

@@ -31,6 +31,8 @@ test("under load, the leader that served the page dies, returns, and the cluster
   const first = await cluster.leader();
   await page.goto(first.consoleUrl);
   await expectHealth(page, /^The cluster survives 1 more failure.*n\d leads/);
+  await expect(page.getByRole("heading", { name: /^Cluster [0-9a-f]{16}$/ })).toBeVisible();
+  await expect(page.getByRole("region", { name: "Summary" })).toContainText(/Requests per second.*writes[1-9].*Ballot/);
   await expect(page.getByRole("figure", { name: "Slots per second" })).toContainText(/decided[1-9]/);
   await expect(page.getByRole("region", { name: "Latency" }).getByRole("img")).toHaveCount(4);
 
