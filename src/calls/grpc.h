@@ -95,6 +95,7 @@ struct grpc_call {
     /* The call was diverted with grpc_detour(), and given back with grpc_end_detour(). */
     bool was_detoured;
     bool requires_leader;
+    bool is_forwarded; /* The call has the header X-Forwarded-For, so it comes through a proxy. */
     /* The user-agent header says that the call comes from decree's own client (grpc_client.c). */
     bool is_of_decree;
     bool wants_pings; /* set by a handler that must learn soon if its client is frozen */

@@ -274,6 +274,7 @@ static struct grpc_local *local_new(struct grpc_server *server,
                                      strlen(request->path));
     call->is_local = true;
     call->requires_leader = request->requires_leader;
+    call->is_forwarded = request->is_forwarded;
     call->is_own = request->is_own;
     call->timeout_ms = request->timeout_ms;
     call->has_timeout = request->timeout_ms > 0;

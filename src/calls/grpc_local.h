@@ -33,7 +33,7 @@ struct grpc_local_request {
     /* The client, which is copied without its common name. It may be NULL. */
     const struct channel_peer *peer;
     uint64_t timeout_ms; /* the client's deadline; 0: it has none */
-    bool requires_leader, is_own;
+    bool requires_leader, is_forwarded, is_own;
     bool stays_open;       /* The stream begins without a message; see grpc_local_send(). */
     grpc_local_done *done; /* receives the result of a unary call */
     void *context;         /* is passed to done(), or to the callbacks in grpc_local_events */

@@ -39,8 +39,8 @@ struct member_memory;
 
 struct backend {
     const struct backend_ops *ops;
-    /* The ids that clients see. They never change. backend_cluster_id() and backend_member_id()
-     * derive them. */
+    /* The ids that clients see, from the roster. They change only if the founders have begun with
+     * different ones, and the cluster's id also in a recovery. */
     uint64_t cluster_id;
     uint64_t member_id;
     enum backend_role role; /* this member's role, as of the last turn */
@@ -91,7 +91,7 @@ struct backend_status {
     uint64_t leader_id; /* 0 if no leader is known */
     /* A leader is known, or the voters have just changed and are electing one. */
     bool expects_leader;
-    uint64_t term;          /* the round of the leader's ballot */
+    uint64_t term;          /* the round of the leader's ballot, or 0 without a leader */
     uint64_t decided;       /* slots known to be decided */
     uint64_t applied;       /* slots applied to the store */
     uint64_t storage_bytes; /* the size of the store on disk, or in memory if there is no disk */
@@ -150,8 +150,8 @@ struct backend_ops {
      * next query, or the next turn. */
     const struct kv_result *(*query)(struct backend *backend, const struct decree_value *command);
 
-    /* Returns the round of the leader's ballot. It must be cheap, because every response needs
-     * it. */
+    /* Returns the term for clients, which never falls. It must be cheap, because every response
+     * needs it. */
     uint64_t (*term)(struct backend *backend);
 
     void (*status)(struct backend *backend, struct backend_status *ret_status);
@@ -214,8 +214,8 @@ static inline bool backend_role_is_learner(enum backend_role role)
 /* Returns the member with this public id, or NULL. It is borrowed until the next turn. */
 const struct roster_member *backend_find_member(struct backend *backend, uint64_t member_id);
 
-/* These return the ids that clients see for a cluster and its founders. They are the same on every
- * member and after every restart, and never 0. */
+/* These return the ids that releases before 0.6.0 give to a cluster and its founders. They are never
+ * 0. start_plan.c chooses those of a new cluster. */
 uint64_t backend_cluster_id(const char *cluster_token);
 uint64_t backend_member_id(const char *cluster_token, const char *member_name);
 

@@ -424,6 +424,7 @@ void etcd_follow(struct etcd *etcd)
     watch_hub_turn(etcd->services.watch_hub);
     lessor_turn(etcd->services.lessor);
     members_observers_turn(&etcd->services);
+    publisher_follow(&etcd->publisher);
 }
 
 void etcd_turn(struct etcd *etcd)

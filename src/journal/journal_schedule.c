@@ -473,6 +473,8 @@ void schedule_members(struct journal_schedule *schedule, const struct journal_me
 
     members_supersede(&order.members, &schedule->members.members);
     schedule->members = order;
+    if (members->goes_first)
+        schedule->workers[WORKER_WRITER].turn = JOB_MEMBERS;
     schedule->sync_wanted = schedule->appended;
     wake(schedule, WORKER_WRITER);
 }

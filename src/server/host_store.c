@@ -235,6 +235,11 @@ static struct engine *node_engine(void *context)
     return host_engine(host_of(context));
 }
 
+static uint64_t node_term(void *context)
+{
+    return host_term(host_of(context));
+}
+
 static const struct roster *node_roster(void *context)
 {
     return host_roster(host_of(context));
@@ -313,6 +318,7 @@ void host_store_attach(struct host_store *store, struct host *host, struct etcd 
                                       .status = host_latest_status(host),
                                       .engine = node_engine,
                                       .roster = node_roster,
+                                      .term = node_term,
                                       .progress = node_progress,
                                       .not_taken = node_not_taken,
                                       .proposal_bytes = node_proposal_bytes,

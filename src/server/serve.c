@@ -254,6 +254,7 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .lacks_base = member->lacks_base,
                                           .lacks_part = kv_extension == NULL,
                                           .public_id = backend_cluster_id(member->token),
+                                          .varies_ids = options->founding == NULL,
                                           .rank = member_rank(options->settings.lead),
                                           .on_roster = on_member_roster,
                                           .on_fate = serve_on_fate,

@@ -490,6 +490,7 @@ void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
     options->reload = options->watchers > 0 ? choose_fault(&prng, 200 * MS, 2000 * MS) : 0;
     choose_store(options);
     choose_pace(options);
+    options->terms = 1;
     choose_operator(options);
 }
 
@@ -524,6 +525,8 @@ static const char *check_store_and_operator(const struct sim_options *options)
         return "backup, outage, auto-join and recover must be 0 or 1";
     if (options->backup != 0 && options->snapshot == 0)
         return "backup needs snapshot";
+    if (options->terms > (options->etcd ? 1 : 0))
+        return "terms needs --etcd, and must be 0 or 1";
     if (options->timer_slack > (options->etcd ? 1 : 0))
         return "timer-slack needs --etcd, and must be 0 or 1";
     if (options->hasty_records > RANDOM_MILLION)

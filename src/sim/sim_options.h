@@ -118,6 +118,7 @@
     X(depose, DURATION, "mean time until a leader is cut off and replaced at once; with --etcd")  \
     X(reload, DURATION, "mean time until a member loads its own store anew; with --etcd")         \
     X(stop, DURATION, "mean time between orderly stops of a member; with --etcd")                 \
+    X(terms, COUNT, "1: members store the term for their answers; with --etcd")                   \
     X(timer_slack, COUNT, "1: timed tasks run as late as a server lets them; with --etcd")        \
     X(leaf_keys, COUNT, "keys at which a leaf of the index splits; 0: 64; with --etcd")           \
     X(key_bytes, BYTES, "padding of each key; with --etcd")                                       \

@@ -25,6 +25,7 @@ from registers import RegisterLoad
 from rpc import messages
 from store_scenes import Damaged
 from test_backup import Follower, begin_anew, histories, put
+from test_identities import agreed_ids
 from wait import wait_until
 from watches import Stream, grpc
 
@@ -343,6 +344,28 @@ def test_hashes_and_snapshots_across_releases(released, tmp_path, request):
             run(DECREE, "snapshot", "save", tmp_path / "db-1", "--rotate=db-*", "--keep=1",
                 "--endpoints", cluster.nodes[0].endpoint)
             run(released, "snapshot", "restore", tmp_path / "db-1", "--data", tmp_path / "rotated")
+    finally:
+        cluster.close()
+
+
+@pytest.mark.parametrize("released", ["0.5.0"], indirect=True)
+@pytest.mark.parametrize("founders", ["old old new", "new old new", "new new old", "new new new"])
+def test_founders_of_two_releases_agree_on_ids_and_keep_them(released, tmp_path, founders):
+    """The third founder comes when the others have decided their first roster. Then all go back, and forward again."""
+    cluster = Cluster(tmp_path)
+    try:
+        for node, age in zip(cluster.nodes, founders.split()):
+            node.program = released if age == "old" else DECREE
+        cluster.start(*cluster.nodes[:2])
+        wait_until(lambda: " identity=" in cluster.nodes[0].text_of_log(), 60, "there is a roster")
+        cluster.start(cluster.nodes[2])
+        cluster.wait_for_leader()
+        ids = agreed_ids(cluster)
+        for program in DECREE, released, DECREE:
+            cluster.close()
+            for node in cluster.nodes:
+                node.program = program
+            assert agreed_ids(cluster.started()) == ids
     finally:
         cluster.close()
 

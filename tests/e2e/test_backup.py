@@ -80,11 +80,21 @@ def put(node, key, value=b"v", **options):
     return node.client.put(key, value, **options).header.revision
 
 
-def begin_anew(cluster):
-    """Replaces the cluster by an empty one with the same id, as a second restore of one snapshot would."""
+def start_with_twin(cluster):
+    """Starts a cluster of one, and keeps a copy of its empty store for begin_anew()."""
+    node, = cluster.started().nodes
+    assert node.terminate() == 0
+    shutil.copytree(node.data, node.data + ".twin")
+    return cluster.started()
+
+
+def begin_anew(cluster, origin=None):
+    """Replaces the cluster by an empty one with the same id, or with that of `origin`. Only an earlier release needs no twin."""
     cluster.nodes[0].kill()
-    shutil.rmtree(cluster.nodes[0].data)
-    cluster.started()
+    shutil.rmtree(cluster.nodes[0].data, ignore_errors=True)
+    if cluster.nodes[0].program == DECREE:
+        shutil.copytree((origin or cluster).nodes[0].data + ".twin", cluster.nodes[0].data)
+    return cluster.started()
 
 
 @pytest.fixture
@@ -135,7 +145,7 @@ def test_a_deleted_prefix_comes_back(make_cluster, follower, tmp_path, closing):
 
 
 def test_gaps_full_disks_other_histories_and_damage(make_cluster, follower, tmp_path):
-    cluster = make_cluster(1).started()
+    cluster = start_with_twin(make_cluster(1))
     node = cluster.nodes[0]
     follower.start(node.endpoint)
     follower.reach(put(node, b"a"))
@@ -242,7 +252,7 @@ def histories(follower):
         ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b""), 4], False)),
 ], ids=["the_same_but_compacted", "other_keys", "only_the_past_differs", "compacted", "the_difference_is_compacted"])
 def test_a_chain_continues_only_its_own_history(make_cluster, follower, first, second, is_same):
-    cluster = make_cluster(1).started()
+    cluster = start_with_twin(make_cluster(1))
     node = cluster.nodes[0]
 
     def play(steps):
@@ -300,7 +310,7 @@ def test_lost_files_are_noticed_and_replaced(make_cluster, follower):
 
 @pytest.mark.thorough
 def test_status_0_means_that_the_latest_moment_restores(make_cluster, follower):
-    cluster = make_cluster(1).started()
+    cluster = start_with_twin(make_cluster(1))
     node = cluster.nodes[0]
     follower.start(node.endpoint)
     follower.reach(put(node, b"a"))
@@ -407,7 +417,7 @@ def test_undo_puts_back_only_what_is_absent(make_cluster, follower):
 
 @pytest.mark.thorough
 def test_undo_refuses_a_stale_or_foreign_backup(make_cluster, follower):
-    cluster = make_cluster(1).started()
+    cluster = start_with_twin(make_cluster(1))
     node = cluster.nodes[0]
 
     def undo(*words, status=0):

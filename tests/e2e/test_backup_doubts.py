@@ -14,7 +14,7 @@ import pytest
 
 from needs import need_preload
 from nodes import DECREE
-from test_backup import SECONDS, Follower, begin_anew, follower, histories, put  # noqa: F401
+from test_backup import SECONDS, Follower, begin_anew, follower, histories, put, start_with_twin  # noqa: F401
 from test_backup_faults import YEAR, flip_bit, run
 from test_snapshot import decree
 from wait import wait_until
@@ -60,7 +60,7 @@ def test_undo_does_not_guess_if_the_backup_lacks_a_revision(make_cluster, follow
 
 
 def test_undo_refuses_another_cluster_with_the_same_id(make_cluster, follower):  # noqa: F811
-    cluster = make_cluster(1).started()
+    cluster = start_with_twin(make_cluster(1))
     node = cluster.nodes[0]
     revision = follow_a_deletion(follower, node)
     follower.kill()
@@ -73,7 +73,7 @@ def test_undo_refuses_another_cluster_with_the_same_id(make_cluster, follower): 
 
 
 def test_undo_tells_two_histories_apart(make_cluster, follower):  # noqa: F811
-    cluster = make_cluster(1).started()
+    cluster = start_with_twin(make_cluster(1))
     node = cluster.nodes[0]
     revision = follow_a_deletion(follower, node, b"first")
     follower.kill()
@@ -330,7 +330,8 @@ def balancer(choose):
 def test_a_snapshot_of_a_fork_never_counts(make_cluster, follower, ahead, is_cut):  # noqa: F811
     """The follower's first snapshot comes from another cluster with the same id. If that snapshot is ahead of the changes,
     the follower waits for them, but only while their stream lasts."""
-    own, fork = (make_cluster(1).started().nodes[0] for _ in range(2))
+    cluster = start_with_twin(make_cluster(1))
+    own, fork = cluster.nodes[0], begin_anew(make_cluster(1), cluster).nodes[0]
     assert own.client.range(b"x").header.cluster_id == fork.client.range(b"x").header.cluster_id
     last = put(own, b"own")
     for _ in range(1 + ahead):

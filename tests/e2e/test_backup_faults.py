@@ -17,7 +17,7 @@ import pytest
 
 from needs import need_preload
 from nodes import DECREE
-from test_backup import SECONDS, Follower, follower, histories, put  # noqa: F401
+from test_backup import Follower, SECONDS, begin_anew, follower, histories, put, start_with_twin  # noqa: F401
 from test_checkpoint import SMALL_JOURNAL, write
 from test_snapshot import decree
 from wait import wait_until
@@ -142,12 +142,14 @@ class World:
             self.note(put(self.node, key, b"%d" % self.write_count))
 
     def restore_seed(self):
-        """Restores the member from the same snapshot each time, which gives it the same cluster id."""
-        self.node.kill()
-        shutil.rmtree(self.node.data)
-        decree("snapshot", "restore", self.folder / "seed", "--name", self.node.name, "--cluster", self.cluster.spec,
-               "--data", self.node.data)
-        self.cluster.started()
+        """Returns to the same restored folder each time, so all histories have the same cluster id."""
+        if not os.path.exists(self.node.data + ".twin"):
+            self.node.kill()
+            shutil.rmtree(self.node.data)
+            decree("snapshot", "restore", self.folder / "seed", "--name", self.node.name, "--cluster", self.cluster.spec,
+                   "--data", self.node.data)
+            start_with_twin(self.cluster)
+        begin_anew(self.cluster)
         self.fork_count += 1
         self.compacted = 0
         self.note(self.seed_revision)

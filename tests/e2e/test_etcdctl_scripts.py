@@ -26,13 +26,17 @@ talk() { coproc { exec "$PROGRAM" watch -i; }; printf '%s\n' "${@:2}" >&${COPROC
 
 
 def play(cluster, programs):
-    text = ""
+    """Returns the transcript. Each cluster has other ids, so they are replaced by those of the table."""
+    text, header = "", cluster.nodes[0].client.status().header
     for mark, line in re.findall(r"^([$%]) (.*)$", TABLE.read_text("utf-8"), re.MULTILINE):
         variables = dict(os.environ, PROGRAM=programs[mark], ETCDCTL_ENDPOINTS=cluster.endpoints)
         done = subprocess.run(["timeout", "30", "bash", "-c", FUNCTIONS + line], cwd=Path(cluster.nodes[0].data).parent,
                               env=variables, input="", capture_output=True, encoding="utf-8")
         text += f"{mark} {line}\n{done.stdout}" + (f"[exit {done.returncode}]\n" if done.returncode else "")
-    return text
+    dump = bytes([10, 24]) + type(header)(cluster_id=header.cluster_id, member_id=header.member_id).SerializeToString()
+    text = text.replace(f"{dump[:16].hex(' ')}\n {dump[16:].hex(' ')}",
+                        "0a 18 08 8e 93 eb c4 90 dc 83 cf 6b 10 83 a1 de\n 90 fa bb 94 8e 75")
+    return text.replace(str(header.cluster_id), "7754651968053365134").replace(str(header.member_id), "8438709822724477059")
 
 
 @pytest.mark.parametrize("name", ["etcdctl", *thorough("decree")])

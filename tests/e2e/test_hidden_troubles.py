@@ -2,6 +2,7 @@
 """test_hidden_troubles.py -- `decree diagnose` names troubles that stop nothing at once, and is quiet without them."""
 import contextlib
 import ctypes
+import os
 import signal
 import socket
 import struct
@@ -10,6 +11,7 @@ import threading
 
 import pytest
 
+import rpc
 from certificates import Authority
 from client_commands import Commands
 from needs import need_preload
@@ -46,6 +48,21 @@ def test_clean_restarts_are_no_trouble_but_crashes_are(make_cluster):
     for _ in range(3):
         restart(n2, n2.kill)
     wait_for_warning(n1, "n2 has started")
+
+
+def test_a_folder_without_rights_is_no_slow_disk(make_cluster, request):
+    cluster = make_cluster(1, ["--journal-bytes", "1048576"])
+    node, = cluster.nodes
+    node.prefix = ["setpriv", "--bounding-set=-dac_override"] if os.geteuid() == 0 else []
+    cluster.started()
+    os.chmod(node.data, 0o555)
+    request.addfinalizer(lambda: os.chmod(node.data, 0o700))
+
+    def write():
+        with contextlib.suppress(rpc.Failure):
+            node.client.put(b"k", bytes(1 << 20), timeout=2)
+    found = str(wait_for_warning(node, "n1 cannot write to its data folder", act=write))
+    assert "Permission denied" in found and "iostat" not in found and "not known" not in found
 
 
 def test_refused_certificates_at_any_level_of_the_log(make_cluster, tmp_path):

@@ -126,6 +126,20 @@ def test_a_takeover_stops_until_one_side_is_chosen(parted):
     assert order_at(a.as_decree("--force-new-cluster").serves()) == b"it is open"
 
 
+def test_a_learner_does_not_explain_a_silent_voter(member, three, new):  # noqa: F811
+    a, b, c = start(three)
+    learner = member("d")
+    wait_until(lambda: a.etcdctl("member", "add", "d", "--learner", "--peer-urls", learner.url).returncode == 0, 60, "d is added")
+    learner.flags = ["--initial-cluster", f"{a.flags[1]},d={learner.url}", "--initial-cluster-state", "existing"]
+    learner.as_etcd()
+    wait_until(lambda: learner.endpoint in a.etcdctl("member", "list").stdout, 60, "d runs")
+    c.stop()
+    wait_until(lambda: a.etcdctl("put", "k", "v").returncode == 0, 60, "two members write")
+    listed = SimpleNamespace(endpoint=",".join(each.endpoint for each in (a, b, c, learner)))
+    warning = re.search(r"not compared.*: c \(id.*", migrate(new, listed, "--force"))[0]
+    assert c.endpoint in warning and "learner" not in warning
+
+
 @pytest.mark.parametrize("compacted", [4, 5])
 def test_a_member_that_lags_is_no_difference(three, new, compacted):
     a, b, c = start(three)

@@ -137,7 +137,7 @@ def main():
     mutants = [mutant for mutant in parse(table) if not names or mutant.name in names]
     if os.path.basename(table) in ("etcd.txt", "drills.txt"):  # their options add to those of the mode
         for mutant in mutants:
-            mutant.options = ["--etcd", "--drill", "0", "--seeds", seeds, *mutant.options]
+            mutant.options = ["--etcd", "--drill", "0", "--terms", "0", "--seeds", seeds, *mutant.options]
     commands, link = compile_commands(build), link_command(build, "tests/sim/simulate")
     missed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:

@@ -47,6 +47,7 @@ struct journal_members {
     /* Keep the files that were set aside after damage, under other names. After a recovery, they
      * may be the only copy of some data. */
     bool recovered;
+    bool goes_first; /* If possible, the journal writes these contents before any later records. */
 };
 
 struct journal_ops {

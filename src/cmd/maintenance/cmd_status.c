@@ -36,11 +36,25 @@ static const char status_doc[] =
     "\n"
     "Exit status: 0 all servers answered; 1 a server refused; 64 wrong command line; 69 a server did not answer.";
 
+/* Unless `context` is NULL, it keeps the first answer's cluster id, and others get a warning. */
 static enum grpc_status status_ask(void *context, struct client *client,
                                    ProtobufCMessage **ret_message)
 {
-    (void)context;
-    return client_status(client, (Etcdserverpb__StatusResponse **)ret_message);
+    uint64_t *first_id = context;
+    Etcdserverpb__StatusResponse *response;
+    enum grpc_status code = client_status(client, &response);
+
+    if (code != GRPC_OK)
+        return code;
+    *ret_message = &response->base;
+    if (first_id == NULL || response->header == NULL)
+        return code;
+    if (*first_id == 0)
+        *first_id = response->header->cluster_id;
+    if (*first_id != response->header->cluster_id)
+        fprintf(stderr, "decree: %s belongs to another cluster than the first endpoint that has answered: %" PRIx64 ", not %" PRIx64 "\n",
+                client_endpoint(client), response->header->cluster_id, *first_id);
+    return code;
 }
 
 /* Begins a row with the columns that decree's table and etcdctl's have in common. */
@@ -196,6 +210,7 @@ static int status_run(const char *command, bool native, int argc, char **argv)
         status_options, status_parse_option, NULL, status_doc, each_endpoint_options, NULL, NULL};
     struct status_arguments arguments = {.each.client.native = native};
     const struct client_settings *client = &arguments.each.client;
+    uint64_t first_id = 0;
 
     command_line_parse(&argp, command, argc, argv, &arguments);
     if (arguments.names && command_hooks().show_status == NULL)
@@ -205,7 +220,7 @@ static int status_run(const char *command, bool native, int argc, char **argv)
     if (client->format == OUTPUT_DEFAULT && command_hooks().show_status != NULL &&
         (arguments.names || (native && client->native && isatty(STDOUT_FILENO))))
         return command_hooks().show_status(&arguments.each);
-    return each_endpoint_show(&arguments.each, client->native ? &native_view : &etcdctl_view, NULL);
+    return each_endpoint_show(&arguments.each, client->native ? &native_view : &etcdctl_view, client->native ? &first_id : NULL);
 }
 
 int cmd_status(int argc, char **argv)

@@ -174,7 +174,46 @@ int each_endpoint_run(const struct each_endpoint_settings *settings, each_endpoi
     return status == EXIT_OK ? ask_all(settings, &targets, ask, context) : status;
 }
 
+/* Notes the sender of a response. Returns false if it has answered before. */
+static bool heard_add(struct each_endpoint_heard *heard, const ProtobufCMessage *message)
+{
+    const void *first_field = (const char *)message + message->descriptor->fields[0].offset;
+    const Etcdserverpb__ResponseHeader *header = *(
+        Etcdserverpb__ResponseHeader *const *)first_field;
+
+    if (header == NULL)
+        return true;
+    for (size_t i = 0; i < heard->count; i++)
+        if (heard->ids[i] == header->member_id)
+            return false;
+    heard->ids[heard->count++] = header->member_id;
+    return true;
+}
+
+enum grpc_status each_endpoint_call_next(const struct each_endpoint_settings *settings,
+                                         struct each_endpoint_heard *heard, struct client *client,
+                                         each_endpoint_call *call, void *context,
+                                         ProtobufCMessage **ret_message)
+{
+    for (unsigned calls = 0; calls < CLIENT_SEARCH_CALLS_MAX; calls++) {
+        enum grpc_status code = call(context, client, ret_message);
+
+        if (code != GRPC_OK || !settings->cluster || !settings->client.native ||
+            heard_add(heard, *ret_message))
+            return code;
+        protobuf_c_message_free_unpacked(*ret_message, NULL);
+        client_next(client);
+    }
+    fprintf(stderr,
+            "decree: %s: a member advertises this address, but only other members answer there\n",
+            client_endpoint(client));
+    *ret_message = NULL;
+    return GRPC_OK;
+}
+
 struct showing {
+    const struct each_endpoint_settings *settings;
+    struct each_endpoint_heard heard;
     const struct each_endpoint_view *view;
     void *context;
     enum output_format format;
@@ -199,13 +238,16 @@ static int show(void *context, struct client *client, const char *endpoint)
 {
     struct showing *showing = context;
     ProtobufCMessage *message;
-    enum grpc_status code = showing->view->ask(showing->context, client, &message);
+    enum grpc_status code = each_endpoint_call_next(showing->settings, &showing->heard, client,
+                                                    showing->view->ask, showing->context, &message);
 
     if (code != GRPC_OK && !showing->native)
         fprintf(stderr, "Failed to get the %s of endpoint %s (%s)\n", showing->view->subject,
                 endpoint, client_error_text(client));
     if (code != GRPC_OK)
         return client_failure(client, code);
+    if (message == NULL)
+        return EXIT_UNAVAILABLE;
     if (showing->format == OUTPUT_JSON)
         each_endpoint_print_json(showing, endpoint, message);
     else if (showing->format == OUTPUT_FIELDS)
@@ -231,7 +273,8 @@ int each_endpoint_show(const struct each_endpoint_settings *settings,
                        const struct each_endpoint_view *view, void *context)
 {
     enum output_format format = settings->client.format;
-    struct showing showing = {.view = view,
+    struct showing showing = {.settings = settings,
+                              .view = view,
                               .context = context,
                               .format = format == OUTPUT_DEFAULT ? view->without_format : format,
                               .native = settings->client.native,

@@ -10,6 +10,7 @@
 
 #include "client.h"
 #include "client_options.h"
+#include "endpoints.h"
 #include "table.h"
 
 struct each_endpoint_settings {
@@ -29,6 +30,23 @@ typedef int each_endpoint_ask(void *context, struct client *client, const char *
 int each_endpoint_run(const struct each_endpoint_settings *settings, each_endpoint_ask *ask,
                       void *context);
 
+/* Makes one call, whose response has etcd's header. */
+typedef enum grpc_status each_endpoint_call(void *context, struct client *client,
+                                            ProtobufCMessage **ret_message);
+
+struct each_endpoint_heard { /* the members that have answered */
+    size_t count;
+    uint64_t ids[ENDPOINTS_MAX];
+};
+
+/* Makes a call for one endpoint. With --cluster, several members may advertise one balancer. A native
+ * command then repeats the call until a member answers that was not heard yet. If none does, this
+ * prints an error, and returns OK with NULL in *ret_message. */
+enum grpc_status each_endpoint_call_next(const struct each_endpoint_settings *settings,
+                                         struct each_endpoint_heard *heard, struct client *client,
+                                         each_endpoint_call *call, void *context,
+                                         ProtobufCMessage **ret_message);
+
 /* Describes how a command gets one message from each endpoint, and how it prints that message as a
  * row, as JSON or as fields. */
 struct each_endpoint_view {
@@ -39,7 +57,7 @@ struct each_endpoint_view {
     /* Names the answer in etcdctl's error text, "Failed to get the SUBJECT of endpoint". A native
      * view needs none. */
     const char *subject;
-    enum grpc_status (*ask)(void *context, struct client *client, ProtobufCMessage **ret_message);
+    each_endpoint_call *ask;
     void (*add_row)(struct table *table, const char *endpoint, const ProtobufCMessage *message);
     void (*print_fields)(const char *endpoint, const ProtobufCMessage *message);
     void (*print_json)(FILE *stream, const ProtobufCMessage *message);

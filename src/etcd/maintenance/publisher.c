@@ -149,12 +149,21 @@ void publisher_open(struct publisher *publisher, struct tasks *tasks, struct bac
     assert(name != NULL);
     *publisher = (struct publisher){.tasks = tasks,
                                     .backend = backend,
+                                    .member_id = backend->member_id,
                                     .name = name,
                                     .urls = urls,
                                     .url_count = url_count < URLS_MAX ? url_count : URLS_MAX,
                                     .logger = logger,
                                     .is_open = true};
     task_init(&publisher->check, check_published, NULL);
+    schedule_check(publisher, 0);
+}
+
+void publisher_follow(struct publisher *publisher)
+{
+    if (!publisher->is_open || publisher->member_id == publisher->backend->member_id)
+        return;
+    publisher->member_id = publisher->backend->member_id;
     schedule_check(publisher, 0);
 }
 

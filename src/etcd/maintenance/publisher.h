@@ -24,6 +24,7 @@ struct publisher {
     struct tasks *tasks;
     struct task check;
     struct backend *backend;
+    uint64_t member_id;
     const char *name, *urls;
     size_t url_count;
     const struct logger *logger;
@@ -37,6 +38,9 @@ struct publisher {
 void publisher_open(struct publisher *publisher, struct tasks *tasks, struct backend *backend,
                     const char *name, const char *urls, size_t url_count,
                     const struct logger *logger);
+
+/* Publishes at once if the member has got another id, as the first roster may give to a founder. */
+void publisher_follow(struct publisher *publisher);
 
 /* Stops the publisher. Does nothing if it is not open. */
 void publisher_close(struct publisher *publisher);

@@ -105,11 +105,13 @@ static const struct kv_result *query(struct backend *base, const struct decree_v
     return &backend->result;
 }
 
-static uint64_t get_term(struct backend *backend)
+static uint64_t get_term(struct backend *base)
 {
-    const struct kv_node_port *node = &kv_backend_of(backend)->node;
+    struct kv_backend *backend = kv_backend_of(base);
 
-    return node->context == NULL ? 0 : node->status->leader_ballot.round;
+    if (backend->node.context != NULL)
+        backend->term = max_u64(backend->term, backend->node.term(backend->node.context));
+    return backend->term;
 }
 
 static const struct roster *get_roster(struct backend *backend)
@@ -476,8 +478,7 @@ void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *no
     backend->etcd = etcd;
     backend->rules = rules;
     backend->era = get_roster(&backend->base)->era;
-    backend->base.cluster_id = get_roster(&backend->base)->public_id;
-    backend->base.member_id = public_id(&backend->base, node->self);
+    backend->term = node->term(node->context);
     if (backend->stores.port.folder != NULL)
         slab_folder_start(backend->stores.port.folder);
     if (rules.accepts_damage && get_roster(&backend->base)->count == 1 &&
@@ -508,6 +509,9 @@ void kv_backend_follow_roster(struct kv_backend *backend)
     if (roster == NULL)
         return;
     self = roster_find(roster, backend->node.self);
+    backend->base.cluster_id = roster->public_id;
+    if (self != NULL)
+        backend->base.member_id = self->public_id;
     role = self == NULL ? BACKEND_GONE : backend_role_of(&backend->base, self);
     if (backend->base.role == BACKEND_IN_DOUBT && role != BACKEND_IN_DOUBT)
         backend->base.repairs++;

@@ -37,6 +37,7 @@ struct kv_node_port {
      * ended. */
     struct engine *(*engine)(void *context);
     const struct roster *(*roster)(void *context);
+    uint64_t (*term)(void *context); /* see engine_term() */
     struct engine_progress (*progress)(void *context, decree_node_id member);
     /* This function and the following ones may be NULL. not_taken() reports that the engine was
      * full and has refused a request, so no turn is needed for it. */
@@ -50,6 +51,7 @@ struct kv_node_port {
 struct kv_backend {
     struct backend base;
     struct kv_node_port node;
+    uint64_t term;     /* the last term that was shown, for the answers after the node's end */
     struct etcd *etcd; /* the services; NULL before there is a node */
     /* This task frees compacted history and old stores. It is queued while there is such work. */
     struct task tidying;

@@ -53,6 +53,11 @@ const struct roster *host_roster(const struct host *host)
     return host->roster;
 }
 
+uint64_t host_term(const struct host *host)
+{
+    return host->engine != NULL ? engine_term(host->engine) : 0;
+}
+
 void host_take_standing(struct host *host, struct host_start *start)
 {
     const struct standing *standing = &start->run.plan.standing;

@@ -43,6 +43,9 @@ struct host_member_options {
     /* The ids that clients see for the cluster and the founders. With 0, they see the internal
      * ids. */
     uint64_t public_id, public_ids[DECREE_MEMBERS_MAX];
+    /* If set, a new cluster gets ids of its own. Those above are then only for clusters that a
+     * release before 0.6.0 has helped to found. */
+    bool varies_ids;
     /* If set, a cluster of one writes no roster to the log until its members change. */
     bool saves_slots;
     enum engine_rank rank;
@@ -82,6 +85,9 @@ decree_node_id host_self(const struct host *host);
 /* Returns the latest roster, with the addresses that this node uses. It is borrowed until the next
  * turn. This also works for a host whose members cannot change. */
 const struct roster *host_roster(const struct host *host);
+
+/* Returns engine_term(), or 0 without an engine. Only a host with a public_id keeps the term. */
+uint64_t host_term(const struct host *host);
 
 struct engine_progress host_progress(const struct host *host, decree_node_id member);
 

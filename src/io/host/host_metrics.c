@@ -83,6 +83,7 @@ void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
                                          .registers_lost = own.registers_lost,
                                          .leader_changes = host->leader_changes,
                                          .status = host->status,
+                                         .write_fails = host->trouble_errno != 0,
                                          .turn_ns = host->turn_ns,
                                          .member_count = roster->count};
     engine_counters(host->engine, &ret_metrics->engine);

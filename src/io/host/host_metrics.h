@@ -30,6 +30,7 @@ struct host_metrics {
     bool receiving;           /* a checkpoint is arriving from a peer */
     bool has_journal;         /* if false, `journal` is not set */
     struct journal_metrics journal;
+    bool write_fails; /* The journal's last write has ended with an error. */
     uint32_t member_count;
     /* each member's public id, in the order of host_roster() */
     uint64_t public_ids[DECREE_MEMBERS_MAX];

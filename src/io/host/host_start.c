@@ -15,6 +15,7 @@
 #include "library_parts.h"
 #include "loader.h"
 #include "member_event.h"
+#include "random_seed.h"
 #include "register_record.h"
 #include "roster_fetch.h"
 #include "spill_heap.h"
@@ -465,7 +466,8 @@ static void describe_start(struct host *host, struct host_start *start)
                      .has_base = members->has_base,
                      .id = members->id,
                      .public_id = members->public_id,
-                     .public_ids = members->public_ids},
+                     .public_ids = members->public_ids,
+                     .id_seed = members->varies_ids ? random_seed() | 1 : 0},
         .files = {.fs = host->fs,
                   .segment_bytes = host->segment_bytes,
                   .value_bytes_max = record_bytes_max,

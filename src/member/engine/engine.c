@@ -355,6 +355,8 @@ static void engine_take(struct engine *engine)
     engine->view.is_busy = true;
 
     /* 1. Records. */
+    if (engine->config.keeps_term)
+        members_keep_term(engine);
     engine_append(engine, &effects,
                   has_registers && engine_append_registers(engine, &of_registers));
 

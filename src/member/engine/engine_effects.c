@@ -71,6 +71,7 @@ struct journal_members engine_standing_to_keep(const struct engine *engine)
     return (struct journal_members){.contents = standing_encode(standing),
                                     .binding = standing->roster.identity != 0 ||
                                                standing->doubt != 0 || standing->recovering,
+                                    .goes_first = standing->term > engine->kept_term,
                                     .repaired = standing->doubt == 0,
                                     .recovered = engine->repair.recovery.complete ||
                                                  (engine->keeps_files && standing->doubt == 0)};
@@ -89,6 +90,15 @@ void engine_save_standing(struct engine *engine)
     journal->ops->keep_members(journal, &kept);
     decree_value_unref(kept.contents);
     engine->out.wants &= ~(uint32_t)WANT_SAVE;
+}
+
+bool engine_has_kept_standing(const struct engine *engine)
+{
+    struct journal *journal = engine->journal;
+
+    return engine->view.is_volatile ||
+           ((engine->out.wants & WANT_SAVE) == 0 && journal->ops->has_kept_members != NULL &&
+            journal->ops->has_kept_members(journal));
 }
 
 /* Stops the node from taking part, and reports why.

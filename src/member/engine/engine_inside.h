@@ -100,6 +100,7 @@ struct engine {
     /* Since its start, this node has been the leader at some time before the cluster had a
      * roster. */
     bool has_led;
+    uint64_t kept_term; /* the highest round of a leader that a restart would find */
     /* The node had diverged, and has been repaired since its start. The files that were set
      * aside for the repair must be kept. */
     bool keeps_files;
@@ -312,6 +313,9 @@ void members_on_note(struct engine *engine, const struct decree_message *message
  * start of this node that its journal does not know (marks.h). */
 void members_check_twin(struct engine *engine);
 
+/* Stores the round of a new leader. Call it before the votes for that leader are appended. */
+void members_keep_term(struct engine *engine);
+
 /* Returns true if all members have greeted this one at some time. Until then its checkpoints have
  * their first form (loader.h), because it may be alone among peers whose release it refuses. */
 bool members_have_met(struct engine *engine);
@@ -433,5 +437,6 @@ void engine_warn(struct engine *engine, enum engine_difference kind, decree_node
  * they have changed. */
 struct journal_members engine_standing_to_keep(const struct engine *engine);
 void engine_save_standing(struct engine *engine);
+bool engine_has_kept_standing(const struct engine *engine);
 
 #endif

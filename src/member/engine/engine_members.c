@@ -199,6 +199,29 @@ bool members_have_met(struct engine *engine)
     return engine->view.standing.has_met_all;
 }
 
+/* ---- the term ---- */
+
+void members_keep_term(struct engine *engine)
+{
+    struct decree_status status;
+    uint64_t term;
+
+    decree_paxos_status(engine->log.paxos, &status);
+    term = max_u64(status.leader_ballot.round, engine->kept_term);
+    if (term <= engine->view.standing.term || term == 1)
+        return;
+    engine->view.standing.term = term;
+    engine->out.wants |= WANT_SAVE;
+    engine_save_standing(engine);
+}
+
+uint64_t engine_term(struct engine *engine)
+{
+    if (engine->view.standing.term > engine->kept_term && engine_has_kept_standing(engine))
+        engine->kept_term = engine->view.standing.term;
+    return engine->kept_term;
+}
+
 /* ---- lists of register versions for peers; see register/catch_up.h ---- */
 
 static bool members_list_for(const struct engine *engine, const struct peer *peer)
@@ -523,6 +546,9 @@ void members_open(struct engine *engine, const struct engine_members_config *con
     prng_init(&engine->prng, ~core->seed ^ config->folder);
     engine->preference.rank = config->rank;
     engine->steward.saves_slots = config->saves_slots;
+    engine->steward.token_id = config->token_id;
+    engine->steward.token_ids = config->token_ids;
+    engine->kept_term = max_u64(config->standing->term, 1);
     engine->steward.may_promote = config->may_promote;
     engine->steward.context = config->context;
     view->has_roster = true;

@@ -46,6 +46,11 @@ struct engine_members_config {
     /* If set, a cluster of one member writes no roster to the log until its members change. That
      * saves a slot, and the member has no peer to recognise. */
     bool saves_slots;
+    bool keeps_term; /* The owner needs engine_term(), which costs a write for each new leader. */
+    /* The ids that a founder of a release before 0.6.0 takes for the cluster, and for itself by its
+     * place. token_ids is borrowed. It is NULL if these are the ids of all founders anyway. */
+    uint64_t token_id;
+    const uint64_t *token_ids;
     /* If set, this node does not send its peers the lists by which they find missing register
      * versions (register/catch_up.h). The interactive lab in web/ needs that, because only its user
      * may begin requests there. */
@@ -77,6 +82,11 @@ int engine_prepare(struct engine *engine, struct journal_members *ret_members);
 
 /* Returns the latest roster that is known to be decided. */
 const struct roster *engine_roster(const struct engine *engine);
+
+/* Returns the round of the latest leader that this node has known, and at least 1. A round counts
+ * only once it is durable, so the result never falls, not even after a crash. A promise does not
+ * count: its candidate may have failed, and the majority then goes on in a lower round. */
+uint64_t engine_term(struct engine *engine);
 
 /* Returns true if the node takes part in the protocol. It does not while it is being repaired, or
  * while it is new and has not yet applied the slot that added it. */

@@ -114,13 +114,10 @@ void engine_warn_of_versions(struct engine *engine)
 bool engine_agrees(const struct engine *engine)
 {
     const struct standing *standing = &engine->view.standing;
-    struct journal *journal = engine->journal;
 
     if (standing->agreed_version == 0 || standing->agreed_version != standing->roster.next_version)
         return false;
-    return engine->view.is_volatile ||
-           ((engine->out.wants & WANT_SAVE) == 0 && journal->ops->has_kept_members != NULL &&
-            journal->ops->has_kept_members(journal));
+    return engine_has_kept_standing(engine);
 }
 
 bool engine_skips_versions(const struct engine *engine, const struct peer *peer)

@@ -240,7 +240,8 @@ static void repair_draft_alone(struct repair *repair)
 static bool repair_found_cluster(struct repair *repair)
 {
     struct decree_pvalue decision = {
-        .ballot = {repair->survey.promised.round + 1, repair->view->self},
+        .ballot = {max_u64(repair->survey.promised.round, repair->view->standing.term) + 1,
+                   repair->view->self},
         .slot = repair->view->applied + 1,
         .command = {.origin = repair->view->self, .incarnation = DECREE_CONFIGURES}};
 

@@ -10,6 +10,7 @@
 #define STANDING_HEADER_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
 #define DIVERGED_SHIFT 6u
 #define HAS_MET_ALL 256u
+#define TERM_SHIFT 16u
 /* A data directory from an earlier release has no start_bound, so its member is assumed to have
  * started fewer times than this. */
 #define STARTS_UNKNOWN 65536u
@@ -66,7 +67,8 @@ struct decree_value *standing_encode(const struct standing *standing)
     write_varint(&writer, (standing->fresh ? STANDING_FRESH : 0u) |
                               (standing->recovering ? STANDING_RECOVERING : 0u) |
                               (unsigned)standing->diverged << DIVERGED_SHIFT |
-                              (standing->has_met_all ? HAS_MET_ALL : 0u));
+                              (standing->has_met_all ? HAS_MET_ALL : 0u) |
+                              standing->term << TERM_SHIFT);
     write_varint(&writer, standing->start_bound);
     write_varint(&writer, standing->doubt);
     roster_write(&standing->roster, &writer);
@@ -91,6 +93,7 @@ int standing_decode(const struct decree_value *bytes, struct standing *standing)
     standing->recovering = (flags & STANDING_RECOVERING) != 0;
     standing->diverged = (enum standing_divergence)(flags >> DIVERGED_SHIFT & 3);
     standing->has_met_all = (flags & HAS_MET_ALL) != 0;
+    standing->term = flags >> TERM_SHIFT;
     standing->start_bound = read_varint(&reader);
     standing->doubt = read_varint(&reader);
     if (agreed > DECREE_MACHINE_VERSION_MAX || self > INT32_MAX || roster_seat(standing->self) == 0)

@@ -8,6 +8,8 @@
  * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is has_met_all. Commit
  * eca6e676 is the first that writes them.
  *
+ * The flags hold the term from bit 16 on. Releases before 0.6.0 ignore these bits, and write 0.
+ *
  * The format has version 2 once the node has agreed to a switch of its state machine's version, or
  * knows of such a switch (switcher.h). agreed_version then follows that 2. A release that cannot
  * switch does not know version 2, and so refuses the data directory. Commit f5ac819d is the first
@@ -43,6 +45,7 @@ struct standing {
     enum standing_divergence diverged; /* 0 if the node has not diverged */
     bool has_met_all;                  /* see members_have_met() */
     uint32_t agreed_version; /* the machine version that the node has agreed to switch to, or 0 */
+    uint64_t term; /* the round of the latest leader that the node has known; see engine_term() */
     /* This is the latest roster that is known to be decided. The log may be behind it. */
     struct roster roster;
 };

@@ -8,6 +8,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "checksum.h"
+#include "prng.h"
+
 #define GONE (ROSTER_REMOVED | ROSTER_REPLACED)
 
 /* ---- refusals ---- */
@@ -254,6 +257,48 @@ static int plan_founder(const struct start_settings *settings, struct start_plan
     return 0;
 }
 
+/* Returns a number that sets a new cluster apart from others with the same token and names. Several
+ * founders must find the same number before they have met, so they use their addresses. */
+static uint64_t founders_salt(const struct start_settings *settings)
+{
+    uint64_t salt = settings->cluster->count == 1 ? settings->id_seed : 0;
+
+    for (uint32_t i = 0; i < settings->cluster->count; i++) {
+        const struct cluster_member *entry = &settings->cluster->members[i];
+        const char *host = canonical_host(entry->host);
+
+        salt = checksum(host, strlen(host), salt + entry->port);
+    }
+    return salt;
+}
+
+/* Returns an id that has 16 hexadecimal digits, and is positive also as a signed number. */
+static uint64_t draw_public_id(struct prng *prng)
+{
+    return prng_next(prng) >> 1 | UINT64_C(1) << 60;
+}
+
+/* Plans a founder's first start, which chooses the ids that clients see. `known` is the roster of a
+ * running peer, and may be empty. Its ids come first, because clients may have seen them. If
+ * founders still disagree, the first roster in the log settles it. */
+static int plan_new_founder(const struct start_settings *settings, const struct roster *known,
+                            struct start_plan *plan)
+{
+    struct roster *roster = &plan->standing.roster;
+    int error = plan_founder(settings, plan);
+    bool is_known = known->count == roster->count;
+    struct prng prng;
+
+    if (error != 0 || settings->id_seed == 0)
+        return error;
+    prng_init(&prng, roster->wire_id ^ founders_salt(settings));
+    roster->public_id = is_known ? known->public_id : draw_public_id(&prng);
+    for (uint32_t i = 0; i < roster->count; i++)
+        roster->members[i].public_id = is_known ? known->members[i].public_id
+                                                : draw_public_id(&prng);
+    return 0;
+}
+
 /* ---- a member without data ---- */
 
 /* Returns true if the roster belongs to the cluster that the settings describe. Usually the wire
@@ -385,7 +430,7 @@ static int plan_admission(const struct start_settings *settings, const struct ro
     if (error != 0)
         return error;
     if (!settings->join && (roster->flags & ROSTER_CHANGED) == 0)
-        return plan_founder(settings, plan);
+        return plan_new_founder(settings, roster, plan);
     plan->joins = true;
     plan->standing.self = plan->id = member->id;
     roster_copy(&plan->standing.roster, roster);
@@ -400,7 +445,7 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
 
     plan->is_new = plan->standing.fresh = true;
     if (!settings->can_ask || settings->self == 0 || (settings->folder == NULL && !settings->join))
-        return plan_founder(settings, plan);
+        return plan_new_founder(settings, &peers->latest, plan);
     if (!peers->are_asked) {
         plan->step = START_ASK;
         return 0;
@@ -419,7 +464,7 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
         return start_refuse(refusal, REFUSAL_PEER_TAKES_OVER);
     }
     if (!settings->join)
-        return plan_founder(settings, plan);
+        return plan_new_founder(settings, &peers->latest, plan);
     if (peers->etcd_peer != 0) {
         refusal->other = cluster_spec_name(settings->cluster, peers->etcd_peer);
         return start_refuse(refusal, REFUSAL_PEER_IS_ETCD);
@@ -475,12 +520,12 @@ bool start_roster_is_guess(const struct roster *roster)
  * records. A member that joins erases the directory, and begins anew. A founder keeps the
  * directory, also after a restore. The restore has written the identity, which shows that the
  * restored state is complete. */
-static int plan_unused(const struct start_settings *settings, const struct identity *identity,
+static int plan_unused(const struct start_settings *settings, const struct start_facts *facts,
                        struct start_plan *plan)
 {
     plan->standing.fresh = true;
-    if (roster_added_in(identity->member_id) == 0 && (settings->has_base || !settings->join))
-        return plan_founder(settings, plan);
+    if (roster_added_in(facts->identity.member_id) == 0 && (settings->has_base || !settings->join))
+        return plan_new_founder(settings, &facts->peers.latest, plan);
     plan->step = START_ERASE;
     return 0;
 }
@@ -540,8 +585,7 @@ static int plan_standing(const struct start_settings *settings, const struct sta
         return plan_stored(settings, facts, plan);
     if (settings->force_new_cluster)
         return plan_survivor(settings, facts, plan);
-    return facts->is_unused ? plan_unused(settings, &facts->identity, plan)
-                            : plan_founder(settings, plan);
+    return facts->is_unused ? plan_unused(settings, facts, plan) : plan_founder(settings, plan);
 }
 
 /* Checks that a founder has a restored state (the base) if and only if its cluster began with

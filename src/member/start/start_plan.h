@@ -34,6 +34,7 @@ struct start_settings {
     decree_node_id id;
     uint64_t public_id;
     const uint64_t *public_ids; /* may be NULL */
+    uint64_t id_seed; /* a random number if host_member_options.varies_ids is set, or else 0 */
 };
 
 struct start_peers {

@@ -204,6 +204,7 @@ static void ask(struct gateway *gateway, struct http_call *call, const char *met
         .token = gateway_token(call),
         .peer = http_call_peer(call),
         .requires_leader = has_leader != NULL && strcmp(has_leader, "true") == 0,
+        .is_forwarded = http_call_header(call, "x-forwarded-for") != NULL,
         .done = on_done,
         .context = question,
     };

@@ -217,6 +217,8 @@ void ballots_on_adopted(struct ballots *ballots, uint64_t now_ns, unsigned node,
 
     assert(node >= 1 && node <= SIM_NODES_MAX);
     ballots->adopted++;
+    if (ballot.round > ballots->top_round)
+        ballots->top_round = ballot.round;
     if (ballot.node != highest.node || ballot.round <= highest.round)
         verdict_fail(ballots->verdict, "ballots", now_ns,
                      "node %u: adopted ballot %" PRIu64

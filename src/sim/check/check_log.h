@@ -124,7 +124,8 @@ struct ballots {
     struct verdict *verdict;
     /* The highest ballot that each node has adopted. */
     struct decree_ballot highest[SIM_NODES_MAX + 1];
-    uint64_t adopted; /* counts all adoptions, which are the changes of leader */
+    uint64_t adopted;   /* counts all adoptions, which are the changes of leader */
+    uint64_t top_round; /* the highest round in which any node has led */
 };
 
 void ballots_init(struct ballots *ballots, struct verdict *verdict);

@@ -9,6 +9,7 @@
  *               check_lessors.c   a leader proves that it leads, and expires no lease because of its own pause
  *     locks     check_locks.c     the winner has the oldest key, and keeps it; an observer gets the winner's values
  *     hashes    check_hashes.c    members that have made the same steps have the same store
+ *     headers   etcd_client.c     a member's term never falls, and never exceeds that of all leaders
  *     restores  check_restores.c  a restored snapshot or backup equals the history at its moment
  *     reports   client_inspector.c and client_registers.c: the other services answer truly
  *     replicas  etcd_replicas.c   nodes without data join again, and never create a second cluster
@@ -43,6 +44,7 @@ struct check_call {
     size_t own_step;
     /* The called node's clock without its pauses (check_lessor.awake_ms), when the call began. */
     uint64_t awake_ms;
+    uint64_t term; /* The next answer has at least this term. 0: it has no header. */
 };
 
 struct check_lessor {

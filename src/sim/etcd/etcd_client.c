@@ -3,9 +3,11 @@
  * etcd_client.h. */
 #include "etcd_client.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "arithmetic.h"
 #include "checksum.h"
 
 #define ANSWER_NS SIM_SECOND
@@ -179,6 +181,35 @@ void *client_read(struct etcd_client *client, const ProtobufCMessageDescriptor *
     return response;
 }
 
+/* Returns the least term of an answer to a call that begins now. decree's own services send none. */
+static uint64_t least_term(const struct etcd_member *member, const char *path)
+{
+    return member->members->options->terms != 0 && strstr(path, "pb.") != NULL ? member->term : 0;
+}
+
+/* The checker "headers". Each response begins like a CompactionResponse. */
+static void client_check_header(struct etcd_client *client, struct check_call *call,
+                                const uint8_t *message, size_t size)
+{
+    struct etcd_clients *clients = client->clients;
+    struct etcd_member *member = member_of(client, call->node);
+    uint64_t most = max_u64(clients->members->cluster->ballots.top_round, 1), term;
+    const Etcdserverpb__CompactionResponse *response =
+        call->term == 0 ? NULL
+                        : pb_read(&clients->scratch, &etcdserverpb__compaction_response__descriptor,
+                                  message, size);
+
+    if (response == NULL || response->header == NULL)
+        return;
+    term = response->header->raft_term;
+    if (term < call->term || term > most)
+        etcd_checks_fail(clients->checks, "headers",
+                         "node %u answers with the term %" PRIu64 "; expected %" PRIu64
+                         " to %" PRIu64,
+                         call->node, term, call->term, most);
+    member->term = max_u64(member->term, term);
+}
+
 static bool says(const char *text, enum kv_error error)
 {
     return strstr(text, kv_error_text(error)) != NULL;
@@ -265,6 +296,7 @@ static void client_on_done(void *context, enum grpc_status status, const char *t
         message = client->pieces.data;
         size = client->pieces.size;
     }
+    client_check_header(client, &client->call, message, size);
     if (client->is_modelled) {
         pb_add_result(&clients->text, &clients->scratch, client->call.op, message, size);
         client_judge(client, text_take(&clients->text));
@@ -286,7 +318,8 @@ struct check_call client_describe(const struct etcd_client *client, unsigned nod
                                client_now(client),
                                node,
                                member_of(client, node)->step,
-                               client->clients->checks->lessors[node].awake_ms};
+                               client->clients->checks->lessors[node].awake_ms,
+                               0};
 }
 
 static struct grpc_local_request client_request(struct etcd_client *client, const char *path)
@@ -342,6 +375,7 @@ static void client_begin(struct etcd_client *client, const char *path)
     int error;
 
     request.done = client_on_done;
+    client->call.term = least_term(member, path);
     /* In one run of four, writes and compactions overtake answers that are read late. */
     client->reads_late = client->is_modelled && client->stream == NULL &&
                          world_seed(client->clients->checks->world, "late", 0) % 4 == 0;
@@ -423,8 +457,10 @@ static void client_log_in(struct etcd_client *client)
 static int client_on_message(void *context, const uint8_t *message, size_t size)
 {
     struct etcd_client *client = context;
-    bool is_taken = client->role->receive(client, message, size);
+    bool is_taken;
 
+    client_check_header(client, &client->stream_call, message, size);
+    is_taken = client->role->receive(client, message, size);
     model_heap_release(&client->clients->scratch);
     client->answers += is_taken;
     return is_taken ? 0 : DECREE_FULL;
@@ -496,6 +532,7 @@ void client_open(struct etcd_client *client, const char *path, const struct mode
     request.piece = client_on_stream_piece;
     request.stays_open = waits_for == NULL;
     client->stream_call = client_describe(client, client->node, waits_for, false);
+    client->stream_call.term = least_term(member, path);
     error = grpc_local_stream(&client->stream, etcd_calls(member->etcd), &request, &events);
     assert(error == 0);
     etcd_member_wake(member);

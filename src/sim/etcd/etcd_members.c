@@ -183,6 +183,11 @@ static struct engine *port_engine(void *context)
     return member->node->engine;
 }
 
+static uint64_t port_term(void *context)
+{
+    return engine_term(((struct etcd_member *)context)->node->engine);
+}
+
 static const struct roster *port_roster(void *context)
 {
     return engine_roster(((struct etcd_member *)context)->node->engine);
@@ -636,11 +641,16 @@ static void member_attach(struct etcd_member *member)
                                       .status = &member->status,
                                       .engine = port_engine,
                                       .roster = port_roster,
+                                      .term = port_term,
                                       .progress = port_progress};
     const struct kv_backend_rules rules = {
         .election_ms = (uint32_t)(member->members->options->election / MS)};
     int error;
 
+    /* A node cannot remember its term if it has got another folder. */
+    if (member->term_owner != node.self || member->node->member.folder != SIM_FOLDER_WHOLE)
+        member->term = 1;
+    member->term_owner = node.self;
     kv_backend_attach(&member->backend, &node, member->etcd, rules);
     error = etcd_serve(member->etcd, member->name, "http://sim", 1);
     assert(error == 0);

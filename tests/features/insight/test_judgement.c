@@ -615,14 +615,15 @@ static void a_member_of_another_cluster_is_no_cut_link(void **state)
     assert_int_equal(count_findings("peer_lost"), 1);
     third->diagnosis.member_id = third->views[2].id = 3;
 
-    /* The ids are the same, and n3 knows no other member. Without a quorum it may just be behind. */
+    /* The ids are the same, and n3 knows no other member. Without an identity it may just be behind. */
+    world.told[0].diagnosis.identity = world.told[1].diagnosis.identity = 11;
     third->diagnosis.cluster_id = 0;
     third->diagnosis.members = &third->view_list[2];
     third->diagnosis.n_members = 1;
     third->diagnosis.n_findings = 0;
     judge(7);
     assert_int_equal(count_findings("other_cluster"), 0);
-    third->quorum.voters = third->quorum.needed = 1;
+    third->diagnosis.identity = 13;
     judge(7);
     assert_string_equal(judgement.list[0].kind, "other_cluster");
     assert_string_equal(judgement.list[0].severity, "critical");
@@ -630,10 +631,57 @@ static void a_member_of_another_cluster_is_no_cut_link(void **state)
     assert_int_equal(judgement.margin.running, 2);
 }
 
+static void of_two_healthy_clusters_with_equal_ids_the_one_with_more_answers_counts(void **state)
+{
+    (void)state;
+    for (uint32_t odd = 0; odd < 3; odd++) {
+        begin(3, "");
+        for (uint32_t i = 0; i < 3; i++)
+            world.told[i].diagnosis.identity = i == odd ? 13 : 11;
+        world.told[odd].diagnosis.leader_id = odd + 1;
+        judge(7);
+        assert_int_equal(count_findings("other_cluster"), 1);
+        assert_int_equal(judgement.answered, 7 & ~(1u << odd));
+    }
+}
+
+static const char *advice_about(const char *kind)
+{
+    judge(7);
+    for (size_t i = 0; i < judgement.count; i++)
+        if (strcmp(judgement.list[i].kind, kind) == 0)
+            return judgement.list[i].advice;
+    return "no such finding";
+}
+
+static void a_logged_cause_is_never_called_unknown(void **state)
+{
+    Decree__V1__Finding *logged = &world.told[2].findings[0];
+
+    (void)state;
+    begin(3, "31");
+    assert_non_null(strstr(advice_about("link_cut"), CAUSE_UNKNOWN));
+    tell_finding(1, "no_leader", 1, 0);
+    world.told[1].findings[0].advice = (char *)CAUSE_UNKNOWN;
+    assert_non_null(strstr(advice_about("no_leader"), "another finding"));
+    assert_non_null(strstr(advice_about("link_cut"), CAUSE_UNKNOWN));
+
+    tell_finding(2, "logged", 2, 0);
+    logged->text = (char *)"no such host";
+    logged->peer_id = 1;
+    assert_string_equal(advice_about("link_cut"), "no such host");
+    logged->peer_id = 2; /* A line about another link proves nothing. */
+    assert_non_null(strstr(advice_about("link_cut"), "another finding"));
+    logged->severity = (char *)"notice";
+    assert_non_null(strstr(advice_about("link_cut"), "another finding"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_member_of_another_cluster_is_no_cut_link),
+        cmocka_unit_test(of_two_healthy_clusters_with_equal_ids_the_one_with_more_answers_counts),
+        cmocka_unit_test(a_logged_cause_is_never_called_unknown),
         cmocka_unit_test(no_spare_failure_depends_on_an_unfit_voter),
         cmocka_unit_test(a_symptom_has_no_cause_until_a_member_finds_one),
         cmocka_unit_test(a_slow_answer_is_no_wrong_clock),

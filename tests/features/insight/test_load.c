@@ -122,6 +122,7 @@ static void calls(const char *client, const char *name, unsigned count, uint64_t
                              .in = &in,
                              .method = &UNARY,
                              .is_local = true,
+                             .is_forwarded = strncmp(client, "proxy:", 6) == 0,
                              .received_bytes = in.size,
                              .sent_bytes = bytes};
 
@@ -309,6 +310,22 @@ static void a_client_is_named_only_for_a_heavy_load(void **state)
     expect_only(SEVERITY_NOTICE, "The client ann calls KV/Put");
 }
 
+static void the_clients_of_a_proxy_are_not_one_that_polls(void **state)
+{
+    (void)state;
+    calls("proxy:1", "KV/Range", 11000, 200000, 0);
+    expect_only(SEVERITY_NOTICE, "The client proxy calls KV/Range");
+    expect_words(world.insight->findings.list[0].advice, "many clients");
+    forget();
+    calls("ann:1", "KV/Range", 4, 800000, 0);
+    calls("ann:2", "KV/Range", 4, 800000, 0);
+    expect_only(SEVERITY_NOTICE, "The client ann calls KV/Range");
+    calls("ann:2", "KV/Range", 4, 800000, 0);
+    assert_int_equal(judge(), 2);
+    assert_int_equal(world.insight->findings.list[0].severity, SEVERITY_WARNING);
+    expect_words(world.insight->findings.list[0].text, "The client ann:2");
+}
+
 /* ---- keys ---- */
 
 static void a_key_grows_after_seven_rises_in_a_row(void **state)
@@ -455,6 +472,7 @@ int main(void)
         IN_WORLD(each_period_keeps_its_eight_slowest_calls),
         IN_WORLD(one_slow_client_leaves_room_for_others_in_the_log),
         IN_WORLD(a_client_is_named_only_for_a_heavy_load),
+        IN_WORLD(the_clients_of_a_proxy_are_not_one_that_polls),
         IN_WORLD(a_key_grows_after_seven_rises_in_a_row),
         IN_WORLD(the_replay_of_the_journal_is_no_growth),
         IN_WORLD(a_prefix_may_grow_while_compactions_keep_up),

@@ -88,7 +88,8 @@ static void add_member_row(struct table *table, const struct survey *survey,
     const Decree__V1__MemberView *view = best->members[place];
 
     for (size_t i = 0; i < survey->count && own == NULL; i++)
-        own = survey->members[i].id == view->id ? survey->members[i].diagnosis : NULL;
+        own = survey_member_is(&survey->members[i], best, view->id) ? survey->members[i].diagnosis
+                                                                    : NULL;
     table_add(table, "%s", view->name);
     table_add(table, "%s",
               ((judgement->cut_off | ~judgement->alive) >> place & 1) != 0

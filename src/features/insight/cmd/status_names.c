@@ -21,35 +21,42 @@ struct status_row {
 };
 
 struct status_rows {
+    const struct each_endpoint_settings *settings;
+    struct each_endpoint_heard heard;
     size_t count;
     struct status_row list[ENDPOINTS_MAX];
     struct judgement judgement;
 };
 
+static enum grpc_status status_call(void *context, struct client *client,
+                                    ProtobufCMessage **ret_message)
+{
+    (void)context;
+    return client_status(client, (Etcdserverpb__StatusResponse **)ret_message);
+}
+
 static int status_gather(void *context, struct client *client, const char *endpoint)
 {
     Decree__V1__DiagnoseRequest request = DECREE__V1__DIAGNOSE_REQUEST__INIT;
     struct status_rows *rows = context;
-    struct status_row *row = &rows->list[rows->count++];
-    enum grpc_status code = client_status(client, &row->response);
+    struct status_row *row = &rows->list[rows->count];
+    ProtobufCMessage *message;
+    enum grpc_status code = each_endpoint_call_next(rows->settings, &rows->heard, client,
+                                                    status_call, NULL, &message);
 
+    if (code == GRPC_OK && message == NULL)
+        return EXIT_UNAVAILABLE;
+    rows->count++;
     (void)snprintf(row->endpoint, sizeof(row->endpoint), "%s", endpoint);
     if (code != GRPC_OK) {
         shown_copy(row->error, sizeof(row->error), client_error_text(client));
         return client_failure(client, code);
     }
-    (void)insight_ask(client, &request.base, (ProtobufCMessage **)&row->diagnosis);
+    row->response = (Etcdserverpb__StatusResponse *)message;
+    (void)insight_ask_at(client,
+                         row->response->header != NULL ? row->response->header->member_id : 0,
+                         &request.base, (ProtobufCMessage **)&row->diagnosis);
     return EXIT_OK;
-}
-
-static bool status_row_is(const struct status_row *row, const Decree__V1__MemberView *view)
-{
-    if (row->response != NULL)
-        return row->response->header != NULL && row->response->header->member_id == view->id;
-    for (size_t i = 0; i < view->n_client_urls; i++)
-        if (strcmp(url_address(row->endpoint), url_address(view->client_urls[i])) == 0)
-            return true;
-    return false;
 }
 
 /* Returns the member's name, or the endpoint's address if view is NULL. */
@@ -58,13 +65,28 @@ static struct shown status_name(const char *endpoint, const Decree__V1__MemberVi
     return shown_text(view != NULL ? view->name : url_address(endpoint));
 }
 
+/* Returns the member of a row, or NULL. A silent address that several members share names none. */
 static const Decree__V1__MemberView *status_view_of(const struct status_row *row,
                                                     const Decree__V1__Diagnosis *best)
 {
-    for (size_t i = 0; best != NULL && i < best->n_members; i++)
-        if (status_row_is(row, best->members[i]))
-            return best->members[i];
-    return NULL;
+    const Decree__V1__MemberView *view = NULL;
+
+    if (best == NULL)
+        return NULL;
+    if (row->diagnosis != NULL && diagnosis_is_foreign(row->diagnosis, best))
+        best = row->diagnosis;
+    if (row->response != NULL)
+        return row->response->header != NULL
+                   ? diagnosis_view(best, row->response->header->member_id)
+                   : NULL;
+    for (size_t i = 0; i < best->n_members; i++) {
+        if (!url_is_advertised(row->endpoint, best->members[i]))
+            continue;
+        if (view != NULL)
+            return NULL;
+        view = best->members[i];
+    }
+    return view;
 }
 
 /* Returns true if the member seems to be down: none of the endpoints is this member, and `view`,
@@ -72,7 +94,7 @@ static const Decree__V1__MemberView *status_view_of(const struct status_row *row
 static bool status_is_missed(const struct status_rows *rows, const Decree__V1__MemberView *view)
 {
     for (size_t i = 0; i < rows->count; i++)
-        if (status_row_is(&rows->list[i], view))
+        if (status_view_of(&rows->list[i], rows->judgement.best) == view)
             return false;
     return !view->is_heard;
 }
@@ -212,11 +234,12 @@ static int status_print_rows(const struct status_rows *rows, size_t width)
 int status_show(const struct each_endpoint_settings *settings)
 {
     static struct status_rows rows;
-    int worst = each_endpoint_run(settings, status_gather, &rows);
     Decree__V1__Diagnosis *diagnoses[ENDPOINTS_MAX] = {NULL};
     size_t width = screen_size().columns;
-    int status;
+    int status, worst;
 
+    rows.settings = settings;
+    worst = each_endpoint_run(settings, status_gather, &rows);
     for (size_t i = 0; i < rows.count; i++)
         diagnoses[i] = rows.list[i].diagnosis;
     judgement_of(&rows.judgement, diagnoses, rows.count);

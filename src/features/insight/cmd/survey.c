@@ -66,24 +66,39 @@ static int member_prepare(const struct survey *survey, struct survey_member *mem
     return client_connect(&settings, &member->client);
 }
 
+/* Returns true if only a peer of the wanted member has answered, as happens behind a balancer. */
+static bool member_has_met_peer(const struct survey_member *member)
+{
+    return !member->is_given && member->diagnosis->member_id != member->id &&
+           diagnosis_view(member->diagnosis, member->id) != NULL;
+}
+
 static void *member_ask(void *argument)
 {
     struct survey_member *member = argument;
     Decree__V1__DiagnoseRequest request = DECREE__V1__DIAGNOSE_REQUEST__INIT;
     uint64_t asked_ms = uv_hrtime() / 1000000;
 
-    member->code = insight_ask(member->client, &request.base,
-                               (ProtobufCMessage **)&member->diagnosis);
-    if (member->code == GRPC_OK && member->diagnosis->quorum == NULL) {
-        member_forget_answers(member);
+    member->code = insight_ask_at(member->client, member->id, &request.base,
+                                  (ProtobufCMessage **)&member->diagnosis);
+    if (member->code == GRPC_OK && member->diagnosis->quorum == NULL)
         member->code = GRPC_UNIMPLEMENTED;
+    if (member->code != GRPC_OK || member_has_met_peer(member)) {
+        member_forget_answers(member);
+        return NULL;
     }
-    if (member->code == GRPC_OK) {
-        member->diagnosis->asked_ms = asked_ms;
-        member->diagnosis->answered_ms = uv_hrtime() / 1000000 + 1;
+    member->id = member->diagnosis->member_id;
+    member->diagnosis->asked_ms = asked_ms;
+    member->diagnosis->answered_ms = uv_hrtime() / 1000000 + 1;
+    if (diagnosis_view(member->diagnosis, member->id) != NULL)
+        shown_copy(member->name.text, sizeof(member->name.text),
+                   diagnosis_own_name(member->diagnosis));
+    if (member->request != NULL)
+        member->code = insight_ask_at(member->client, member->id, member->request, &member->answer);
+    if (member->answer != NULL && insight_is_from_other(member->answer, member->id)) {
+        protobuf_c_message_free_unpacked(member->answer, NULL);
+        member->answer = NULL;
     }
-    if (member->code == GRPC_OK && member->request != NULL)
-        member->code = insight_ask(member->client, member->request, &member->answer);
     return NULL;
 }
 
@@ -146,9 +161,6 @@ static int survey_ask_from(struct survey *survey, size_t first, const ProtobufCM
         survey->members[i].request = request;
     }
     survey_each(survey, first, member_ask);
-    for (size_t i = first; i < survey->count; i++)
-        if (survey->members[i].diagnosis != NULL)
-            survey->members[i].id = survey->members[i].diagnosis->member_id;
     return EXIT_OK;
 }
 
@@ -159,43 +171,107 @@ const char *url_address(const char *url)
     return scheme_end != NULL ? scheme_end + strlen("://") : url;
 }
 
-static bool member_is(const struct survey_member *member, const Decree__V1__MemberView *view)
+bool url_is_advertised(const char *url, const Decree__V1__MemberView *view)
 {
-    for (size_t i = 0; member->diagnosis == NULL && i < view->n_client_urls; i++)
-        if (strcmp(url_address(member->url), url_address(view->client_urls[i])) == 0)
+    for (size_t i = 0; view != NULL && i < view->n_client_urls; i++)
+        if (strcmp(url_address(url), url_address(view->client_urls[i])) == 0)
             return true;
-    return member->id == view->id;
+    return false;
 }
 
-static void survey_learn(struct survey *survey, const Decree__V1__MemberView *view)
+static bool member_is_foreign(const struct survey_member *member, const Decree__V1__Diagnosis *best)
 {
-    struct survey_member *member = NULL;
-    struct endpoints parsed;
-    const char *url, *reason;
+    return member->diagnosis != NULL && diagnosis_is_foreign(member->diagnosis, best);
+}
 
-    for (size_t i = 0; i < survey->count && member == NULL; i++)
-        member = member_is(&survey->members[i], view) ? &survey->members[i] : NULL;
-    if (member == NULL) {
-        if (survey->settings.is_local || view->n_client_urls == 0 ||
-            survey->count == SURVEY_MEMBERS_MAX)
-            return;
-        url = client_choose_url(&survey->settings.client, view->client_urls, view->n_client_urls);
-        if (endpoints_parse(url, &parsed, &reason) != 0 || parsed.count != 1)
-            return;
-        member = survey_add(survey, parsed.items[0].url);
-    }
+bool survey_member_is(const struct survey_member *member, const Decree__V1__Diagnosis *best,
+                      uint64_t id)
+{
+    return member->id == id && !member_is_foreign(member, best);
+}
+
+static void member_name(struct survey_member *member, const Decree__V1__MemberView *view)
+{
     member->id = view->id;
     shown_copy(member->name.text, sizeof(member->name.text), view->name);
 }
 
-static void survey_learn_from(struct survey *survey, size_t count)
+static void survey_add_view(struct survey *survey, const char *url,
+                            const Decree__V1__MemberView *view)
 {
-    for (size_t i = 0; i < count; i++) {
-        const Decree__V1__Diagnosis *diagnosis = survey->members[i].diagnosis;
+    struct endpoints parsed;
+    const char *reason;
 
-        for (size_t j = 0; diagnosis != NULL && j < diagnosis->n_members; j++)
-            survey_learn(survey, diagnosis->members[j]);
+    if (!survey->settings.is_local && survey->count < SURVEY_MEMBERS_MAX &&
+        endpoints_parse(url, &parsed, &reason) == 0 && parsed.count == 1)
+        member_name(survey_add(survey, parsed.items[0].url), view);
+}
+
+/* Adds a member at its own address, unless it is known, or that address has been tried in vain. */
+static void survey_learn(struct survey *survey, const Decree__V1__Diagnosis *best,
+                         const Decree__V1__MemberView *view)
+{
+    bool is_known = false;
+
+    for (size_t i = 0; i < survey->count; i++) {
+        struct survey_member *member = &survey->members[i];
+        bool is_there = url_is_advertised(member->url, view);
+
+        if (is_there && member->id == 0)
+            member_name(member, view);
+        is_known |= survey_member_is(member, best, view->id) ||
+                    (is_there && member_is_foreign(member, best));
     }
+    if (!is_known && view->n_client_urls > 0)
+        survey_add_view(
+            survey,
+            client_choose_url(&survey->settings.client, view->client_urls, view->n_client_urls),
+            view);
+}
+
+/* Adds a member that is silent at its own address once more, at an endpoint that may be a balancer.
+ * That is an endpoint which the answering member does not advertise. */
+static void survey_learn_detour(struct survey *survey, const Decree__V1__Diagnosis *best,
+                                const Decree__V1__MemberView *view)
+{
+    const char *url = NULL;
+    size_t tries = 0;
+
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct survey_member *member = &survey->members[i];
+
+        if (survey_member_is(member, best, view->id) && (member->diagnosis != NULL || ++tries > 1))
+            return;
+        if (member->is_given && member->diagnosis != NULL && !member_is_foreign(member, best) &&
+            !url_is_advertised(member->url, diagnosis_view(best, member->id)))
+            url = member->url;
+    }
+    if (url != NULL && tries == 1)
+        survey_add_view(survey, url, view);
+}
+
+static void survey_diagnoses(const struct survey *survey, Decree__V1__Diagnosis **ret_diagnoses)
+{
+    for (size_t i = 0; i < survey->count; i++)
+        ret_diagnoses[i] = survey->members[i].diagnosis;
+}
+
+/* Calls `learn` for each member that the cluster's answers name, and asks those that it adds. */
+static int survey_widen(struct survey *survey, const ProtobufCMessage *request,
+                        void (*learn)(struct survey *, const Decree__V1__Diagnosis *,
+                                      const Decree__V1__MemberView *))
+{
+    Decree__V1__Diagnosis *all[SURVEY_MEMBERS_MAX] = {NULL};
+    const Decree__V1__Diagnosis *best;
+    size_t known = survey->count;
+
+    survey_diagnoses(survey, all);
+    best = judgement_best(all, known);
+    for (size_t i = 0; i < known; i++)
+        if (all[i] != NULL && !diagnosis_is_foreign(all[i], best))
+            for (size_t j = 0; j < all[i]->n_members; j++)
+                learn(survey, best, all[i]->members[j]);
+    return survey_ask_from(survey, known, request);
 }
 
 /* Drops the second answer of a member that has answered at two addresses. */
@@ -204,19 +280,19 @@ static void survey_drop_twins(struct survey *survey)
     for (size_t i = 0; i < survey->count; i++)
         for (size_t j = 0; j < i && survey->members[i].diagnosis != NULL; j++)
             if (survey->members[j].diagnosis != NULL &&
-                survey->members[j].id == survey->members[i].id)
+                survey_member_is(&survey->members[i], survey->members[j].diagnosis,
+                                 survey->members[j].id))
                 member_forget_answers(&survey->members[i]);
 }
 
 int survey_ask(struct survey *survey, const ProtobufCMessage *request)
 {
-    size_t known = survey->count;
     int status = survey_ask_from(survey, 0, request);
 
-    if (status != EXIT_OK)
-        return status;
-    survey_learn_from(survey, known);
-    status = survey_ask_from(survey, known, request);
+    if (status == EXIT_OK)
+        status = survey_widen(survey, request, survey_learn);
+    if (status == EXIT_OK)
+        status = survey_widen(survey, request, survey_learn_detour);
     survey_drop_twins(survey);
     return status;
 }
@@ -230,14 +306,14 @@ int survey_check(const struct survey *survey)
     int status;
 
     for (size_t i = 0; i < survey->count; i++) {
-        if (survey->members[i].code == GRPC_OK)
+        if (survey->members[i].code == GRPC_OK && survey->members[i].diagnosis != NULL)
             return EXIT_OK;
-        if (client_was_answered(survey->members[i].client))
+        if (survey->members[i].code != GRPC_OK && client_was_answered(survey->members[i].client))
             failed = &survey->members[i];
     }
     for (const struct survey_member *other = survey->members;
          other < survey->members + survey->count; other++)
-        if (other != failed)
+        if (other != failed && other->code != GRPC_OK)
             fprintf(stderr, "decree: %s: %s: %s\n", client_endpoint(other->client),
                     grpc_status_name(other->code), survey_error(other));
     if (failed->code == GRPC_UNIMPLEMENTED)
@@ -253,8 +329,7 @@ void survey_judge(const struct survey *survey, struct judgement *ret_judgement)
 {
     Decree__V1__Diagnosis *diagnoses[SURVEY_MEMBERS_MAX] = {NULL};
 
-    for (size_t i = 0; i < survey->count; i++)
-        diagnoses[i] = survey->members[i].diagnosis;
+    survey_diagnoses(survey, diagnoses);
     judgement_of(ret_judgement, diagnoses, survey->count);
     for (size_t i = 0; i < survey->count; i++)
         if (survey->members[i].code == GRPC_UNAVAILABLE ||
@@ -290,7 +365,7 @@ int survey_open(struct survey **ret_survey, const struct survey_settings *settin
     if (settings->client.timeout_ms == 0)
         survey->settings.client.timeout_ms = TIMEOUT_MS;
     for (size_t i = 0; i < endpoints.count; i++)
-        (void)survey_add(survey, endpoints.items[i].url);
+        survey_add(survey, endpoints.items[i].url)->is_given = true;
     *ret_survey = survey;
     return EXIT_OK;
 }

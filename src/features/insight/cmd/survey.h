@@ -4,6 +4,9 @@
  *
  * The endpoints are asked first, and their answers name the other members. Each member gets a login of its own,
  * which needs no quorum.
+ *
+ * An address may be a balancer's, so only an answer shows whose it is. A member that cannot be
+ * reached at its own address is looked for behind the endpoint.
  */
 #ifndef DECREE_CMD_SURVEY_H
 #define DECREE_CMD_SURVEY_H
@@ -29,6 +32,7 @@ struct survey_member {
     char url[ENDPOINT_URL_BYTES];
     struct shown name; /* This is the URL while the member's name is unknown. */
     uint64_t id;       /* 0: unknown */
+    bool is_given;     /* The user has named this address, so any member may answer there. */
     struct client *client;
     struct client_login login;
     const ProtobufCMessage *request;
@@ -63,6 +67,10 @@ int survey_check(const struct survey *survey);
  * until the next survey_ask(). */
 void survey_judge(const struct survey *survey, struct judgement *ret_judgement);
 
+/* Returns true if this is the member `id` of the cluster that `best` comes from. */
+bool survey_member_is(const struct survey_member *member, const Decree__V1__Diagnosis *best,
+                      uint64_t id);
+
 /* Returns why the member's answer is missing, or NULL if it has answered. */
 const char *survey_error(const struct survey_member *member);
 
@@ -71,6 +79,9 @@ void survey_print_json_open(const struct survey_member *member);
 
 /* Returns the URL without its scheme. */
 const char *url_address(const char *url);
+
+/* Returns true if the member advertises the URL's address. `view` may be NULL. */
+bool url_is_advertised(const char *url, const Decree__V1__MemberView *view);
 
 void survey_free(struct survey *survey); /* NULL is fine */
 

@@ -17,12 +17,19 @@
 /* After this time, the backup was probably ended on purpose. */
 #define BACKUP_MISSED_MS 86400000u
 
-const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis)
+const Decree__V1__MemberView *diagnosis_view(const Decree__V1__Diagnosis *diagnosis, uint64_t id)
 {
     for (size_t i = 0; i < diagnosis->n_members; i++)
-        if (diagnosis->members[i]->id == diagnosis->member_id)
-            return diagnosis->members[i]->name;
-    return "";
+        if (diagnosis->members[i]->id == id)
+            return diagnosis->members[i];
+    return NULL;
+}
+
+const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis)
+{
+    const Decree__V1__MemberView *own = diagnosis_view(diagnosis, diagnosis->member_id);
+
+    return own != NULL ? own->name : "";
 }
 
 static struct contrast *contrast_begin(struct contrasts *contrasts, const struct contrast *head)
@@ -52,10 +59,9 @@ __attribute__((format(printf, 2, 3))) static void contrast_say(struct contrast *
 
 static bool diagnosis_hears(const Decree__V1__Diagnosis *diagnosis, uint64_t id)
 {
-    for (size_t i = 0; i < diagnosis->n_members; i++)
-        if (diagnosis->members[i]->id == id && diagnosis->members[i]->is_heard)
-            return true;
-    return false;
+    const Decree__V1__MemberView *view = diagnosis_view(diagnosis, id);
+
+    return view != NULL && view->is_heard;
 }
 
 static bool diagnosis_has_quorum(const Decree__V1__Diagnosis *diagnosis)
@@ -63,23 +69,19 @@ static bool diagnosis_has_quorum(const Decree__V1__Diagnosis *diagnosis)
     return diagnosis->quorum->running >= diagnosis->quorum->needed;
 }
 
-/* Clusters with the same token have the same id. They show as two quorums without a common member. */
+/* Without identities, only the ids are left. Founders that hear each other may not have agreed on
+ * these yet. */
 bool diagnosis_is_foreign(const Decree__V1__Diagnosis *other, const Decree__V1__Diagnosis *best)
 {
-    if (other == best || other->n_members == 0 || diagnosis_hears(best, other->member_id))
-        return false;
-    if (other->cluster_id != best->cluster_id)
-        return true;
-    for (size_t i = 0; i < other->n_members && i < MARGIN_MEMBERS_MAX; i++)
-        if (other->members[i]->id == best->member_id ||
-            (other->members[i]->is_heard && diagnosis_hears(best, other->members[i]->id)))
-            return false;
-    return diagnosis_has_quorum(other) && diagnosis_has_quorum(best);
+    if (other->identity != 0 && best->identity != 0)
+        return other->identity != best->identity;
+    return other->cluster_id != best->cluster_id && !diagnosis_hears(best, other->member_id);
 }
 
 void contrasts_add_foreign(struct contrasts *contrasts, const Decree__V1__Diagnosis *other,
                            const Decree__V1__Diagnosis *best)
 {
+    const Decree__V1__MemberView *own = diagnosis_view(other, other->member_id);
     struct contrast *contrast;
 
     if (contrasts->count == CONTRASTS_MAX)
@@ -94,6 +96,8 @@ void contrasts_add_foreign(struct contrasts *contrasts, const Decree__V1__Diagno
     contrast_say(contrast, "%s runs, but belongs to another cluster than %s.%s",
                  diagnosis_own_name(other), diagnosis_own_name(best),
                  diagnosis_has_quorum(other) ? " Writes through it go to another store." : "");
+    if (own != NULL && own->n_client_urls > 0)
+        contrast_say(contrast, " It advertises %s.", own->client_urls[0]);
 }
 
 /* ---- clocks ---- */

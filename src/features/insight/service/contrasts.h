@@ -31,6 +31,9 @@ bool diagnosis_is_foreign(const Decree__V1__Diagnosis *other, const Decree__V1__
 void contrasts_add_foreign(struct contrasts *contrasts, const Decree__V1__Diagnosis *other,
                            const Decree__V1__Diagnosis *best);
 
+/* Returns what the diagnosis says about the member `id`, or NULL. */
+const Decree__V1__MemberView *diagnosis_view(const Decree__V1__Diagnosis *diagnosis, uint64_t id);
+
 /* Returns the name of the member that has given the diagnosis. */
 const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis);
 

@@ -201,19 +201,20 @@ static void find_in_link(struct findings *findings, const struct monitored_peer 
     uint64_t low = self_id < peer_id ? self_id : peer_id, high = self_id ^ peer_id ^ low;
 
     if (breaks >= BREAKS_MANY)
-        findings_add(findings,
-                     &(struct finding){"link_flaps",
-                                       CAUSE_UNKNOWN "Look at the network between the two.",
-                                       SEVERITY_WARNING, low, high, peer->breaks.series_ms, ""},
-                     "The link between %s and %s flaps: it broke %s%u times within three minutes.",
-                     findings->self.text, name, breaks == OCCASIONS_MAX ? "at least " : "", breaks);
+        findings_add(
+            findings,
+            &(struct finding){"link_flaps", CAUSE_UNKNOWN "Look at the network between the two.",
+                              SEVERITY_WARNING, low, high, .since_ms = peer->breaks.series_ms},
+            "The link between %s and %s flaps: it broke %s%u times within three minutes.",
+            findings->self.text, name, breaks == OCCASIONS_MAX ? "at least " : "", breaks);
     if (replacements >= REPLACEMENTS_MANY)
         findings_add(
             findings,
             &(struct finding){"link_stalls",
                               "Large packets may get lost. Check the MTU, and the proxies and "
                               "firewalls between the two.",
-                              SEVERITY_WARNING, self_id, peer_id, peer->replacements.series_ms, ""},
+                              SEVERITY_WARNING, self_id, peer_id,
+                              .since_ms = peer->replacements.series_ms},
             "The link from %s to %s passes heartbeats, but commands get stuck: its connection was "
             "replaced %s%u times within three minutes.",
             findings->self.text, name, replacements == OCCASIONS_MAX ? "at least " : "",
@@ -324,11 +325,8 @@ static void find_in_peer(struct findings *findings, const struct roster_member *
     else if (!progress.heard)
         findings_add(
             findings,
-            &(struct finding){
-                "peer_lost",
-                "If it has ended, its last line says why; if it runs, look at the network. Stop no other member meanwhile, unless the cluster survives that.",
-                SEVERITY_WARNING, member->public_id,
-                .since_ms = peer->is_heard ? peer->received_ms : peer->since_ms},
+            &(struct finding){"peer_lost", PEER_LOST_ADVICE, SEVERITY_WARNING, member->public_id,
+                              .since_ms = peer->is_heard ? peer->received_ms : peer->since_ms},
             "%s is down or cut off: %s does not hear it.", name.text, findings->self.text);
     else if (progress.in_doubt)
         findings_add(findings, &unfit, "%s repairs its data, and does not vote meanwhile.",
@@ -391,6 +389,14 @@ static void find_in_disk(struct findings *findings, uint64_t self_id)
                            monitor->disk_slow_ms != 0 ? SEVERITY_WARNING : SEVERITY_NOTICE, self_id,
                            .since_ms = monitor->disk_slow_ms};
 
+    if (monitor->last.write_fails) {
+        findings_add(findings,
+                     &(struct finding){"disk_stuck", "Fix the error that it reports.",
+                                       SEVERITY_WARNING, self_id,
+                                       .since_ms = monitor->disk_waits_ms},
+                     "%s cannot write to its data folder.", findings->self.text);
+        return;
+    }
     if (monitor->disk_waits_ms != 0 && monitor->now_ms - monitor->disk_waits_ms >=
                                            DISK_STUCK_MS + monitor_noise_us(monitor) / 1000)
         findings_add(findings,

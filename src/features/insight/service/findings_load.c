@@ -3,9 +3,11 @@
  * store.
  *
  * It is normal for a cluster to have one busy client. So a large share of the load gives only a
- * notice. A client gives a warning if it reads ranges again and again, or if one connection
- * calls at a rate that is probably unintended. The bytes of watches give no finding, because
- * watching is what clients should do.
+ * notice. A warning needs one connection that reads ranges again and again, or that calls at a rate
+ * that is probably unintended. Several connections of a host may be many clients behind a proxy, and
+ * so may one whose calls are marked as forwarded.
+ *
+ * The bytes of watches give no finding, because watching is what clients should do.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -76,8 +78,10 @@ static struct finding heavy_head(const struct findings *findings, const struct t
 {
     return (struct finding){
         "heavy_client",
-        reads ? "`decree top` shows all load. If the client polls, it should watch instead."
-              : "`decree top` shows all load.",
+        row->mark == LOAD_SEVERAL_PORTS
+            ? "That address may stand for many clients, as a proxy does. `decree top` shows all load."
+        : reads ? "`decree top` shows all load. If the client polls, it should watch instead."
+                : "`decree top` shows all load.",
         is_grave ? SEVERITY_WARNING : SEVERITY_NOTICE,
         findings->insight->services->backend->member_id,
         .other = checksum(row->label, row->label_size, 0)};
@@ -123,11 +127,11 @@ static bool find_heavy(struct findings *findings, const struct heavy_search *sea
         return false;
     texts = load_meter_row(search->table, row);
     reads = strncmp(texts.method, "KV/Range", strlen("KV/Range")) == 0;
-    is_one = search->table == LOAD_CONNECTIONS || row->mark != LOAD_SEVERAL_PORTS;
+    is_one = row->mark != LOAD_SEVERAL_PORTS;
     rereads = rereads && (reads || strcmp(texts.method, "KV/Txn") == 0);
-    is_grave = rereads || (is_one && reads && (has_bytes || has_time)) ||
-               (is_one && rate >= CALLS_PER_SECOND_HIGH && call_share >= 80);
-    is_notable = reads || (has_calls && rate >= OTHER_CALLS_PER_SECOND_NOTABLE) ||
+    is_grave = is_one && (rereads || (reads && (has_bytes || has_time)) ||
+                          (rate >= CALLS_PER_SECOND_HIGH && call_share >= 80));
+    is_notable = reads || rereads || (has_calls && rate >= OTHER_CALLS_PER_SECOND_NOTABLE) ||
                  (has_bytes && lately.of[LOAD_RECEIVED] > bytes / 2);
     if (!is_grave && (search->is_grave_only || !is_notable))
         return false;
@@ -277,7 +281,7 @@ static void find_failing_calls(struct findings *findings, size_t method, enum ca
         "calls_fail",
         has_failed ? CAUSE_UNKNOWN
             "`decree events` shows what came before, and `decree top` who calls."
-                   : CAUSE_UNKNOWN "`decree top` shows who calls, and that client gets the reason.",
+                   : "`decree top` shows who calls, and that client gets the reason.",
         call_failures_are_grave(failures, end, insight->meter.now_ms) ? SEVERITY_WARNING
                                                                       : SEVERITY_NOTICE,
         insight->services->backend->member_id, .other = method << 4 | end};

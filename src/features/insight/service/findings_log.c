@@ -7,23 +7,36 @@
 #include "insight_inside.h"
 #include "log_details.h"
 
-/* Returns the name of the peer that a line is about, or an empty text. Transports log only its id. */
-static struct shown logged_peer(const struct findings *findings, const char *details)
+/* Returns the public id of the peer that a line is about, or 0. The host logs its name, and a
+ * transport its number. */
+static uint64_t logged_peer_id(const struct findings *findings, const char *details)
 {
     struct backend *backend = findings->insight->services->backend;
     struct log_detail peer = log_detail_find(details, "peer");
     struct shown name = shown_bytes(peer.value, peer.value_size);
     const struct roster *roster = peer.has_value ? backend->ops->roster(backend) : NULL;
+    bool is_name = log_detail_find(details, "node").has_value;
     char id[16];
 
-    if (log_detail_find(details, "node").has_value)
-        return name;
     for (uint32_t i = 0; roster != NULL && i < roster->count; i++) {
         (void)snprintf(id, sizeof(id), "%u", (unsigned)roster->members[i].id);
-        if (strcmp(id, name.text) == 0)
-            return insight_member_name(backend, roster->members[i].public_id, findings->audience);
+        if (strcmp(is_name ? roster->members[i].contact.name : id, name.text) == 0)
+            return roster->members[i].public_id;
     }
-    return shown_text("");
+    return 0;
+}
+
+/* Returns the name of that peer, or an empty text. */
+static struct shown logged_peer(const struct findings *findings, const char *details)
+{
+    struct log_detail peer = log_detail_find(details, "peer");
+    uint64_t id = logged_peer_id(findings, details);
+
+    if (log_detail_find(details, "node").has_value)
+        return shown_bytes(peer.value, peer.value_size);
+    return id != 0
+               ? insight_member_name(findings->insight->services->backend, id, findings->audience)
+               : shown_text("");
 }
 
 /* Writes a line's peer and reason, and then its other details in brackets. */
@@ -79,7 +92,8 @@ static void find_in_warning(struct findings *findings, const struct recent_warni
     findings_add(findings,
                  &(struct finding){"logged", advice, lasts ? SEVERITY_WARNING : SEVERITY_NOTICE,
                                    insight->services->backend->member_id, warning->identity,
-                                   .since_ms = warning->first_ms},
+                                   .since_ms = warning->first_ms,
+                                   .peer_id = logged_peer_id(findings, warning->details)},
                  "%s %s %s%s.", findings->self.text, lasts ? "keeps logging" : "has lately logged",
                  warning->event, text);
 }

@@ -38,6 +38,7 @@ struct finding {
     enum severity severity;
     uint64_t subject, other; /* Together with the kind, these identify the finding. */
     uint64_t since_ms;       /* when the trouble began, by tasks_now_ms(); 0: unknown */
+    uint64_t peer_id;        /* the member that a line of the log is about, or 0 */
     char text[FINDING_TEXT_BYTES];
 };
 

@@ -21,6 +21,7 @@ struct node_figures {
     uint64_t syncs, sync_ns, long_syncs, quick_syncs;
     uint64_t durable;    /* the number of the journal's last durable record */
     bool waits_for_disk; /* A vote or a promise waits for the disk. */
+    bool write_fails;    /* The reason for that is an error, and not the disk's speed. */
     uint64_t decided;    /* the last slot that is decided */
     bool has_proposals;  /* commands of this member wait for their decision */
     uint64_t leader_changes;

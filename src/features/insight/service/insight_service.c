@@ -151,13 +151,15 @@ static void finding_write(struct byte_buffer *out, const struct insight *insight
     text_write(out, 4, finding->text);
     text_write(out, 5, finding->advice);
     number_write(out, 6, insight_wall_ms(insight, finding->since_ms));
+    number_write(out, 7, finding->peer_id);
     message_end(out, begun);
 }
 
-/* Writes what contrasts.h compares: the time of the backup, and the settings that should be equal at
- * all members. A text counts up to its first comma, because paths of this machine may follow.
+/* Writes what contrasts.h compares: the identity, the time of the backup, and the settings that
+ * should be equal at all members. A text counts up to its first comma, because paths may follow.
  * number_write() has no fields above 15, so protobuf-c writes these. */
-static void compared_fields_write(struct byte_buffer *out, const struct insight *insight)
+static void compared_fields_write(struct byte_buffer *out, const struct insight *insight,
+                                  uint64_t identity, enum audience audience)
 {
     const struct settings *settings = insight->services->settings;
     const struct {
@@ -197,9 +199,12 @@ static void compared_fields_write(struct byte_buffer *out, const struct insight 
         told[i].value = values[i].text;
         list[i] = &told[i];
     }
-    part.n_settings = COUNT;
-    part.settings = list;
-    part.backup_at_ms = insight_wall_ms(insight, insight->services->backend->followed_ms);
+    part.identity = identity;
+    if (audience != AUDIENCE_STRANGER) {
+        part.n_settings = COUNT;
+        part.settings = list;
+        part.backup_at_ms = insight_wall_ms(insight, insight->services->backend->followed_ms);
+    }
     room = byte_buffer_reserve(out, protobuf_c_message_get_packed_size(&part.base));
     if (room != NULL)
         byte_buffer_grew(out, protobuf_c_message_pack(&part.base, room));
@@ -237,8 +242,7 @@ static void diagnosis_reply(struct grpc_call *call)
     number_write(out, 13, status.storage_in_use_bytes);
     number_write(out, 14, quota_of(&status));
     number_write(out, 15, (uint64_t)kv_revision(call_kv(call)));
-    if (audience != AUDIENCE_STRANGER)
-        compared_fields_write(out, insight);
+    compared_fields_write(out, insight, roster != NULL ? roster->identity : 0, audience);
     grpc_reply_end(call);
 }
 
@@ -461,6 +465,7 @@ int insight_load_call(struct grpc_call *call, const uint8_t *message, size_t siz
                 slow_request_write(out, insight, &load_meter_slowest(&insight->meter, age)[i],
                                    shows_keys);
     watchers_write(out, call_services(call)->watch_hub, shows_keys);
+    number_write(out, 12, call_backend(call)->member_id);
     grpc_reply_end(call);
     return 0;
 }
@@ -537,6 +542,7 @@ int insight_events_call(struct grpc_call *call, const uint8_t *message, size_t s
     if (request->figures)
         figures_write(out, event_log, request->since_at_ms, etcd_wall_ms(insight->services->ports));
     insight_unlock(insight);
+    number_write(out, 3, call_backend(call)->member_id);
     grpc_reply_end(call);
     return 0;
 }

@@ -115,7 +115,6 @@ static void views_add(struct views *views, const Decree__V1__Diagnosis *diagnosi
         if (i == self || strcmp(views->best->members[i]->name, diagnosis_own_name(diagnosis)) == 0)
             views->foreign |= BIT(i);
     if (self == views->count || views->own[self] != NULL ||
-        diagnosis->cluster_id != views->best->cluster_id ||
         diagnosis_is_foreign(diagnosis, views->best))
         return;
     views->own[self] = diagnosis;
@@ -569,22 +568,51 @@ static const char *advice_without_quorum(const struct judgement *judgement,
     return own_advice;
 }
 
-/* Returns true if a finding is about a link of a paused member, whose pauses look like faults of
- * its links. A busy host only makes them look slow. The key of such a finding has the ids of both ends. */
-static bool finding_is_of_pause(const struct views *views, const Decree__V1__Finding *finding)
+static bool kind_is_of_link(const char *kind)
 {
-    uint32_t held_up = views->paused;
+    return strncmp(kind, "link_", strlen("link_")) == 0;
+}
+
+/* Returns the members at the ends of a finding's link, whose ids are in its key, or an empty set. */
+static uint32_t views_ends_of(const struct views *views, const Decree__V1__Finding *finding)
+{
+    uint32_t ends = 0;
     char key[64], id[24];
 
-    if (strcmp(finding->kind, "link_slow") == 0)
-        held_up |= views_with(views, "host_busy", 0);
     (void)snprintf(key, sizeof(key), "%.60s-", finding->key);
-    for (uint32_t i = 0; i < views->count && strncmp(key, "link_", strlen("link_")) == 0; i++) {
+    for (uint32_t i = 0; i < views->count && kind_is_of_link(key); i++) {
         (void)snprintf(id, sizeof(id), "-%" PRIx64 "-", views->best->members[i]->id);
-        if ((held_up & BIT(i)) != 0 && strstr(key, id) != NULL)
-            return true;
+        ends |= strstr(key, id) != NULL ? BIT(i) : 0;
     }
-    return false;
+    return ends;
+}
+
+/* Returns true if a finding is about a link of a paused member, whose pauses look like faults of
+ * its links. A busy host only makes them look slow. */
+static bool finding_is_of_pause(const struct views *views, const Decree__V1__Finding *finding)
+{
+    uint32_t busy = strcmp(finding->kind, "link_slow") == 0 ? views_with(views, "host_busy", 0) : 0;
+
+    return (views_ends_of(views, finding) & (views->paused | busy)) != 0;
+}
+
+/* Returns what one of the `loggers` keeps logging about one of the `peers`, or else `otherwise`. */
+static const char *views_logged(const struct views *views, uint32_t loggers, uint32_t peers,
+                                const char *otherwise)
+{
+    for (uint32_t i = 0; i < views->count; i++) {
+        const Decree__V1__Diagnosis *own = (loggers & BIT(i)) != 0 ? views->own[i] : NULL;
+
+        for (size_t j = 0; own != NULL && j < own->n_findings; j++) {
+            const Decree__V1__Finding *finding = own->findings[j];
+            uint32_t place = views_place(views, finding->peer_id);
+
+            if (place < views->count && (peers & BIT(place)) != 0 &&
+                strcmp(finding->severity, "notice") != 0)
+                return finding->text;
+        }
+    }
+    return otherwise;
 }
 
 /* Returns true if a member's finding should be dropped, because the other members' reports
@@ -614,7 +642,15 @@ static void judgement_add_reported(struct judgement *judgement, const struct vie
 {
     for (size_t i = 0; i < diagnosis->n_findings; i++) {
         struct judgement_finding entry = finding_as_reported(diagnosis, diagnosis->findings[i]);
+        uint32_t ends = views_ends_of(views, diagnosis->findings[i]);
+        uint32_t lost = views_lost_in(views, diagnosis->findings[i]);
 
+        if (strcmp(entry.kind, "link_flaps") == 0 || strcmp(entry.kind, "link_stalls") == 0)
+            entry.advice = views_logged(views, ends, ends, entry.advice);
+        if (lost != 0 && strcmp(entry.advice, PEER_LOST_ADVICE) == 0 &&
+            views_logged(views, views->answered, lost, NULL) != NULL)
+            entry.advice =
+                "If it has ended, its last line says why; if it runs, see what its peers keep logging. " STOP_NO_OTHER;
         if (strcmp(entry.kind, "no_quorum") == 0)
             entry.advice = advice_without_quorum(judgement, views, entry.advice);
         if (!finding_is_overruled(judgement, views, diagnosis, diagnosis->findings[i]))
@@ -647,9 +683,9 @@ void judgement_add_silence(struct judgement *judgement, uint64_t member_id, bool
             (struct judgement_finding){
                 "no_answer", key, "warning", text,
                 .advice =
-                    hangs_up ? HANG_UP_ADVICE
-                             : CAUSE_UNKNOWN
-                        "Read the error of the call, and the member's log. If that address is not meant for this host, add --only-endpoints."},
+                    hangs_up
+                        ? HANG_UP_ADVICE
+                        : "Read the error of the call, and the member's log. If that address is not meant for this host, add --only-endpoints."},
             "");
     }
 }
@@ -724,6 +760,9 @@ static void judgement_add_cut(struct judgement *judgement, const struct views *v
         .text = judgement->cuts[judgement->cut_count].text,
         .advice = CAUSE_UNKNOWN "Try the peer address of each member from the other's machine."};
 
+    /* The sender knows best why it cannot connect, so its line comes before the receiver's. */
+    entry.advice = views_logged(views, BIT(place), peers, entry.advice);
+    entry.advice = views_logged(views, peers, BIT(place), entry.advice);
     for (size_t i = 0; i < own->n_findings; i++) {
         struct judgement_finding lost = finding_as_reported(own, own->findings[i]);
 
@@ -798,17 +837,31 @@ static bool finding_is_symptom(const struct judgement_finding *finding)
     return strncmp(finding->advice, CAUSE_UNKNOWN, strlen(CAUSE_UNKNOWN)) == 0;
 }
 
-/* Lets the symptoms point to the other warnings, if there are any. */
+/* Returns true if the symptom may follow from the other finding. A broken link or a missing quorum
+ * explains failing calls and elections, although its own cause may be unknown. */
+static bool finding_may_explain(const struct judgement_finding *other,
+                                const struct judgement_finding *symptom)
+{
+    bool lacks_quorum = strcmp(other->kind, "no_quorum") == 0;
+
+    if (strcmp(other->kind, "no_answer") == 0 || strcmp(other->kind, "calls_fail") == 0)
+        return false;
+    if (finding_is_symptom(other) || lacks_quorum)
+        return !kind_is_of_link(symptom->kind) && (kind_is_of_link(other->kind) || lacks_quorum);
+    return judgement_gravity(other) > 0 || judgement_gravity(symptom) == 0 ||
+           strcmp(other->kind, "logged") == 0;
+}
+
+/* Lets each symptom point to the other findings, if one of these may be its cause. */
 static void judgement_refer_symptoms(struct judgement *judgement)
 {
-    bool has_cause = false;
+    bool has_cause[JUDGEMENT_FINDINGS_MAX] = {false};
 
     for (size_t i = 0; i < judgement->count; i++)
-        has_cause = has_cause || (judgement_gravity(&judgement->list[i]) > 0 &&
-                                  !finding_is_symptom(&judgement->list[i]) &&
-                                  strcmp(judgement->list[i].kind, "no_quorum") != 0);
-    for (size_t i = 0; has_cause && i < judgement->count; i++)
-        if (finding_is_symptom(&judgement->list[i]))
+        for (size_t j = 0; j < judgement->count && finding_is_symptom(&judgement->list[i]); j++)
+            has_cause[i] |= finding_may_explain(&judgement->list[j], &judgement->list[i]);
+    for (size_t i = 0; i < judgement->count; i++)
+        if (has_cause[i])
             judgement->list[i].advice =
                 "This may follow from another finding, so begin with the others.";
 }
@@ -821,16 +874,36 @@ static bool diagnosis_is_better(const Decree__V1__Diagnosis *view,
     return view->leader_id == view->member_id;
 }
 
+const Decree__V1__Diagnosis *judgement_best(Decree__V1__Diagnosis *const *diagnoses, size_t count)
+{
+    const Decree__V1__Diagnosis *best = NULL;
+    size_t most = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        size_t fellows = 0;
+
+        if (!diagnosis_is_usable(diagnoses[i]))
+            continue;
+        for (size_t j = 0; j < count; j++)
+            fellows += diagnosis_is_usable(diagnoses[j]) &&
+                       !diagnosis_is_foreign(diagnoses[j], diagnoses[i]);
+        if (best != NULL && diagnosis_is_foreign(diagnoses[i], best) && fellows != most
+                ? fellows > most
+                : diagnosis_is_better(diagnoses[i], best)) {
+            best = diagnoses[i];
+            most = fellows;
+        }
+    }
+    return best;
+}
+
 void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const *diagnoses,
                   size_t count)
 {
-    struct views views = {.best = NULL};
+    struct views views = {.best = judgement_best(diagnoses, count)};
 
     memset(ret_judgement, 0, sizeof(*ret_judgement));
     ret_judgement->stop = "";
-    for (size_t i = 0; i < count; i++)
-        if (diagnosis_is_usable(diagnoses[i]) && diagnosis_is_better(diagnoses[i], views.best))
-            views.best = diagnoses[i];
     if (views.best == NULL)
         return;
     for (; views.count < views.best->n_members && views.count < MARGIN_MEMBERS_MAX; views.count++)

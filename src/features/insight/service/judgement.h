@@ -23,6 +23,10 @@
  * has found a possible cause. */
 #define CAUSE_UNKNOWN "The cause is not known. "
 
+#define STOP_NO_OTHER "Stop no other member meanwhile, unless the cluster survives that."
+#define PEER_LOST_ADVICE \
+    "If it has ended, its last line says why; if it runs, look at the network. " STOP_NO_OTHER
+
 /* A member that has no room for a connection cannot say so to its client. */
 #define HANG_UP_ADVICE \
     "A member closes new connections at once when it has too many, or no descriptors left. Its log then has client_refused or accept_failed."
@@ -38,10 +42,7 @@ struct judgement_finding {
 /* The combined diagnoses of several members. The struct points into them and into itself, so it
  * cannot be copied. */
 struct judgement {
-    /*
-     * This is the diagnosis of the member that reaches the most voters, and among equals the
-     * leader's. If it is NULL, all other fields are empty.
-     */
+    /* See judgement_best(). If it is NULL, all other fields are empty. */
     const Decree__V1__Diagnosis *best;
     /* These are sets of members, with one bit for each of best->members.
      *
@@ -73,6 +74,10 @@ struct judgement {
         /* the texts about members that gave no answer, indexed like best->members */
     } silences[MARGIN_MEMBERS_MAX];
 };
+
+/* Returns the diagnosis of the member that reaches the most voters, and among equals the leader's.
+ * Of several clusters, the one with the most answers counts. Returns NULL without any answer. */
+const Decree__V1__Diagnosis *judgement_best(Decree__V1__Diagnosis *const *diagnoses, size_t count);
 
 /* Joins the diagnoses into a judgement. Those that are NULL, or lack the field `quorum`, are left out. */
 void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const *diagnoses,

@@ -106,6 +106,8 @@ static void load_meter_add(struct load_meter *meter, const struct grpc_call *cal
     struct kv_bytes user = user_of(call);
     struct kv_bytes prefix = bytes_cut(key_prefix(keys_of_call(call).key), KEY_PREFIX_BYTES_MAX);
     size_t host = host_size(address);
+    /* A proxy's port tells nothing, because many clients share its connection. */
+    const char *port = call->is_forwarded ? "" : address + host;
     uint8_t flow[TOP_K_LABEL_BYTES] = {(uint8_t)grpc_method_index(call), (uint8_t)host,
                                        (uint8_t)user.size};
     struct top_k *tables = meter->tables;
@@ -115,10 +117,11 @@ static void load_meter_add(struct load_meter *meter, const struct grpc_call *cal
     memcpy(flow + FLOW_HEAD_BYTES + host + user.size, prefix.data, prefix.size);
     note_port(top_k_add(&tables[LOAD_FLOWS], flow, FLOW_HEAD_BYTES + host + user.size + prefix.size,
                         weight, &amounts),
-              address + host);
+              port);
     (void)top_k_add(&tables[LOAD_TOTAL], "", 0, weight, &amounts);
     (void)top_k_add(&tables[LOAD_CLIENTS], address, host, weight, &amounts);
-    (void)top_k_add(&tables[LOAD_CONNECTIONS], address, strlen(address), weight, &amounts);
+    top_k_add(&tables[LOAD_CONNECTIONS], address, strlen(address), weight, &amounts)->mark =
+        call->is_forwarded ? LOAD_SEVERAL_PORTS : 0;
     (void)top_k_add(&tables[LOAD_METHODS], flow, 1, weight, &amounts);
     if (user.size > 0)
         (void)top_k_add(&tables[LOAD_USERS], user.data, user.size, weight, &amounts);

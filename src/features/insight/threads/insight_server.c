@@ -25,6 +25,7 @@ static bool read_node(struct backend *backend, struct node_figures *ret_figures)
                                        NODE_QUICK_SYNC_MS * UINT64_C(1000000)),
         .durable = node.status.persisted,
         .waits_for_disk = node.status.held > 0,
+        .write_fails = node.write_fails,
         .decided = node.status.decided,
         .has_proposals = node.status.proposals > 0,
         .leader_changes = node.leader_changes};

@@ -40,6 +40,16 @@ static bool meet_voter(struct etcd_comparison *comparison, const struct remote *
     return has_all;
 }
 
+/* Returns true if the last URL is that of a learner, whose failure explains no voter's absence. */
+static bool is_at_learner(const Etcdserverpb__MemberListResponse *list, const struct remote *remote)
+{
+    for (size_t i = 0; i < list->n_members; i++)
+        for (size_t j = 0; list->members[i]->islearner && j < list->members[i]->n_clienturls; j++)
+            if (strcmp(list->members[i]->clienturls[j], remote->urls[remote->at]) == 0)
+                return true;
+    return remote_says(remote, "is a learner") || remote_says(remote, "not supported for learner");
+}
+
 bool etcd_comparison_begin(struct etcd_comparison *comparison, struct remote *remote)
 {
     Etcdserverpb__MemberListResponse *list = remote_members(remote);
@@ -57,12 +67,14 @@ bool etcd_comparison_begin(struct etcd_comparison *comparison, struct remote *re
         (void)snprintf(voter->name, sizeof(voter->name), "%s", list->members[i]->name);
         comparison->count += !list->members[i]->islearner;
     }
-    remote_free(list);
-    if (!fits)
+    if (!fits) {
+        remote_free(list);
         return remote_fail(remote, "etcd has more members than decree can compare");
+    }
     for (size_t url = 0; !meet_voter(comparison, remote) && url < remote->url_count; url++)
-        if (!remote_connect_to(remote, url))
+        if (!remote_connect_to(remote, url) && !is_at_learner(list, remote))
             note_reason(comparison, remote);
+    remote_free(list);
     comparison->is_over = comparison->count < 2;
     byte_buffer_append(&comparison->key, "", 1);
     return !comparison->key.failed || remote_fail(remote, "out of memory");

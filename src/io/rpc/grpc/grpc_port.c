@@ -358,6 +358,9 @@ static void grpc_on_header(struct http2_stream *stream, const uint8_t *name, siz
         else if (memcmp(name, "grpc-encoding", 13) == 0)
             set_encoding(call, value, value_size);
         break;
+    case 15:
+        call->is_forwarded |= memcmp(name, "x-forwarded-for", 15) == 0;
+        break;
     case 18:
         if (memcmp(name, "client-api-version", 18) == 0)
             set_version(call, value, value_size);
