@@ -11,11 +11,14 @@ import tempfile
 import urllib.error
 import urllib.request
 
+import pytest
+
 from members import ENVIRONMENT, needed
 from nodes import WITH_PARENT
 from ports import free_ports
 
 SCOPE = "town"
+FETCHED = os.path.join(os.environ["DECREE_BUILD"], "patroni", "usr")
 # The least that Patroni takes; how long a dead leader's key stays.
 TTL_SECONDS = 20
 # PostgreSQL refuses to run as root.
@@ -30,9 +33,15 @@ def program_of_postgres(name):
 class Folder:
     """A folder that the user postgres may enter and write, unlike those that pytest makes."""
 
-    def __init__(self):
+    def __init__(self, release):
         needed("patroni", "patroni")
+        if release == "current" and not os.path.isdir(FETCHED):
+            pytest.skip("the current Patroni is missing; `make slow` fetches it with tests/clients/patroni_fetch")
         self.path = tempfile.mkdtemp(prefix="decree-patroni-")
+        self.environment = dict(ENVIRONMENT)
+        if release == "current":
+            usr = shutil.copytree(FETCHED, os.path.join(self.path, "usr"), symlinks=True)
+            self.environment.update(PATH=f"{usr}/bin:{ENVIRONMENT['PATH']}", PYTHONPATH=f"{usr}/lib/python3/dist-packages")
         if AS_POSTGRES:
             user = pwd.getpwnam("postgres")
             os.chown(self.path, user.pw_uid, user.pw_gid)
@@ -44,6 +53,7 @@ class Folder:
 class PatroniNode:
     def __init__(self, name, folder, etcd3):
         self.name = name
+        self.environment = folder.environment
         self.data = os.path.join(folder.path, name)
         self.config = os.path.join(folder.path, name + ".yml")
         self.log = os.path.join(folder.path, name + ".log")
@@ -73,7 +83,7 @@ class PatroniNode:
         assert self.process is None
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen([*WITH_PARENT, *AS_POSTGRES, "patroni", self.config], stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, cwd=os.path.dirname(self.data), env=ENVIRONMENT)
+                                            stdout=log, stderr=log, cwd=os.path.dirname(self.data), env=self.environment)
 
     def kill(self):
         """Patroni first, so that it does not start PostgreSQL again; PostgreSQL's own processes follow their first."""
@@ -104,8 +114,8 @@ class PatroniNode:
         return done.stdout.strip() if done.returncode == 0 else None
 
     def patronictl(self, *words):
-        done = subprocess.run([needed("patronictl", "patroni"), "-c", self.config, *words], capture_output=True, text=True,
-                              timeout=120, stdin=subprocess.DEVNULL, env=ENVIRONMENT)
+        done = subprocess.run(["patronictl", "-c", self.config, *words], capture_output=True, text=True,
+                              timeout=120, stdin=subprocess.DEVNULL, env=self.environment)
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 
@@ -113,7 +123,10 @@ class PatroniNode:
         """What `patronictl list` shows: name, (role, state)."""
         return {row["Member"]: (row["Role"], row["State"]) for row in json.loads(self.patronictl("list", "-f", "json"))}
 
+    def text_of_log(self):
+        with open(self.log, encoding="utf-8", errors="replace") as file:
+            return file.read()
+
     def print_log(self):
         if os.path.exists(self.log):
-            with open(self.log, encoding="utf-8", errors="replace") as file:
-                print(f"--- {self.name}:\n" + file.read()[-8000:])
+            print(f"--- {self.name}:\n" + self.text_of_log()[-8000:])

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""test_patroni.py -- Patroni, Debian's own, with two PostgreSQL servers, on three members of decree in the place of etcd."""
+"""test_patroni.py -- Patroni with two PostgreSQL servers, on three members of decree in the place of etcd.
+
+Each case runs with the installed release and with the current one, which patroni_fetch provides.
+"""
 import contextlib
 import json
 import os
@@ -16,18 +19,25 @@ from manual_pages import text_of
 from members import Members
 from nodes import DECREE
 from patroni_nodes import TTL_SECONDS, Folder, PatroniNode
+from ports import free_ports
+from slow_lines import Lines
 from test_etcdctl import etcdctl
 from wait import holds_for, wait_until
 
 SECONDS = 180
 
 
+@pytest.fixture(params=["installed", "current"], autouse=True)
+def release(request):
+    return request.param
+
+
 @contextlib.contextmanager
 def patroni_pair(members, request, **etcd3):
     """Two PostgreSQL servers of which one leads and the other follows it."""
-    folder, nodes = Folder(), []
+    folder, nodes = Folder(request.getfixturevalue("release")), []
     try:
-        etcd3["hosts"] = members.endpoints.split(",")
+        etcd3.setdefault("hosts", members.endpoints.split(","))
         if "cacert" in etcd3:  # the user postgres must be able to read it
             etcd3["cacert"] = shutil.copy(etcd3["cacert"], folder.path)
             os.chmod(etcd3["cacert"], 0o644)
@@ -115,7 +125,8 @@ def test_a_member_of_decree_dies_and_patroni_does_not_notice(members, pair):
     assert leader.answers("leader") and leads(leader)
     members.start(member)
     members.wait_for_leader(60)
-    assert leader.listed() == {leader.name: ("Leader", "running"), replica.name: ("Replica", "running")}
+    assert leader.listed() in [{leader.name: ("Leader", "running"), replica.name: ("Replica", state)}
+                               for state in ("running", "streaming")]  # The word depends on the release.
     assert leader.sql("SELECT timeline_id FROM pg_control_checkpoint()") == timeline
 
 
@@ -130,6 +141,36 @@ def test_a_switchover(kind, request):
     assert leader_and_replica(pair) == (replica, leader)
     assert write(replica, "Collettsgate")
     wait_until(lambda: streets(leader) == ["Collettsgate"], SECONDS, "the old leader follows the new one")
+
+
+@pytest.mark.parametrize("release", ["current"], indirect=True)
+def test_a_member_that_has_missed_a_switchover_demotes_nobody(members, request):
+    """Patroni 4 reads with `serializable`, and knows a stale member only by its lower term."""
+    stale = members.wait_for_leader()
+    ports = list(zip(free_ports(2), (node.client_port for node in members.nodes if node is not stale)))
+    lines = Lines(ports, 10 ** 9)
+    request.addfinalizer(lines.close)
+    with patroni_pair(members, request, hosts=[f"127.0.0.1:{port}" for port, _ in ports], use_proxies=True) as nodes:
+        former, primary = leader_and_replica(nodes)
+        stale.kill()
+        members.wait_for_leader()
+        former.patronictl("switchover", "--leader", former.name, "--candidate", primary.name, "--force")
+        wait_until(lambda: leads(primary), SECONDS, "the switchover is complete")
+        # The member returns with wrong addresses for all, so it is cut off.
+        peers = {node.name: f"127.0.0.1:{port}" for node, port in zip(members.nodes, free_ports(3))}
+        stale.peer = peers[stale.name]
+        stale.start(",".join(f"{name}=http://{peer}" for name, peer in peers.items()))
+        known = len(primary.text_of_log())
+
+        def has_met_it():
+            ports.reverse()  # Patroni stays with an address that works, so each leads to the stale member in turn.
+            for line in lines.all:
+                line.to_port = stale.client_port if line.port == ports[0][0] else ports[0][1]
+            lines.cut()
+            return re.search("Switching to another node|[Dd]emot", primary.text_of_log()[known:])
+        wait_until(has_met_it, SECONDS, "the primary reads from the stale member", pause=7)
+        holds_for(lambda: primary.sql("SELECT pg_is_in_recovery()") == "f", TTL_SECONDS + 2, "the primary stays")
+        assert "demot" not in primary.text_of_log()[known:].lower() and leads(primary)
 
 
 def test_the_api_of_etcd_v2_is_not_there(members):
