@@ -117,13 +117,13 @@ def test_all_members_are_found_behind_one_address(make_cluster, kind, advertised
     cluster.wait_for_leader()
     agreed_ids(cluster)
     members = {node.name: header(node).member_id for node in cluster.nodes}
-    for calls, node in zip((1, 10, 100), cluster.nodes):
+    for calls, node in zip((1, 2, 4), cluster.nodes):
         for _ in range(calls):
             node.client.range(b"counted/k", serializable=True)
     kinds, found = diagnose(address)
     assert {name: each["member_id"] for name, each in found.items()} == members and not {"no_answer", "url_shared"} & set(kinds)
     prefixes = json.loads(run(address, "top", "--json", "--window", "1m").stdout)["prefixes"]
-    assert [each["calls"] for each in prefixes if each["prefix"] == "counted/"] == [111]
+    assert [each["calls"] for each in prefixes if each["prefix"] == "counted/"] == [7]
     if advertised != "unreachable":
         rows = json.loads(run(address, "status", "--cluster", "--json").stdout)
         assert {row["Status"]["header"]["member_id"] for row in rows} == set(members.values())

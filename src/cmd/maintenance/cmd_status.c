@@ -52,8 +52,11 @@ static enum grpc_status status_ask(void *context, struct client *client,
     if (*first_id == 0)
         *first_id = response->header->cluster_id;
     if (*first_id != response->header->cluster_id)
-        fprintf(stderr, "decree: %s belongs to another cluster than the first endpoint that has answered: %" PRIx64 ", not %" PRIx64 "\n",
-                client_endpoint(client), response->header->cluster_id, *first_id);
+        fprintf(
+            stderr,
+            "decree: %s belongs to another cluster than the first endpoint that has answered: %" PRIx64
+            ", not %" PRIx64 "\n",
+            client_endpoint(client), response->header->cluster_id, *first_id);
     return code;
 }
 
@@ -220,7 +223,8 @@ static int status_run(const char *command, bool native, int argc, char **argv)
     if (client->format == OUTPUT_DEFAULT && command_hooks().show_status != NULL &&
         (arguments.names || (native && client->native && isatty(STDOUT_FILENO))))
         return command_hooks().show_status(&arguments.each);
-    return each_endpoint_show(&arguments.each, client->native ? &native_view : &etcdctl_view, client->native ? &first_id : NULL);
+    return each_endpoint_show(&arguments.each, client->native ? &native_view : &etcdctl_view,
+                              client->native ? &first_id : NULL);
 }
 
 int cmd_status(int argc, char **argv)
