@@ -188,11 +188,10 @@ static uint64_t least_term(const struct etcd_member *member, const char *path)
 }
 
 /* The checker "headers". Each response begins like a CompactionResponse. */
-static void client_check_header(struct etcd_client *client, struct check_call *call,
+static void client_check_header(struct etcd_client *client, const struct check_call *call,
                                 const uint8_t *message, size_t size)
 {
     struct etcd_clients *clients = client->clients;
-    struct etcd_member *member = member_of(client, call->node);
     uint64_t most = max_u64(clients->members->cluster->ballots.top_round, 1), term;
     const Etcdserverpb__CompactionResponse *response =
         call->term == 0 ? NULL
@@ -207,7 +206,6 @@ static void client_check_header(struct etcd_client *client, struct check_call *c
                          "node %u answers with the term %" PRIu64 "; expected %" PRIu64
                          " to %" PRIu64,
                          call->node, term, call->term, most);
-    member->term = max_u64(member->term, term);
 }
 
 static bool says(const char *text, enum kv_error error)

@@ -696,6 +696,7 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     if (member->epoch != port_roster(member)->epoch)
         kv_backend_follow_roster(&member->backend);
     member->epoch = port_roster(member)->epoch;
+    member->term = max_u64(member->term, port_term(member));
     check_lessor_runs(members->checks, node->id, now_ms);
     if (member->reloads)
         etcd_member_try_reload(member);

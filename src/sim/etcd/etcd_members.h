@@ -43,7 +43,7 @@ struct etcd_member {
     /* The offset of the member's wall clock. It stays the same across restarts. */
     int64_t wall_offset_ms;
     struct rotten_files rotten;
-    /* The highest term that a client has got from this node, and the member that has sent it. */
+    /* The highest term that a client could have got from this node, and from which member. */
     uint64_t term;
     decree_node_id term_owner;
     /* The following fields last until the next restart. */

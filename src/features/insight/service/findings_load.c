@@ -71,6 +71,8 @@ struct heavy_search {
     /* The whole cluster is slow, so a slow call is not blamed on its client. */
     bool is_cluster_slow;
     bool is_grave_only;
+    /* A host that reads large ranges over several connections. One of them may do most of that. */
+    struct shown rereader;
 };
 
 static struct finding heavy_head(const struct findings *findings, const struct top_k_row *row,
@@ -97,8 +99,13 @@ static void name_client(const struct load_row *texts, char *text, size_t size)
                    has_prefix ? " on \"" : "", texts->prefix.text, has_prefix ? "\"" : "");
 }
 
+static bool is_on_host(const char *address, const char *host)
+{
+    return strncmp(address, host, strlen(host)) == 0 && address[strlen(host)] == ':';
+}
+
 /* Adds a finding if this client causes much load, and then returns true. */
-static bool find_heavy(struct findings *findings, const struct heavy_search *search,
+static bool find_heavy(struct findings *findings, struct heavy_search *search,
                        const struct top_k_row *row)
 {
     const struct top_k *table = &findings->insight->meter.tables[search->table];
@@ -128,7 +135,11 @@ static bool find_heavy(struct findings *findings, const struct heavy_search *sea
     texts = load_meter_row(search->table, row);
     reads = strncmp(texts.method, "KV/Range", strlen("KV/Range")) == 0;
     is_one = row->mark != LOAD_SEVERAL_PORTS;
-    rereads = rereads && (reads || strcmp(texts.method, "KV/Txn") == 0);
+    rereads = rereads && (reads || strcmp(texts.method, "KV/Txn") == 0 ||
+                          (search->table == LOAD_CONNECTIONS &&
+                           is_on_host(texts.client.text, search->rereader.text)));
+    if (rereads && search->table == LOAD_FLOWS)
+        search->rereader = texts.client;
     is_grave = is_one && (rereads || (reads && (has_bytes || has_time)) ||
                           (rate >= CALLS_PER_SECOND_HIGH && call_share >= 80));
     is_notable = reads || rereads || (has_calls && rate >= OTHER_CALLS_PER_SECOND_NOTABLE) ||
