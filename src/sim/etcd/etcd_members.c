@@ -605,12 +605,15 @@ static void guest_start(void *context, struct sim_node *node)
     struct etcd_options options;
     int error;
 
-    *member = (struct etcd_member){.members = members,
-                                   .node = node,
-                                   .wall_offset_ms = member->wall_offset_ms,
-                                   .rotten = member->rotten,
-                                   .name = {'n', (char)('0' + node->id)},
-                                   .memory.spool_heap.resize = port_resize};
+    *member = (struct etcd_member){
+        .members = members,
+        .node = node,
+        .wall_offset_ms = member->wall_offset_ms,
+        .term = member->term,
+        .term_owner = node->member.folder == SIM_FOLDER_WHOLE ? member->term_owner : 0,
+        .rotten = member->rotten,
+        .name = {'n', (char)('0' + node->id)},
+        .memory.spool_heap.resize = port_resize};
     prng_init(&member->prng,
               world_seed(members->cluster->world, "etcd", node->id * 100000 + node->life));
     list_init(&member->jobs);
@@ -648,12 +651,24 @@ static void member_attach(struct etcd_member *member)
     int error;
 
     /* A node cannot remember its term if it has got another folder. */
-    if (member->term_owner != node.self || member->node->member.folder != SIM_FOLDER_WHOLE)
+    if (member->term_owner != node.self)
         member->term = 1;
     member->term_owner = node.self;
     kv_backend_attach(&member->backend, &node, member->etcd, rules);
     error = etcd_serve(member->etcd, member->name, "http://sim", 1);
     assert(error == 0);
+}
+
+/* Checks the term that an answer would have now, because no client may ask just after a crash. */
+static void member_check_term(struct etcd_member *member)
+{
+    uint64_t term = member->ops.term(&member->backend.base);
+
+    if (term < member->term && member->members->options->terms != 0)
+        etcd_checks_fail(member->members->checks, "headers",
+                         "the term of node %u falls; expected that it never does",
+                         member->node->id);
+    member->term = term;
 }
 
 static void member_restart(void *context, uint64_t life, void *memory)
@@ -696,7 +711,7 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     if (member->epoch != port_roster(member)->epoch)
         kv_backend_follow_roster(&member->backend);
     member->epoch = port_roster(member)->epoch;
-    member->term = max_u64(member->term, port_term(member));
+    member_check_term(member);
     check_lessor_runs(members->checks, node->id, now_ms);
     if (member->reloads)
         etcd_member_try_reload(member);
