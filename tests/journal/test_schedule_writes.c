@@ -357,6 +357,17 @@ static void test_a_failed_sync_is_fatal_unless_it_lacks_room_or_has_not_begun(vo
     }
 }
 
+static void test_members_that_go_first_overtake_later_records(void **state)
+{
+    (void)state;
+    become_idle();
+    schedule_members(&schedule, &(struct journal_members){.contents = decree_value_copy("m", 1),
+                                                          .goes_first = true});
+    append(true);
+    succeed(JOB_MEMBERS);
+    write_and_sync();
+}
+
 static void test_nothing_is_written_while_a_file_is_lost(void **state)
 {
     (void)state;
@@ -397,6 +408,7 @@ int main(void)
         STORY(test_a_stop_drops_the_segment_and_still_writes_the_records),
         STORY(test_a_failed_journal_fills_and_awaits_no_segment),
         STORY(test_a_failed_sync_is_fatal_unless_it_lacks_room_or_has_not_begun),
+        STORY(test_members_that_go_first_overtake_later_records),
         STORY(test_nothing_is_written_while_a_file_is_lost),
     };
 
