@@ -96,6 +96,7 @@ slow:
 	meson configure $(BUILD) -Dtests=enabled
 	ninja -C $(BUILD)
 	tests/clients/kubernetes_fetch $(BUILD)/kubernetes
+	tests/clients/patroni_fetch $(BUILD)/patroni
 	tests/clients/seaweedfs_fetch $(BUILD)/seaweedfs
 	meson test -C $(BUILD) --print-errorlogs --suite slow; status=$$?; scripts/test-results $(BUILD); exit $$status
 

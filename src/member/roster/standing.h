@@ -9,6 +9,7 @@
  * eca6e676 is the first that writes them.
  *
  * The flags hold the term from bit 16 on. Releases before 0.6.0 ignore these bits, and write 0.
+ * Commit ab13ea59 is the first that writes them.
  *
  * The format has version 2 once the node has agreed to a switch of its state machine's version, or
  * knows of such a switch (switcher.h). agreed_version then follows that 2. A release that cannot
