@@ -51,8 +51,9 @@ static int teardown(void **state)
 
 static struct check_call call_of(const struct model_op *op, unsigned user)
 {
-    return (struct check_call){op, {user, UINT32_MAX},        checks.model.step, world.now_ns, 1,
-                               0,  checks.lessors[1].awake_ms};
+    return (struct check_call){
+        op, {user, UINT32_MAX}, checks.model.step, world.now_ns, 1, 0, checks.lessors[1].awake_ms,
+        0};
 }
 
 static struct check_call offer(struct command command, unsigned user)
