@@ -566,10 +566,13 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
     for (uint32_t i = 0; roster != NULL && i < roster->count; i++)
         find_in_peer(findings, &roster->members[i], &status);
     if (leaders >= LEADERS_MANY)
-        findings_add(findings,
-                     &(struct finding){"leader_changes", SEE_EVENTS, SEVERITY_WARNING,
-                                       .since_ms = insight->monitor.leaders.series_ms},
-                     "The leader has changed %u times within three minutes.", leaders);
+        findings_add(
+            findings,
+            &(struct finding){"leader_changes",
+                              SEE_EVENTS
+                              " Changes by `decree move-leader` count too, and need no action.",
+                              SEVERITY_WARNING, .since_ms = insight->monitor.leaders.series_ms},
+            "The leader has changed %u times within three minutes.", leaders);
     findings_of_upkeep(findings, &status);
     findings_end_episodes(insight);
     findings_of_calls(findings);
