@@ -24,6 +24,8 @@
 /* A call to a client's only address is repeated at most this often, with this pause. */
 #define ADDRESS_REPEATS_MAX 7u
 #define ADDRESS_PAUSE_MS 20u
+/* These tries get past two silent members in a row; see client_first_tries(). */
+#define SILENT_TRIES_MAX 3u
 #define LEARNER "etcdserver: rpc not supported for learner"
 #define FULL_DISK_HINT "The disk of this member is nearly full"
 
@@ -653,6 +655,13 @@ void client_set_error(struct client *client, const char *text)
 const struct endpoint *client_first_endpoint(const struct client *client)
 {
     return &client->endpoints.items[0];
+}
+
+size_t client_first_tries(const struct client *client, enum grpc_status code)
+{
+    bool is_silent = client->reached && code == GRPC_DEADLINE_EXCEEDED;
+
+    return is_silent && client->endpoints.count == 1 ? SILENT_TRIES_MAX : client->endpoints.count;
 }
 
 size_t client_endpoint_count(const struct client *client)

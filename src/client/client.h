@@ -216,6 +216,11 @@ const struct endpoint *client_first_endpoint(const struct client *client);
 /* Returns the number of servers that the client can try. */
 size_t client_endpoint_count(const struct client *client);
 
+/* Returns how often a long command may try to begin, if its last try has ended with `code`. Each
+ * server gets one try. A lone address that took the call and stayed silent gets more, because it
+ * may be a balancer that has chosen a frozen member. */
+size_t client_first_tries(const struct client *client, enum grpc_status code);
+
 /* Wraps a string as the bytes of a request, which borrow it. */
 static inline ProtobufCBinaryData client_bytes(const char *text)
 {

@@ -239,7 +239,7 @@ enum grpc_status client_watch(struct client *client,
         }
         if (!is_left(code))
             return code;
-        if (!watch.has_stood && tried >= client_endpoint_count(client))
+        if (!watch.has_stood && tried >= client_first_tries(client, code))
             return code == GRPC_OK ? GRPC_UNAVAILABLE : code;
         move(client, &watch, code);
         if (tried % client_endpoint_count(client) == 0)

@@ -121,6 +121,18 @@ def test_commands_pass_a_dead_member(steady, follower, tmp_path, kind):  # noqa:
     follower.reach(put(leader, b"a"))
 
 
+@pytest.mark.parametrize("line, output", [("lease keep-alive {}", "keepalived"), ("watch city --rev 1", "Paris")])
+def test_long_commands_begin_despite_a_frozen_member(steady, line, output):
+    leader, frozen = a_follower(steady)
+    put(leader, b"city", b"Paris")
+    lease = run(leader.endpoint, "lease", "grant", "600").stdout.split()[1]
+    steady.founders = [frozen.endpoint, leader.endpoint]
+    frozen.signal(signal.SIGSTOP)
+    with Commands("--endpoints", steady.behind("nginx-grpc")).start(*line.format(lease).split()) as command:
+        command.expect(output)
+    frozen.kill()
+
+
 def has_unread_bytes(node):
     with open("/proc/net/tcp", encoding="ascii") as table:
         rows = [line.split() for line in table]

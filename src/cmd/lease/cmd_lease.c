@@ -255,7 +255,7 @@ static uint64_t renewal_timeout_ms(uint64_t ttl_ms)
 
 /* Renews the lease again and again. If a server does not answer, it keeps trying the other
  * servers for as long as the lease may still exist. But until the first renewal has succeeded,
- * it tries each server only once. */
+ * client_first_tries() limits the tries. */
 static int renew_repeatedly(const struct lease_arguments *arguments, struct client *client)
 {
     Etcdserverpb__LeaseKeepAliveResponse *response;
@@ -277,7 +277,7 @@ static int renew_repeatedly(const struct lease_arguments *arguments, struct clie
             failures = 0;
             rest(good_ms / 3);
         } else if ((code != GRPC_UNAVAILABLE && code != GRPC_DEADLINE_EXCEEDED) ||
-                   (until_ms == 0 ? ++failures >= client_endpoint_count(client)
+                   (until_ms == 0 ? ++failures >= client_first_tries(client, code)
                                   : begun_ms >= until_ms)) {
             return client_failure(client, code);
         } else {
