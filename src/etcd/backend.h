@@ -45,6 +45,7 @@ struct backend {
     uint64_t member_id;
     enum backend_role role; /* this member's role, as of the last turn */
     bool has_lost_file;     /* The member sends its clients away. */
+    bool is_out_of_room; /* It does so too while its cluster continues without it (shortage.h). */
     const char *client_url; /* this member's first URL for clients, or NULL */
     uint64_t repairs;       /* how often this member has been repaired */
     /* How many promotions MemberPromote has made at this member, and how many have failed. */
@@ -86,6 +87,16 @@ struct backend {
      * that never has a node. */
     bool (*metrics)(struct backend *backend, struct host_metrics *ret_metrics);
 };
+
+/* Returns the reason why the member sends its clients to other members, or NULL if it serves. */
+static inline const char *backend_refusal(const struct backend *backend)
+{
+    if (backend->has_lost_file)
+        return "decree: this member has lost a file, and cannot serve now; see file_lost in its log";
+    if (backend->is_out_of_room)
+        return "decree: this member has a full disk, and cannot serve now; see disk_too_small in its log";
+    return NULL;
+}
 
 struct backend_status {
     uint64_t leader_id; /* 0 if no leader is known */

@@ -58,7 +58,7 @@ struct etcd {
     uint64_t leaderless_since_ms;  /* the first check without a leader; 0: a leader is known */
     uint64_t leaderless_logged_ms; /* when the lack of a leader was last logged; 0: never */
     bool is_draining;
-    bool has_lost_file; /* The open calls know of the loss. */
+    const char *refusal; /* the backend_refusal() that the open calls know of */
 };
 
 /* ---- times without a leader ---- */
@@ -110,13 +110,10 @@ static void check_for_leader(struct task *task)
     }
 }
 
-/* ---- times with a lost file ---- */
-
-#define LOST_FILE_TEXT \
-    "decree: this member has lost a file, and cannot serve now; see file_lost in its log"
+/* ---- times with a lost file or a full disk ---- */
 
 /* Returns true for the calls with which an operator examines the member, and saves its state. */
-static bool outlasts_loss(const struct grpc_call *call)
+static bool is_for_operator(const struct grpc_call *call)
 {
     const struct method *method = call_method(call);
 
@@ -126,39 +123,53 @@ static bool outlasts_loss(const struct grpc_call *call)
            (method->on_learner && method->need == RIGHTS_NOBODY);
 }
 
+/* A member that only lacks room still serves what needs no other member, as a learner does. */
+static bool is_sent_away(const struct grpc_call *call)
+{
+    const struct backend *backend = call_backend(call);
+
+    if (backend_refusal(backend) == NULL || is_for_operator(call))
+        return false;
+    return backend->has_lost_file || !call_method(call)->on_learner ||
+           call_method(call)->login == LOGIN_WITH_QUORUM;
+}
+
 /* etcd's client repeats a write at another member only after one text. */
-static void refuse_for_loss(struct grpc_call *call)
+static void send_away(struct grpc_call *call)
 {
     bool needs_text = !call->is_of_decree && !call->is_local && !grpc_is_stream(call) &&
                       !call_method(call)->is_repeatable && !call_meets_last_copy(call);
 
-    grpc_fail(call, GRPC_UNAVAILABLE, needs_text ? GRPC_UNREACHABLE_TEXT : LOST_FILE_TEXT);
+    grpc_fail(call, GRPC_UNAVAILABLE,
+              needs_text ? GRPC_UNREACHABLE_TEXT : backend_refusal(call_backend(call)));
 }
 
 /* An open write goes on waiting, because its outcome is unknown. */
-static void end_read_for_loss(struct grpc_call *call)
+static void send_read_away(struct grpc_call *call)
 {
     if (!call->is_over && call->is_taken && call_method(call)->is_repeatable &&
-        !outlasts_loss(call))
-        refuse_for_loss(call);
+        !is_for_operator(call))
+        send_away(call);
 }
 
-static void tell_stream_of_loss(struct grpc_call *call)
+static void tell_stream_of_refusal(struct grpc_call *call)
 {
     if (call_method(call)->stream == &health_watch_handler)
         health_watch_renew(call);
-    else if (call_backend(call)->has_lost_file && !outlasts_loss(call))
-        grpc_fail(call, GRPC_UNAVAILABLE, LOST_FILE_TEXT);
+    else if (is_sent_away(call))
+        grpc_fail(call, GRPC_UNAVAILABLE, backend_refusal(call_backend(call)));
 }
 
-static void follow_loss(struct etcd *etcd)
+static void follow_refusal(struct etcd *etcd)
 {
-    if (etcd->has_lost_file == etcd->services.backend->has_lost_file)
+    const char *refusal = backend_refusal(etcd->services.backend);
+
+    if (etcd->refusal == refusal)
         return;
-    etcd->has_lost_file = !etcd->has_lost_file;
-    grpc_each_undiverted(etcd->calls, tell_stream_of_loss);
-    if (etcd->has_lost_file)
-        grpc_each_timed(etcd->calls, end_read_for_loss);
+    etcd->refusal = refusal;
+    grpc_each_undiverted(etcd->calls, tell_stream_of_refusal);
+    if (refusal != NULL)
+        grpc_each_timed(etcd->calls, send_read_away);
 }
 
 /* ---- admission ---- */
@@ -202,8 +213,8 @@ static bool admit(struct grpc_call *call)
         etcd_fail(call, ETCD_API_VERSION);
         return false;
     }
-    if (call_backend(call)->has_lost_file && !outlasts_loss(call)) {
-        refuse_for_loss(call);
+    if (is_sent_away(call)) {
+        send_away(call);
         return false;
     }
     if (!call_method(call)->on_learner && learner_gate_refuses(call))
@@ -420,7 +431,7 @@ void etcd_follow(struct etcd *etcd)
         return;
     if (etcd->services.hooks.follow != NULL)
         etcd->services.hooks.follow(etcd->services.hooks.follower);
-    follow_loss(etcd);
+    follow_refusal(etcd);
     watch_hub_turn(etcd->services.watch_hub);
     lessor_turn(etcd->services.lessor);
     members_observers_turn(&etcd->services);

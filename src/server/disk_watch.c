@@ -268,6 +268,7 @@ uint64_t disk_watch_turn(struct disk_watch *watch, struct kv_backend *backend, s
     uint64_t intake = intake_bytes(backend);
 
     follow_shortage(watch, host, backend->stores.logger);
+    backend->base.is_out_of_room = watch->shortage.is_on;
     if (watch->look.is_open && !space_meter_is_busy(watch->data_meter) &&
         !space_meter_is_busy(watch->journal_meter)) {
         end_look(watch, backend->stores.kv, stats, now_ns);

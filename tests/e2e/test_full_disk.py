@@ -163,7 +163,8 @@ def try_put(node, key):
     try:
         return node.client.put(key, bytes(1000000), timeout=60)
     except rpc.Failure as failure:
-        assert "database space exceeded" in str(failure) or "timed out" in str(failure)  # on a busy machine
+        is_sent_away = "no connection available" in str(failure) and "disk_too_small" in node.text_of_log()
+        assert is_sent_away or "database space exceeded" in str(failure) or "timed out" in str(failure)  # on a busy machine
         return None
 
 

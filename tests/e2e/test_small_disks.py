@@ -8,6 +8,7 @@ import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+import grpc
 import pytest
 
 import rpc
@@ -230,6 +231,31 @@ def test_the_lead_is_not_moved_to_a_member_without_room(make_cluster, make_disk)
     assert "may still have been performed" not in done.stderr
 
 
+def test_a_member_without_room_sends_its_clients_away_until_it_has_room(make_cluster, make_disk):
+    small, large = with_one_full_disk(make_cluster, make_disk)
+    serving, not_serving, key = b"\x08\x01", b"\x08\x02", b"\x0a\x01k"
+    with grpc.insecure_channel(small.endpoint) as channel:
+        def call(path, message):
+            return channel.unary_unary(path).future(message, timeout=120)
+
+        health = channel.unary_stream("/grpc.health.v1.Health/Watch")(b"", timeout=120)
+        watch = channel.unary_stream("/etcdserverpb.Watch/Watch")(b"\x0a\x03" + key, timeout=120)
+        assert next(health) == serving and next(watch)
+        wait_until(lambda: try_put(large, b"key") and "disk_too_small" in small.text_of_log(), 60, "the member pauses", pause=0.3)
+        assert call("/grpc.health.v1.Health/Check", b"").result() == not_serving == next(health)
+        with pytest.raises(grpc.RpcError, match="has a full disk"):
+            next(watch)
+        read = call("/etcdserverpb.KV/Range", key)
+        assert read.code() == grpc.StatusCode.UNAVAILABLE and "has a full disk" in read.details()
+        for method in "Put", "DeleteRange":
+            assert call(f"/etcdserverpb.KV/{method}", key).details() == "there is no connection available"
+        small.client.range(b"k", serializable=True, timeout=60)
+        assert decree("del", "k", "--endpoints", f"{small.endpoint},{large.endpoint}").returncode == 0
+        subprocess.run(["mount", "-o", "remount,size=1g", os.path.dirname(small.data)], check=True)
+        assert next(health) == serving
+    wait_until(lambda: try_small_put(small, b"k"), 60, "the member serves again")
+
+
 def test_a_put_of_any_user_goes_on_to_a_member_with_room(make_cluster, make_disk):
     def add_users(cluster):
         for line in ("user add ann:secret", "role add writer", "role grant-permission writer readwrite key",
@@ -246,6 +272,14 @@ def test_a_put_of_any_user_goes_on_to_a_member_with_room(make_cluster, make_disk
         done = put(user, small, large)
         assert done.returncode == 0, (user, done.stderr)
         assert ("Its store holds" in put(user, small).stderr) == (user == "root")
+
+    def pauses():
+        decree("put", "key", "x" * 100000, "--user", "root:secret", "--endpoints", large.endpoint)
+        return "disk_too_small" in small.text_of_log()
+    wait_until(pauses, 120, "the member pauses")
+    assert put("ann", small, large).returncode == 0
+    wait_until(lambda: "is full" in decree("diagnose", "--no-probe", "--user=root:secret", "--endpoints", small.endpoint).stdout,
+               60, "root can still ask the member", pause=0.3)
 
 
 def test_the_journal_keeps_its_room_on_a_disk_of_its_own(make_disk, tmp_path, request):

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* health_service.c -- implements grpc.health.v1. The only service name that it knows is "", which
- * means the whole server. The status is SERVING unless the member has lost a file. The HTTP path
- * /health gives more detail (health.h). */
+ * means the whole server. The status is SERVING unless the member sends its clients away. The HTTP
+ * path /health gives more detail (health.h). */
 #include "health_service.h"
 
 #include <assert.h>
@@ -25,7 +25,8 @@ static Grpc__Health__V1__HealthCheckResponse status_of(const struct grpc_call *c
 {
     Grpc__Health__V1__HealthCheckResponse response = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__INIT;
 
-    response.status = call_backend(call)->has_lost_file ? STATUS(NOT_SERVING) : STATUS(SERVING);
+    response.status = backend_refusal(call_backend(call)) != NULL ? STATUS(NOT_SERVING)
+                                                                  : STATUS(SERVING);
     if (*service != '\0')
         response.status = STATUS(SERVICE_UNKNOWN);
     return response;

@@ -803,7 +803,7 @@ static bool login_is_alone(const struct grpc_call *call)
     if (call_method(call)->login != LOGIN_ALSO_ALONE)
         return call_method(call)->login == LOGIN_WITH_QUORUM && call_meets_last_copy(call);
     backend->ops->status(backend, &status);
-    return (status.leader_id == 0 || status.stall != NULL) &&
+    return (status.leader_id == 0 || status.stall != NULL || backend->is_out_of_room) &&
            !rights_barrier_is_rebuilding(backend);
 }
 

@@ -158,6 +158,10 @@ bool learner_gate_refuses(struct grpc_call *call)
 {
     enum backend_role role = call_backend(call)->role;
 
+    if (call_backend(call)->is_out_of_room && !call->is_own) {
+        grpc_fail(call, GRPC_UNAVAILABLE, backend_refusal(call_backend(call)));
+        return true;
+    }
     if (!backend_role_is_learner(role) || call->is_own)
         return false;
     etcd_fail(call, role != BACKEND_LEARNER && grpc_is_stream(call) ? ETCD_LEARNER_FOR_NOW

@@ -29,8 +29,8 @@ struct rights {    /* all zero at first */
  */
 bool rights_admit(struct grpc_call *call);
 
-/* Refuses the call, and returns true, if this member is a learner. A handler calls this itself if a
- * learner serves its method for some requests only. */
+/* Refuses the call, and returns true, if this member is a learner or is out of room.
+ * A handler calls this itself if a learner serves its method for some requests only. */
 bool learner_gate_refuses(struct grpc_call *call);
 
 /* ---- checks of a user's rights in the present store; they do not check its token ---- */
