@@ -106,6 +106,11 @@ def words_of(state: bytes) -> list[bytes]:
     return sorted(re.findall(rb'[^\[\],]+', re.sub(rb'"ref",\d+', b"", state)))
 
 
+def without_cached(owner: object, attributes: dict[str, Any]) -> dict[str, Any]:
+    """Leaves out each cached_property. If __init__ has filled one, its value fits only the first state."""
+    return {name: value for name, value in attributes.items() if name not in cached_properties(owner.__class__)}
+
+
 def has_types(parts: Any, *kinds: type) -> bool:
     return type(parts) is tuple and tuple(map(type, parts)) == kinds
 
@@ -244,7 +249,7 @@ class Objects:
         self._count_defaultdicts(self._first)
         self._guard: ReadGuard | None = None
         self._first_values = reachable(target, {*CONTAINERS, *self._listed})
-        self._first_attributes = self._copies(all_attributes(target))
+        self._first_attributes = self._copies(without_cached(target, all_attributes(target)))
         self._is_fresh = True  # No method has run, and no state was loaded.
         self._budget = Budget(self.time_share)
         self._reported: set[str] = set()
@@ -477,6 +482,9 @@ class Objects:
             self.report_once(f"the saved state has {name}, which this program does not set; check that its value is converted "
                              "or no longer needed")
 
+    def _caches(self) -> list[Any]:
+        return self._program.caches
+
     def _load(self, state: bytes) -> None:
         locks, earlier = self._locks, self._locks.holders
         attributes, known, locks.last, locks.holders, self._dicts.tables = self._parse_state(state)
@@ -484,12 +492,12 @@ class Objects:
                        for name, holder in locks.holders.items()}
         if not self._is_fresh or all_attributes(self.target).keys() != self._first_attributes.keys():
             replace_attributes(self.target, self._copies(self._first_attributes))
-            for each in (*self._program.caches, *self._first_attributes.values()):
-                if hasattr(type(each), "cache_clear"):
-                    each.cache_clear()
+        for each in (*self._caches(), *self._first_attributes.values()):
+            if hasattr(type(each), "cache_clear"):
+                each.cache_clear()
         self._guard, self._is_fresh, old = None, False, []
         if not hasattr(self.target, "__setstate__"):
-            first, old = self.codec.decode(self._first, self.target), attributes_of(self.target)
+            first, old = without_cached(self.target, self.codec.decode(self._first, self.target)), attributes_of(self.target)
             attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}
         self.codec.set_state(self.target, attributes, self.changes, old)
         self._count_defaultdicts(state)

@@ -209,10 +209,15 @@ class SimulatedObjects(Objects):
     values_max, time_share = 10_000, math.inf
     new: Callable[[], "SimulatedObjects"]
     expected: dict[object, object]  # All machines of a run share what each call has given in each state.
+    first_caches: list[Any]  # the caches that __init__ has used
     compares_states: bool  # False if the program has a digest of its own
     # All machines share this dict. The key True exists once any call has returned. The key False has the last exception of a
     # call.
     outcomes: dict[bool, Exception | None]
+
+    def _caches(self) -> list[Any]:
+        # All machines share the caches. If each new one cleared them all, no stale entry would live long enough to be found.
+        return self.first_caches if self._is_fresh else super()._caches()
 
     def compared(self, name: str, key: object, run: Callable[["SimulatedObjects"], Any]) -> Any:
         def effect(objects: Objects, result: object, error: object) -> object:
@@ -227,10 +232,11 @@ class SimulatedObjects(Objects):
             self.expected[key] = after_load()
         if effect(self, *outcome) == (expected := self.expected[key]):
             return outcome
+        caches = [f"the cache of {getattr(each, '__name__', each)}" for each in self._program.caches]
         if any(after_load() != expected for _ in range(REPEATS)):
-            raise MisuseError(f"{name} is not deterministic; pass times and random numbers as arguments")
-        unsaved = [each for each in all_attributes(self.target) if f'"{each}"'.encode() not in saved]
-        unsaved += [f"the cache of {getattr(each, '__name__', each)}" for each in self._program.caches]
+            raise MisuseError(f"{name} is not deterministic; pass times and random numbers as arguments"
+                              + "".join(f", and change no value from {each}" for each in caches))
+        unsaved = [each for each in all_attributes(self.target) if f'"{each}"'.encode() not in saved] + caches
         raise MisuseError(f"{name} has another outcome after a save and a load, so it depends on something that is not saved: "
                           + ", ".join([*unsaved, "a cache, the order of a set, the identity of a value, or __setstate__"]))
 
@@ -267,7 +273,9 @@ def is_for_replicated(make: Callable[[], object]) -> bool:
 def for_objects(functions: dict[str, Any], types: tuple[type, ...], outcomes: dict[bool, Exception | None]) -> dict[str, Any]:
     """Adapts the user's functions, which work on the object of a Replicated, to the machine that wraps this object."""
     def machine() -> SimulatedObjects:
+        uses = [(each, each.cache_info()) for each in program.caches if hasattr(each, "cache_info")]
         objects = SimulatedObjects(functions["machine"](), codec, logging.getLogger("decree"), program)
+        objects.first_caches = [each for each, before in uses if each.cache_info() != before]
         objects.outcomes, objects.expected = outcomes, expected
         objects.new, objects.compares_states = machine, "digest" not in functions
         return objects

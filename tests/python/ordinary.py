@@ -245,6 +245,27 @@ class LruOfTheObject(SavesRows):
         self._sum.cache_clear()
 
 
+class ReadsAtOnce:
+    def __init__(self):
+        super().__init__()
+        assert not any(self.get(key) for key in "xyz")
+
+
+@sound
+class WarmLru(ReadsAtOnce, LruMethod):
+    pass
+
+
+@sound
+class WarmLruOfTheObject(ReadsAtOnce, LruOfTheObject):
+    pass
+
+
+@sound
+class WarmProperty(ReadsAtOnce, CachedProperty, SavesRows):
+    pass
+
+
 @functools.cache
 def digits(number):
     return list(str(number))
@@ -484,6 +505,18 @@ class GlobalState(Table):
     def put(self, key, number):
         SEEN.append(key)
         return len(SEEN)
+
+
+@functools.cache
+def blank():
+    return []
+
+
+@fails("the cache of blank")
+class ChangedCachedValue(Table):
+    def put(self, key, number):
+        blank().append(number)
+        return len(blank())
 
 
 @fails("put is not deterministic")

@@ -49,6 +49,18 @@ def test_a_load_cannot_be_told_from_a_replay(kind):
         loaded.apply(call("put", key, number)) if number % 3 == 2 else loaded.load(replayed.save())
         assert loaded.query(call("get", key)) == replayed.query(call("get", key))
         assert loaded.contents() == replayed.contents() is not None
+    (restarted := Objects(kind(), codec, None)).load(replayed.save())
+    assert restarted.query(call("get", "x")) == replayed.query(call("get", "x"))
+
+
+def test_a_new_cached_property_is_computed_from_the_saved_state():
+    class Later(ordinary.ReadsAtOnce, ordinary.CachedProperty):
+        pass
+
+    earlier, later = (Objects(kind(), Codec(), None) for kind in (ordinary.Ledger, Later))
+    earlier.target.put("x", 5)
+    later.load(earlier.save())
+    assert later.target.get("x") == 5
 
 
 @pytest.mark.thorough
