@@ -106,7 +106,7 @@ def words_of(state: bytes) -> list[bytes]:
     return sorted(re.findall(rb'[^\[\],]+', re.sub(rb'"ref",\d+', b"", state)))
 
 
-def without_cached(owner: object, attributes: dict[str, Any]) -> dict[str, Any]:
+def without_cached(owner: Any, attributes: dict[str, Any]) -> dict[str, Any]:
     """Leaves out each cached_property. If __init__ has filled one, its value fits only the first state."""
     return {name: value for name, value in attributes.items() if name not in cached_properties(owner.__class__)}
 
@@ -303,7 +303,7 @@ class Objects:
 
     def _parse(self, call: bytes) -> tuple[str, str, tuple[Any, ...], dict[str, Any]]:
         try:
-            target, name, arguments, keywords, fence = self.codec.decode(call)
+            target, name, arguments, keywords, fence = self.codec.decode_call(call)
             if target not in self.methods or not is_public(name) or type(arguments) is not tuple or not is_table(keywords):
                 raise ValueError("it names no public method")
             if fence is not None and not (has_types(fence, str, int) and fence[1].bit_length() <= 64):
@@ -407,7 +407,7 @@ class Objects:
         return run() if target != "object" or name in getattr(self.target, "__dict__", ()) else self.read(name, run)
 
     def _tables(self) -> bytes:
-        return TABLES.encode(self._dicts.tables).encode(errors="surrogatepass")
+        return TABLES.encode(self._dicts.tables).encode(errors="surrogatepass") if self._dicts.tables else b"{}"
 
     def contents(self, writer_class: type[Writer] = Digester) -> bytes | None:
         """Returns bytes that are equal for equal states, or None if this state has no such bytes."""

@@ -29,6 +29,7 @@ import hashlib
 import itertools
 import json
 import operator
+import re
 import types
 import uuid
 from collections.abc import Callable, Iterable, Iterator, ItemsView, KeysView, ValuesView
@@ -41,6 +42,7 @@ from ._fields import Changes, fields_of, mentions
 DEPTH_MAX = 100
 DECODER = json.JSONDecoder()
 ENCODER = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":"))
+PLAIN_CALL = re.compile(rb'\["tuple","(\w+)","(\w+)",(\["tuple"[^\[\]{\x80-\xff]*+\]),\["dict"\],null\]')
 SCALARS = {type(None), bool, int, float, str}
 TEXTS: dict[type, tuple[Callable[[Any], str], Callable[[str], Any]]] = {
     # Integers beyond 64 bits are written in hex, because each interpreter has its own limit for decimal digits.
@@ -202,6 +204,12 @@ class Codec:
             return dump(["tuple", target, name, ["tuple", *arguments], ["dict"], None])
         return self.encode((target, name, arguments, keywords, fence))
 
+    def decode_call(self, call: bytes) -> Any:
+        if plain := PLAIN_CALL.fullmatch(call):  # the same value, sooner
+            target, name, arguments = plain.groups()
+            return target.decode(), name.decode(), tuple(DECODER.decode(arguments.decode())[1:]), {}, None
+        return self.decode(call)
+
     def canonical(self, value: object, *known: object, writer_class: "type[Writer] | None" = None) -> bytes | None:
         """Returns bytes that are equal for equal states in all processes, or None if this state has no such bytes."""
         writer = (writer_class or Digester)(self.names, known, takes_views=False)
@@ -304,15 +312,15 @@ class Writer:
         if depth > DEPTH_MAX:
             raise ValueError(f"a value is nested more than {DEPTH_MAX} deep")
         if kind is tuple:
-            return ["tuple", *[self.write(part, depth + 1) for part in value]]
+            return ["tuple", *self.write_all(value, depth + 1)]
         if id(value) in self.owned:
             raise ValueError("the __dict__ of an object cannot be replicated beside that object; use a copy of it")
         if kind is list or (kind is dict and are_plain(value)):  # the most common values, without the checks below
             self.seen[id(value)] = len(self.seen), value
             parts = value if kind is list else itertools.chain.from_iterable(value.items())
-            return [kind.__name__, *[self.write(part, depth + 1) for part in parts]]
+            return [kind.__name__, *self.write_all(parts, depth + 1)]
         if (exact := _exact.parts_of(value)) is not None:
-            return [exact[0], *[self.write(part, depth + 1) for part in exact[1:]]]
+            return [exact[0], *self.write_all(exact[1:], depth + 1)]
         if kind is float:
             return value
         if kind not in self.names and self.takes_views and isinstance(value, (KeysView, ValuesView, ItemsView)):
@@ -324,12 +332,16 @@ class Writer:
             return [self.names[kind], TEXTS[kind][0](value)]
         if not isinstance(value, UNNUMBERED):
             self.seen[id(value)] = len(self.seen), value
-        tree = [self.names[kind], *[self.write(part, depth + 1) for part in self.parts(value, depth)]]
+        tree = [self.names[kind], *self.write_all(self.parts(value, depth), depth + 1)]
         if isinstance(value, enum.Enum):
-            tree += [self.write(part, depth + 1) for part in names_of(value)]
+            tree += self.write_all(names_of(value), depth + 1)
         elif self.name_of is not None and (name := self.name_of(value)) is not None:
             tree.append(name)
         return tree
+
+    def write_all(self, values: Iterable[Any], depth: int) -> list[Any]:
+        return [each if type(each) is str or (type(each) is int and each.bit_length() <= 64) else self.write(each, depth)
+                for each in values]
 
     @staticmethod
     def attributes(state: Any) -> Any:
@@ -400,8 +412,6 @@ class Digester(Writer):
         return {name: state[name] for name in sorted(state, key=ascii)} if type(state) is dict else state
 
     def write(self, value: Any, depth: int) -> Any:
-        if type(value) is str:
-            return value
         if type(value) in SCALARS or type(value) is tuple:
             return Writer.write(self, value, depth)
         if (known := self._hashes.get(id(value))) is not None:

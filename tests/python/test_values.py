@@ -221,3 +221,10 @@ def test_descriptors_work_or_are_refused():
         with pytest.raises(TypeError, match="once has not run"):
             odd.once()
         assert (odd.total, odd.double) == (31, 62)
+
+
+@pytest.mark.parametrize("arguments", [(), (1, -2.5, None, True, 'a"\\'), (1 << 70,), ("é\ud800",), ('],["dict"],null]',), ([],)])
+def test_the_quick_forms_of_a_call_equal_the_general_one(arguments):
+    codec, call = Codec(), ("object", "put", arguments, {}, None)
+    assert codec.encode_call(*call) == codec.encode(call)
+    assert repr(codec.decode_call(codec.encode(call))) == repr(call)
