@@ -6,6 +6,7 @@ stopped after its first line, `POST PATH BODY` and `GET PATH`. One new server of
 stand for what differs from run to run, such as ports and random ids. --rewrite as the last argument writes the file anew.
 """
 import http.client
+import json
 import os
 import re
 import shlex
@@ -31,6 +32,7 @@ class Server:
                 stdout=subprocess.PIPE, stderr=log)
         assert self.process.stdout.readline().startswith(b"ready ")
         self.lease = "0"
+        self.header = json.loads(self.ask("POST", "/v3/maintenance/status", "{}").removeprefix("200 "))["header"]
 
     def close(self):
         self.process.kill()
@@ -39,6 +41,7 @@ class Server:
 
     def plain(self, answer):
         """Returns the answer with placeholders for the parts that differ from run to run."""
+        answer = answer.replace(self.header["cluster_id"], "CLUSTER").replace(self.header["member_id"], "MEMBER")
         if self.lease != "0":
             answer = answer.replace(str(int(self.lease, 16)), "LEASE")
         answer = re.sub(rf"\b{self.peers}\b", "PEERS", re.sub(rf"\b{self.clients}\b", "CLIENTS", answer))

@@ -371,9 +371,6 @@ void engine_on_proof_read(struct engine *engine);
 /* Returns true if a new proposal or read must wait; see MISSED SLOTS in replay_check.h. */
 bool engine_defers_request(struct engine *engine);
 
-/* Call this at the start. `accepted` is the last slot with a vote. */
-void engine_end_replay(struct engine *engine, decree_slot accepted);
-
 /* Continues the comparison of the slots that this node missed before its start. Then it notes the
  * machine's digest in the journal, if that is due. */
 void engine_turn_replay(struct engine *engine);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "engine_cores.h"
+#include "engine_machine.h"
 #include "registers_core.h"
 #include "rest.h"
 
@@ -295,6 +296,16 @@ int engine_prepare(struct engine *engine, struct journal_members *ret_members)
     if (engine_machine_has_failed(engine))
         return DECREE_CLOSED;
     return members_prepare(engine, ret_members);
+}
+
+/* Counts the votes that no digest covers. `accepted` is the last slot with a vote. */
+static void engine_end_replay(struct engine *engine, decree_slot accepted)
+{
+    struct replay_check *check = &engine->replay;
+
+    check->paid_ns = 0;
+    for (decree_slot slot = max_u64(engine->view.applied, check->changed); slot < accepted; slot++)
+        check->unchecked_votes += engine_voted_command(engine, slot + 1) != NULL;
 }
 
 /* Starts the cores. A node whose journal is in memory can neither save nor load its state,

@@ -118,15 +118,6 @@ bool engine_reads_ahead(struct engine *engine, const struct decree_record *recor
            paxos_ahead_bytes(engine->log.paxos) < READ_AHEAD_BYTES;
 }
 
-void engine_end_replay(struct engine *engine, decree_slot accepted)
-{
-    struct replay_check *check = &engine->replay;
-
-    check->paid_ns = 0;
-    for (decree_slot slot = max_u64(engine->view.applied, check->changed); slot < accepted; slot++)
-        check->unchecked_votes += engine_voted_command(engine, slot + 1) != NULL;
-}
-
 uint64_t engine_take_unchecked(struct engine *engine)
 {
     return replay_check_take_unchecked(&engine->replay);
