@@ -10,7 +10,7 @@ import pytest
 
 from needs import need_sandbox
 from nodes import WITH_PARENT, Cluster
-from test_backup import put
+from test_backup import put, start_with_twin
 from test_backup_copy import backup, copy, exported, lose_all, node, running_follower  # noqa: F401
 from wait import wait_until
 
@@ -64,7 +64,7 @@ def storage():
 @pytest.fixture
 def lone_cluster(tmp_path):
     cluster = Cluster(str(tmp_path), 1)
-    yield cluster.started()
+    yield start_with_twin(cluster)
     cluster.close()
 
 

@@ -11,7 +11,7 @@ import pytest
 from manual_pages import SOURCE
 from missing_clients import require_clients_of
 from nodes import DECREE
-from test_backup import SECONDS, begin_anew, follower as running_follower, put  # noqa: F401
+from test_backup import SECONDS, begin_anew, follower as running_follower, put, start_with_twin  # noqa: F401
 from test_snapshot import decree
 from wait import wait_until
 
@@ -19,7 +19,7 @@ from wait import wait_until
 @pytest.fixture
 def lone_cluster(make_cluster):
     require_clients_of("rclone ")
-    return make_cluster(1).started()
+    return start_with_twin(make_cluster(1))
 
 
 @pytest.fixture
