@@ -90,11 +90,13 @@ def test_a_lost_cluster_comes_back(cluster, tmp_path, closing):
     def all_alike():
         for other in cluster.nodes:
             assert other.client.range(b"stays", timeout=20).count == 1
-        return len({save(other, tmp_path / other.name) for other in cluster.nodes}) == 1
+        # A lease's remaining time changes the store, so etcdctl's file is taken between equal ones.
+        earlier = save(node, tmp_path / "earlier")
+        etcdctl(node.endpoint, "snapshot", "save", str(tmp_path / "etcdctl"))
+        return {save(other, tmp_path / other.name) for other in cluster.nodes} == {earlier}
     wait_until(all_alike, 60, "members that hold the same write the same bytes")
     data = (tmp_path / "n1").read_bytes()
     assert len(data) % 512 == 32 and hashlib.sha256(data[:-32]).digest() == data[-32:]
-    etcdctl(node.endpoint, "snapshot", "save", str(tmp_path / "etcdctl"))
     assert (tmp_path / "etcdctl").stat().st_size == len(data)
     cluster.close()
 
