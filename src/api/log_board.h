@@ -7,8 +7,8 @@
  * state. That is safe because each reader registers first, and its items stay in memory until
  * log_board_end_read().
  */
-#ifndef DECREE_NODE_LOG_BOARD_H
-#define DECREE_NODE_LOG_BOARD_H
+#ifndef DECREE_API_LOG_BOARD_H
+#define DECREE_API_LOG_BOARD_H
 
 #include <uv.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* member_forms.h -- converts between the members and changes of <decree/node.h> and their internal
  * forms. */
-#ifndef DECREE_NODE_MEMBER_FORMS_H
-#define DECREE_NODE_MEMBER_FORMS_H
+#ifndef DECREE_API_MEMBER_FORMS_H
+#define DECREE_API_MEMBER_FORMS_H
 
 #include <decree/node.h>
 

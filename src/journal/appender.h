@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* appender.h -- appends to a file with direct I/O, in whole blocks. It implements fs_direct.h for
  * Linux and for a simulated disk. */
-#ifndef DECREE_STORE_APPENDER_H
-#define DECREE_STORE_APPENDER_H
+#ifndef DECREE_JOURNAL_APPENDER_H
+#define DECREE_JOURNAL_APPENDER_H
 
 #include "fs_direct.h"
 

@@ -7,8 +7,8 @@
  * After a recovery they become NAME.NUMBER.kept, with the first free number from their sequence on. Nothing
  * reads or deletes such files.
  */
-#ifndef DECREE_STORE_ASIDE_H
-#define DECREE_STORE_ASIDE_H
+#ifndef DECREE_JOURNAL_ASIDE_H
+#define DECREE_JOURNAL_ASIDE_H
 
 #include "directory.h"
 

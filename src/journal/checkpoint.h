@@ -31,8 +31,8 @@
  * A checkpoint gets its name when it is durable and was read back without an error. The rename is the
  * one step that makes it count.
  */
-#ifndef DECREE_STORE_CHECKPOINT_H
-#define DECREE_STORE_CHECKPOINT_H
+#ifndef DECREE_JOURNAL_CHECKPOINT_H
+#define DECREE_JOURNAL_CHECKPOINT_H
 
 #include <decree/paxos.h>
 

@@ -15,8 +15,8 @@
  * slow down, or until it would free space. A limit on the journal's growth ends the wait in any
  * case, and so bounds the time of a restart.
  */
-#ifndef DECREE_STORE_CHECKPOINT_POLICY_H
-#define DECREE_STORE_CHECKPOINT_POLICY_H
+#ifndef DECREE_JOURNAL_CHECKPOINT_POLICY_H
+#define DECREE_JOURNAL_CHECKPOINT_POLICY_H
 
 #include "burst.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* directory.h -- reads, replaces and renames whole files of a data directory. The errors are IO and
  * NOMEM, with a text. */
-#ifndef DECREE_STORE_DIRECTORY_H
-#define DECREE_STORE_DIRECTORY_H
+#ifndef DECREE_JOURNAL_DIRECTORY_H
+#define DECREE_JOURNAL_DIRECTORY_H
 
 #include "fs.h"
 #include "store_error.h"

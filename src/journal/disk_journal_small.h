@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* disk_journal_small.h -- saves disk space and memory in a process with thousands of journals, most
  * of which are hardly used. */
-#ifndef DECREE_STORE_DISK_JOURNAL_SMALL_H
-#define DECREE_STORE_DISK_JOURNAL_SMALL_H
+#ifndef DECREE_JOURNAL_DISK_JOURNAL_SMALL_H
+#define DECREE_JOURNAL_DISK_JOURNAL_SMALL_H
 
 #include "disk_journal.h"
 

@@ -18,8 +18,8 @@
  * one case in which a mark is required: in a directory with slab files and no checkpoint (recovery.c).
  * So an empty journal opens only if it can write its first mark.
  */
-#ifndef DECREE_STORE_END_MARK_H
-#define DECREE_STORE_END_MARK_H
+#ifndef DECREE_JOURNAL_END_MARK_H
+#define DECREE_JOURNAL_END_MARK_H
 
 #include <decree/paxos.h>
 

@@ -17,8 +17,8 @@
  * Any thread may call these functions, and no disk is used under the lock. A watch may be NULL, and
  * then does nothing.
  */
-#ifndef DECREE_STORE_FILE_WATCH_H
-#define DECREE_STORE_FILE_WATCH_H
+#ifndef DECREE_JOURNAL_FILE_WATCH_H
+#define DECREE_JOURNAL_FILE_WATCH_H
 
 #include <stdatomic.h>
 

@@ -21,8 +21,8 @@
  * kernel, without a thread that waits for it. Errors are negative errnos, as in fs.h. One thread at a time
  * uses an appender.
  */
-#ifndef DECREE_STORE_FS_DIRECT_H
-#define DECREE_STORE_FS_DIRECT_H
+#ifndef DECREE_JOURNAL_FS_DIRECT_H
+#define DECREE_JOURNAL_FS_DIRECT_H
 
 #include <stdbool.h>
 

@@ -4,8 +4,8 @@
  * Otherwise a member could not start as its own user after `sudo decree recover`. If the process
  * does not run as root, no owner changes.
  */
-#ifndef DECREE_STORE_FS_OWNER_H
-#define DECREE_STORE_FS_OWNER_H
+#ifndef DECREE_JOURNAL_FS_OWNER_H
+#define DECREE_JOURNAL_FS_OWNER_H
 
 /* Gives a new file or directory the owner and the group of its parent directory. It is no error
  * if the file system cannot do that. Symbolic and hard links are left alone, because the

@@ -6,8 +6,8 @@
  * there until they are deleted. No file ever moves between the two, so each rename remains
  * atomic.
  */
-#ifndef DECREE_STORE_FS_SPLIT_H
-#define DECREE_STORE_FS_SPLIT_H
+#ifndef DECREE_JOURNAL_FS_SPLIT_H
+#define DECREE_JOURNAL_FS_SPLIT_H
 
 #include "fs_direct.h"
 #include "fs_util.h"

@@ -6,8 +6,8 @@
  * command gives up halfway, the real files are unchanged. Only locks are real, so that no other
  * process changes the files during the trial.
  */
-#ifndef DECREE_STORE_FS_TRIAL_H
-#define DECREE_STORE_FS_TRIAL_H
+#ifndef DECREE_JOURNAL_FS_TRIAL_H
+#define DECREE_JOURNAL_FS_TRIAL_H
 
 #include "fs.h"
 

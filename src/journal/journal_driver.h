@@ -8,8 +8,8 @@
  * No system call is made under the lock. Only the owner's thread changes the reference counts of values: append()
  * takes a reference, and the poll that reports the record as persisted drops it.
  */
-#ifndef DECREE_STORE_JOURNAL_DRIVER_H
-#define DECREE_STORE_JOURNAL_DRIVER_H
+#ifndef DECREE_JOURNAL_JOURNAL_DRIVER_H
+#define DECREE_JOURNAL_JOURNAL_DRIVER_H
 
 #include <stdatomic.h>
 

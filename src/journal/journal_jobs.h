@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* journal_jobs.h -- carries out the jobs of journal_schedule.h on the files of a journal, and logs them. It decides
  * nothing, and takes no lock: the schedule never gives two workers jobs that use the same fields. */
-#ifndef DECREE_STORE_JOURNAL_JOBS_H
-#define DECREE_STORE_JOURNAL_JOBS_H
+#ifndef DECREE_JOURNAL_JOURNAL_JOBS_H
+#define DECREE_JOURNAL_JOURNAL_JOBS_H
 
 #include <stdatomic.h>
 

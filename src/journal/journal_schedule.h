@@ -43,8 +43,8 @@
  *     damaged one, so a new one is due. The writer renews other files. While a file is lost, no other job writes or
  *     deletes, so nothing more is reported durable.
  */
-#ifndef DECREE_STORE_JOURNAL_SCHEDULE_H
-#define DECREE_STORE_JOURNAL_SCHEDULE_H
+#ifndef DECREE_JOURNAL_JOURNAL_SCHEDULE_H
+#define DECREE_JOURNAL_JOURNAL_SCHEDULE_H
 
 #include "checkpoint_policy.h"
 #include "journal.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* journal_schedule_inside.h -- what the two files of the schedule share. */
-#ifndef DECREE_STORE_JOURNAL_SCHEDULE_INSIDE_H
-#define DECREE_STORE_JOURNAL_SCHEDULE_INSIDE_H
+#ifndef DECREE_JOURNAL_JOURNAL_SCHEDULE_INSIDE_H
+#define DECREE_JOURNAL_JOURNAL_SCHEDULE_INSIDE_H
 
 #include "journal_schedule.h"
 #include "time_units.h"

@@ -15,8 +15,8 @@
  *
  * Numbers are little-endian. All versions have these fields. Commit 90d2e17 is the first with version 1.
  */
-#ifndef DECREE_STORE_MEMBERS_FILE_H
-#define DECREE_STORE_MEMBERS_FILE_H
+#ifndef DECREE_JOURNAL_MEMBERS_FILE_H
+#define DECREE_JOURNAL_MEMBERS_FILE_H
 
 #include "directory.h"
 #include "disk_journal.h"

@@ -5,8 +5,8 @@
  * an empty journal begins. The intact records are read from the renamed segments at each start,
  * until the node is repaired (member/repair/member_repair.h).
  */
-#ifndef DECREE_STORE_SALVAGE_H
-#define DECREE_STORE_SALVAGE_H
+#ifndef DECREE_JOURNAL_SALVAGE_H
+#define DECREE_JOURNAL_SALVAGE_H
 
 #include "disk_journal.h"
 

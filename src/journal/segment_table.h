@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* segment_table.h -- the segments of the journal that hold records: where each begins, and its size. */
-#ifndef DECREE_STORE_SEGMENT_TABLE_H
-#define DECREE_STORE_SEGMENT_TABLE_H
+#ifndef DECREE_JOURNAL_SEGMENT_TABLE_H
+#define DECREE_JOURNAL_SEGMENT_TABLE_H
 
 #include <decree/paxos.h>
 

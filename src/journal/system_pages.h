@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* system_pages.h -- implements pages.h with the operating system's memory. */
-#ifndef DECREE_STORE_SYSTEM_PAGES_H
-#define DECREE_STORE_SYSTEM_PAGES_H
+#ifndef DECREE_JOURNAL_SYSTEM_PAGES_H
+#define DECREE_JOURNAL_SYSTEM_PAGES_H
 
 #include "pages.h"
 

@@ -7,8 +7,8 @@
  * model: it gets the same calls as the storage under test, and judges whether the outcome is
  * allowed.
  */
-#ifndef DECREE_NODE_POWER_DISK_H
-#define DECREE_NODE_POWER_DISK_H
+#ifndef DECREE_API_POWER_DISK_H
+#define DECREE_API_POWER_DISK_H
 
 #include <decree/storage.h>
 

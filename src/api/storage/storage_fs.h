@@ -6,8 +6,8 @@
  * removed, and a write may begin beyond the end of a file. It also ignores the directories in
  * paths, checks for missing files, and holds a lock around each call.
  */
-#ifndef DECREE_NODE_STORAGE_FS_H
-#define DECREE_NODE_STORAGE_FS_H
+#ifndef DECREE_API_STORAGE_FS_H
+#define DECREE_API_STORAGE_FS_H
 
 #include <decree/storage.h>
 

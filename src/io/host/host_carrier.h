@@ -8,8 +8,8 @@
  * Such a host needs a data directory, and members that can change. host_open() is given no loop,
  * and runs no turn.
  */
-#ifndef DECREE_NODE_HOST_CARRIER_H
-#define DECREE_NODE_HOST_CARRIER_H
+#ifndef DECREE_IO_HOST_CARRIER_H
+#define DECREE_IO_HOST_CARRIER_H
 
 #include "engine.h"
 #include "journal_thread.h"

@@ -11,8 +11,8 @@
  *
  * If a step before start() fails, abandon() closes what is open.
  */
-#ifndef DECREE_NODE_HOST_COMMON_H
-#define DECREE_NODE_HOST_COMMON_H
+#ifndef DECREE_IO_HOST_COMMON_H
+#define DECREE_IO_HOST_COMMON_H
 
 #include "disk_journal.h"
 #include "host_carrier.h"

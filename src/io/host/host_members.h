@@ -2,8 +2,8 @@
 /* host_members.h -- a host whose members can change; see engine_members.h. Request changes with
  * engine_change(host_engine(host), ...). All functions are for the loop's thread.
  */
-#ifndef DECREE_NODE_HOST_MEMBERS_H
-#define DECREE_NODE_HOST_MEMBERS_H
+#ifndef DECREE_IO_HOST_MEMBERS_H
+#define DECREE_IO_HOST_MEMBERS_H
 
 #include "engine_members.h"
 #include "logger.h"

@@ -4,8 +4,8 @@
  *
  *     open -> the host opens, runs and closes -> stop -> the loop ends -> release
  */
-#ifndef DECREE_NODE_PEER_CERTIFICATES_H
-#define DECREE_NODE_PEER_CERTIFICATES_H
+#ifndef DECREE_IO_PEER_CERTIFICATES_H
+#define DECREE_IO_PEER_CERTIFICATES_H
 
 #include <decree/node.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* data_files.h -- helpers for the files that the server keeps in a data directory, beside the
  * journal's. */
-#ifndef DECREE_NODE_DATA_FILES_H
-#define DECREE_NODE_DATA_FILES_H
+#ifndef DECREE_IO_DATA_FILES_H
+#define DECREE_IO_DATA_FILES_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -4,8 +4,8 @@
  *
  * It has only zeros, nothing reads it, and no state depends on it. So it is never synced. All functions may wait for the disk.
  */
-#ifndef DECREE_SERVER_SPARE_FILE_H
-#define DECREE_SERVER_SPARE_FILE_H
+#ifndef DECREE_IO_SPARE_FILE_H
+#define DECREE_IO_SPARE_FILE_H
 
 #include <stdbool.h>
 #include <stdint.h>

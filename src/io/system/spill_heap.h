@@ -8,8 +8,8 @@
  *
  * One thread calls all functions.
  */
-#ifndef DECREE_NODE_SPILL_HEAP_H
-#define DECREE_NODE_SPILL_HEAP_H
+#ifndef DECREE_IO_SPILL_HEAP_H
+#define DECREE_IO_SPILL_HEAP_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -2,8 +2,8 @@
 /* unnamed_file.h -- files in the data directory that have no name and vanish with the process. Such
  * files leave the last 128 MiB of the disk free for the journal.
  */
-#ifndef DECREE_NODE_UNNAMED_FILE_H
-#define DECREE_NODE_UNNAMED_FILE_H
+#ifndef DECREE_IO_UNNAMED_FILE_H
+#define DECREE_IO_UNNAMED_FILE_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -35,8 +35,8 @@
  *
  * Only engines with members compare, and only if their settings ask for it.
  */
-#ifndef DECREE_NODE_ENGINE_COMPARE_H
-#define DECREE_NODE_ENGINE_COMPARE_H
+#ifndef DECREE_MEMBER_ENGINE_COMPARE_H
+#define DECREE_MEMBER_ENGINE_COMPARE_H
 
 #include "engine_types.h"
 #include "scrub.h"

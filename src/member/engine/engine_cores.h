@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* engine_cores.h -- gives access to the protocol cores of an engine. The lab in web/ shows their
  * state and pauses their timers, and backups read the registers. Only the engine steps them. */
-#ifndef DECREE_NODE_ENGINE_CORES_H
-#define DECREE_NODE_ENGINE_CORES_H
+#ifndef DECREE_MEMBER_ENGINE_CORES_H
+#define DECREE_MEMBER_ENGINE_CORES_H
 
 #include "engine.h"
 

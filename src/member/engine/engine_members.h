@@ -13,8 +13,8 @@
  * An engine whose members can change is opened with the node's id and roster (struct standing). It
  * needs engine_prepare() before engine_start(); start.h has the steps.
  */
-#ifndef DECREE_NODE_ENGINE_MEMBERS_H
-#define DECREE_NODE_ENGINE_MEMBERS_H
+#ifndef DECREE_MEMBER_ENGINE_MEMBERS_H
+#define DECREE_MEMBER_ENGINE_MEMBERS_H
 
 #include "engine.h"
 #include "roster_change.h"

@@ -14,8 +14,8 @@
  * BYTES. Varints: the floor, the number of starts, and their marks, oldest first. A mark is
  * three varints: run, incarnation, lsn.
  */
-#ifndef DECREE_NODE_START_HISTORY_H
-#define DECREE_NODE_START_HISTORY_H
+#ifndef DECREE_MEMBER_START_HISTORY_H
+#define DECREE_MEMBER_START_HISTORY_H
 
 #include "messages.h"
 

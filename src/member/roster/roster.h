@@ -23,8 +23,8 @@
  * that 2. No release before 0.4.0 can read version 2. Commit f5ac819d is the first that writes
  * next_version or machine_version.
  */
-#ifndef DECREE_NODE_ROSTER_H
-#define DECREE_NODE_ROSTER_H
+#ifndef DECREE_MEMBER_ROSTER_H
+#define DECREE_MEMBER_ROSTER_H
 
 #include "bytes.h"
 #include "membership.h"

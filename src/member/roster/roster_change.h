@@ -10,8 +10,8 @@
  * ADD of a voter, REMOVE of a voter and PROMOTE begin their move at once. All functions edit a
  * copy of the present roster, in which the caller has already raised the epoch.
  */
-#ifndef DECREE_NODE_ROSTER_CHANGE_H
-#define DECREE_NODE_ROSTER_CHANGE_H
+#ifndef DECREE_MEMBER_ROSTER_CHANGE_H
+#define DECREE_MEMBER_ROSTER_CHANGE_H
 
 #include "prng.h"
 #include "roster.h"

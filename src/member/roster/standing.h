@@ -16,8 +16,8 @@
  * switch does not know version 2, and so refuses the data directory. Commit f5ac819d is the first
  * that writes version 2.
  */
-#ifndef DECREE_NODE_STANDING_H
-#define DECREE_NODE_STANDING_H
+#ifndef DECREE_MEMBER_STANDING_H
+#define DECREE_MEMBER_STANDING_H
 
 #include "roster.h"
 

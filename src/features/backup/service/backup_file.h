@@ -46,8 +46,8 @@
  * so it may lag behind them. A mark with a wrong checksum counts as missing. Commit 9be04cbe is the
  * first that writes it.
  */
-#ifndef DECREE_ETCD_BACKUP_FILE_H
-#define DECREE_ETCD_BACKUP_FILE_H
+#ifndef DECREE_BACKUP_BACKUP_FILE_H
+#define DECREE_BACKUP_BACKUP_FILE_H
 
 #include "change_feed.h"
 

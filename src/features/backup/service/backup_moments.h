@@ -16,8 +16,8 @@
  * since the previous one, but at most one second. So neither a jump of a clock nor a pause of
  * the follower makes the backup look much older.
  */
-#ifndef DECREE_ETCD_BACKUP_MOMENTS_H
-#define DECREE_ETCD_BACKUP_MOMENTS_H
+#ifndef DECREE_BACKUP_BACKUP_MOMENTS_H
+#define DECREE_BACKUP_BACKUP_MOMENTS_H
 
 #include "backup_file.h"
 

@@ -18,8 +18,8 @@
  *     5 USER     an auth entry of snapshot.h; only after a RESET
  *     6 AUTH     BYTES an auth command that was applied
  */
-#ifndef DECREE_KV_CHANGE_FEED_H
-#define DECREE_KV_CHANGE_FEED_H
+#ifndef DECREE_BACKUP_CHANGE_FEED_H
+#define DECREE_BACKUP_CHANGE_FEED_H
 
 #include "byte_buffer.h"
 #include "history_digest.h"

@@ -17,8 +17,8 @@
  * the requested compaction, and has used the note of an earlier one. Files of backups contain
  * digests, so a change of their meaning needs a new version of those files.
  */
-#ifndef DECREE_KV_HISTORY_DIGEST_H
-#define DECREE_KV_HISTORY_DIGEST_H
+#ifndef DECREE_BACKUP_HISTORY_DIGEST_H
+#define DECREE_BACKUP_HISTORY_DIGEST_H
 
 #include "kv_walk.h"
 

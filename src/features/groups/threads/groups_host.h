@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* groups_host.h -- gives the shared state of all groups (sharing.h) a real clock, disk and
  * network, and runs it on the threads of thread_pool.h. For an individual group, see hosted_group.h. */
-#ifndef DECREE_IO_GROUPS_HOST_H
-#define DECREE_IO_GROUPS_HOST_H
+#ifndef DECREE_GROUPS_GROUPS_HOST_H
+#define DECREE_GROUPS_GROUPS_HOST_H
 
 #include <stdatomic.h>
 

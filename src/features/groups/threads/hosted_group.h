@@ -10,8 +10,8 @@
  * If the group's journal still waits for a full disk at the close, the name stays reserved until the
  * journal is done.
  */
-#ifndef DECREE_IO_HOSTED_GROUP_H
-#define DECREE_IO_HOSTED_GROUP_H
+#ifndef DECREE_GROUPS_HOSTED_GROUP_H
+#define DECREE_GROUPS_HOSTED_GROUP_H
 
 #include "groups_host.h"
 #include "host.h"

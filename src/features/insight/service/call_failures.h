@@ -4,8 +4,8 @@
  * The counts are derived from the counters that the server already keeps for its metrics, so
  * they add no work to a call.
  */
-#ifndef DECREE_ETCD_CALL_FAILURES_H
-#define DECREE_ETCD_CALL_FAILURES_H
+#ifndef DECREE_INSIGHT_CALL_FAILURES_H
+#define DECREE_INSIGHT_CALL_FAILURES_H
 
 #include "grpc_counters.h"
 #include "top_k.h"

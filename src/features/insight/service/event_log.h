@@ -16,8 +16,8 @@
  * The checksum is that of checksum.h over the rest of the place, with the version, 1, as its seed. Times are
  * milliseconds since 1970, and the level is a decree_log_level. Commit a29d40f2 is the first that writes this file.
  */
-#ifndef DECREE_ETCD_EVENT_LOG_H
-#define DECREE_ETCD_EVENT_LOG_H
+#ifndef DECREE_INSIGHT_EVENT_LOG_H
+#define DECREE_INSIGHT_EVENT_LOG_H
 
 #include "logger.h"
 #include "recent_warnings.h"

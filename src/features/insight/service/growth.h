@@ -9,8 +9,8 @@
  * they include bytes that a compaction has freed since, and a restart loses them. So when the
  * alarm NOSPACE is raised, a scan of the store gives the final answer.
  */
-#ifndef DECREE_ETCD_GROWTH_H
-#define DECREE_ETCD_GROWTH_H
+#ifndef DECREE_INSIGHT_GROWTH_H
+#define DECREE_INSIGHT_GROWTH_H
 
 #include "backend.h"
 #include "prng.h"

@@ -12,8 +12,8 @@
  *
  * Each file calls only those below it.
  */
-#ifndef DECREE_ETCD_INSIGHT_INSIDE_H
-#define DECREE_ETCD_INSIGHT_INSIDE_H
+#ifndef DECREE_INSIGHT_INSIGHT_INSIDE_H
+#define DECREE_INSIGHT_INSIGHT_INSIDE_H
 
 #include "call_failures.h"
 #include "event_log.h"

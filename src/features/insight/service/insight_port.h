@@ -2,8 +2,8 @@
 /* insight_port.h -- what the service decree.v1.Insight needs from the server: the node's metrics, and a place for the
  * member's events.
  */
-#ifndef DECREE_ETCD_INSIGHT_PORT_H
-#define DECREE_ETCD_INSIGHT_PORT_H
+#ifndef DECREE_INSIGHT_INSIGHT_PORT_H
+#define DECREE_INSIGHT_INSIGHT_PORT_H
 
 #include "roster.h"
 #include "service_feature.h"

@@ -8,8 +8,8 @@
  * The commands of `decree` run this code themselves. The console sends the diagnoses to a member
  * instead (Insight.Judge). Anybody may make that call, so no field of a diagnosis is trusted.
  */
-#ifndef DECREE_ETCD_JUDGEMENT_H
-#define DECREE_ETCD_JUDGEMENT_H
+#ifndef DECREE_INSIGHT_JUDGEMENT_H
+#define DECREE_INSIGHT_JUDGEMENT_H
 
 #include "contrasts.h"
 #include "insight.pb-c.h"

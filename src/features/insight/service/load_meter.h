@@ -8,8 +8,8 @@
  * calls can escape them. A call that is large, or much slower than the others, is always
  * counted, and stands only for itself.
  */
-#ifndef DECREE_ETCD_LOAD_METER_H
-#define DECREE_ETCD_LOAD_METER_H
+#ifndef DECREE_INSIGHT_LOAD_METER_H
+#define DECREE_INSIGHT_LOAD_METER_H
 
 #include "grpc.h"
 #include "logger.h"

@@ -4,8 +4,8 @@
  * A cluster decides while one voter reaches a quorum in both directions (election.h). The others need not reach each
  * other. So a cut link may cost nothing, or it may make the cluster depend on a single member.
  */
-#ifndef DECREE_ETCD_MARGIN_H
-#define DECREE_ETCD_MARGIN_H
+#ifndef DECREE_INSIGHT_MARGIN_H
+#define DECREE_INSIGHT_MARGIN_H
 
 #include <stdbool.h>
 #include <stdint.h>

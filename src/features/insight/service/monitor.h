@@ -8,8 +8,8 @@
  * enough to count as lost. A shorter silence is no break, because a busy peer causes such
  * silences too. When a peer turns out to have restarted, that break is forgotten.
  */
-#ifndef DECREE_ETCD_MONITOR_H
-#define DECREE_ETCD_MONITOR_H
+#ifndef DECREE_INSIGHT_MONITOR_H
+#define DECREE_INSIGHT_MONITOR_H
 
 #include "insight_port.h"
 #include "top_k.h"

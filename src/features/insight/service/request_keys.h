@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* request_keys.h -- finds the keys that a request is about, and the prefix under which a key is counted. */
-#ifndef DECREE_ETCD_REQUEST_KEYS_H
-#define DECREE_ETCD_REQUEST_KEYS_H
+#ifndef DECREE_INSIGHT_REQUEST_KEYS_H
+#define DECREE_INSIGHT_REQUEST_KEYS_H
 
 #include "command.h"
 #include "method_table.h"

@@ -6,8 +6,8 @@
  * inherits that weight. So a label with more than 1/64 of all weight always has a row. Sums are not inherited, and so
  * are never too high. Weights shrink with each period, so that old labels make room for new ones.
  */
-#ifndef DECREE_ETCD_TOP_K_H
-#define DECREE_ETCD_TOP_K_H
+#ifndef DECREE_INSIGHT_TOP_K_H
+#define DECREE_INSIGHT_TOP_K_H
 
 #include <stdbool.h>
 #include <stddef.h>

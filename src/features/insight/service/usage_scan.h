@@ -5,8 +5,8 @@
  * Keys come in order, so only the folders of the present key are open. A folder that ends is kept if it is among the
  * largest so far. A parent is never smaller than its child and wins a tie, so the folders that remain form a tree.
  */
-#ifndef DECREE_ETCD_USAGE_SCAN_H
-#define DECREE_ETCD_USAGE_SCAN_H
+#ifndef DECREE_INSIGHT_USAGE_SCAN_H
+#define DECREE_INSIGHT_USAGE_SCAN_H
 
 #include "kv_usage.h"
 

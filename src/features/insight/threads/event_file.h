@@ -5,8 +5,8 @@
  * A thread writes the pages that have changed, and holds the mutex only to copy one. It does not sync: the kernel's
  * cache outlasts the process, and a sync would compete with the journal for the disk.
  */
-#ifndef DECREE_SERVER_EVENT_FILE_H
-#define DECREE_SERVER_EVENT_FILE_H
+#ifndef DECREE_INSIGHT_EVENT_FILE_H
+#define DECREE_INSIGHT_EVENT_FILE_H
 
 #include "insight_port.h"
 #include "logger.h"

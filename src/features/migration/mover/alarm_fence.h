@@ -15,8 +15,8 @@
  *
  * Functions that return false leave the reason in remote->text.
  */
-#ifndef DECREE_ETCD_ALARM_FENCE_H
-#define DECREE_ETCD_ALARM_FENCE_H
+#ifndef DECREE_MIGRATION_ALARM_FENCE_H
+#define DECREE_MIGRATION_ALARM_FENCE_H
 
 #include "fence_owner.h"
 #include "remote.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* fence_owner.h -- identifies which cluster of decree has fenced an etcd, that is, made it refuse
  * writes. Several clusters may have copied the same etcd. */
-#ifndef DECREE_ETCD_FENCE_OWNER_H
-#define DECREE_ETCD_FENCE_OWNER_H
+#ifndef DECREE_MIGRATION_FENCE_OWNER_H
+#define DECREE_MIGRATION_FENCE_OWNER_H
 
 #include <stdbool.h>
 #include <stdint.h>

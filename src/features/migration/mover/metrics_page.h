@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* metrics_page.h -- reads what a migration has to know from the page /metrics of a member of etcd.
  * The page is untrusted input. */
-#ifndef DECREE_ETCD_METRICS_PAGE_H
-#define DECREE_ETCD_METRICS_PAGE_H
+#ifndef DECREE_MIGRATION_METRICS_PAGE_H
+#define DECREE_MIGRATION_METRICS_PAGE_H
 
 #include "command.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* migration_check.h -- finds out before a migration whether etcd fits into a cluster of decree. It changes neither. */
-#ifndef DECREE_ETCD_MIGRATION_CHECK_H
-#define DECREE_ETCD_MIGRATION_CHECK_H
+#ifndef DECREE_MIGRATION_MIGRATION_CHECK_H
+#define DECREE_MIGRATION_MIGRATION_CHECK_H
 
 #include "remote.h"
 

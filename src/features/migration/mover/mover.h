@@ -12,8 +12,8 @@
  * A mover remembers nothing that matters. So it may be killed between any two calls of its ports,
  * or run on after another has replaced it. docs/internals/migration.md says why that is safe.
  */
-#ifndef DECREE_ETCD_MOVER_H
-#define DECREE_ETCD_MOVER_H
+#ifndef DECREE_MIGRATION_MOVER_H
+#define DECREE_MIGRATION_MOVER_H
 
 #include "logger.h"
 #include "mover_ports.h"

@@ -18,8 +18,8 @@
  *
  * A function that returns false has left the reason in `trouble`. The mover then tries again, unless `verdict` says otherwise.
  */
-#ifndef DECREE_ETCD_MOVER_INSIDE_H
-#define DECREE_ETCD_MOVER_INSIDE_H
+#ifndef DECREE_MIGRATION_MOVER_INSIDE_H
+#define DECREE_MIGRATION_MOVER_INSIDE_H
 
 #include "alarm_fence.h"
 #include "etcd_comparison.h"

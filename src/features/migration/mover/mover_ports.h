@@ -5,8 +5,8 @@
  * Each function blocks until its work is done. So the server runs a mover on its own thread. Tests
  * implement the interfaces with a model.
  */
-#ifndef DECREE_ETCD_MOVER_PORTS_H
-#define DECREE_ETCD_MOVER_PORTS_H
+#ifndef DECREE_MIGRATION_MOVER_PORTS_H
+#define DECREE_MIGRATION_MOVER_PORTS_H
 
 #include "bolt.h"
 #include "byte_buffer.h"

@@ -7,8 +7,8 @@
  * The gap is adjusted by the measured rate of the whole cluster, so it does not matter how the
  * writers are spread over the members.
  */
-#ifndef DECREE_ETCD_PACE_H
-#define DECREE_ETCD_PACE_H
+#ifndef DECREE_MIGRATION_PACE_H
+#define DECREE_MIGRATION_PACE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -8,8 +8,8 @@
  *
  * Functions that return false leave the reason in `text`.
  */
-#ifndef DECREE_ETCD_REMOTE_H
-#define DECREE_ETCD_REMOTE_H
+#ifndef DECREE_MIGRATION_REMOTE_H
+#define DECREE_MIGRATION_REMOTE_H
 
 #include "metrics_page.h"
 #include "mover_ports.h"

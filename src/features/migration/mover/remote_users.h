@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* remote_users.h -- reads and changes etcd's users and roles through its API, which never shows a password. */
-#ifndef DECREE_ETCD_REMOTE_USERS_H
-#define DECREE_ETCD_REMOTE_USERS_H
+#ifndef DECREE_MIGRATION_REMOTE_USERS_H
+#define DECREE_MIGRATION_REMOTE_USERS_H
 
 #include "remote.h"
 

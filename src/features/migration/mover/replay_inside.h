@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* replay_inside.h -- the changes that are on their way back to etcd. replay.c reads and sends them,
  * and replay_leases.c gives etcd their leases. */
-#ifndef DECREE_ETCD_REPLAY_INSIDE_H
-#define DECREE_ETCD_REPLAY_INSIDE_H
+#ifndef DECREE_MIGRATION_REPLAY_INSIDE_H
+#define DECREE_MIGRATION_REPLAY_INSIDE_H
 
 #include "arena.h"
 #include "kv_walk.h"

@@ -17,8 +17,8 @@
  * UNAVAILABLE, as it would at that member. The client of a watch then resumes it after its last
  * revision, so no event is lost or doubled.
  */
-#ifndef DECREE_ETCD_RELAY_H
-#define DECREE_ETCD_RELAY_H
+#ifndef DECREE_MIGRATION_RELAY_H
+#define DECREE_MIGRATION_RELAY_H
 
 #include "relay_port.h"
 #include "services.h"

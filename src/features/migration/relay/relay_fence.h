@@ -9,8 +9,8 @@
  * the call was sent, and is not LIFTING. An accepted write is valid if etcd still serves, or if
  * decree has copied it.
  */
-#ifndef DECREE_ETCD_RELAY_FENCE_H
-#define DECREE_ETCD_RELAY_FENCE_H
+#ifndef DECREE_MIGRATION_RELAY_FENCE_H
+#define DECREE_MIGRATION_RELAY_FENCE_H
 
 #include "kv.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* relay_port.h -- the functions through which a member passes calls on to etcd. All of them run on the services' thread. */
-#ifndef DECREE_ETCD_RELAY_PORT_H
-#define DECREE_ETCD_RELAY_PORT_H
+#ifndef DECREE_MIGRATION_RELAY_PORT_H
+#define DECREE_MIGRATION_RELAY_PORT_H
 
 #include "command.h"
 #include "grpc_status.h"

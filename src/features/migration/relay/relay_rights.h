@@ -6,8 +6,8 @@
  * Two decoders can read the same bytes differently, for example if a field comes twice, or is empty but present. So a checked
  * message is encoded again from what decree has decoded, and etcd gets these bytes.
  */
-#ifndef DECREE_ETCD_RELAY_RIGHTS_H
-#define DECREE_ETCD_RELAY_RIGHTS_H
+#ifndef DECREE_MIGRATION_RELAY_RIGHTS_H
+#define DECREE_MIGRATION_RELAY_RIGHTS_H
 
 #include "etcd_errors.h"
 

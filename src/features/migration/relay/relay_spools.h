@@ -2,8 +2,8 @@
 /* relay_spools.h -- queues the large messages of etcd that wait for one client. Each is a spool
  * (spool.h), which uses memory up to the member's limit, and then a file.
  */
-#ifndef DECREE_ETCD_RELAY_SPOOLS_H
-#define DECREE_ETCD_RELAY_SPOOLS_H
+#ifndef DECREE_MIGRATION_RELAY_SPOOLS_H
+#define DECREE_MIGRATION_RELAY_SPOOLS_H
 
 #include "spool.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* relayed_call.h -- passes one call of a client on to etcd, and returns the answer.
  * relay.h has the rules. */
-#ifndef DECREE_ETCD_RELAYED_CALL_H
-#define DECREE_ETCD_RELAYED_CALL_H
+#ifndef DECREE_MIGRATION_RELAYED_CALL_H
+#define DECREE_MIGRATION_RELAYED_CALL_H
 
 #include "migration.h"
 #include "relay.h"

@@ -10,8 +10,8 @@
  * Renewals of leases are the exception, because a client's lock must not depend on reading the users. After its first renewal, a
  * stream uses the last known users, which are read again each second.
  */
-#ifndef DECREE_ETCD_RIGHTS_CHECK_H
-#define DECREE_ETCD_RIGHTS_CHECK_H
+#ifndef DECREE_MIGRATION_RIGHTS_CHECK_H
+#define DECREE_MIGRATION_RIGHTS_CHECK_H
 
 #include "relay.h"
 #include "relay_rights.h"

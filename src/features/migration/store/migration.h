@@ -55,8 +55,8 @@
  * BYTES source, BYTES note, BYTES failure and BYTES former_source. Snapshots for users do not have
  * it.
  */
-#ifndef DECREE_KV_MIGRATION_H
-#define DECREE_KV_MIGRATION_H
+#ifndef DECREE_MIGRATION_MIGRATION_H
+#define DECREE_MIGRATION_MIGRATION_H
 
 #include "change_bytes.h"
 #include "kv.h"

@@ -2,8 +2,8 @@
 /* users_difference.h -- lists the changes that give one store the users and roles of another, and switch its
  * authentication on or off to match.
  */
-#ifndef DECREE_KV_USERS_DIFFERENCE_H
-#define DECREE_KV_USERS_DIFFERENCE_H
+#ifndef DECREE_MIGRATION_USERS_DIFFERENCE_H
+#define DECREE_MIGRATION_USERS_DIFFERENCE_H
 
 #include "kv_auth.h"
 

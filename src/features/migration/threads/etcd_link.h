@@ -5,8 +5,8 @@
  * A link belongs to one thread, which runs that loop whenever it waits. The watch's messages and the snapshot are buffered in
  * unnamed files, so they take no memory however large they grow. The process must ignore SIGPIPE.
  */
-#ifndef DECREE_SERVER_ETCD_LINK_H
-#define DECREE_SERVER_ETCD_LINK_H
+#ifndef DECREE_MIGRATION_ETCD_LINK_H
+#define DECREE_MIGRATION_ETCD_LINK_H
 
 #include <stdatomic.h>
 

@@ -2,8 +2,8 @@
 /* mover_thread.h -- runs a mover (mover.h) on a thread of its own. The thread passes each access to the member to the
  * member's loop, and waits for the result.
  */
-#ifndef DECREE_SERVER_MOVER_THREAD_H
-#define DECREE_SERVER_MOVER_THREAD_H
+#ifndef DECREE_MIGRATION_MOVER_THREAD_H
+#define DECREE_MIGRATION_MOVER_THREAD_H
 
 #include "backend.h"
 #include "loop_part.h"

@@ -7,8 +7,8 @@
  * Calls stay with one member for as long as it serves, because a login token expires at the members that do not see it used. A
  * connection that has received GOAWAY gets no new calls, and is closed after its last one.
  */
-#ifndef DECREE_SERVER_RELAY_LINK_H
-#define DECREE_SERVER_RELAY_LINK_H
+#ifndef DECREE_MIGRATION_RELAY_LINK_H
+#define DECREE_MIGRATION_RELAY_LINK_H
 
 #include "linked_list.h"
 #include "loop_part.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* source_tls.h -- turns a URL of etcd into an endpoint, with a TLS context for the migration's certificates. */
-#ifndef DECREE_SERVER_SOURCE_TLS_H
-#define DECREE_SERVER_SOURCE_TLS_H
+#ifndef DECREE_MIGRATION_SOURCE_TLS_H
+#define DECREE_MIGRATION_SOURCE_TLS_H
 
 #include "endpoints.h"
 #include "mover_ports.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* log_tls.h -- the TLS settings of `decree log`. They have the names and meanings of the flags of `decree
  * serve`, both as options and in the object "tls" of the configuration. An option wins. */
-#ifndef DECREE_CMD_LOG_TLS_H
-#define DECREE_CMD_LOG_TLS_H
+#ifndef DECREE_ORIGINS_LOG_TLS_H
+#define DECREE_ORIGINS_LOG_TLS_H
 
 #include <argp.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* origins_command_rows.h -- lists this feature's commands for the command table (commands.h). */
-#ifndef DECREE_CMD_ORIGINS_COMMAND_ROWS_H
-#define DECREE_CMD_ORIGINS_COMMAND_ROWS_H
+#ifndef DECREE_ORIGINS_ORIGINS_COMMAND_ROWS_H
+#define DECREE_ORIGINS_ORIGINS_COMMAND_ROWS_H
 
 #include "commands.h"
 

@@ -3,8 +3,8 @@
  *
  * `seconds` is the time since the start. A value is "value" if it is UTF-8, else "value_base64".
  */
-#ifndef DECREE_CMD_SYNOD_JSON_H
-#define DECREE_CMD_SYNOD_JSON_H
+#ifndef DECREE_ORIGINS_SYNOD_JSON_H
+#define DECREE_ORIGINS_SYNOD_JSON_H
 
 #include "synod_arguments.h"
 

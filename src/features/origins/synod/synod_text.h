@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* synod_text.h -- prints the steps of a synod as sentences for people. */
-#ifndef DECREE_CMD_SYNOD_TEXT_H
-#define DECREE_CMD_SYNOD_TEXT_H
+#ifndef DECREE_ORIGINS_SYNOD_TEXT_H
+#define DECREE_ORIGINS_SYNOD_TEXT_H
 
 #include "synod_arguments.h"
 

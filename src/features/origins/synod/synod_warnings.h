@@ -5,8 +5,8 @@
  * the same if event and reason are, whatever else differs. When nodes seem to have different
  * settings, a second line names the settings to compare.
  */
-#ifndef DECREE_CMD_SYNOD_WARNINGS_H
-#define DECREE_CMD_SYNOD_WARNINGS_H
+#ifndef DECREE_ORIGINS_SYNOD_WARNINGS_H
+#define DECREE_ORIGINS_SYNOD_WARNINGS_H
 
 #include "synod_arguments.h"
 

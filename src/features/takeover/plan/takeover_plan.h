@@ -33,8 +33,8 @@
  * KEY SUMS follow a claim that is sent, and are not stored: applied; count; of each: revision, sum (etcd_key_sums.h).
  * Commit f18d9aec is the first that sends them. Earlier releases ignore them.
  */
-#ifndef DECREE_MEMBER_TAKEOVER_PLAN_H
-#define DECREE_MEMBER_TAKEOVER_PLAN_H
+#ifndef DECREE_TAKEOVER_TAKEOVER_PLAN_H
+#define DECREE_TAKEOVER_TAKEOVER_PLAN_H
 
 #include "cluster_spec.h"
 #include "start_refusal.h"

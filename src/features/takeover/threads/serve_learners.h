@@ -6,8 +6,8 @@
  *
  * A founder adds nobody if the members have changed before its start. The other founders add the
  * learners then, and the operator may already have removed one. */
-#ifndef DECREE_SERVER_SERVE_LEARNERS_H
-#define DECREE_SERVER_SERVE_LEARNERS_H
+#ifndef DECREE_TAKEOVER_SERVE_LEARNERS_H
+#define DECREE_TAKEOVER_SERVE_LEARNERS_H
 
 #include "host.h"
 #include "takeover_plan.h"
