@@ -18,7 +18,7 @@ PAGE = (SOURCE / "docs/reference/refusals.md").read_text(encoding="utf-8")
 
 def rows_of(text):
     """Returns the rows of the page's tables, each as (the constant parts of the message, the status)."""
-    rows = [line.strip("| ").split(" | ") for line in text.splitlines() if line.startswith("| ")]
+    rows = [re.split(r" *\| *", line.strip("| ")) for line in text.splitlines() if line.startswith("| ")]
     return [([part.strip() for part in row[0].split("...") if part.strip()], row[-1]) for row in rows if row[0] != "message"]
 
 

@@ -672,7 +672,7 @@ static void each_case_is_refused_as_the_page_says(void **state)
                          error);
         (void)snprintf(number, sizeof(number), "%d", exit_status(error));
         if (!page_has_row(status)) {
-            printf("docs/reference/refusals.md lacks: | %s | WHY | WHAT TO DO | %s |\n", sentence,
+            printf("docs/reference/refusals.md lacks: | %s | FURTHER ADVICE | %s |\n", sentence,
                    status);
             missing++;
         }
