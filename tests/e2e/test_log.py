@@ -37,7 +37,7 @@ def everything(node):
 
 
 def test_the_session_of_the_manual(alone):
-    with open(os.path.join(SOURCE, "docs", "log-protocol.md"), encoding="utf-8") as file:
+    with open(os.path.join(SOURCE, "docs", "reference", "log-protocol.md"), encoding="utf-8") as file:
         session = re.search(r"```session\n(.*?)```", file.read(), re.S).group(1)
     client = alone.connect()
     for line in session.splitlines():

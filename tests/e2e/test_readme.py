@@ -162,7 +162,7 @@ def test_each_comment_marks_a_block():
 
 def test_pages_have_tested_blocks():
     tested = {page.removeprefix("docs/").removesuffix(".md") for page in PAGES if blocks(page) or RECIPE.search(text_of(page))}
-    assert tested >= {"README", "log-protocol", "internals/simulator", "internals/transports",
+    assert tested >= {"README", "reference/log-protocol", "internals/simulator", "internals/transports",
                       *("running/" + name for name in ("store", "clusters", "members", "security", "backups", "registers")),
                       *("reference/" + name for name in ("http", "backups", "clusters")),
                       *("embedding/" + name for name in ("tutorial", "testing", "linking", "python")),

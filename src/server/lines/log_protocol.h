@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_protocol.h -- parses and writes the lines of the log service; docs/log-protocol.md defines
- * them.
+/* log_protocol.h -- parses and writes the lines of the log service; docs/reference/log-protocol.md
+ * defines them.
  *
  *     PROP 7 hello             the value is the rest of the line
  *     PROP 8 $5                five bytes follow, whatever they are, and the end of a line

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_service.h -- serves the ordered log line by line over TCP; docs/log-protocol.md has the
- * protocol.
+/* log_service.h -- serves the ordered log line by line over TCP; docs/reference/log-protocol.md
+ * has the protocol.
  *
  *     lines --> session: a queue of requests --> proposals to the engine, at once
  *     lines <-- answers, in the order of the requests <-- what was decided

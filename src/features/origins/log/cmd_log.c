@@ -67,7 +67,7 @@ static const char doc[] =
     "  ITEMS 1 1\n"
     "  ITEM 1 1 n1 hello\n"
     "\n"
-    "HELP lists the requests; docs/log-protocol.md defines them. All times are in milliseconds. A leader is "
+    "HELP lists the requests; docs/reference/log-protocol.md defines them. All times are in milliseconds. A leader is "
     "replaced when it has been silent for instimeoutbase + instimeoutrange, and for at least five heartbeats.\n"
     "\n"
     "MEMBERS lists the members, and CHANGE changes them. If n2 has lost its disk, send CHANGE REPLACE n2 to another "
