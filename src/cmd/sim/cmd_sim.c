@@ -905,7 +905,7 @@ static const char *replay_comparison(const struct finding *kept, const struct si
     if (!verdict->failed && strcmp(kept->checker, FINDING_HANG) == 0)
         return "The run passes now. If the soak had a lower --cpu-limit, the run may only be slow.";
     if (!verdict->failed)
-        return "The run passes now. Either the fault is fixed, or a change has given the seed another course.";
+        return "The run passes now. Either the bug is fixed, or a change has given the seed another course.";
     finding_init(&now, choice, verdict->checker, verdict->text);
     if (strcmp(now.checker, kept->checker) == 0 && strcmp(now.because, kept->because) == 0)
         return "This is the failure that the file describes.";

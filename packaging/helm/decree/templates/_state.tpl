@@ -72,7 +72,7 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $asked := int .Values.newStoreRevision }}
 {{- $hasFailed := ne (include "decree.recordStatus" (list . (print $record $last))) "deployed" }}
 {{- $wasAsked := or (eq $asked (int $request.asked)) (and $hasFailed (hasKey $secret (print "ASKED_" $asked))) }}
-{{- /* An upgrade may mend what has kept the first pods from starting. It replaces the job that still waits for them. */}}
+{{- /* An upgrade may fix what has kept the first pods from starting. It replaces the job that still waits for them. */}}
 {{- $waits := false }}
 {{- $isWanted := ternary (gt (int .Values.newStoreRevision) 0) $mayFound (hasPrefix "ACT_" ($request.once | default "")) }}
 {{- if and $request.founder $isWanted $followsRequest (not (hasKey $spent (get $request "act"))) (eq $ready 0) }}

@@ -158,5 +158,5 @@
 {{- /* Kubernetes restarts the highest pod although a lower one is down. If none is ready, no quorum can be lost. */}}
 {{- $expected := min $state.running $state.members }}
 {{- if and (gt $ready 0) (lt $ready $expected) (not $state.repairs) (not $isForced) }}
-{{- fail (print "only " $ready " of " $expected " members are ready, so a restart may stop the cluster. Mend them first, or accept that with " $force) }}
+{{- fail (print "only " $ready " of " $expected " members are ready, so a restart may stop the cluster. Fix them first, or accept that with " $force) }}
 {{- end }}
