@@ -2,6 +2,9 @@
 /* stream_bed.c -- see stream_bed.h. */
 #include "stream_bed.h"
 
+#include "arithmetic.h"
+#include "array.h"
+
 struct node nodes[NODES];
 struct node *const n4 = &nodes[3], *const n5 = &nodes[4];
 static struct letter letters[LETTERS_MAX];
@@ -18,14 +21,39 @@ static const struct journal_sink *sink_of(struct journal *journal)
     return engine_journal_sink(((struct node *)journal)->engine);
 }
 
+void sync_records(struct node *node, uint64_t count)
+{
+    node->synced += min_u64(count, node->records - node->synced);
+    sink_of(&node->journal)->persisted(sink_of(&node->journal)->context, node->synced);
+}
+
+static void forget_records(struct node *node, decree_lsn last_kept)
+{
+    while (node->records > last_kept)
+        decree_value_unref(node->kept_records[--node->records].pvalue.command.value);
+    node->synced = last_kept;
+}
+
 static void append(struct journal *journal, const struct decree_record *records, uint32_t count,
                    decree_lsn sync_lsn)
 {
-    (void)sync_lsn;
-    for (uint32_t i = 0; on_record != NULL && i < count; i++)
-        on_record((struct node *)journal, &records[i]);
-    sink_of(journal)->persisted(sink_of(journal)->context,
-                                ((struct node *)journal)->records += count);
+    struct node *node = (struct node *)journal;
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct decree_record *kept;
+
+        if (on_record != NULL)
+            on_record(node, &records[i]);
+        assert_true(
+            ARRAY_RESERVE(node->kept_records, node->record_room, (size_t)node->records + 1, 64));
+        kept = &node->kept_records[node->records++];
+        *kept = records[i];
+        kept->lsn = node->records;
+        decree_value_ref(kept->pvalue.command.value);
+    }
+    assert_true(sync_lsn <= node->records);
+    if (!node->syncs_late)
+        sync_records(node, UINT64_MAX);
 }
 
 static void fetch(struct journal *journal, const struct decree_fetch *wanted)
@@ -62,14 +90,16 @@ static void finish_checkpoint(struct journal *journal, decree_lsn first_lsn, uin
 static void read_checkpoint(struct journal *journal, decree_node_id to, uint64_t digest,
                             uint64_t offset)
 {
-    (void)to, (void)digest, (void)offset;
+    (void)digest, (void)offset;
+    ((struct node *)journal)->piece_reader = to;
     assert_false(((struct node *)journal)->has_local);
     ((struct node *)journal)->pieces_read++;
 }
 
 static void keep_members(struct journal *journal, const struct journal_members *members)
 {
-    (void)journal, (void)members;
+    assert_int_equal(standing_decode(members->contents, &((struct node *)journal)->kept_standing),
+                     0);
 }
 
 static bool has_kept_members(struct journal *journal)
@@ -88,7 +118,7 @@ static void keep_register_message(struct letter *letter, const struct decree_reg
     assert_true(sent->key.size <= sizeof(letter->key));
     letter->message = (struct decree_message){.from = sent->from, .to = sent->to};
     letter->of_registers = *sent;
-    letter->of_registers.key.data = memcpy(letter->key, sent->key.data, sent->key.size);
+    memcpy(letter->key, sent->key.data, sent->key.size);
     decree_value_ref(sent->value);
 }
 
@@ -109,7 +139,6 @@ static void send_message(struct transport *port, const struct peer_message *mess
         letter->pvalues[i] = letter->message.pvalues[i];
         decree_value_ref(letter->pvalues[i].command.value);
     }
-    letter->message.pvalues = letter->pvalues;
 }
 
 static void flush(struct transport *port)
@@ -340,20 +369,35 @@ static void deliver_letter(const struct letter *letter)
         sink->message(sink->context, &of_registers);
 }
 
+uint32_t letters_under_way(void)
+{
+    return letters_sent - letters_delivered;
+}
+
+void deliver_one(uint32_t index, bool loses)
+{
+    struct letter *place = &letters[(letters_delivered + index) % LETTERS_MAX];
+    struct letter taken = *place, *letter = &taken;
+
+    if (index > 0)
+        *place = letters[letters_delivered % LETTERS_MAX];
+    letters_delivered++;
+    letter->message.pvalues = letter->pvalues;
+    letter->of_registers.key.data = letter->key;
+    if (on_letter != NULL)
+        on_letter(letter);
+    if (!loses && !letter->is_lost && !nodes[letter->message.from - 1].is_cut_off &&
+        !nodes[letter->message.to - 1].is_cut_off && nodes[letter->message.to - 1].engine != NULL)
+        deliver_letter(letter);
+    decree_value_unref(letter->of_registers.value);
+    for (uint32_t i = 0; i < letter->message.pvalue_count; i++)
+        decree_value_unref(letter->pvalues[i].command.value);
+}
+
 static void deliver_all(bool loses)
 {
-    for (uint32_t end = letters_sent; letters_delivered < end;) {
-        struct letter *letter = &letters[letters_delivered++ % LETTERS_MAX];
-
-        if (on_letter != NULL)
-            on_letter(letter);
-        if (!loses && !letter->is_lost && !nodes[letter->message.from - 1].is_cut_off &&
-            !nodes[letter->message.to - 1].is_cut_off)
-            deliver_letter(letter);
-        decree_value_unref(letter->of_registers.value);
-        for (uint32_t i = 0; i < letter->message.pvalue_count; i++)
-            decree_value_unref(letter->pvalues[i].command.value);
-    }
+    for (uint32_t left = letters_under_way(); left > 0; left--)
+        deliver_one(0, loses);
 }
 
 static void carry_out_order(struct node *node)
@@ -375,6 +419,8 @@ void run(uint64_t duration_ns)
         for (struct node *node = nodes; node < nodes + NODES; node++) {
             bool is_due;
 
+            if (node->engine == NULL)
+                continue;
             engine_set_now(node->engine, now_ns);
             if (node->has_order)
                 carry_out_order(node);
@@ -428,7 +474,7 @@ void open_engine(struct node *node)
                  .suspect_after_ns = SECOND_NS,
                  .log_slots_max = 16,
                  .proposals_max = 64,
-                 .seed = id},
+                 .seed = 1000 * node->restarts + id},
         .members = &members,
         .vote_bytes_max = node->vote_bytes_max,
         .hooks = {.context = node, .on_difference = on_difference},
@@ -458,41 +504,89 @@ void open_engine(struct node *node)
 
     if (on_open != NULL)
         on_open(&config, &members);
+    node->has_roster = config.members != NULL;
     assert_int_equal(engine_open(&node->engine, &config), 0);
+    if (node->checks.digest != NULL)
+        engine_set_checks(node->engine, &node->checks);
     engine_set_now(node->engine, now_ns);
 }
 
-static void start(struct node *node)
+void start_node(struct node *node)
 {
-    struct journal_members kept;
+    struct journal_members kept = {.contents = NULL};
 
     open_engine(node);
-    assert_int_equal(engine_prepare(node->engine, &kept), 0);
+    if (node->standing.doubt != 0) {
+        forget_records(node, 0);
+        engine_salvage_end(node->engine, 0);
+    }
+    for (decree_lsn i = 0; i < node->records; i++)
+        assert_int_equal(engine_restore(node->engine, &node->kept_records[i]), 0);
+    if (node->has_roster)
+        assert_int_equal(engine_prepare(node->engine, &kept), 0);
+    if (kept.contents != NULL)
+        keep_members(&node->journal, &kept);
     decree_value_unref(kept.contents);
     engine_start(node->engine, &node->journal, &transport);
 }
 
-int start_all(void **state)
+void crash_node(struct node *node)
+{
+    engine_close(node->engine);
+    node->engine = NULL;
+    node->restarts++;
+    if (node->has_roster)
+        node->standing = node->kept_standing;
+    forget_records(node, node->synced);
+}
+
+struct node copy_node(const struct node *node)
+{
+    struct node copy = *node;
+
+    copy.kept_records = calloc(node->record_room, sizeof(*copy.kept_records));
+    assert_non_null(copy.kept_records);
+    for (decree_lsn i = 0; i < node->records; i++) {
+        copy.kept_records[i] = node->kept_records[i];
+        decree_value_ref(copy.kept_records[i].pvalue.command.value);
+    }
+    return copy;
+}
+
+void release_node(struct node *node)
+{
+    engine_close(node->engine);
+    forget_records(node, 0);
+    free(node->kept_records);
+}
+
+void found_cluster(uint32_t count)
 {
     memset(nodes, 0, sizeof(nodes));
     now_ns = SECOND_NS;
     on_letter = NULL;
-    n5->is_released = *state == &n5->is_released;
-    n5->is_cut_off = n5->is_released || *state == &n5->is_cut_off;
-    n5->leads_first = *state == &n5->leads_first;
-    n5->machine_slot = *state == &n5->machine_slot ? 1000 : 0;
-    n5->vote_bytes_max = *state == &n5->vote_bytes_max ? 1 : 0;
-    for (uint32_t i = 0; i < NODES; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         struct roster *roster = &nodes[i].standing.roster;
 
         nodes[i].journal.ops = &journal_ops;
         nodes[i].standing.self = i + 1;
         nodes[i].standing.fresh = true;
-        roster_init(roster, NODES, (struct roster_quorums){0, 0});
-        for (uint32_t k = 0; k < NODES; k++)
+        roster_init(roster, count, (struct roster_quorums){0, 0});
+        for (uint32_t k = 0; k < count; k++)
             (void)snprintf(roster->members[k].contact.name, ROSTER_NAME_BYTES, "n%u", k + 1);
-        start(&nodes[i]);
     }
+}
+
+int start_all(void **state)
+{
+    found_cluster(NODES);
+    n5->is_released = *state == &n5->is_released;
+    n5->is_cut_off = n5->is_released || *state == &n5->is_cut_off;
+    n5->leads_first = *state == &n5->leads_first;
+    n5->machine_slot = *state == &n5->machine_slot ? 1000 : 0;
+    n5->vote_bytes_max = *state == &n5->vote_bytes_max ? 1 : 0;
+    for (uint32_t i = 0; i < NODES; i++)
+        start_node(&nodes[i]);
     run(6 * SECOND_NS);
     return 0;
 }
@@ -501,7 +595,7 @@ int stop_all(void **state)
 {
     (void)state;
     for (struct node *node = nodes; node < nodes + NODES; node++) {
-        engine_close(node->engine);
+        release_node(node);
         assert_int_equal(node->open_gives, 0);
     }
     deliver_all(true);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* stream_bed.h -- a test fixture: five engines in memory, whose machines have local checkpoints.
+/* stream_bed.h -- the test bed for clusters of engines in memory. By default there are five, whose
+ * machines have local checkpoints. A test changes their settings in on_open.
  *
  * The journals never serve slots to a peer. So a peer that is some slots behind can catch up
  * only through a stream of the state. A machine's state is just its number of commands. Its
@@ -18,6 +19,7 @@
 
 #include <cmocka.h>
 
+#include "engine_compare.h"
 #include "engine_members.h"
 #include "messages.h"
 
@@ -36,9 +38,17 @@ struct stream {
 
 struct node {
     struct journal journal; /* must be first: its address is cast to the node */
-    struct engine *engine;
+    struct engine *engine;  /* NULL while the node is down */
     struct standing standing;
-    decree_lsn records;
+    struct standing kept_standing; /* the contents of the file "members" */
+    struct decree_record *kept_records;
+    size_t record_room;
+    decree_lsn records, synced;
+    bool syncs_late; /* Records become durable only in sync_records(). */
+    bool has_roster;
+    unsigned restarts;
+    decree_node_id piece_reader; /* the peer for which the last piece was read */
+    struct engine_checks checks;
     uint64_t commands, tail_bytes, vote_bytes_max;
     bool is_cut_off, is_released, is_damaged, can_mend, refuses, waits;
     bool has_rot; /* it has damage in a record that no command needs */
@@ -75,6 +85,14 @@ extern void (*on_open)(struct engine_config *config, struct engine_members_confi
 extern void (*on_record)(struct node *node, const struct decree_record *record);
 
 void deliver(const struct decree_message *message);
+uint32_t letters_under_way(void);
+
+/* Delivers or loses one of the letters under way. The oldest has the index 0. */
+void deliver_one(uint32_t index, bool loses);
+
+/* Makes at most this many more records durable. */
+void sync_records(struct node *node, uint64_t count);
+
 void run(uint64_t duration_ns);
 void on_done(void *argument, int error, decree_slot slot, void *result);
 
@@ -83,6 +101,17 @@ int propose_at(struct node *node);
 
 void propose(unsigned count);
 void open_engine(struct node *node);
+
+/* Makes the first `count` nodes the founders of a cluster, without starting them. */
+void found_cluster(uint32_t count);
+
+/* start_node() replays the node's journal. crash_node() loses the records that are not durable. */
+void start_node(struct node *node);
+void crash_node(struct node *node);
+
+/* Returns a node with the same engine, and with its own copy of the journal. */
+struct node copy_node(const struct node *node);
+void release_node(struct node *node);
 
 /* The setup for cmocka. If *state points to n5->is_released, n5 acts as an earlier release
  * without local checkpoints, and begins cut off. If it points to n5->machine_slot, n5's machine

@@ -6,11 +6,7 @@
 #include "engine_compare.h"
 #include "engine_machine.h"
 
-#define RECORDS_MAX 256u
-
 static struct {
-    struct decree_record records[RECORDS_MAX]; /* the journal of n5 */
-    uint32_t count;
     uint64_t clock_ns, digest_ns;
     uint64_t flawed_from; /* The state of n5 is wrong after this many commands. */
 } bed;
@@ -35,15 +31,6 @@ static void set_digest(struct node *node)
                                         .context = node, .digest = digest, .clock_ns = clock_ns});
 }
 
-static void keep_record(struct node *node, const struct decree_record *record)
-{
-    if (node != n5)
-        return;
-    assert_true(bed.count < RECORDS_MAX);
-    bed.records[bed.count++] = *record;
-    decree_value_ref(record->pvalue.command.value);
-}
-
 static void configure(struct engine_config *config, struct engine_members_config *members)
 {
     config->versions.machine = (struct decree_machine_versions){.oldest = 1, .newest = 2};
@@ -55,19 +42,10 @@ static int set_up(void **state)
     bed.digest_ns = 0;
     bed.flawed_from = UINT64_MAX;
     on_open = configure;
-    on_record = keep_record;
     (void)start_all(state);
     for (struct node *node = nodes; node < nodes + NODES; node++)
         set_digest(node);
     run(SECOND_NS);
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)stop_all(state);
-    while (bed.count > 0)
-        decree_value_unref(bed.records[--bed.count].pvalue.command.value);
     return 0;
 }
 
@@ -80,8 +58,8 @@ static int replay_n5(void)
     n5->commands = 0;
     open_engine(n5);
     set_digest(n5);
-    for (uint32_t i = 0; i < bed.count && error == 0; i++)
-        error = engine_restore(n5->engine, &bed.records[i]);
+    for (decree_lsn i = 0; i < n5->records && error == 0; i++)
+        error = engine_restore(n5->engine, &n5->kept_records[i]);
     if (error == 0)
         error = engine_prepare(n5->engine, &kept);
     decree_value_unref(kept.contents);
@@ -177,7 +155,7 @@ static void a_lost_agreement_to_a_switch_is_soon_repeated(void **state)
     assert_true(engine_switch_progress(nodes[0].engine, 2).is_done);
 }
 
-#define PROGRAM_CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define PROGRAM_CASE(name) cmocka_unit_test_setup_teardown(name, set_up, stop_all)
 
 int main(void)
 {

@@ -5,23 +5,10 @@
 #include "engine_inside.h"
 #include "stream_bed.h"
 
-#define RECORDS_MAX 2048u
-
-static struct decree_record records[RECORDS_MAX]; /* the journal of n5's first run */
-static uint32_t record_count;
 static struct node other;
 static uint16_t second_port; /* if not 0, the second run has another address */
 static uint64_t first_run, reported_run;
 static struct packed kept_greeting; /* the latest from n5 to n1 */
-
-static void keep_record(struct node *node, const struct decree_record *record)
-{
-    if (node != n5 || other.engine != NULL)
-        return;
-    assert_true(record_count < RECORDS_MAX);
-    records[record_count++] = *record;
-    decree_value_ref(record->pvalue.command.value);
-}
 
 static void note_event(void *context, const struct engine_event *event)
 {
@@ -55,11 +42,10 @@ static uint16_t port_of_n5(void)
 
 static int start_cluster(void **state)
 {
-    other.engine = NULL;
+    other = (struct node){.engine = NULL};
     reported_run = second_port = 0;
     kept_greeting = (struct packed){.message.to = 0};
     on_open = configure;
-    on_record = keep_record;
     (void)start_all(state);
     engine_campaign(nodes[0].engine);
     run(SECOND_NS);
@@ -71,10 +57,8 @@ static int start_cluster(void **state)
 
 static int stop_cluster(void **state)
 {
-    engine_close(other.engine);
+    release_node(&other);
     packed_release(&kept_greeting);
-    while (record_count > 0)
-        decree_value_unref(records[--record_count].pvalue.command.value);
     return stop_all(state);
 }
 
@@ -91,14 +75,14 @@ static void start_copy(bool is_in_doubt)
 {
     struct journal_members kept;
 
-    other = *n5;
+    other = copy_node(n5);
     n5->commands = 0;
     n5->standing = other.engine->view.standing;
     if (is_in_doubt)
         standing_doubt(&n5->standing);
     open_engine(n5);
-    for (uint32_t i = 0; i < record_count; i++)
-        assert_int_equal(engine_restore(n5->engine, &records[i]), 0);
+    for (decree_lsn i = 0; i < n5->records; i++)
+        assert_int_equal(engine_restore(n5->engine, &n5->kept_records[i]), 0);
     assert_int_equal(engine_prepare(n5->engine, &kept), 0);
     decree_value_unref(kept.contents);
     engine_start(n5->engine, &n5->journal, other.engine->transport);
