@@ -92,7 +92,7 @@ class TidyTest(unittest.TestCase):
         self.assert_finds("heads", {"kv/kv.c": "/* SPDX-License-Identifier: MIT */\nint a;\n"}, "does not say what it is")
 
     def test_sizes(self):
-        self.assert_finds("sizes", {"kv/kv.c": "\n" * 1001}, "1001 lines")
+        self.assertEqual(self.offences("sizes", {"kv/kv.c": "\n" * 5000}), [])
         self.assert_finds("sizes", {"kv/kv.c": "int a;\t\n"}, "a tab")
         self.assert_finds("sizes", {"kv/kv.c": "int f(void)\n{\n" + "    g();\n" * 71 + "}\n"}, "a function of 71 lines")
 

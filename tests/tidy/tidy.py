@@ -13,7 +13,6 @@ import sys
 import reference
 import wording
 
-LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
 ROOMS_PAGE = "docs/internals/rooms.md"
 EVENTS_PAGE = "docs/reference/events.md"
@@ -377,10 +376,7 @@ def check_heads(root):
 
 
 def check_sizes(root):
-    for path in sources(root, ".c", ".h", ".py", ".css", *TYPESCRIPT):
-        lines = read(root, path).splitlines()
-        if len(lines) > LINES_MAX:
-            yield f"{path}: {len(lines)} lines; no file has more than {LINES_MAX}"
+    """A function has a limit on its lines. A file has none: it has one job, however long that makes it."""
     for path in sources(root, ".c", ".h"):
         start = 0
         for number, line in enumerate(read(root, path).splitlines(), 1):

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* host.c -- runs the host's turn, and takes requests from other threads. host_open.c opens and
- * closes a host. */
+/* host.c -- runs the host's turn, takes requests from other threads, and reports the node's end.
+ * host_open.c opens and closes a host. */
 #include <assert.h>
+#include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "engine_calls.h"
@@ -349,4 +351,58 @@ const char *host_trouble(const struct host *host)
     if (host->dispute[0] != '\0')
         return host->dispute;
     return host->repair[0] == '\0' ? NULL : host->repair;
+}
+
+/* ---- notifying the owner ---- */
+
+void host_fail(struct host *host, int system_errno, const char *what)
+{
+    assert(system_errno > 0);
+    if (host->fate[0] != '\0')
+        return;
+    host->failure = system_errno == JOURNAL_FILE_LOST ? ENOENT : system_errno;
+    (void)snprintf(host->fate, sizeof(host->fate),
+                   "%.600s; %s has ended. Close it, %s, and open it again", what, host->name,
+                   system_errno == ENOMEM              ? "free some memory"
+                   : system_errno == JOURNAL_FILE_LOST ? "put its files back or replace the member"
+                                                       : "check its disk");
+    log_error(host->logger, "node_failed", "node=%s errno=%d reason=\"%s\"", host->name,
+              host->failure, host->fate);
+}
+
+int host_failure(const struct host *host)
+{
+    return host->failure;
+}
+
+static void end_node(struct host *host)
+{
+    enum engine_fate fate = host->failure != 0 ? ENGINE_FATE_FAILED : engine_fate(host->engine);
+
+    host->has_ended = true;
+    host->erases_folder = fate == ENGINE_FATE_EMPTIED && host->data_dir != NULL &&
+                          engine_applied(host->engine) == 0;
+    atomic_store_explicit(&host->closing, true, memory_order_release);
+    uv_mutex_lock(&host->status_lock);
+    host->status.leader = 0;
+    host->status.leading = host->status.quorum_connected = false;
+    uv_mutex_unlock(&host->status_lock);
+    host_update_links(host);
+    engine_abandon(host->engine);
+    host_lose_requests(host);
+    if (host->after_turn != NULL)
+        host->after_turn(host->after_turn_context);
+    if (host->members.on_fate != NULL && host->common.is_running)
+        host->members.on_fate(host->members.context, fate, host->fate);
+}
+
+void host_notify(struct host *host)
+{
+    if (host->roster_due && host->common.is_running) {
+        host->roster_due = false;
+        if (host->members.on_roster != NULL)
+            host->members.on_roster(host->members.context);
+    }
+    if (host->fate[0] != '\0' && !host->has_ended && host->common.is_running)
+        end_node(host);
 }

@@ -49,11 +49,6 @@ static void log_roster(const struct host *host)
 
 /* ---- comparisons ---- */
 
-struct engine_comparison host_comparison(const struct host *host)
-{
-    return engine_comparison(host->engine);
-}
-
 bool host_is_disputed(const struct host *host)
 {
     return host->dispute[0] != '\0';

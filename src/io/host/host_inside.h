@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 /* host_inside.h -- the inside of struct host, for the files of the host alone.
  *
- *     host.c             runs the turn
+ * Each file calls only files that are below it in this list.
+ *
+ *     host_recover.c     makes a new cluster of one member
  *     host_open.c        opens and closes the host
  *     host_start.c       does the I/O for start.h
- *     host_members.c     keeps the roster, and reports the node's end
- *     host_transport.c   opens the transport, and updates its links
+ *     host_transport.c   opens the transport
  *     host_engine.c      derives the settings of the engine
- *     host_observe.c     logs the events of the protocol core
  *     host_events.c      logs the events about members
- *     host_recover.c     makes a new cluster of one member
+ *     host_observe.c     logs the events of the protocol core
+ *     host.c             runs the turn, and reports the node's end
+ *     host_members.c     keeps the roster, and updates the links to its members
  */
-#ifndef DECREE_NODE_HOST_INSIDE_H
-#define DECREE_NODE_HOST_INSIDE_H
+#ifndef DECREE_HOST_HOST_INSIDE_H
+#define DECREE_HOST_HOST_INSIDE_H
 
 #include "host.h"
 #include "host_common.h"
@@ -147,10 +149,6 @@ int host_open_transport(struct host *host, const struct host_start *start, char 
 
 /* Opens the journal of a node without a data directory. Errors, without a text: NOMEM. */
 int host_open_volatile_journal(struct host *host);
-
-/* During a recovery, runs the engine without the event loop until the new cluster is durable. The
- * engine must be started already. */
-int host_await_recovery(struct host *host, char *error_text);
 
 /* Returns the size of the largest value of a register, or 0 if the host has no registers. */
 uint32_t host_register_bytes_max(const struct host_options *options);

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* host_members.c -- the roster as the owner of a host sees it, and the end of a node; see host_members.h. */
+/* host_members.c -- the roster as the owner of a host sees it, and the links that follow it; see host_members.h. */
 #include <assert.h>
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "host_carrier.h"
 #include "host_inside.h"
 
 /* ---- the roster ---- */
@@ -138,56 +137,63 @@ bool host_is_dispensable(const struct host *host)
     return engine_is_dispensable(host->engine);
 }
 
-/* ---- notifying the owner ---- */
-
-void host_fail(struct host *host, int system_errno, const char *what)
+struct engine_comparison host_comparison(const struct host *host)
 {
-    assert(system_errno > 0);
-    if (host->fate[0] != '\0')
-        return;
-    host->failure = system_errno == JOURNAL_FILE_LOST ? ENOENT : system_errno;
-    (void)snprintf(host->fate, sizeof(host->fate),
-                   "%.600s; %s has ended. Close it, %s, and open it again", what, host->name,
-                   system_errno == ENOMEM              ? "free some memory"
-                   : system_errno == JOURNAL_FILE_LOST ? "put its files back or replace the member"
-                                                       : "check its disk");
-    log_error(host->logger, "node_failed", "node=%s errno=%d reason=\"%s\"", host->name,
-              host->failure, host->fate);
+    return engine_comparison(host->engine);
 }
 
-int host_failure(const struct host *host)
+/* ---- the links to the members ---- */
+
+/* Returns the id of the peer with this index, like engine_peer(), but takes its addresses from
+ * host_roster(). The result may be this node itself. */
+static decree_node_id peer_at(const struct host *host, uint32_t index,
+                              const struct roster_contact **ret_contact)
 {
-    return host->failure;
+    const struct roster *roster = host_roster(host);
+    decree_node_id id = index < roster->count ? roster->members[index].id : 0;
+    const struct roster_member *member;
+
+    if (host->members.can_change)
+        id = engine_peer(host->engine, index, ret_contact);
+    member = roster_find(roster, id);
+    if (member != NULL)
+        *ret_contact = &member->contact;
+    return id;
 }
 
-static void end_node(struct host *host)
+/* Returns true if a peer is reached only with TLS. This node's settings can demand TLS even for a
+ * member that got its address from a change of members. */
+static bool peer_is_https(const struct host *host, const struct roster_contact *contact)
 {
-    enum engine_fate fate = host->failure != 0 ? ENGINE_FATE_FAILED : engine_fate(host->engine);
+    for (uint32_t i = 0; i < host->cluster.count; i++) {
+        const struct cluster_member *entry = &host->cluster.members[i];
 
-    host->has_ended = true;
-    host->erases_folder = fate == ENGINE_FATE_EMPTIED && host->data_dir != NULL &&
-                          engine_applied(host->engine) == 0;
-    atomic_store_explicit(&host->closing, true, memory_order_release);
-    uv_mutex_lock(&host->status_lock);
-    host->status.leader = 0;
-    host->status.leading = host->status.quorum_connected = false;
-    uv_mutex_unlock(&host->status_lock);
-    host_update_links(host);
-    engine_abandon(host->engine);
-    host_lose_requests(host);
-    if (host->after_turn != NULL)
-        host->after_turn(host->after_turn_context);
-    if (host->members.on_fate != NULL && host->common.is_running)
-        host->members.on_fate(host->members.context, fate, host->fate);
-}
-
-void host_notify(struct host *host)
-{
-    if (host->roster_due && host->common.is_running) {
-        host->roster_due = false;
-        if (host->members.on_roster != NULL)
-            host->members.on_roster(host->members.context);
+        if (entry->is_https && entry->port == contact->port &&
+            strcmp(entry->host, contact->host) == 0)
+            return true;
     }
-    if (host->fate[0] != '\0' && !host->has_ended && host->common.is_running)
-        end_node(host);
+    return host->is_tls_only || roster_contact_is_https(contact);
+}
+
+void host_update_links(struct host *host)
+{
+    struct peer_address peers[PEER_LINKS_MAX];
+    struct host_carrier *carrier = host->common.carrier;
+    const struct roster_contact *contact = NULL;
+    const char *names[PEER_LINKS_MAX];
+    decree_node_id id;
+    uint32_t count = 0;
+
+    if (carrier != NULL ? host->fate[0] != '\0' : host->peers == NULL)
+        return;
+    for (uint32_t i = 0; host->fate[0] == '\0' && (id = peer_at(host, i, &contact)) != 0; i++) {
+        assert(contact != NULL && count < PEER_LINKS_MAX);
+        names[count] = contact->name;
+        if (id != host->self && (carrier != NULL ? contact->name[0] != '\0' : contact->port != 0))
+            peers[count++] = (struct peer_address){id, contact->host, contact->port,
+                                                   peer_is_https(host, contact),
+                                                   strchr(contact->urls, ',')};
+    }
+    host->links_due = (carrier != NULL ? carrier->route(carrier, peers, names, count)
+                                       : peer_links_set(host->peers, peers, count)) != 0;
 }

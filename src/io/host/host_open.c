@@ -157,6 +157,37 @@ static int check_options(const struct host_options *options, char *sentence)
     return check_member_options(&options->members, sentence);
 }
 
+/* A recovery fails if it makes no progress for this long. */
+#define STALL_NS UINT64_C(60000000000)
+
+/* During a recovery, runs the engine without the event loop until the new cluster is durable. The
+ * engine must be started already. */
+static int host_await_recovery(struct host *host, char *error_text)
+{
+    uint64_t progress_ns = uv_hrtime();
+
+    while (host->is_recovering) {
+        decree_slot applied = engine_applied(host->engine);
+        uint64_t now_ns = uv_hrtime();
+
+        engine_set_now(host->engine, now_ns);
+        if (host->writes_on_loop)
+            (void)journal_thread_work(host->common.journal_thread);
+        journal_thread_poll(host->common.journal_thread);
+        if (host->trouble[0] != '\0' || now_ns - progress_ns > STALL_NS)
+            return sentence_fail(
+                error_text, DECREE_IO,
+                "the recovery of %s is incomplete: %s; check the disk, and try again",
+                host->data_dir,
+                host->trouble[0] != '\0' ? host->trouble : "no progress for a minute");
+        if (!engine_turn(host->engine))
+            uv_sleep(1);
+        if (engine_applied(host->engine) != applied)
+            progress_ns = now_ns;
+    }
+    return 0;
+}
+
 static int start_engine(struct host *host, char *sentence)
 {
     host->erases_folder = false; /* keep the folder, because the node may vote from now on */

@@ -165,62 +165,6 @@ static int late_network_open(struct transport **ret_transport, uv_loop_t *loop,
     return 0;
 }
 
-/* ---- links ---- */
-
-/* Returns the id of the peer with this index, like engine_peer(), but takes its addresses from
- * host_roster(). The result may be this node itself. */
-static decree_node_id peer_at(const struct host *host, uint32_t index,
-                              const struct roster_contact **ret_contact)
-{
-    const struct roster *roster = host_roster(host);
-    decree_node_id id = index < roster->count ? roster->members[index].id : 0;
-    const struct roster_member *member;
-
-    if (host->members.can_change)
-        id = engine_peer(host->engine, index, ret_contact);
-    member = roster_find(roster, id);
-    if (member != NULL)
-        *ret_contact = &member->contact;
-    return id;
-}
-
-/* Returns true if a peer is reached only with TLS. This node's settings can demand TLS even for a
- * member that got its address from a change of members. */
-static bool peer_is_https(const struct host *host, const struct roster_contact *contact)
-{
-    for (uint32_t i = 0; i < host->cluster.count; i++) {
-        const struct cluster_member *entry = &host->cluster.members[i];
-
-        if (entry->is_https && entry->port == contact->port &&
-            strcmp(entry->host, contact->host) == 0)
-            return true;
-    }
-    return host->is_tls_only || roster_contact_is_https(contact);
-}
-
-void host_update_links(struct host *host)
-{
-    struct peer_address peers[PEER_LINKS_MAX];
-    struct host_carrier *carrier = host->common.carrier;
-    const struct roster_contact *contact = NULL;
-    const char *names[PEER_LINKS_MAX];
-    decree_node_id id;
-    uint32_t count = 0;
-
-    if (carrier != NULL ? host->fate[0] != '\0' : host->peers == NULL)
-        return;
-    for (uint32_t i = 0; host->fate[0] == '\0' && (id = peer_at(host, i, &contact)) != 0; i++) {
-        assert(contact != NULL && count < PEER_LINKS_MAX);
-        names[count] = contact->name;
-        if (id != host->self && (carrier != NULL ? contact->name[0] != '\0' : contact->port != 0))
-            peers[count++] = (struct peer_address){id, contact->host, contact->port,
-                                                   peer_is_https(host, contact),
-                                                   strchr(contact->urls, ',')};
-    }
-    host->links_due = (carrier != NULL ? carrier->route(carrier, peers, names, count)
-                                       : peer_links_set(host->peers, peers, count)) != 0;
-}
-
 /* ---- input ---- */
 
 static void on_message(void *context, const struct peer_message *message)
