@@ -133,7 +133,7 @@ static void copy_pull_ask(struct decree_registers *registers, struct copy *copy)
 {
     uint32_t sources = pull_sources(registers, copy);
     /* A repair requests no data until all other members have sent page 0. With that empty page,
-     * each confirms that it has restarted its Paxos rounds; see REPAIR in copy.c. */
+     * each confirms that it has restarted its Paxos rounds; see REPAIR above. */
     bool greets = copy->repairs && copy->greeted != sources;
     uint32_t left = sources & ~(greets ? copy->greeted : copy->pulled);
 

@@ -197,7 +197,7 @@ struct soak_report {
     const struct soak_plan *plan;
     bool json;
 
-    /* soak.c keeps the fields from here to `skipped` up to date. */
+    /* The fields from here to `skipped` change while the seeds run. */
     uint64_t passed_ns;
     uint64_t covered_end; /* All seeds from the first one to just before this one are finished. */
     uint64_t runs[SOAK_KINDS_END], skipped[SOAK_KINDS_END];

@@ -421,17 +421,35 @@ bool engine_turn(struct engine *engine)
 
 /* ---- requests ---- */
 
+/* Returns true while this member cannot take a proposal. Each of the reasons passes, so the caller
+ * tries again later. */
+static bool engine_postpones_proposal(struct engine *engine)
+{
+    /* A machine on disk lacks its state, or has too many commands still to apply. */
+    if (engine_refuses_commands(engine, true))
+        return true;
+    /* This leader lags, and needs its last disk space to catch up. */
+    if (engine_shuns_proposals(engine))
+        return true;
+    /* The log is still at a version of the machine that this program no longer runs. */
+    if (versions_are_awaited(&engine->view))
+        return true;
+    /* A new cluster has not settled its identity or its first version. */
+    if (!engine->steward.has_begun && steward_holds_commands(&engine->steward))
+        return true;
+    /* After a start, the state is not yet compared with a peer's. This comes last, because the
+     * question starts that comparison. */
+    return engine_defers_request(engine);
+}
+
 int engine_propose(struct engine *engine, struct decree_value *value, decree_done *done,
                    void *argument)
 {
     struct decree_event event = {.type = DECREE_EVENT_PROPOSE, .u.propose = value};
 
-    if (engine_refuses_commands(engine, true) || engine_shuns_proposals(engine) ||
-        versions_are_awaited(&engine->view) ||
-        (!engine->steward.has_begun && steward_holds_commands(&engine->steward)))
+    if (engine_postpones_proposal(engine))
         return DECREE_FULL;
-    return engine_defers_request(engine) ? DECREE_FULL
-                                         : log_core_propose(&engine->log, &event, done, argument);
+    return log_core_propose(&engine->log, &event, done, argument);
 }
 
 int engine_configure(struct engine *engine, struct decree_value *value, decree_done *done,

@@ -30,6 +30,7 @@
 
 struct deletion {
     struct deletion *next;
+    struct kv *kv;         /* the store that gets its tombstones */
     int64_t revision, sub; /* the revision of its next tombstone */
     uint64_t begin;        /* the position at which the room for its tombstones begins */
     uint64_t left;         /* the number of tombstones to be written */
@@ -105,7 +106,8 @@ static struct deletion *begin_deletion(struct kv *kv, uint64_t count, struct kv_
     uint32_t records = slab_records(kv);
 
     assert(count > 0);
-    *deletion = (struct deletion){.revision = kv->revision + 1,
+    *deletion = (struct deletion){.kv = kv,
+                                  .revision = kv->revision + 1,
                                   .sub = kv->sub,
                                   .left = count,
                                   .slab_records = records,
@@ -297,11 +299,11 @@ void kv_forget_deletions(struct kv *kv)
         free_first(kv);
 }
 
-/* The callers are readers, which have only a const store. Casting the const away is safe,
- * because no answer depends on when the tombstones are written. */
+/* A reader cannot change the store, but it may let a pending deletion go on. No answer depends on
+ * when the tombstones are written. */
 bool kv_settle(const struct kv *kv, int64_t revision)
 {
-    if (kv_settled(kv) < revision)
-        (void)kv_delete_some((struct kv *)(uintptr_t)kv);
+    if (kv->deletions != NULL && kv->deletions->revision <= revision)
+        (void)kv_delete_some(kv->deletions->kv);
     return kv_settled(kv) >= revision;
 }
