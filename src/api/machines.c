@@ -45,7 +45,6 @@ static void *machines_save_begin(void *context)
 {
     struct machines *machines = context;
     struct machines_save *save;
-    struct writer head;
 
     if (machines->unknown > 0)
         return NULL; /* Commands of an unknown machine were skipped, so the state is incomplete. */
@@ -63,10 +62,7 @@ static void *machines_save_begin(void *context)
             return NULL;
         }
     }
-    head = state_head(&save->state);
-    write_bytes(&head, MAGIC, 4);
-    write_u8(&head, VERSION);
-    state_add(&save->state, &head, NULL, 0);
+    state_add_format(&save->state, MAGIC, VERSION);
     return save;
 }
 
@@ -193,17 +189,11 @@ static void *machines_load_begin(void *context)
 
 static int load_head(struct machines_load *load, struct reader *input)
 {
-    const uint8_t *head = input->at;
+    int result = state_take_format(&load->state, input, MAGIC, VERSION);
 
-    if (reader_left(input) < 5)
-        return STATE_MORE;
-    if (memcmp(read_bytes(input, 4), MAGIC, 4) != 0)
-        return DECREE_CORRUPT;
-    if (read_u8(input) != VERSION)
-        return DECREE_VERSION;
-    state_sum(&load->state, head, 5);
-    load->phase = LOAD_BYTE;
-    return 0;
+    if (result == 0)
+        load->phase = LOAD_BYTE;
+    return result;
 }
 
 static int load_byte(struct machines_load *load, struct reader *input)

@@ -32,6 +32,15 @@ void state_add(struct state_writer *state, const struct writer *head, const void
         state->sum = checksum(body, size, state->sum);
 }
 
+void state_add_format(struct state_writer *state, const char magic[static 4], uint8_t version)
+{
+    struct writer head = state_head(state);
+
+    write_bytes(&head, magic, 4);
+    write_u8(&head, version);
+    state_add(state, &head, NULL, 0);
+}
+
 void state_add_sum(struct state_writer *state)
 {
     struct writer head = state_head(state);
@@ -109,6 +118,21 @@ void state_sum(struct state_reader *state, const uint8_t *data, size_t size)
 {
     if (size > 0)
         state->sum = checksum(data, size, state->sum);
+}
+
+int state_take_format(struct state_reader *state, struct reader *input, const char magic[static 4],
+                      uint8_t version)
+{
+    const uint8_t *head = read_bytes(input, 5);
+
+    if (head == NULL)
+        return STATE_MORE;
+    if (memcmp(head, magic, 4) != 0)
+        return DECREE_CORRUPT;
+    if (head[4] != version)
+        return DECREE_VERSION;
+    state_sum(state, head, 5);
+    return 0;
 }
 
 int state_take_sum(struct state_reader *state, struct reader *input)

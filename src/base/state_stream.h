@@ -38,6 +38,9 @@ struct writer state_head(struct state_writer *state);
 void state_add(struct state_writer *state, const struct writer *head, const void *body,
                size_t size);
 
+/* Adds an element that names the format: four letters, and one byte for the version. */
+void state_add_format(struct state_writer *state, const char magic[static 4], uint8_t version);
+
 /* Adds the checksum of all elements as the last element. */
 void state_add_sum(struct state_writer *state);
 
@@ -79,6 +82,11 @@ int state_incomplete(size_t available);
 /* A state_take function calls this to add the bytes of an element's head or body to the running
  * checksum. */
 void state_sum(struct state_reader *state, const uint8_t *data, size_t size);
+
+/* A state_take function calls this to read the element of state_add_format(). Returns 0,
+ * STATE_MORE, CORRUPT for other letters, or VERSION. */
+int state_take_format(struct state_reader *state, struct reader *input, const char magic[static 4],
+                      uint8_t version);
 
 /* A state_take function calls this to read the checksum at the end of the state. Returns 0,
  * STATE_MORE, or CORRUPT if the checksum is wrong. */

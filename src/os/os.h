@@ -33,10 +33,6 @@ int os_sync_whole(int file);
  * make them durable. */
 int os_write_back(int file);
 
-/* Asks the system to start writing this range of the file to the disk, and does not wait for the
- * end. It has an effect only on Linux. */
-void os_begin_write_back(int file, uint64_t offset, uint64_t size);
-
 /* Writes the pieces at this offset. Returns the number of bytes written, which may be fewer than
  * asked for. */
 ssize_t os_write_at(int file, const struct iovec *pieces, int count, uint64_t offset);

@@ -50,11 +50,6 @@ int os_write_back(int file)
                                          SYNC_FILE_RANGE_WAIT_AFTER));
 }
 
-void os_begin_write_back(int file, uint64_t offset, uint64_t size)
-{
-    (void)sync_file_range(file, (off_t)offset, (off_t)size, SYNC_FILE_RANGE_WRITE);
-}
-
 int os_reserve(int file, uint64_t bytes)
 {
     int outcome;

@@ -116,11 +116,6 @@ int os_write_back(int file)
     return sync_with(fsync, file);
 }
 
-void os_begin_write_back(int file, uint64_t offset, uint64_t size)
-{
-    (void)file, (void)offset, (void)size;
-}
-
 int os_open_unnamed(const char *directory)
 {
     (void)directory;

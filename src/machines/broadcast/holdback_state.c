@@ -98,13 +98,8 @@ static void save_element(struct holdback_save *save)
 
 static void save_next(struct holdback_save *save)
 {
-    struct writer head;
-
     if (!save->began) {
-        head = state_head(&save->state);
-        write_bytes(&head, MAGIC, 4);
-        write_u8(&head, VERSION);
-        state_add(&save->state, &head, NULL, 0);
+        state_add_format(&save->state, MAGIC, VERSION);
         save->began = true;
     } else if (save->at < save->count) {
         save_element(save);
@@ -158,17 +153,11 @@ struct holdback_load *holdback_load_new(void)
 
 static int load_head(struct holdback_load *load, struct reader *input)
 {
-    const uint8_t *head = input->at;
+    int result = state_take_format(&load->state, input, MAGIC, VERSION);
 
-    if (reader_left(input) < 5)
-        return STATE_MORE;
-    if (memcmp(read_bytes(input, 4), MAGIC, 4) != 0)
-        return DECREE_CORRUPT;
-    if (read_u8(input) != VERSION)
-        return DECREE_VERSION;
-    state_sum(&load->state, head, 5);
-    load->phase = LOAD_ORIGIN;
-    return 0;
+    if (result == 0)
+        load->phase = LOAD_ORIGIN;
+    return result;
 }
 
 static int load_origin(struct holdback_load *load, struct reader *input)
