@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* floor_rate.c -- measures how much of the latencies of rate_bench.c the disk alone causes.
+/* floor_rate.c -- measures the latencies that the disk alone causes at a fixed rate.
  *
- *     floor_rate THOUSANDS_PER_SECOND SECONDS DIR [WORK_NS]
+ *     floor_rate THOUSANDS_PER_SECOND SECONDS DIR
  *
  * Commands of 64 bytes become due at the given rate. Each of three threads appends all due commands to
  * preallocated space, durably and bypassing the page cache. A command is done when two threads have
  * written it. There are no messages.
- *
- * Each thread also spins for WORK_NS per command; the default is 0. This matters in a virtual machine,
- * where the disk's work may compete with the threads for the same cores.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -36,7 +33,7 @@ struct rate_member {
     double *done; /* for each timed command, when this member had written it */
 };
 
-static double rate, began, work_seconds;
+static double rate, began;
 static size_t sample_count;
 static uint8_t *batch;
 
@@ -46,14 +43,6 @@ static double rate_now(void)
 
     (void)clock_gettime(CLOCK_MONOTONIC, &time);
     return (double)time.tv_sec + (double)time.tv_nsec / 1e9 - began;
-}
-
-static void rate_work(uint64_t bytes)
-{
-    double until = rate_now() + work_seconds * (double)bytes / COMMAND_BYTES;
-
-    while (rate_now() < until)
-        continue;
 }
 
 static void *rate_run(void *argument)
@@ -72,7 +61,6 @@ static void *rate_run(void *argument)
         }
         if (due - offset > BATCH_BYTES_MAX)
             due = offset + BATCH_BYTES_MAX;
-        rate_work(due - written);
         written = due;
         bytes = (size_t)(written - offset + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
         errno = ENOSPC; /* a short write sets no errno */
@@ -109,12 +97,11 @@ int main(int argc, char **argv)
 {
     static struct latencies latencies;
     static struct rate_member members[MEMBERS];
-    double seconds = argc == 4 || argc == 5 ? strtod(argv[2], NULL) : 0;
+    double seconds = argc == 4 ? strtod(argv[2], NULL) : 0;
 
     rate = argc > 1 ? 1000 * strtod(argv[1], NULL) : 0;
-    work_seconds = argc == 5 ? strtod(argv[4], NULL) / 1e9 : 0;
     if (!(rate >= 1000 && rate <= 1e7 && seconds > 0 && seconds <= 600)) {
-        (void)fputs("usage: floor_rate THOUSANDS_PER_SECOND SECONDS DIR [WORK_NS]\n", stderr);
+        (void)fputs("usage: floor_rate THOUSANDS_PER_SECOND SECONDS DIR\n", stderr);
         return 64;
     }
     sample_count = WARM_UP_SAMPLES + (size_t)(seconds / SAMPLE_SECONDS) + 1;

@@ -26,6 +26,7 @@
 /* At most this many calls are under way. Later writes wait, and their latency still counts from
  * when they were due. */
 #define PACED_OPEN_MAX 4000u
+#define SUSTAINED_OPEN 100u
 #define BULK_OPEN_MAX 12u
 
 static const char USAGE[] =
@@ -44,6 +45,7 @@ static const char USAGE[] =
     "  stop           ends both, when all answers and events have come\n"
     "  wait=SECONDS\n"
     "  probe=SECONDS  waits and stops; gives up if 1 % of the writes take over 50 ms\n"
+    "  sustain=SECONDS  watches and guarded writes, 100 at a time, as fast as possible\n"
     "  compact        to the revision at the compaction before; the first only notes it\n"
     "  compact=SECONDS  the same, in a step that lasts at least so long\n"
     "  every=SECONDS  compacts so often from now on; 0: never\n"
@@ -60,7 +62,7 @@ struct pace {
     uint64_t began_ns, progress_ns;
     uint64_t compaction_interval_ns, compaction_ns;
     uint32_t next_server, clients;
-    bool has_given_up, is_random;
+    bool has_given_up, is_random, is_sustained;
     uint64_t random_ns[KUBE_KINDS_MAX]; /* when each kind's next write is due, after began_ns */
     struct prng prng;
 };
@@ -100,14 +102,16 @@ static uint64_t begin_due(uint64_t now_ns)
 {
     for (;;) {
         struct kube_kind *kind = &traffic.kinds[0];
+        uint64_t due_ns;
 
         for (uint32_t i = 1; i < traffic.kind_count; i++)
             if (due_ns_of(&traffic.kinds[i]) < due_ns_of(kind))
                 kind = &traffic.kinds[i];
-        if (due_ns_of(kind) > now_ns)
-            return due_ns_of(kind);
-        if (traffic.open >= PACED_OPEN_MAX ||
-            !kube_begin(KUBE_UPDATE, kind, pace.next_server, due_ns_of(kind)))
+        due_ns = pace.is_sustained ? now_ns : due_ns_of(kind);
+        if (due_ns > now_ns)
+            return due_ns;
+        if (traffic.open >= (pace.is_sustained ? SUSTAINED_OPEN : PACED_OPEN_MAX) ||
+            !kube_begin(KUBE_UPDATE, kind, pace.next_server, due_ns))
             return UINT64_MAX; /* try again after the next answer */
         note_paced(kind);
         pace.next_server = (pace.next_server + 1) % traffic.server_count;
@@ -248,6 +252,17 @@ static void step_probe(double seconds)
     step_stop(0);
 }
 
+/* The kinds keep their shares of the writes. The step lasts until the watches have all events. */
+static void step_sustain(double seconds)
+{
+    step_rate(1);
+    tally_reset(&step_tally);
+    pace.is_sustained = true;
+    step_wait(seconds);
+    pace.is_sustained = false;
+    step_stop(0);
+}
+
 static void step_fill(double unused)
 {
     step_stop(unused);
@@ -364,11 +379,11 @@ static void run_step(const char *text)
         void (*run)(double number);
     } STEPS[] = {{"fill", step_fill},        {"history=", step_history}, {"rate=", step_rate},
                  {"stop", step_stop},        {"wait=", step_wait},       {"probe=", step_probe},
-                 {"compact=", step_compact}, {"compact", step_compact},  {"every=", step_every},
-                 {"lists=", step_lists},     {"list", step_list},        {"backup", step_backup},
-                 {"clients=", step_clients}, {"puts=", step_puts},       {"gets=", step_gets},
-                 {"txns=", step_txns},       {"ranges=", step_ranges},   {"grants=", step_grants},
-                 {"total", step_wait}};
+                 {"sustain=", step_sustain}, {"compact=", step_compact}, {"compact", step_compact},
+                 {"every=", step_every},     {"lists=", step_lists},     {"list", step_list},
+                 {"backup", step_backup},    {"clients=", step_clients}, {"puts=", step_puts},
+                 {"gets=", step_gets},       {"txns=", step_txns},       {"ranges=", step_ranges},
+                 {"grants=", step_grants},   {"total", step_wait}};
 
     for (size_t i = 0; i < sizeof(STEPS) / sizeof(STEPS[0]); i++) {
         size_t size = strlen(STEPS[i].name);

@@ -19,7 +19,6 @@ benchmarks = [
   executable('lease_load', 'lease_load.c', raw_http2, dependencies: ssl_dep, build_by_default: false),
   executable('delay_line', 'delay_line.c', build_by_default: false),
   executable('node_bench', 'node_bench.c', 'three.c', dependencies: node_dep, build_by_default: false),
-  executable('rate_bench', 'rate_bench.c', 'three.c', dependencies: node_dep, build_by_default: false),
   executable('node_bench_polling', 'node_bench.c', 'three.c', c_args: '-DSPIN_US=250u', dependencies: node_dep, build_by_default: false),
 ]
 raft_dep = dependency('raft', required: false) # a peer to compare with, never linked into decree

@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from cases import (calls, ceiling, distance, failover, files, floods, groups, growth, keys, kubernetes, library, memory,
-                   migration, neighbours, ordinary, registers, size, watches)
+from cases import (calls, ceiling, distance, failover, files, floods, groups, growth, keys, kubernetes, library,
+                   migration, neighbours, ordinary, registers, release, size, watches)
 from harness.bench import Bench, Options
 
 
@@ -31,14 +31,13 @@ class Case(NamedTuple):
 
 CASES = {
     "headline": Case(calls.headline_rows, True, "put, txn, get of one client; lasting gets and puts of 1000", 8, 27, lastings=4),
-    "nodes": Case(kubernetes.nodes, True, "Kubernetes' node leases: highest rate, p99 under disturbances", 140, lastings=11),
-    "pods": Case(kubernetes.pods, True, "the same with large pods; a member that was away, and a new one", 380, lastings=11),
+    "nodes": Case(kubernetes.nodes, True, "Kubernetes' node leases: sustained rate, p99 under disturbances", 140, lastings=6),
+    "pods": Case(kubernetes.pods, True, "the same with large pods; a member that was away, and a new one", 380, lastings=6),
     "size": Case(size.size, True, "one member with --store-gb: bytes written, memory, disk, restart", 10, per_gb_s=40),
+    "release": Case(release.release, False, "gets, puts, txns with ranges and a restart, beside --earlier", 40, 20),
     "idle": Case(size.idle, True, "writes, CPU time and memory of an idle member", 3, lastings=0.65),
     "ordinary": Case(ordinary.ordinary, True, "CPU time at 100 to 10,000 guarded puts a second", 20, 24),
     "neighbours": Case(neighbours.neighbours, True, "the p99 of 200 writes a second beside greedy clients", 90, 170),
-    "puts": Case(calls.puts, False, "puts of 1, 100 and 1000 clients", 4, 7),
-    "gets": Case(calls.gets, False, "linearizable gets of 1, 100 and 1000 clients", 4, 7),
     "txns": Case(calls.txns, True, "compare and put, by 1, 100 and 1000 clients", 4, 7),
     "keepalive": Case(calls.keepalive, True, "keep-alives of 1, 100 and 1000 leases", 2, 7),
     "values": Case(calls.values, True, "lasting puts of 4 KiB and 64 KiB, by 100 clients", 10, 2, lastings=4),
@@ -52,21 +51,10 @@ CASES = {
     "cores": Case(growth.cores, True, "the members on 1, 2 and 4 cores", 6, 0, 8),
     "failover": Case(failover.failover, True, "the gap in writes when the leader is killed", 2, 2),
     "keys": Case(keys.keys, True, "10,000 to 10,000,000 keys: memory, restart, rates, a large deletion", 16, 0, 14, 35, 18),
-    "slow_writes": Case(size.slow_writes, False, "bytes written at 250 updates of 10 KB a second", 20, lastings=4),
-    "memory": Case(memory.memory, False, "memory for --keys keys with values of 256 bytes", 14, per_million_keys_s=25),
-    "memory_past": Case(memory.memory_past, False, "the same with ten revisions of each key", 14, per_million_keys_s=250),
-    "restart": Case(memory.restart, False, "restart of one and of all members with --keys keys", 26, per_million_keys_s=55),
     "etcd_files": Case(files.etcd_files, False, "status, restore and takeover of etcd's database of --file-bytes", 200),
     "migration": Case(migration.migration, False, "the longest write while --file-bytes move in and back", 200, lastings=2),
     "busy_return": Case(migration.busy_return, False, "the same, but 200 writers never rest on the way back", 240, lastings=2),
-    "watch_latency": Case(watches.watch_latency, False, "a put until its watches have it, by connections", 6, 7),
-    "watch_rate": Case(watches.watch_rate, False, "events per second to 1000 watches", 3, 5),
-    "watch_memory": Case(watches.watch_memory, False, "the cost of 50,000 watches", 0, 6),
-    "watch_puts": Case(watches.watch_puts, False, "puts while 10,000 watches wait for other keys", 6, 4),
     "floods": Case(floods.floods, False, "the longest put during floods of handshakes and logins", 0, 32),
-    "tls_cost": Case(calls.tls_cost, False, "puts of one client with and without TLS", 2, 4),
-    "library_rate": Case(library.library_rate, False, "64 bytes at fixed rates; the highest at a p99 of 5 ms", 1, 30),
-    "library_busy": Case(library.library_busy, False, "single commands of the library while other programs use all cores", 1, 60),
     "ceiling": Case(ceiling.ceiling, False, "the CPU time of the leader's loop for each kind of call, with TLS", 20, 18),
     "log": Case(library.log, False, "the ordered log, by library and by lines, beside libraft", 3, 20),
     "groups": Case(groups.groups, False, "1,000 idle groups in a process; 100 busy ones beside one", 80),

@@ -1,38 +1,26 @@
 # SPDX-License-Identifier: MIT
 """The calls of etcd's API on three members, with and without TLS. All load goes to the leader."""
 from harness.bench import Bench, Figure, Turn, counted
-from harness.cluster import Cluster, Decree, running, systems
+from harness.cluster import Cluster, running, systems
 from harness.generator import values_of
 from harness.loads import (CPU, GET_CALL, PUT_CALL, TXN_CALL, Call, Speed, at_leader, call_turn, close_rounds, disk_speed,
                            floor_turn, headline, lasting, lasting_floor, rest_disk)
-
-TLS_COST_TURN_S = 0.2
 
 
 def prefix(tls: bool) -> str:
     return "TLS, " if tls else ""
 
 
-def compare_calls(bench: Bench, call: Call, floor: str, tls: bool) -> None:
+def compare_calls(bench: Bench, call: Call, tls: bool) -> None:
     """Measures one kind of call with 1, 100 and 1000 clients, on new clusters, so that earlier cases leave no history."""
     with running(bench, tls=tls) as clusters:
         for clients in (1, 100, 1000):
             turns = {cluster.name: call_turn(cluster, call, clients, with_cpu=not tls) for cluster in clusters}
-            if clients == 1 and not tls:
-                turns["floor"] = floor_turn(bench, floor)
             bench.compare(f"{prefix(tls)}{call.name}, {counted(clients, 'client')}", turns)
 
 
-def puts(bench: Bench, tls: bool = False) -> None:
-    compare_calls(bench, PUT_CALL, "put", tls)
-
-
-def gets(bench: Bench, tls: bool = False) -> None:
-    compare_calls(bench, GET_CALL, "get", tls)
-
-
-def txns(bench: Bench, tls: bool = False) -> None:
-    compare_calls(bench, TXN_CALL, "put", tls)
+def txns(bench: Bench) -> None:
+    compare_calls(bench, TXN_CALL, tls=False)
 
 
 def headline_rows(bench: Bench) -> None:
@@ -84,15 +72,6 @@ def keepalive(bench: Bench, tls: bool = False) -> None:
 
 
 def tls(bench: Bench) -> None:
-    for case in (puts, gets, txns, keepalive):
-        case(bench, True)
-
-
-def tls_cost(bench: Bench) -> None:
-    """Measures puts with and without TLS, in many short turns, because the difference is smaller than the machine's drift."""
-    def turn(cluster: Cluster) -> Turn:
-        return call_turn(cluster, PUT_CALL, 1, with_cpu=False, seconds=TLS_COST_TURN_S)
-
-    with running(bench, [Decree], tls=True) as (secure,), running(bench, [Decree]) as (plain,):
-        bench.compare("TLS, put, 1 client", {"decree": turn(secure), "without TLS": turn(plain)},
-                      max(1, round(5 * bench.options.seconds * bench.options.rounds)))
+    for call in (PUT_CALL, GET_CALL, TXN_CALL):
+        compare_calls(bench, call, tls=True)
+    keepalive(bench, tls=True)

@@ -6,7 +6,6 @@ At decree's largest size, a client also puts at a steady pace while a tenth of t
 import shutil
 import time
 
-from cases.memory import start_us
 from harness.bench import Bench, Figure, counted
 from harness.cluster import Cluster, Decree, running, systems
 from harness.generator import values_of
@@ -31,7 +30,7 @@ def cold_restart(cluster: Cluster, title: str, size: int) -> None:
         cluster.bench.record(title, "cold read", [Figure(measure, file_bytes / read_speed(files) * 1e6, "us")], "keys", size)
         evict(files)
     disk = Figure("files of a member", file_bytes, "bytes")
-    cluster.bench.record(title, cluster.name, [Figure(measure, start_us(cluster, [follower]), "us"), disk], "keys", size)
+    cluster.bench.record(title, cluster.name, [Figure(measure, cluster.start_us(follower), "us"), disk], "keys", size)
     cluster.settle(20)
 
 

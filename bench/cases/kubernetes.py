@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: MIT
 """Kubernetes' load on three members: five API servers write with guarded txns, and each watches every kind with prev_kv.
 
-A system first shows its highest rate. Then it carries a steady rate through compactions, a list of everything, a backup and the
-loss of its leader. etcd goes first, because the rate of that comparison is half of its highest. decree also gets the profile's
-own rate, or as much of it as leaves it a third of its highest rate free.
+A system carries a fixed rate through compactions, a list of everything, a backup and the loss of its leader. decree also does
+that at a second rate, which is too high for etcd. Then each system takes writes as fast as it can.
 """
-import math
 import statistics
 import time
 from collections.abc import Sequence
@@ -18,12 +16,7 @@ from harness.loads import disk_speed, rest_disk
 from harness.usage import cache, files_of, loopback_bytes, written_bytes
 from harness.workspace import Failure, finish
 
-# A store carries a rate only if the p99 of its writes and that of its watches' lag stay within these limits.
-P99_US, LAG_P99_US = 50000, 250000
-SEARCH_STEP = 1.12
-# Each rate gets this many attempts. One stall of the disk fails a short probe, and no higher rate would be tried.
-PROBES = 3
-FACTOR_LEAST, FACTOR_MOST = 1 / 256, 256
+HIGH_FACTOR = 10
 FEW_WRITES_PER_SECOND = 10
 # A member that is away misses this much for each key. With 100,000 keys, that is a minute of 1000 updates of 10 KB a second.
 MISSED_BYTES_PER_KEY = 6000
@@ -33,41 +26,19 @@ def rate_of(generator: Generator, factor: float) -> float:
     return factor * sum(kind.per_second for kind in generator.kinds)
 
 
-def carries(generator: Generator, factor: float, seconds: float) -> bool:
-    got = generator.step(f"rate={factor}", f"probe={seconds}")
-    generator.cluster.bench.listener.step(f"{generator.cluster.name} at {rate_of(generator, factor):,.0f}/s for "
-                                          f"{got['seconds']:.1f} s: p99 {got['p99_us'] / 1e3:.0f} ms, "
-                                          f"of the lag {got['lag_p99_us'] / 1e3:.0f} ms")
-    return not got["gave_up"] and not got["watches_lost"] and got["p99_us"] <= P99_US and got["lag_p99_us"] <= LAG_P99_US
-
-
-def highest_factor(generator: Generator, title: str) -> float | None:
-    """Finds the highest multiple of the profile's rate that the cluster carries, or returns None.
-
-    Short probes find an upper and a lower bound. The rate then falls in steps until it lasts, with compactions. A probe that
-    fails ends early.
-    """
-    cluster, seconds = generator.cluster, generator.cluster.bench.options.lasting_seconds
-    low, high, factor = 0.0, math.inf, 1.0
-    while high > low * SEARCH_STEP ** 2 and FACTOR_LEAST <= factor <= FACTOR_MOST:
-        passes = any(carries(generator, factor, seconds / 20) for _ in range(PROBES))
-        low, high = (factor, high) if passes else (low, factor)
-        factor = high / 3 if low == 0 else low * 2 if high == math.inf else math.sqrt(low * high)
-    generator.step("compact", "compact", f"every={seconds / 4}")
-    for attempt in range(1, 100):
-        if factor < FACTOR_LEAST:
-            break
+def sustained(generator: Generator, title: str) -> None:
+    """Measures the rate of writes that never rest, with a compaction in each turn. A stall costs only its own length."""
+    cluster, options = generator.cluster, generator.cluster.bench.options
+    seconds = options.lasting_seconds / options.rounds
+    for _ in range(options.rounds):
         before = cluster.cpu_seconds()
-        if carries(generator, factor, seconds):
-            total = generator.step("total")
-            cluster.bench.record(title, cluster.name, [
-                Figure("highest rate at a p99 of 50 ms", rate_of(generator, factor), "/s"),
-                Figure("CPU time per write", (cluster.cpu_seconds() - before) * 1e6 / total["calls"], "us"),
-                Figure("the generator's share of a core", 100 * total["own_cpu_seconds"] / total["seconds"], "%")])
-            generator.step("every=0")
-            return factor
-        factor /= SEARCH_STEP ** max(attempt - 2, 1)
-    return None
+        got = generator.step(f"every={seconds}", f"sustain={seconds}")
+        if got["watches_lost"] > 0:
+            raise Failure(f"{cluster.name} has lost a watch")
+        cluster.bench.record(title, cluster.name, [
+            Figure("sustained rate", got["per_second"], "/s"),
+            Figure("CPU time per write", (cluster.cpu_seconds() - before) * 1e6 / got["calls"], "us")])
+    generator.step("every=0")
 
 
 def latencies(got: Values) -> list[Figure]:
@@ -172,36 +143,26 @@ def returning_members(generator: Generator, live_bytes: float) -> None:
 
 
 def profile(bench: Bench, name: str, kinds: Sequence[Kind], has_returns: bool = False) -> None:
-    factors: list[float] = []
-    without_rate: list[str] = []
     rested_speed = disk_speed(bench)
-    for system in reversed(systems(bench)):
+    for system in systems(bench):
         with running(bench, [system]) as (cluster,):
             generator = Generator(cluster, kinds, cluster.members)
             bench.listener.step(f"filling {cluster.name} with {sum(kind.keys for kind in kinds):,} objects")
             live_bytes = generator.step("fill")["put_bytes"]
-            cluster.settle(60)
-            highest = highest_factor(generator, name)
-            if highest is None:
-                without_rate.append(cluster.name)
-                continue
-            factor = min(1, highest * (2 / 3 if cluster.name == "decree" else 1 / 2))
-            factors += [factor] if not factors or factor > 1.5 * factors[0] else []
-            for factor in factors:
+            for factor in (1, HIGH_FACTOR) if cluster.name == "decree" else (1,):
                 generator.step("compact", "compact")
                 cluster.settle(60)
                 rest_disk(bench, rested_speed)
                 steady(generator, name, factor)
+            sustained(generator, name)
             if has_returns:
                 returning_members(generator, live_bytes)
-    if without_rate:
-        raise Failure("; ".join(f"{system} has a p99 above 50 ms at every rate" for system in without_rate))
 
 
 def nodes(bench: Bench) -> None:
     keys = bench.options.distinct_keys
-    profile(bench, "node leases", [Kind("leases", keys, 400, 400, 10000), Kind("pods", keys, 4000, 4000, 1000)])
+    profile(bench, "node leases", [Kind("leases", keys, 400, 400, 500), Kind("pods", keys, 4000, 4000, 50)])
 
 
 def pods(bench: Bench) -> None:
-    profile(bench, "large pods", [Kind("pods", bench.options.distinct_keys, 10000, 100000, 500)], has_returns=True)
+    profile(bench, "large pods", [Kind("pods", bench.options.distinct_keys, 10000, 100000, 50)], has_returns=True)

@@ -8,7 +8,6 @@ import shutil
 import statistics
 import time
 
-from cases.memory import start_us
 from harness.bench import Bench, Figure
 from harness.cluster import Cluster, Decree, Place, running, systems
 from harness.generator import Generator, Kind
@@ -17,7 +16,6 @@ from harness.workspace import Failure
 
 VALUE_BYTES = 10000
 COLD_READ_BYTES = 3e9  # The cold read stops after this many bytes. The time for a larger store is extrapolated.
-SLOW_PER_SECOND = 250
 PER_BYTE = "bytes written for each byte put"
 
 
@@ -41,7 +39,7 @@ def measure_restart(cluster: Cluster, title: str) -> None:
     cluster.kill(0)
     files = files_of(cluster, 0)
     evict(files)
-    took_us = start_us(cluster, [0])
+    took_us = cluster.start_us(0)
     cluster.settle(60)
     cluster.bench.record(title, cluster.name, [Figure("cold restart", took_us, "us"),
                                                Figure("written by a restart", written_bytes(cluster, 0), "bytes")])
@@ -83,30 +81,6 @@ def size(bench: Bench) -> None:
         for kind in systems(bench) if gigabytes <= bench.options.etcd_gb else [Decree]:
             with running(bench, [kind], [Place()]) as (cluster,):
                 measure_size(cluster, gigabytes * 1e9)
-
-
-def slow_writes(bench: Bench) -> None:
-    """Measures the bytes written for each byte put, at a low rate of writes.
-
-    Bytes do not depend on the machine's speed, so the systems run at the same time. Files are written in large steps, so only the
-    whole time counts. Until a compaction has left them half dead, a store has no reason to rewrite them.
-    """
-    options = bench.options
-    with running(bench, places=[Place()]) as clusters:
-        kind = Kind("pods", options.distinct_keys, VALUE_BYTES, VALUE_BYTES, SLOW_PER_SECOND)
-        generators = [Generator(cluster, [kind], [0]) for cluster in clusters]
-        for generator in generators:
-            generator.step("fill", f"every={options.lasting_seconds}")
-            generator.cluster.settle(60)
-        for generator in generators:
-            generator.step("rate=1")
-        time.sleep(options.lasting_seconds)
-        before = [(generator.step("wait=0"), written_bytes(generator.cluster, 0))[1] for generator in generators]
-        time.sleep(options.lasting_seconds * options.rounds)
-        for generator, written in zip(generators, before):
-            put = generator.step("stop")["put_bytes"]
-            bench.record(f"{SLOW_PER_SECOND} updates of 10 KB a second", generator.cluster.name,
-                         [Figure(PER_BYTE, (written_bytes(generator.cluster, 0) - written) / put, "")])
 
 
 def idle(bench: Bench) -> None:

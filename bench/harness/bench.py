@@ -28,6 +28,7 @@ class Options:
     etcd_gb: float = 4
     has_etcd: bool = True
     move_members: int = 3
+    earlier: str = ""
 
 
 class Figure(NamedTuple):

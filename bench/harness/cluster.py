@@ -90,6 +90,13 @@ class Cluster:
     def start(self, i: int) -> None:
         self.processes[i] = self.spawn(i)
 
+    def start_us(self, i: int) -> float:
+        """Starts a killed member, and returns the time until it has answered a linearizable get."""
+        began = time.monotonic()
+        self.start(i)
+        self.read(i)
+        return (time.monotonic() - began) * 1e6
+
     def kill(self, i: int) -> None:
         process = self.processes.pop(i)
         process.kill()

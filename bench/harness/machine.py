@@ -72,6 +72,7 @@ def describe(options: Options) -> dict[str, str]:
         "decree": f"{first_line(os.path.join(options.build, 'decree'), '--version')} ({build_kind(options.build)})",
         "commit": first_line("git", "-C", os.path.dirname(__file__), "describe", "--always", "--dirty", "--exclude=*"),
         "etcd": etcd_version(newest_etcd() or "etcd") if options.has_etcd else "left out",
+        **({"earlier": first_line(options.earlier, "--version")} if options.earlier else {}),
         "libraft": first_line("pkg-config", "--modversion", "raft"),
         "turns": f"{options.rounds} of {options.seconds:g} s; lasting rows {options.lasting_seconds:g} s",
         "distinct keys": f"{options.distinct_keys:,}",

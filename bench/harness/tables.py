@@ -6,8 +6,11 @@ from collections.abc import Iterable
 
 from harness.results import BOUNDS, MACHINE, OURS, PROBLEM, Result, show
 
+AGREEMENT = 1.5
 LEGEND = ("Figures are medians of the turns. A ratio says how many times better decree is than its peer. In a column such as\n"
-          "\"decree / floor\", 1x means that decree has reached the bound. Brackets have the lowest and highest of the turns.")
+          "\"decree / floor\", 1x means that decree has reached the bound. Brackets have the lowest and highest of the turns.\n"
+          f"Where the middle half of the turns spans more than a factor of {AGREEMENT}, a range takes the place of the median,\n"
+          "and a ratio is marked as unsteady.")
 Table = list[list[str]]
 
 
@@ -25,6 +28,16 @@ def rounded(value: float) -> str:
     return f"{value:.2g}" if value < 3 else f"{value:.0f}" if value < 20 else f"{round(value / 5) * 5:,}"
 
 
+def disagree(turns: list[float]) -> bool:
+    """Whether the median of these turns is unlikely to repeat. The lowest and the highest quarter cannot move it far."""
+    middle = sorted(turns)[len(turns) // 4:len(turns) - len(turns) // 4]
+    return middle[-1] > AGREEMENT * middle[0]
+
+
+def figure(turns: list[float], unit: str) -> str:
+    return f"{show(min(turns), unit)} to {show(max(turns), unit)}" if disagree(turns) else show(statistics.median(turns), unit)
+
+
 def ratio(ours: list[float], theirs: list[float], system: str, unit: str) -> str:
     """Returns the ratio of two systems' medians as text, with the range of the ratios of single turns.
 
@@ -36,6 +49,8 @@ def ratio(ours: list[float], theirs: list[float], system: str, unit: str) -> str
     middle = statistics.median(above) / statistics.median(below)
     each = [a / b for a, b in zip(above, below)] if len(above) == len(below) else [a / b for a in above for b in below]
     low, high = rounded(min(each)), rounded(max(each))
+    if disagree(each):
+        return f"unsteady: {low} to {high}"
     return f"{rounded(middle)}x" + (f" ({low} to {high})" if low != high else "")
 
 
@@ -46,7 +61,7 @@ def table_of(group: str, results: list[Result]) -> Table:
     for system in others:
         table[0] += [system, f"{OURS} / {system}" if system in BOUNDS else "ratio"]
     for (case, unit), row in rows.items():
-        cells = {system: show(statistics.median(turns), unit) for system, turns in row.items()}
+        cells = {system: figure(turns, unit) for system, turns in row.items()}
         table.append([case, cells.get(OURS, "")])
         for system in others:
             table[-1] += [cells.get(system, ""), ratio(row.get(OURS, []), row.get(system, []), system, unit)]

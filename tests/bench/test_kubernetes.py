@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: MIT
 """Tests the steps of the benchmarks with Kubernetes' load. Stand-ins replace the clusters and the load generator."""
-import contextlib
 import sys
 import unittest
 from pathlib import Path
@@ -11,28 +10,25 @@ from cases import kubernetes
 from harness.workspace import Failure
 
 
-def running(_bench, systems):
-    cluster = mock.Mock(**{"cpu_seconds.return_value": 0})
-    cluster.name, cluster.bench.options.lasting_seconds = systems[0], 20
-    return contextlib.nullcontext([cluster])
+def generator(**figures):
+    load = mock.Mock(**{"step.return_value": {"calls": 1000, "per_second": 500, "watches_lost": 0, **figures},
+                        "cluster.cpu_seconds.side_effect": [0, 1, 1, 3]})
+    load.cluster.name, load.cluster.bench.options = "etcd", mock.Mock(lasting_seconds=4, rounds=2)
+    return load
 
 
-def generator(cluster, kinds, _members):
-    return mock.Mock(cluster=cluster, kinds=kinds,
-                     **{"step.return_value": {"put_bytes": 1, "calls": 1, "own_cpu_seconds": 0, "seconds": 1}})
+class SustainedRate(unittest.TestCase):
+    def test_each_turn_has_a_rate_and_its_own_processor_time(self):
+        load = generator()
+        kubernetes.sustained(load, "pods")
+        self.assertEqual([[figure.value for figure in call.args[2]] for call in load.cluster.bench.record.call_args_list],
+                         [[500, 1000], [500, 2000]])
 
-
-class Profile(unittest.TestCase):
-    def test_decree_is_measured_although_etcd_carries_no_rate(self):
-        measured = []
-
-        with mock.patch.multiple(kubernetes, running=running, Generator=generator, disk_speed=mock.Mock(), rest_disk=mock.Mock(),
-                                 systems=lambda _: ["decree", "etcd"],
-                                 carries=lambda load, factor, _: load.cluster.name == "decree" and factor <= 2,
-                                 steady=lambda load, _, factor: measured.append((load.cluster.name, factor))):
-            with self.assertRaisesRegex(Failure, "etcd has a p99 above 50 ms at every rate"):
-                kubernetes.nodes(mock.Mock(**{"options.distinct_keys": 100}))
-        self.assertEqual(measured, [("decree", 1)])
+    def test_a_store_that_drops_a_watch_gets_no_rate(self):
+        load = generator(watches_lost=1)
+        with self.assertRaisesRegex(Failure, "etcd has lost a watch"):
+            kubernetes.sustained(load, "pods")
+        load.cluster.bench.record.assert_not_called()
 
 
 if __name__ == "__main__":

@@ -20,6 +20,8 @@ etcd,,,,machine,,,3.4.23
 "put, 1 client: mean latency",decree,300,us,puts,,,
 "put, 1 client: mean latency",decree,9000,us,puts,,,
 "put, 1 client: mean latency",decree,400,us,puts,,,
+"put, 1 client: mean latency",decree,390,us,puts,,,
+"put, 1 client: mean latency",decree,410,us,puts,,,
 "put, 1 client: mean latency",floor,320,us,puts,,,
 "put, 1 client: mean latency",etcd,1000,us,puts,,,
 "put, 1000 clients: rate",decree,1500000,/s,puts,,,
@@ -79,14 +81,24 @@ class Scripts(unittest.TestCase):
         texts = {text.strip() for text in ElementTree.parse(plot).getroot().itertext()}
         self.assertLessEqual({"a member's memory", "decree", "etcd", "keys", "10k", "1M", "100 MB"}, texts)
 
+    def test_a_figure_that_a_second_run_does_not_repeat_is_no_single_number(self):
+        second = self.folder / "second.csv"
+        self.csv.write_text(SAMPLE)
+        second.write_text(SAMPLE.replace("1500000", "800000").replace("1.7e+08", "3e+08").replace("1.2e+07", "1.4e+07"))
+        self.finish(self.start("report", self.csv, second), 0)
+        for line in ("| put, 1000 clients: rate | 800,000/s to 1.5 million/s | 20,000/s | unsteady: 40 to 75 |  |  |",
+                     "| 1,000,000 keys: memory | 170 MB to 300 MB |  |  |",
+                     "| 10,000 keys: memory | 13 MB | 60 MB | 5x (4 to 5) |"):
+            self.assertIn(line, self.tables())
+
     def test_report_names_the_line_that_it_cannot_read(self):
         self.csv.write_text(SAMPLE.replace("9000", "slow"))
         self.assertIn(f"{self.csv}:4: ", self.finish(self.start("report", self.csv), 1))
 
     def test_the_list_shows_the_chosen_cases(self):
         self.assertIn("keepalive", self.finish(self.start("run", "--list"), 0))
-        lines = self.finish(self.start("run", "--list", "--only", "floods,puts"), 0).splitlines()
-        self.assertEqual([line.split()[0] for line in lines[1:]], ["puts", "floods"])
+        lines = self.finish(self.start("run", "--list", "--only", "floods,txns"), 0).splitlines()
+        self.assertEqual([line.split()[0] for line in lines[1:]], ["txns", "floods"])
 
     def test_a_run_without_problems_exits_with_0(self):
         for name, mean_us in (("node_bench", 250), ("node_bench_polling", 220), ("raft_bench", 500), ("floor", 200)):
@@ -99,7 +111,7 @@ class Scripts(unittest.TestCase):
     def test_failures_are_reported_and_the_run_continues(self):
         self.program("node_bench", figures(250))
         self.program("floor", "echo the disk is full >&2; exit 3")
-        out = self.finish(self.start_run("puts,library"), 1)
+        out = self.finish(self.start_run("txns,library"), 1)
         for words in ("decree is missing", "raft_bench is missing", "exited with 3: the disk is full"):
             self.assertIn(words, out)
             self.assertIn(words, "".join(self.tables()))
