@@ -21,6 +21,8 @@
 #include "purse.h"
 
 #define PLACES 4
+#define HEARTBEAT_MS 20
+#define ELECTION_MS 200
 #define TIMEOUT_MS 40000
 
 #define WAIT_UNTIL(condition)                                                   \
@@ -70,6 +72,24 @@ static inline void on_log(void *context, enum decree_log_level level, const char
         fprintf(stderr, "%s\n", line);
 }
 
+static inline struct decree_groups *open_process(int at)
+{
+    struct place *place = &places[at];
+    struct decree_groups_options process = {.struct_size = sizeof(process),
+                                            .name = place->name,
+                                            .cluster = bed.cluster,
+                                            .data_dir = place->data_dir,
+                                            .hub = bed.hub,
+                                            .heartbeat_ms = HEARTBEAT_MS,
+                                            .election_ms = ELECTION_MS,
+                                            .log = on_log,
+                                            .log_context = place};
+
+    if (place->groups == NULL)
+        assert_int_equal(decree_groups_open(&place->groups, &process, NULL), 0);
+    return place->groups;
+}
+
 /* Opens a node whose program runs the versions `oldest` to `newest`. If newest is 0, it names no
  * versions. */
 static inline int try_open(int at, uint32_t oldest, uint32_t newest)
@@ -82,15 +102,6 @@ static inline int try_open(int at, uint32_t oldest, uint32_t newest)
                                         .digest_version = bed.digest_version,
                                         .digest = bed.digest};
     struct decree_node_options options = {.members.join_as = place->join_as};
-    struct decree_groups_options process = {.struct_size = sizeof(process),
-                                            .name = place->name,
-                                            .cluster = bed.cluster,
-                                            .data_dir = place->data_dir,
-                                            .hub = bed.hub,
-                                            .heartbeat_ms = 20,
-                                            .election_ms = 200,
-                                            .log = on_log,
-                                            .log_context = place};
 
     place->unchecked = 0;
     memset(&place->purse, 0, sizeof(place->purse));
@@ -106,17 +117,15 @@ static inline int try_open(int at, uint32_t oldest, uint32_t newest)
         options.machine = purse_in_memory(&place->purse);
     free(bed.why);
     bed.why = NULL;
-    if (bed.kind.is_group) {
-        assert_true(place->groups != NULL ||
-                    decree_groups_open(&place->groups, &process, NULL) == 0);
-        return decree_group_open(&place->node, place->groups, "bank", &options, &extras, &bed.why);
-    }
-    options.name = process.name;
-    options.cluster = process.cluster;
-    options.data_dir = bed.kind.is_volatile ? NULL : process.data_dir;
-    options.hub = process.hub;
-    options.heartbeat_ms = process.heartbeat_ms;
-    options.election_ms = process.election_ms;
+    if (bed.kind.is_group)
+        return decree_group_open(&place->node, open_process(at), "bank", &options, &extras,
+                                 &bed.why);
+    options.name = place->name;
+    options.cluster = bed.cluster;
+    options.data_dir = bed.kind.is_volatile ? NULL : place->data_dir;
+    options.hub = bed.hub;
+    options.heartbeat_ms = HEARTBEAT_MS;
+    options.election_ms = ELECTION_MS;
     options.log = on_log;
     options.log_context = place;
     return decree_node_open_with(&place->node, &options, &extras, &bed.why);

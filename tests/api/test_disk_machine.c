@@ -309,6 +309,7 @@ static void files_of_another_history_are_refused(void **state)
     assert_int_equal(propose(0, 1), 1);
     close_node(0);
     run("cp", "-r", places[0].data_dir, places[1].data_dir);
+    run("cp", places[0].file, places[1].file, NULL);
     open_node(0);
     assert_int_equal(propose(0, 2), 2);
     close_node(0);
@@ -327,6 +328,10 @@ static void files_of_another_history_are_refused(void **state)
     close_node(0);
     expect_refusal(0, DECREE_IDENTITY, "with commands that its cluster does not have");
     assert_int_equal(places[0].applied, 0);
+
+    run("cp", places[1].file, places[0].file, NULL); /* a copy that is as old as the directory */
+    open_node(0);
+    assert_int_equal(propose(0, 3), 3);
 }
 
 /* This machine ignores its commands, and accepts any bytes as a saved state. */
@@ -505,6 +510,23 @@ static void lost_and_wrong_states_are_replaced(void **state)
     assert_int_equal(propose(2, 1), right.count + 1);
 }
 
+static void foreign_files_are_exchanged_or_moved_away(void **state)
+{
+    (void)state;
+    open_three();
+    cut_journal(2);
+    (void)read_ledger(1);
+    close_node(1);
+    close_node(2);
+    run("mv", places[1].file, places[2].file, NULL);
+    expect_refusal(2, DECREE_IDENTITY, "of another member or cluster");
+    run("mv", places[2].file, places[1].file, NULL);
+    for (int at = 1; at < PLACES; at++) {
+        open_node(at);
+        assert_int_equal(read_ledger(at).sum, read_ledger(0).sum);
+    }
+}
+
 /* Ends n3 between the load of a peer's state and its checkpoint, and closes all. Returns that state. */
 static struct ledger leave_files_ahead_of_log(void)
 {
@@ -566,6 +588,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_restart_brings_only_later_commands, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_failure_ends_the_node_with_its_reason, set_up, tear_down),
         cmocka_unit_test_setup_teardown(files_of_another_history_are_refused, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(foreign_files_are_exchanged_or_moved_away, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(the_checkpoint_of_another_kind_of_machine_is_refused,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_child_keeps_the_programs_own_files, set_up, tear_down),

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_replays.c -- tests the check of replays (replay_check.h), and the remedies that it names. */
+#include <fcntl.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -68,7 +69,9 @@ static void a_changed_apply_is_accepted_with_another_version_of_the_digest(void 
     bed.cluster = "n1";
     start(0, 0, 0);
     pay(0);
+    stop_for_replay(0);
     bed.flaw = PURSE_APPLIES_AS_NEWEST;
+    expect_contradiction(0);
     bed.digest_version = 1;
     start(0, 1, 2);
     bed.sum = purse_after_command(0, 2, 'x');
@@ -284,7 +287,10 @@ static void join_anew(int at, struct decree_change change)
     char *why;
 
     stop_for_replay(at);
-    assert_int_equal(nftw(places[at].data_dir, remove_entry, 8, FTW_DEPTH | FTW_PHYS), 0);
+    if (bed.kind.is_group)
+        assert_int_equal(decree_group_remove(open_process(at), "bank", NULL), 0);
+    else
+        assert_int_equal(nftw(places[at].data_dir, remove_entry, 8, FTW_DEPTH | FTW_PHYS), 0);
     change.force = true; /* On a loaded machine, a running member may seem silent. */
     if (decree_node_change_wait(places[0].node, &change, &added, &why) != 0)
         fail_msg("%s", why);
@@ -344,6 +350,47 @@ static void the_remedy_for_a_digest_that_depends_on_order_is_a_new_digest(void *
     expect_lasting_health();
 }
 
+/* A purse replaces its file at each write, so a second name for that file is a copy. */
+static void copy_file(const char *from, const char *to)
+{
+    int folder = open(places[0].folder, O_RDONLY);
+
+    (void)unlinkat(folder, to, 0);
+    assert_int_equal(linkat(folder, from, folder, to, 0), 0);
+    close(folder);
+}
+
+/* The journal has lost its beginning, and there is no peer. So nothing but a copy helps. */
+static void the_remedy_for_wrong_files_is_a_copy(void **state)
+{
+    (void)state;
+    bed.cluster = "n1";
+    start(0, 0, 0);
+    pay(0);
+    save(0);
+    copy_file("purse", "copy");
+    pay(0);
+    stop(0);
+    copy_file("copy", "purse");
+    bed.flaw = PURSE_APPLIES_AS_NEWEST;
+    expect_contradiction(0);
+    bed.flaw = PURSE_SOUND;
+    expect_contradiction(0);
+    expect_words(bed.why, "put back a copy");
+    copy_file("copy", "purse");
+    start(0, 0, 0);
+    expect_state(0);
+
+    copy_file("purse", "copy");
+    stop_for_replay(0);
+    assert_int_equal(try_open(0, 0, 0), DECREE_CORRUPT);
+    expect_words(bed.why, "Put back the machine's latest files");
+    copy_file("copy", "purse");
+    start(0, 0, 0);
+    pay(0);
+    expect_state(0);
+}
+
 static void pay_while_all_differ(void)
 {
     uint32_t applies = places[0].purse.applies + 1;
@@ -369,11 +416,15 @@ static void the_remedy_for_a_command_that_has_read_a_clock_is_a_recovery(void **
         stop(at);
     if (!bed.kind.is_on_disk) { /* A machine on disk replays nothing. */
         expect_contradiction(0);
-        expect_words(bed.why, "decree_node_recover()");
+        expect_words(bed.why,
+                     bed.kind.is_group ? "decree_group_recover()" : "decree_node_recover()");
     }
     bed.flaw = PURSE_SOUND;
     bed.digest_version = 1;
-    assert_int_equal(decree_node_recover(places[0].data_dir, NULL, NULL), 0);
+    if (bed.kind.is_group)
+        assert_int_equal(decree_group_recover(open_process(0), "bank", NULL, NULL), 0);
+    else
+        assert_int_equal(decree_node_recover(places[0].data_dir, NULL, NULL), 0);
     start(0, 0, 0);
     assert_int_equal(decree_node_read_wait(places[0].node, TIMEOUT_MS, NULL, NULL), 0);
     bed.sum = places[0].purse.sum;
@@ -392,7 +443,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ALL(a_changed_apply_is_refused_at_all_members),
         ALL(a_changed_apply_is_noticed_by_a_digest_after_the_open),
-        WITH(a_changed_apply_is_accepted_with_another_version_of_the_digest, memory),
+        ALL(a_changed_apply_is_accepted_with_another_version_of_the_digest),
         NODES(a_changed_apply_ends_a_member_that_catches_up),
         ALL(a_changed_apply_serves_nobody_beside_one_peer),
         ALL(a_changed_last_state_is_refused_with_a_slow_digest),
@@ -404,8 +455,12 @@ int main(void)
         ALL(a_start_says_how_many_commands_it_could_not_check),
         WITH(a_start_counts_a_command_that_was_answered_just_before_a_crash, memory),
         WITH(the_remedy_for_one_refused_member_is_to_replace_it, memory),
+        WITH(the_remedy_for_one_refused_member_is_to_replace_it, group),
+        WITH(the_remedy_for_wrong_files_is_a_copy, disk),
+        WITH(the_remedy_for_wrong_files_is_a_copy, disk_group),
         WITH(the_remedy_for_a_digest_that_depends_on_order_is_a_new_digest, memory),
-        NODES(the_remedy_for_a_command_that_has_read_a_clock_is_a_recovery),
+        WITH(the_remedy_for_a_digest_that_depends_on_order_is_a_new_digest, group),
+        ALL(the_remedy_for_a_command_that_has_read_a_clock_is_a_recovery),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
