@@ -4,10 +4,10 @@
  *     ./own_transport n1 n1,n2,n3 FOLDER    ./own_transport n2 n1,n2,n3 FOLDER    ...
  *
  * Each line on standard input is broadcast, and printed by all in the same order. A member keeps its journal in FOLDER/NAME. */
+#include <err.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -73,17 +73,17 @@ int main(int argc, char **argv)
     char line[1000], data_dir[200], *why = NULL;
 
     if (argc != 4 || decree_transport_new(&wire.transport, &how) != 0)
-        return fprintf(stderr, "usage: own_transport NAME NAMES FOLDER\n"), 1;
+        errx(1, "usage: own_transport NAME NAMES FOLDER");
     snprintf(data_dir, sizeof(data_dir), "%s/%s", argv[3], argv[1]);
     options.node = (struct decree_node_options){
         .name = argv[1], .cluster = argv[2], .data_dir = data_dir, .transport = wire.transport};
     if (decree_broadcast_open(&all, &options, &why) != 0)
-        return fprintf(stderr, "own_transport: %s\n", why), free(why), 1;
+        errx(1, "%s", why);
     struct sockaddr_un own = address_of(&wire, decree_transport_address(wire.transport));
     remove(own.sun_path); /* of an earlier run */
     if (bind(wire.socket, (struct sockaddr *)&own, sizeof(own)) != 0 ||
         pthread_create(&thread, NULL, receive_frames, &wire) != 0)
-        return perror(own.sun_path), 1;
+        err(1, "%s", own.sun_path);
     for (; fgets(line, sizeof(line), stdin) != NULL; pending++)
         while (decree_broadcast_send(all, line, strcspn(line, "\n"), done, &pending) == DECREE_FULL)
             nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
