@@ -117,7 +117,7 @@ static void get_status(struct backend *backend, struct backend_status *ret_statu
                                               : backend->member_id,
         .expects_leader = !memory->leaderless,
         .is_disk_full = memory->is_disk_full,
-        .term = 7,
+        .term = 8, /* This leader's round is not durable yet, so no answer may show it. */
         .decided = memory->applied + is_behind(memory),
         .applied = memory->applied,
         .storage_bytes = 65536,

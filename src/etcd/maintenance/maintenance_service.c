@@ -58,9 +58,7 @@ static void fill_status(Etcdserverpb__StatusResponse *response, const struct bac
     response->checkpointsize = (int64_t)now->checkpoint_bytes;
     response->leader = now->leader_id;
     response->raftindex = now->decided;
-    /* This field belongs to `leader`, whose round the header shows only once it is durable. */
-    response->raftterm = now->term > response->header->raft_term ? now->term
-                                                                 : response->header->raft_term;
+    response->raftterm = response->header->raft_term;
     response->raftappliedindex = now->applied;
 }
 
