@@ -134,6 +134,7 @@ void client_free(struct client *client)
     if (client == NULL)
         return;
     disconnect(client, "the client is closing");
+    reply_release(&client->kept.call.reply);
     uv_close((uv_handle_t *)&client->timer, NULL);
     uv_close((uv_handle_t *)&client->keepalive, NULL);
     uv_close((uv_handle_t *)&client->wakeup, NULL);
@@ -662,6 +663,11 @@ size_t client_first_tries(const struct client *client, enum grpc_status code)
     bool is_silent = client->reached && code == GRPC_DEADLINE_EXCEEDED;
 
     return is_silent && client->endpoints.count == 1 ? SILENT_TRIES_MAX : client->endpoints.count;
+}
+
+bool client_passes_silence(const struct client *client, enum grpc_status code, size_t *tries)
+{
+    return client->endpoints.count == 1 && ++*tries < client_first_tries(client, code);
 }
 
 size_t client_endpoint_count(const struct client *client)

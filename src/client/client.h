@@ -221,6 +221,10 @@ size_t client_endpoint_count(const struct client *client);
  * may be a balancer that has chosen a frozen member. */
 size_t client_first_tries(const struct client *client, enum grpc_status code);
 
+/* Returns true if a long command should repeat a unary call by that rule. The call has tried each
+ * server already, and must be safe to repeat. *tries begins at 0. */
+bool client_passes_silence(const struct client *client, enum grpc_status code, size_t *tries);
+
 /* Wraps a string as the bytes of a request, which borrow it. */
 static inline ProtobufCBinaryData client_bytes(const char *text)
 {

@@ -15,6 +15,16 @@
 /* A session or a watch pauses this long after each round through all servers. */
 #define ROUND_PAUSE_MS 200u
 
+struct client_stream {
+    struct grpc_client_call call;
+    struct client *client;
+    bool (*take)(void *context, const uint8_t *message, size_t size);
+    const ProtobufCMessage *(*ask)(void *context); /* If this is NULL, silence ends the stream. */
+    void *context;
+    bool stirred; /* A message has arrived, or the stream has ended. */
+    bool is_open, is_kept, has_delivered;
+};
+
 struct client {
     uv_loop_t loop;
     uv_timer_t timer, keepalive;
@@ -35,6 +45,7 @@ struct client {
     bool call_is_done;
     struct grpc_client *connection; /* NULL: none */
     bool connection_is_ready;
+    struct client_stream kept; /* see client_stream_kept() */
     uint64_t connection_count; /* counts the connections that were opened */
     char text[REPLY_TEXT_BYTES], hint[REPLY_TEXT_BYTES];
     /* was_answered says that a server has answered the last call. request_bytes is the size of that
@@ -68,10 +79,10 @@ enum grpc_status client_stream(struct client *client, const char *path,
                                bool (*take)(void *context, const uint8_t *message, size_t size),
                                void *context);
 
-/* Works like client_stream(), but sends one request on a bidirectional stream. The client
- * half-closes the stream only after the first answer, because etcd's gRPC proxy ends the whole
- * call at a half-close. */
-enum grpc_status client_stream_once(
+/* Works like client_stream(), but returns after one answer, and keeps the stream open for the next
+ * request. So a balancer cannot pass that request to another member, which might be frozen. All such
+ * calls of one client must have the same `path` and `take`. */
+enum grpc_status client_stream_kept(
     struct client *client, const char *path, const ProtobufCMessage *request, uint64_t timeout_ms,
     bool (*take)(void *context, const uint8_t *message, size_t size), void *context);
 

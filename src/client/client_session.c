@@ -44,8 +44,7 @@ static bool take_renewal(void *context, const uint8_t *message, size_t size)
 {
     Etcdserverpb__LeaseKeepAliveResponse **response = context;
 
-    if (*response == NULL)
-        *response = etcdserverpb__lease_keep_alive_response__unpack(NULL, size, message);
+    *response = etcdserverpb__lease_keep_alive_response__unpack(NULL, size, message);
     return *response != NULL;
 }
 
@@ -58,7 +57,7 @@ enum grpc_status client_renew(struct client *client, int64_t lease, uint64_t tim
 
     assert(timeout_ms > 0);
     request.id = lease;
-    code = client_stream_once(client, "/etcdserverpb.Lease/LeaseKeepAlive", &request.base,
+    code = client_stream_kept(client, "/etcdserverpb.Lease/LeaseKeepAlive", &request.base,
                               timeout_ms, take_renewal, &response);
     if (response != NULL) {
         *ret_response = response;

@@ -14,8 +14,10 @@
 #include "client_session.h"
 #include "commands.h"
 #include "output.h"
+#include "output_finish.h"
 
 #define SESSION_AGAIN_MS 100u
+#define SESSION_ATTEMPT_MS_MIN 1000u
 
 static uint64_t now_ms(void)
 {
@@ -85,8 +87,8 @@ static void lock_session_pause(struct lock_session *session, uint64_t until_ms)
     }
 }
 
-/* Renews the lease until it is lost, and returns the last attempt's outcome. The timeout of an
- * attempt never reaches beyond the lease's expiry. */
+/* Renews the lease until it is lost, and returns the last attempt's outcome. An attempt gets half of
+ * the lease's remaining time, which leaves time for several more if members are silent. */
 static enum grpc_status lock_session_renew(struct lock_session *session)
 {
     uint64_t third_ms = (uint64_t)session->seconds * 1000 / 3;
@@ -95,14 +97,16 @@ static enum grpc_status lock_session_renew(struct lock_session *session)
 
     while (!lock_session_is_denied(code)) {
         uint64_t begun_ms = now_ms() + (code == GRPC_OK ? third_ms : SESSION_AGAIN_MS);
+        uint64_t timeout_ms;
         int64_t seconds = 0;
 
         lock_session_pause(session, MIN(begun_ms, until_ms));
         begun_ms = now_ms();
         if (begun_ms >= until_ms)
             break;
+        timeout_ms = MIN(third_ms, MAX((until_ms - begun_ms) / 2, SESSION_ATTEMPT_MS_MIN));
         code = client_lease_keep_alive(session->client, session->lease,
-                                       MIN(third_ms, until_ms - begun_ms), &seconds);
+                                       MIN(timeout_ms, until_ms - begun_ms), &seconds);
         if (code == GRPC_OK)
             until_ms = begun_ms + (uint64_t)MAX(seconds, 0) * 1000;
     }
@@ -141,6 +145,7 @@ int lock_session_begin(struct lock_session *session, const struct client_setting
                        const char *command, int64_t seconds)
 {
     enum grpc_status code;
+    size_t tries = 0;
     int status;
 
     assert(seconds > 0);
@@ -150,7 +155,9 @@ int lock_session_begin(struct lock_session *session, const struct client_setting
     status = client_connect(settings, &session->client);
     if (status != EXIT_OK)
         return status;
-    code = client_lease_grant(session->client, seconds, &session->lease);
+    do
+        code = client_lease_grant(session->client, seconds, &session->lease);
+    while (client_passes_silence(session->client, code, &tries));
     if (code != GRPC_OK) {
         status = client_failure(session->client, code);
         client_free(session->client);
@@ -193,14 +200,13 @@ _Noreturn void lock_session_end(struct lock_session *session, int status)
     _Exit(status);
 }
 
-static void lock_session_print_pairs(const void *context, const ProtobufCMessage *message)
+static int lock_session_print_pairs(const struct client_settings *settings,
+                                    const Etcdserverpb__RangeResponse *response)
 {
-    const struct client_settings *settings = context;
-    const Etcdserverpb__RangeResponse *response = (const void *)message;
-
-    if (!output_answer(settings->format, message))
+    if (!output_answer(settings->format, &response->base))
         for (size_t i = 0; i < response->n_kvs; i++)
             output_pair(response->kvs[i], settings->hex);
+    return output_finish();
 }
 
 /* `held` is set first, because a script may send a signal as soon as it has read the key. That
@@ -208,9 +214,22 @@ static void lock_session_print_pairs(const void *context, const ProtobufCMessage
 int lock_session_print(struct lock_session *session)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    Etcdserverpb__RangeResponse *response = NULL;
+    struct client *client;
+    enum grpc_status code;
+    size_t tries = 0;
+    int status = client_connect(session->settings, &client);
 
+    if (status != EXIT_OK)
+        return status;
     atomic_store(&session->held, true);
     request.key = client_bytes(session->claim.key);
-    return client_ask(session->settings, &request.base, lock_session_print_pairs,
-                      session->settings);
+    do
+        code = client_range(client, &request, &response);
+    while (client_passes_silence(client, code, &tries));
+    status = code == GRPC_OK ? lock_session_print_pairs(session->settings, response)
+                             : client_failure(client, code);
+    etcdserverpb__range_response__free_unpacked(response, NULL);
+    client_free(client);
+    return status;
 }

@@ -21,6 +21,7 @@ struct member_arguments {
     uint64_t wait_ms; /* 0: no limit */
     bool sets_quorums;
     uint32_t prepare_quorum, vote_quorum;
+    unsigned repeats_left; /* how often the command may still begin anew after a lost request */
 };
 
 /* These are in member_etcd.c. */

@@ -16,6 +16,8 @@
 #include "output_finish.h"
 
 #define PROBE_TIMEOUT_MS 2000u
+#define PLAN_REPEATS_MAX 4u
+#define PLAN_AGAIN (-1) /* in place of an exit status: the command begins anew */
 
 /* ---- following a change ---- */
 
@@ -307,14 +309,24 @@ static int plan_show(const struct member_arguments *arguments,
     return EXIT_OK;
 }
 
-/* Asks for a change of members, and shows the server's answer. */
+/* Asks for a change of members, and shows the server's answer. If the request is lost with its
+ * connection, only a new report can tell whether it is still needed. */
 static int plan_ask(struct member_arguments *arguments, const ProtobufCMessage *request)
 {
     struct client_task *task = &arguments->task;
     enum grpc_status code = client_task_try(task, request);
-    int status = code == GRPC_OK ? plan_show(arguments, (const void *)task->response)
-                                 : client_failure(task->client, code);
+    int status;
 
+    if (code == GRPC_OK)
+        return plan_show(arguments, (const void *)task->response);
+    if (code == GRPC_UNAVAILABLE && client_may_have_written(task->client) &&
+        arguments->repeats_left > 0) {
+        arguments->repeats_left--;
+        fprintf(stderr, "decree member: %s: %s. The change may have begun; asking again\n",
+                client_endpoint(task->client), client_error_text(task->client));
+        return PLAN_AGAIN;
+    }
+    status = client_failure(task->client, code);
     if (code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED)
         fprintf(stderr, "The change may have begun. It is safe to run the same command again.\n");
     return status;
@@ -489,14 +501,23 @@ static void plan_run(struct client_task *task, bool linearizable,
                      int (*run)(struct member_arguments *arguments,
                                 const Decree__V1__MembersReport *report))
 {
-    Decree__V1__MembersReport *report = NULL;
-    enum grpc_status code = client_members_status(task->client, linearizable, &report);
+    struct member_arguments *arguments = (void *)task;
+    enum grpc_status code;
 
-    if (client_task_check(task, code))
-        task->status = run((void *)task, report);
+    arguments->repeats_left = PLAN_REPEATS_MAX;
+    do {
+        Decree__V1__MembersReport *report = NULL;
+        size_t tries = 0;
+
+        do
+            code = client_members_status(task->client, linearizable, &report);
+        while (linearizable && client_passes_silence(task->client, code, &tries));
+        if (client_task_check(task, code))
+            task->status = run(arguments, report);
+        report_free(report);
+    } while (task->status == PLAN_AGAIN);
     if (code == GRPC_UNIMPLEMENTED)
         fprintf(stderr, "This server is etcd, or a release of decree without this command.\n");
-    report_free(report);
 }
 
 void member_run_set(struct client_task *task)
