@@ -290,7 +290,8 @@ static int make_parts(struct etcd *etcd)
     etcd->auth.logger = options->logger;
     etcd->auth.root_hash = options->root_hash;
     error = auth_state_init(&etcd->auth);
-    progress_ms += (uint32_t)(etcd_random(&options->ports) % (progress_ms / 10 + 1));
+    services->run = etcd_random(&options->ports);
+    progress_ms += (uint32_t)(services->run % (progress_ms / 10 + 1));
     services->watch_hub = watch_hub_new(options->backend, &etcd->tasks,
                                         etcd_random(&options->ports), progress_ms);
     if (services->watch_hub != NULL && options->watch_fragment_bytes > 0)

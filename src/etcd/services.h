@@ -41,6 +41,7 @@ struct services {
     /* The state of each feature; see service_feature.h. */
     void *features[SERVICE_FEATURES_MAX];
     const char *shared_flags; /* the flags that a new member needs; see etcd_options.shared_flags */
+    uint64_t run; /* a random number, by which a client recognises this process behind a balancer */
     int64_t lease_seconds_min;
     struct register_load *register_load;
     uint32_t request_timeout_ms;

@@ -5,6 +5,7 @@ The ordinary tests of the commands also run through these proxies; see proxies.p
 """
 import contextlib
 import json
+import re
 import signal
 import subprocess
 import urllib.request
@@ -14,7 +15,7 @@ import pytest
 from client_commands import Commands
 from nodes import DECREE, STEADY, free_ports
 from needs import need_descriptors  # nodes.py has put its folder into the path
-from test_backup import follower, put  # noqa: F401, a fixture
+from test_backup import begin_anew, follower, put, start_with_twin  # noqa: F401, a fixture
 from test_gateway import open_watch
 from wait import wait_until
 
@@ -131,6 +132,61 @@ def test_long_commands_begin_despite_a_frozen_member(steady, line, output):
     with Commands("--endpoints", steady.behind("nginx-grpc")).start(*line.format(lease).split()) as command:
         command.expect(output)
     frozen.kill()
+
+
+def renewals(node):
+    page = urllib.request.urlopen(f"http://{node.endpoint}/metrics", timeout=30).read().decode()
+    return sum(map(int, re.findall(r'grpc_server_msg_received_total{.*"LeaseKeepAlive".*} (\d+)', page)))
+
+
+def test_a_lock_stays_with_one_member_until_that_is_frozen(steady):
+    """The proxy chooses each follower twice in a row."""
+    leader = steady.wait_for_leader()
+    followers = [node for node in steady.nodes if node is not leader]
+    steady.founders = [node.endpoint for node in followers for _ in range(2)]
+    with Commands("--endpoints", steady.behind("haproxy-h2")).start("lock", "job", "--ttl=9") as lock:
+        lock.expect("job/")
+        wait_until(lambda: sum(map(renewals, followers)) >= 3, 60, "the lease is renewed", pause=0.3)
+        other, chosen = sorted(followers, key=renewals)
+        assert renewals(other) == 0
+        chosen.signal(signal.SIGSTOP)
+        wait_until(lambda: renewals(other) >= 2 or lock.process.poll() is not None, 60, "the other member renews it", pause=0.3)
+        chosen.kill()
+        assert lock.process.poll() is None and leader.client.range(b"job/", b"job0").count == 1
+
+
+def test_a_lock_is_taken_although_every_other_call_meets_a_frozen_member(steady):
+    leader, frozen = a_follower(steady)
+    steady.founders = [frozen.endpoint, leader.endpoint]
+    frozen.signal(signal.SIGSTOP)
+    with Commands("--endpoints", steady.behind("haproxy-h2")).start("lock", "job", "--ttl=600", "--command-timeout=2s") as lock:
+        lock.expect("job/")
+    frozen.kill()
+
+
+@pytest.mark.parametrize("line", ["replace {dead} {new}", "set {living},{new}"])
+def test_a_change_of_members_goes_on_if_its_request_meets_the_dead_member(steady, line):
+    wait_until(lambda: all("state=settled" in node.text_of_log() for node in steady.nodes), 60, "the cluster has its identity")
+    leader, dead = a_follower(steady)
+    living = ",".join(node.name for node in steady.nodes if node is not dead)
+    dead.kill()
+    steady.founders = [leader.endpoint, dead.endpoint, leader.endpoint]
+    words = line.format(dead=dead.name, living=living, new=f"n4=127.0.0.1:{free_ports(1)[0]}").split()
+    assert "asking again" in run(steady.behind("haproxy-h2"), "member", *words, "--no-wait").stderr
+    assert len(leader.client.member_list().members) == 4
+
+
+def test_no_other_member_vouches_for_the_snapshot_of_a_fork(make_cluster, follower):  # noqa: F811
+    """The follower's third call asks for the snapshot, and reaches another cluster with the same ids."""
+    cluster = start_with_twin(make_cluster(1))
+    own, fork = cluster.nodes[0], begin_anew(make_cluster(1), cluster).nodes[0]
+    last = put(own, b"own")
+    assert put(fork, b"fork") == last
+    cluster.founders = [node.endpoint for node in (own, own, fork, own, own)]
+    follower.start(cluster.behind("haproxy-h2"))
+    follower.reach(last)
+    assert follower.hash("latest") == own.client.hash_kv(last).hash
+    assert "another history" in follower.log.read_text()
 
 
 def has_unread_bytes(node):

@@ -171,6 +171,8 @@ static bool stream_send_blob(struct snapshot_stream *stream, uint64_t left)
     if (roster != NULL)
         response.identity = roster->identity;
     response.confirmation = stream->confirmation;
+    if (stream->confirmation != ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__NOT_ASKED)
+        response.run = call_services(snapshot_call_of(stream))->run;
     response.remaining_bytes = left;
     response.blob = (ProtobufCBinaryData){stream->blob_size, stream->blob};
     if (!stream->summed)

@@ -81,8 +81,9 @@ struct full_job {
     bool is_running; /* It stays true until full_job_end(). */
     pthread_t thread;
     struct client *client;
-    /* This is the client_connection_number() of the connection that has delivered the snapshot. */
-    uint64_t connection;
+    /* The run of the member that has sent the snapshot. A release before 0.6.0 names none, and is
+     * known only by the client_connection_number(). */
+    uint64_t run, connection;
     atomic_bool is_cancelled, is_done;
     bool is_saved;
     struct backup_full full;
@@ -101,6 +102,7 @@ static bool full_take_blob(void *context, const Etcdserverpb__SnapshotResponse *
 {
     struct full_saving *saving = context;
 
+    saving->job->run = response->run;
     return !atomic_load(&saving->job->is_cancelled) &&
            snapshot_target_write(&saving->target, response->blob.data, response->blob.len) ==
                EXIT_OK;
@@ -203,10 +205,10 @@ static const char *full_check_history(struct full_job *job, const struct backup_
 
     if (!history_is_digest(end->proof))
         return NULL;
-    answer = backup_ask_history(job->client, job->cluster_id, end);
+    answer = backup_ask_history(job->client, job->cluster_id, job->run, end);
     if (answer.code != GRPC_OK)
         return client_error_text(job->client);
-    if (answer.connection != job->connection)
+    if (job->run == 0 && client_connection_number(job->client) != job->connection)
         return "its connection has ended before its history was proved";
     return answer.is_proven || !answer.compares_digests ? NULL
                                                         : "the server cannot prove its history";

@@ -8,6 +8,7 @@
 
 #include "backup_store.h"
 #include "client_backup.h"
+#include "client_inside.h"
 
 /* A member reads its whole store to answer HashKV. So that call's timeout is HASH_MS_MIN plus the
  * time that a slow disk needs to read as many bytes as the backup has. */
@@ -21,25 +22,44 @@ static bool proof_take_answer(void *context, const Decree__V1__BackupChanges *ch
     *(struct history_answer *)context = (struct history_answer){
         .compares_digests = changes->compares_digests,
         .is_proven = changes->is_proven,
-        .compacted = changes->compacted};
+        .compacted = changes->compacted,
+        .run = changes->run};
     return false;
 }
 
-struct history_answer backup_ask_history(struct client *client, uint64_t cluster_id,
+static struct history_answer proof_ask(struct client *client,
+                                       const Decree__V1__BackupRequest *request)
+{
+    struct history_answer answer = {.code = GRPC_UNAVAILABLE};
+    enum grpc_status code = client_backup_follow(client, request, ANSWER_MS, proof_take_answer,
+                                                 &answer);
+
+    if (answer.code != GRPC_OK && code != GRPC_OK)
+        answer.code = code;
+    if (answer.code == GRPC_OK && answer.run != request->run) {
+        client_set_error(client, "only other members answer at this address");
+        answer.code = GRPC_FAILED_PRECONDITION;
+    }
+    return answer;
+}
+
+struct history_answer backup_ask_history(struct client *client, uint64_t cluster_id, uint64_t run,
                                          const struct backup_place *end)
 {
     Decree__V1__BackupRequest request = DECREE__V1__BACKUP_REQUEST__INIT;
-    struct history_answer answer = {.code = GRPC_UNAVAILABLE};
-    enum grpc_status code;
+    struct history_answer answer;
+    size_t calls = 0, silences = 0;
 
     request.cluster_id = cluster_id;
     request.revision = end->revision;
     request.compacted = end->compacted;
     request.digest = history_is_digest(end->proof) ? end->proof : 0;
-    code = client_backup_follow(client, &request, ANSWER_MS, proof_take_answer, &answer);
-    if (answer.code != GRPC_OK && code != GRPC_OK)
-        answer.code = code;
-    answer.connection = client_connection_number(client);
+    request.run = run;
+    do
+        answer = proof_ask(client, &request);
+    while (run != 0 && ++calls < CLIENT_SEARCH_CALLS_MAX &&
+           (answer.code == GRPC_FAILED_PRECONDITION ||
+            client_passes_silence(client, answer.code, &silences)));
     return answer;
 }
 

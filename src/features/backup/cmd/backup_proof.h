@@ -30,14 +30,15 @@ struct history_answer {
     enum grpc_status code;
     bool compares_digests, is_proven;
     int64_t compacted;
-    uint64_t connection; /* see client_connection_number() */
+    uint64_t run; /* the run that was asked for, or 0 if the member has ignored that */
 };
 
 /*
  * Asks a member whether it has the backup's history up to `end`. It opens a stream from there, and
- * ends it at the first message. The call needs root's rights.
+ * ends it at the first message. The call needs root's rights. Unless `run` is 0, only that run of a
+ * member may answer, and the call is repeated until a balancer has chosen it.
  */
-struct history_answer backup_ask_history(struct client *client, uint64_t cluster_id,
+struct history_answer backup_ask_history(struct client *client, uint64_t cluster_id, uint64_t run,
                                          const struct backup_place *end);
 
 /* Recomputes the digest (history_digest.h) of the backup's history up to `end`, as it would be in a

@@ -21,7 +21,8 @@ enum grpc_status client_backup_hash(struct client *client, int64_t revision, uin
                                     uint32_t *ret_hash, int64_t *ret_compacted);
 
 /* Returns a number that identifies the client's connection, and is not 0 after a call. Calls with
- * the same number have reached the same process. */
+ * the same number have reached the same process, unless a proxy of HTTP/2 is in between. So this only
+ * serves for members whose release offers nothing better. */
 uint64_t client_connection_number(const struct client *client);
 
 #endif

@@ -327,6 +327,7 @@ static void backup_begin(struct grpc_call *call, const Decree__V1__BackupRequest
      * would take them for hours. */
     call->wants_pings = call->is_of_decree;
     stream->message.cluster_id = backend->cluster_id;
+    stream->message.run = request->run;
     stream->message.compares_digests = true;
     stream->confirmed_ms = stream->unpinned_ms = tasks_now_ms(call_tasks(call));
     *backup_stream_of(call) = stream;
@@ -348,6 +349,11 @@ static int backup_call_message(struct grpc_call *call, const uint8_t *message, s
     request = grpc_decode(call, &decree__v1__backup_request__descriptor, message, size);
     if (request == NULL)
         return 0;
+    if (request->run != 0 && request->run != call_services(call)->run) {
+        grpc_stream_end(call, GRPC_FAILED_PRECONDITION,
+                        "decree: another process has sent that snapshot");
+        return 0;
+    }
     if (!rights_admit(call))
         return DECREE_FULL;
     backup_begin(call, request);
