@@ -279,7 +279,7 @@ static void watch_leaderless(struct node_watch *watch)
         "reason=\"no answer from %s; a majority of the members must run\" hint=\"check %s\"", names,
         watch->carrier != NULL
             ? "the addresses, and that these processes have this group open; they may have removed it"
-            : "the addresses, and that all have the same cluster and token");
+            : "the addresses, and that all have the same cluster and token, and that this member does not run twice");
 }
 
 /* ---- hand-over ---- */

@@ -115,6 +115,7 @@ struct backend_status {
     /* Without a leader, this is a human-readable guess at the reason, or NULL. It is valid until
      * the status is requested again. */
     const char *leaderless_reason;
+    bool is_unanswered; /* There is no leader, and a peer takes connections but is not heard. */
     /* A human-readable text on how much of another member's checkpoint has arrived. It is NULL if
      * this member needs none. */
     const char *catching_up;
@@ -126,6 +127,9 @@ struct backend_status {
     /* A human-readable description of a problem, or NULL. It is valid until the next turn. */
     const char *trouble;
 };
+
+#define UNANSWERED_CAUSES \
+    "another process may run as this member, the way back may be cut, or the other side may be frozen"
 
 #define LOST_FILE_ADVICE                                                                               \
     "Put the files back, and the member continues by itself. If they are gone and the others have no " \

@@ -260,12 +260,33 @@ static void node_not_taken(void *context)
     host_not_taken(host_of(context));
 }
 
+/* A copy of a member cannot know that it is one, because the peers' answers go to the original. */
+static void node_explain_leaderless(struct host_store *store, struct backend_status *status)
+{
+    char absent[HOST_STORE_REASON_BYTES / 4], silent[HOST_STORE_REASON_BYTES / 4];
+    char *reason = store->leaderless_reason;
+    size_t used = 0;
+
+    host_missing_members(store->host, false, absent, sizeof(absent));
+    host_missing_members(store->host, true, silent, sizeof(silent));
+    status->is_unanswered = silent[0] != '\0';
+    if (absent[0] != '\0')
+        used = (size_t)snprintf(reason, HOST_STORE_REASON_BYTES,
+                                "no connection to %s; a majority of the members must run", absent);
+    if (status->is_unanswered)
+        (void)snprintf(reason + used, HOST_STORE_REASON_BYTES - used,
+                       "%sconnected to %s, but nothing comes back: " UNANSWERED_CAUSES
+                       "; see the logs there",
+                       used > 0 ? "; " : "", silent);
+    if (used > 0 || status->is_unanswered)
+        status->leaderless_reason = reason;
+}
+
 /* Fills in the node's part of the status, with the texts that explain a problem or a missing
  * leader. */
 static void node_describe(void *context, struct backend_status *status)
 {
     struct host_store *store = context;
-    char members[HOST_STORE_REASON_BYTES - 64] = "";
 
     host_disk_bytes(store->host, &status->journal_bytes, &status->checkpoint_bytes);
     status->is_disk_low = store->backend.quota.is_disk_low;
@@ -293,12 +314,7 @@ static void node_describe(void *context, struct backend_status *status)
     if (status->trouble == NULL)
         status->trouble = status->stall;
     if (host_latest_status(store->host)->leader == 0)
-        host_unconnected_members(store->host, members, sizeof(members));
-    if (members[0] == '\0')
-        return;
-    (void)snprintf(store->leaderless_reason, sizeof(store->leaderless_reason),
-                   "no connection to %s; a majority of the members must run", members);
-    status->leaderless_reason = store->leaderless_reason;
+        node_explain_leaderless(store, status);
 }
 
 static bool node_metrics(struct backend *backend, struct host_metrics *ret_metrics)

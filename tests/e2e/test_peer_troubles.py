@@ -7,7 +7,7 @@ import pytest
 
 from certificates import Authority
 from load import Load
-from test_hidden_troubles import wait_for_warning
+from test_hidden_troubles import findings, wait_for_warning
 from test_transports import curl
 from wait import wait_until
 
@@ -34,6 +34,11 @@ def test_a_copied_machine_under_writes(make_cluster, transport):
         load.check()
         assert n3.text_of_log().count("link_down") == before
         assert re.search(r"peer_runs_twice .* ignored_remote=127\.0\.0\.1:\d+", n1.text_of_log())
+        wait_until(lambda: "no_leader" in copy.text_of_log(), 60, "the copy complains")
+        assert "connected to n1, n2, but nothing comes back: another process may run as this member" in copy.text_of_log()
+        for options, advice in ([], "what they keep logging"), (["--only-endpoints"], "another process may run as this member"):
+            found = wait_until(lambda: (found := str(findings(copy, "--no-probe", *options))).count(advice) and found, 60, advice)
+            assert "not known" not in found and "decree recover" not in found
         n2.kill()
         cluster.wait_for_leader()
         n3.client.put(b"a", b"3", timeout=60)

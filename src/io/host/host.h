@@ -178,9 +178,9 @@ void host_status(struct host *host, struct decree_status *ret_status);
 /* Returns the status without a copy, for the loop's thread. It is borrowed until the next turn. */
 const struct decree_status *host_latest_status(const struct host *host);
 
-/* Writes the names of the members to which this node has no connection, such as "n2, n3". The text
- * is empty if all are connected. */
-void host_unconnected_members(const struct host *host, char *ret_text, size_t size);
+/* Writes the names of the members to which this node has no connection, such as "n2, n3". With
+ * are_connected, it writes those that have taken its connection but are not heard. The text may be empty. */
+void host_missing_members(const struct host *host, bool are_connected, char *ret_text, size_t size);
 
 /* Returns true if this member is catching up, and writes its progress, such as "receiving a
  * checkpoint from n2: 41 %". It is catching up while it receives a checkpoint, joins the

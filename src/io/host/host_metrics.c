@@ -46,7 +46,15 @@ void host_count_trace(struct host *host, const struct decree_trace *trace)
         count_leader(host, trace->ballot);
 }
 
-void host_unconnected_members(const struct host *host, char *ret_text, size_t size)
+/* Returns true if a member is not heard, and the log has no better reason for that. */
+static bool host_finds_silent(const struct host *host, decree_node_id member)
+{
+    struct engine_progress progress = host_progress(host, member);
+
+    return !progress.heard && !progress.emptied && !progress.is_old_release;
+}
+
+void host_missing_members(const struct host *host, bool are_connected, char *ret_text, size_t size)
 {
     const struct roster *roster = host_roster(host);
     size_t used = 0;
@@ -57,7 +65,8 @@ void host_unconnected_members(const struct host *host, char *ret_text, size_t si
         struct peer_traffic traffic;
 
         peer_links_traffic(host->peers, id, &traffic);
-        if (id == host->self || traffic.connected || used >= size ||
+        if (id == host->self || traffic.connected != are_connected || used >= size ||
+            (are_connected && !host_finds_silent(host, id)) ||
             (roster->members[i].flags & (ROSTER_REMOVED | ROSTER_REPLACED)) != 0)
             continue;
         used += (size_t)snprintf(ret_text + used, size - used, "%s%s", used == 0 ? "" : ", ",

@@ -39,6 +39,14 @@
 
 #define SEE_EVENTS CAUSE_UNKNOWN "`decree events` shows what came before."
 
+#define START_OR_RECOVER                                                        \
+    "Start the missing members, or fix the network. If a majority is lost for " \
+    "good, compare the survivors with your backup; see `decree recover --help`."
+
+#define ASK_THE_PEERS                                                       \
+    "A peer takes its connections, but does not answer: " UNANSWERED_CAUSES \
+    ". Read the logs of the peers."
+
 #define CHECK_HOST "Its host may swap, lack CPU time, or pause the process."
 
 #define CHECK_DISK \
@@ -159,14 +167,11 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
 
     quorum_describe(quorum, findings->self.text, text, sizeof(text));
     if (!quorum.can_serve)
-        findings_add(
-            findings,
-            &(struct finding){
-                "no_quorum",
-                "Start the missing members, or mend the network. If a majority is lost for "
-                "good, compare the survivors with your backup; see `decree recover --help`.",
-                SEVERITY_CRITICAL, backend->member_id, .since_ms = monitor->quorumless_ms},
-            "%s", text);
+        findings_add(findings,
+                     &(struct finding){
+                         "no_quorum", status->is_unanswered ? ASK_THE_PEERS : START_OR_RECOVER,
+                         SEVERITY_CRITICAL, backend->member_id, .since_ms = monitor->quorumless_ms},
+                     "%s", text);
     else if (monitor_election_is_overdue(monitor) && status->catching_up == NULL)
         findings_add(findings,
                      &(struct finding){"no_leader", SEE_EVENTS, SEVERITY_CRITICAL,

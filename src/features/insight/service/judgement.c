@@ -560,11 +560,11 @@ static const char *advice_without_quorum(const struct judgement *judgement,
                                          const struct views *views, const char *own_advice)
 {
     if (judgement->margin.works)
-        return "The other members have a quorum, so mend the links to them.";
+        return "The other members have a quorum, so fix the links to them.";
     if (judgement->stop[0] == '\0')
-        return "The cluster still has a leader. Start the missing members, or mend the network.";
+        return "The cluster still has a leader. Start the missing members, or fix the network.";
     if (margin_count(views_voting(views)) >= views->best->quorum->needed)
-        return "Enough voters run, so mend the links between them.";
+        return "Enough voters run, so fix the links between them.";
     return own_advice;
 }
 
@@ -640,6 +640,10 @@ static bool finding_is_overruled(const struct judgement *judgement, const struct
 static void judgement_add_reported(struct judgement *judgement, const struct views *views,
                                    const Decree__V1__Diagnosis *diagnosis)
 {
+    uint32_t self = views_place(views, diagnosis->member_id);
+    bool is_logged_about = self < views->count &&
+                           views_logged(views, views->answered, BIT(self), NULL) != NULL;
+
     for (size_t i = 0; i < diagnosis->n_findings; i++) {
         struct judgement_finding entry = finding_as_reported(diagnosis, diagnosis->findings[i]);
         uint32_t ends = views_ends_of(views, diagnosis->findings[i]);
@@ -652,7 +656,10 @@ static void judgement_add_reported(struct judgement *judgement, const struct vie
             entry.advice =
                 "If it has ended, its last line says why; if it runs, see what its peers keep logging. " STOP_NO_OTHER;
         if (strcmp(entry.kind, "no_quorum") == 0)
-            entry.advice = advice_without_quorum(judgement, views, entry.advice);
+            entry.advice =
+                judgement->margin.works && is_logged_about
+                    ? "The other members have a quorum. See what they keep logging about it."
+                    : advice_without_quorum(judgement, views, entry.advice);
         if (!finding_is_overruled(judgement, views, diagnosis, diagnosis->findings[i]))
             judgement_add(judgement, entry, diagnosis_own_name(diagnosis));
     }
