@@ -2,6 +2,8 @@
 """test_identities.py -- each answer says whose it is: the ids and the term in its header, and what status and diagnose make of
 several clusters, or of one address for all members."""
 import json
+import os
+import re
 import shutil
 import subprocess
 
@@ -65,6 +67,25 @@ def test_a_lone_founder_differs_even_at_the_same_address(make_cluster):
     cluster.close()
     shutil.rmtree(cluster.nodes[0].data)
     assert not before & agreed_ids(cluster.started())
+
+
+@pytest.mark.thorough
+def test_founders_with_equal_addresses_need_a_token_for_other_ids(make_cluster):
+    cluster = make_cluster(2)
+
+    def found(*options):
+        cluster.arguments = list(options)
+        numbers = agreed_ids(cluster.started())
+        wait_until(lambda: "state=settled" in cluster.nodes[0].text_of_log(), SECONDS, "the cluster has its identity")
+        identity = re.search(r"identity=(\w+) state=settled", cluster.nodes[0].text_of_log())[1]
+        cluster.close()
+        for node in cluster.nodes:
+            shutil.rmtree(node.data)
+            os.truncate(node.log, 0)
+        return numbers, identity
+
+    (first, identity), (second, other_identity), (third, _) = found(), found(), found("--cluster-token", "staging")
+    assert first == second and identity != other_identity and not first & third
 
 
 @pytest.mark.thorough
