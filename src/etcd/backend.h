@@ -129,7 +129,7 @@ struct backend_status {
 };
 
 #define UNANSWERED_CAUSES \
-    "another process may run as this member, the way back may be cut, or the other side may be frozen"
+    "another process may run as this member, the way back may be cut, or the other side may be frozen or refuse this member"
 
 #define LOST_FILE_ADVICE                                                                               \
     "Put the files back, and the member continues by itself. If they are gone and the others have no " \

@@ -263,7 +263,7 @@ static void node_not_taken(void *context)
 /* A copy of a member cannot know that it is one, because the peers' answers go to the original. */
 static void node_explain_leaderless(struct host_store *store, struct backend_status *status)
 {
-    char absent[HOST_STORE_REASON_BYTES / 4], silent[HOST_STORE_REASON_BYTES / 4];
+    char absent[HOST_STORE_REASON_BYTES / 5], silent[HOST_STORE_REASON_BYTES / 5];
     char *reason = store->leaderless_reason;
     size_t used = 0;
 
