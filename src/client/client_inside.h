@@ -19,7 +19,8 @@ struct client_stream {
     struct grpc_client_call call;
     struct client *client;
     bool (*take)(void *context, const uint8_t *message, size_t size);
-    const ProtobufCMessage *(*ask)(void *context); /* If this is NULL, silence ends the stream. */
+    const ProtobufCMessage *(*ask)(void *context);
+    bool (*waits_on)(void *context);
     void *context;
     bool stirred; /* A message has arrived, or the stream has ended. */
     bool is_open, is_kept, has_delivered;
@@ -92,6 +93,8 @@ struct client_talk {
     bool (*take)(void *context, const uint8_t *message, size_t size); /* as for client_stream() */
     /* This returns the next request to send, which is borrowed, or NULL to end the stream. */
     const ProtobufCMessage *(*ask)(void *context);
+    /* A stream that takes no further request has this instead. It returns false to end the stream. */
+    bool (*waits_on)(void *context);
 };
 
 /* Opens a stream with a request. If talk->ask is set, the client keeps its side open for more

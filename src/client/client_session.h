@@ -24,14 +24,15 @@ enum grpc_status client_lease_keep_alive(struct client *client, int64_t lease, u
                                          int64_t *ret_seconds);
 
 /* Observes an election, and calls take() with each value that a leader proclaims. take() borrows
- * the response. If a server fails, the observation continues at the next one, without repeating
- * a value.
+ * the response. If a server fails or is frozen, the observation continues at the next one, without
+ * repeating a value.
  *
  * Returns GRPC_CANCELLED when take() returns false, the server's error if it refuses the call,
  * or UNAVAILABLE if no server was ever reached.
  */
-enum grpc_status client_observe(
-    struct client *client, const V3electionpb__LeaderRequest *request, uint64_t timeout_ms,
-    bool (*take)(void *context, const V3electionpb__LeaderResponse *response), void *context);
+enum grpc_status client_observe(struct client *client, const V3electionpb__LeaderRequest *request,
+                                bool (*take)(void *context,
+                                             const V3electionpb__LeaderResponse *response),
+                                void *context);
 
 #endif

@@ -70,6 +70,12 @@ void client_on_wakeup(uv_async_t *wakeup)
         (void)ask_into_silence(stream->client, stream);
 }
 
+static bool outlasts_silence(struct client *client, struct client_stream *stream)
+{
+    return stream->waits_on != NULL ? stream->waits_on(stream->context)
+                                    : ask_into_silence(client, stream);
+}
+
 static void await_stream(struct client *client, struct client_stream *stream, uint64_t wait_ms,
                          uint64_t silence_ms)
 {
@@ -77,7 +83,7 @@ static void await_stream(struct client *client, struct client_stream *stream, ui
     for (; stream->is_open && !stream_rests(stream); wait_ms = silence_ms) {
         stream->stirred = false;
         client_wait_for(client, &stream->stirred, wait_ms);
-        if (!stream->stirred && !ask_into_silence(client, stream))
+        if (!stream->stirred && !outlasts_silence(client, stream))
             grpc_client_cancel(client->connection, &stream->call, GRPC_DEADLINE_EXCEEDED,
                                "no answer in time");
     }
@@ -179,6 +185,7 @@ enum grpc_status client_talk(struct client *client, const char *path,
     struct client_stream stream = {.client = client,
                                    .take = talk->take,
                                    .ask = talk->ask,
+                                   .waits_on = talk->waits_on,
                                    .context = context,
                                    .call = {.path = path, .requires_leader = true}};
 

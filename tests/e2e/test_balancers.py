@@ -134,9 +134,13 @@ def test_long_commands_begin_despite_a_frozen_member(steady, line, output):
     frozen.kill()
 
 
-def renewals(node):
+def requests(node, method):
     page = urllib.request.urlopen(f"http://{node.endpoint}/metrics", timeout=30).read().decode()
-    return sum(map(int, re.findall(r'grpc_server_msg_received_total{.*"LeaseKeepAlive".*} (\d+)', page)))
+    return sum(map(int, re.findall(rf'grpc_server_msg_received_total{{.*"{method}".*}} (\d+)', page)))
+
+
+def renewals(node):
+    return requests(node, "LeaseKeepAlive")
 
 
 def test_a_lock_stays_with_one_member_until_that_is_frozen(steady):
@@ -153,6 +157,23 @@ def test_a_lock_stays_with_one_member_until_that_is_frozen(steady):
         wait_until(lambda: renewals(other) >= 2 or lock.process.poll() is not None, 60, "the other member renews it", pause=0.3)
         chosen.kill()
         assert lock.process.poll() is None and leader.client.range(b"job/", b"job0").count == 1
+
+
+@pytest.mark.parametrize("kind", ["haproxy-h2", None])
+def test_an_observer_leaves_a_frozen_member(steady, kind):
+    """The proxy answers the observer's pings itself."""
+    leader = steady.wait_for_leader()
+    followers = [node for node in steady.nodes if node is not leader]
+    put(leader, b"city/1", b"Paris")
+    steady.founders = [node.endpoint for node in (*followers, leader)]
+    address = steady.behind(kind) if kind else ",".join(steady.founders)
+    with Commands("--endpoints", address).start("elect", "--listen", "city") as listener:
+        listener.expect("Paris")
+        frozen = max(followers, key=lambda node: requests(node, "Observe"))
+        frozen.signal(signal.SIGSTOP)
+        put(leader, b"city/1", b"Rome")
+        listener.expect("Rome")
+    frozen.kill()
 
 
 def test_a_lock_is_taken_although_every_other_call_meets_a_frozen_member(steady):

@@ -97,13 +97,12 @@ static int look_on(struct elect_arguments *arguments)
     enum grpc_status code;
     int status;
 
-    client_options_use_pings(&arguments->settings);
     status = client_connect(&arguments->settings, &client);
     if (status != EXIT_OK)
         return status;
     command_end_on_signal();
     request.name = client_bytes(arguments->name);
-    code = client_observe(client, &request, LOCK_WAIT_MS, print_leader, arguments);
+    code = client_observe(client, &request, print_leader, arguments);
     status = output_finish();
     if (status == EXIT_OK)
         status = client_failure(client, code);

@@ -45,7 +45,7 @@ enum {
       "With =false, use only servers with TLS and a certificate for DOMAIN")                      \
     X("keepalive-time", OPTION_KEEPALIVE_TIME, "TIME", 0,                                         \
       "Ping the server after waiting this long (at least 10s; 0: never). By default only "        \
-      "`elect --listen` and the name etcdctl have pings")                                         \
+      "the name etcdctl has pings")                                                               \
     X("keepalive-timeout", OPTION_KEEPALIVE_TIMEOUT, "TIME", 0,                                   \
       "Leave a server that does not answer a ping in this time (default 6s)")                     \
     X("max-request-bytes", OPTION_REQUEST_BYTES, "N", 0,                                          \
