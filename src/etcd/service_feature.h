@@ -35,6 +35,8 @@ struct service_hooks {
     void *follower;
     /* Is called for each deletion that a client's call has caused, before the call is answered. */
     void (*on_deletion)(const struct grpc_call *call, int64_t revision, uint64_t keys);
+    /* Is called when this member has handed the lead over for a call of MoveLeader. */
+    void (*on_lead_moved)(const struct services *services);
     /* Returns a text that says why calls fail although the cluster is healthy, or NULL. The text is
      * static, and may be shown to any client. */
     const char *(*outage)(const struct services *services);

@@ -188,7 +188,7 @@ struct engine_progress {
      * room. This is set only for peers. */
     bool declines_lead;
     bool cannot_vote;      /* The peer has just said that it casts no votes now. */
-    uint64_t run;          /* This changes with each start of a peer. It is 0 if it is unknown. */
+    uint64_t run;          /* This changes with each start of a member. It is 0 if it is unknown. */
     enum engine_rank rank; /* its priority for leading, as it has last reported */
     decree_slot applied;
     /* The number of register versions that the member has not confirmed; see

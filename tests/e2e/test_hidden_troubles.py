@@ -50,6 +50,18 @@ def test_clean_restarts_are_no_trouble_but_crashes_are(make_cluster):
     wait_for_warning(n1, "n2 has started")
 
 
+def test_a_leader_that_was_moved_on_request_is_no_trouble(steady):
+    def changes(node, *options):
+        return [each for each in findings(node, "--no-probe", *options) if each["kind"] == "leader_changes"]
+
+    def move():
+        for node in steady.nodes:
+            Commands("--endpoints", steady.endpoints)("move-leader", node.name)
+        return all(changes(node, "--only-endpoints") for node in steady.nodes)
+    wait_until(move, 90, "no member can explain the changes by itself")
+    assert not changes(steady.nodes[0])
+
+
 def test_a_folder_without_rights_is_no_slow_disk(make_cluster, request):
     cluster = make_cluster(1, ["--journal-bytes", "1048576"])
     node, = cluster.nodes

@@ -2,11 +2,13 @@
 """test_peer_troubles.py -- `decree diagnose` names a member that runs twice, and the reason of a link that stays down."""
 import re
 import shutil
+import subprocess
 
 import pytest
 
 from certificates import Authority
 from load import Load
+from nodes import DECREE
 from test_hidden_troubles import findings, wait_for_warning
 from test_transports import curl
 from wait import wait_until
@@ -36,9 +38,14 @@ def test_a_copied_machine_under_writes(make_cluster, transport):
         assert re.search(r"peer_runs_twice .* ignored_remote=127\.0\.0\.1:\d+", n1.text_of_log())
         wait_until(lambda: "no_leader" in copy.text_of_log(), 60, "the copy complains")
         assert "connected to n1, n2, but nothing comes back: another process may run as this member" in copy.text_of_log()
-        for options, advice in ([], "what they keep logging"), (["--only-endpoints"], "another process may run as this member"):
-            found = wait_until(lambda: (found := str(findings(copy, "--no-probe", *options))).count(advice) and found, 60, advice)
-            assert "not known" not in found and "decree recover" not in found
+        advice = "another process may run as this member"
+        found = wait_until(lambda: advice in (found := str(findings(copy, "--no-probe", "--only-endpoints"))) and found,
+                           60, advice)
+        assert "not known" not in found and "decree recover" not in found
+        said = subprocess.run([DECREE, "diagnose", "--no-probe", "--timeout=30s", "--endpoints", copy.endpoint],
+                              capture_output=True, text=True, timeout=90, check=False).stdout
+        assert not re.search("no quorum|are cut|cut off", said)
+        assert f"n3 at {copy.endpoint}: a second process" in said and re.search(r"^n3 +(voter|leader) +\d", said, re.M)
         n2.kill()
         cluster.wait_for_leader()
         n3.client.put(b"a", b"3", timeout=60)

@@ -321,7 +321,7 @@ int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, siz
 struct move {
     struct deferred_call deferred;
     struct backend *backend;
-    struct lessor *lessor;
+    const struct services *services;
     uint64_t target;
     bool has_checkpoints; /* The remaining times of all leases are in the log. */
     /* Counts the steps of the current wait: first the wait for has_checkpoints, and then, again
@@ -348,7 +348,7 @@ static void move_reply(struct grpc_call *call)
 static void move_advance(struct move *move)
 {
     if (!move->has_checkpoints) {
-        move->has_checkpoints = lessor_has_checkpointed_all(move->lessor) ||
+        move->has_checkpoints = lessor_has_checkpointed_all(move->services->lessor) ||
                                 move->steps++ >= WRITE_STEPS_MAX;
         if (!move->has_checkpoints)
             return;
@@ -390,6 +390,8 @@ static enum deferred_state move_step(struct deferred_call *deferred, bool stop)
         move_advance(move);
         return DEFERRED_WAITS;
     }
+    if (moved && move->services->hooks.on_lead_moved != NULL)
+        move->services->hooks.on_lead_moved(move->services);
     if (deferred_call_resume(deferred, !moved))
         move_reply(deferred->call);
     return DEFERRED_DONE;
@@ -410,9 +412,9 @@ static void move_begin(struct grpc_call *call, uint64_t target)
     grpc_keep(call);
     *move = (struct move){.deferred = {.call = call, .step = move_step},
                           .backend = call_backend(call),
-                          .lessor = call_services(call)->lessor,
+                          .services = call_services(call),
                           .target = target};
-    lessor_checkpoint_all(move->lessor);
+    lessor_checkpoint_all(move->services->lessor);
     deferred_call_add(&move->deferred);
 }
 

@@ -210,6 +210,7 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
                                         .caught_up = view_takes_part(peers->view) &&
                                                      peers->view->applied >= peers->recent[1],
                                         .in_doubt = peers->view->standing.doubt != 0,
+                                        .run = peers->view->run,
                                         .applied = peers->view->applied};
     if (peer == NULL)
         return progress;

@@ -676,9 +676,60 @@ static void a_logged_cause_is_never_called_unknown(void **state)
     assert_non_null(strstr(advice_about("link_cut"), "another finding"));
 }
 
+static void only_changes_of_leader_that_nobody_requested_count(void **state)
+{
+    Decree__V1__Diagnosis *witness = &world.told[0].diagnosis, *former = &world.told[1].diagnosis;
+    uint64_t seen[] = {5, 6, 7, 8}, moved[] = {2, 6, 8};
+
+    (void)state;
+    begin(3, "");
+    tell_finding(0, "leader_changes", 0, 0);
+    former->moved_rounds = moved;
+    former->n_moved_rounds = 3;
+    judge(7);
+    assert_int_equal(judgement.count, 1); /* An earlier release names no rounds. */
+    witness->leader_rounds = seen;
+    witness->n_leader_rounds = 4;
+    judge(7);
+    assert_int_equal(judgement.count, 0);
+    judge(5);
+    assert_int_equal(judgement.count, 1);
+    former->n_moved_rounds = 2;
+    judge(7);
+    assert_int_equal(judgement.count, 1);
+}
+
+static void a_copy_does_not_speak_for_its_member(void **state)
+{
+    Decree__V1__Finding *logged = &world.told[0].findings[0];
+
+    (void)state;
+    begin(3, "13 23");
+    tell_finding(2, "no_quorum", 2, 0);
+    tell_finding(0, "logged", 0, 0);
+    logged->peer_id = 3;
+    world.told[2].views[2].run = 11;
+    assert_non_null(strstr(advice_about("no_quorum"), "what they keep logging"));
+    world.told[0].views[2].run = world.told[1].views[2].run = 13;
+    judge(7);
+    assert_int_equal(judgement.count, 1);
+    assert_string_equal(judgement.list[0].kind, "logged");
+    assert_int_equal(judgement.margin.survives, 1);
+
+    world.told[1].views[2].run = 11; /* One peer counts this process. */
+    judge(7);
+    assert_int_equal(judgement.cut_off, 4);
+    world.told[1].views[2].run = 13;
+    logged->severity = (char *)"notice"; /* The member may just have restarted. */
+    judge(7);
+    assert_int_equal(judgement.cut_off, 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_changes_of_leader_that_nobody_requested_count),
+        cmocka_unit_test(a_copy_does_not_speak_for_its_member),
         cmocka_unit_test(a_member_of_another_cluster_is_no_cut_link),
         cmocka_unit_test(of_two_healthy_clusters_with_equal_ids_the_one_with_more_answers_counts),
         cmocka_unit_test(a_logged_cause_is_never_called_unknown),

@@ -45,6 +45,7 @@ static void member_forget_answers(struct survey_member *member)
     protobuf_c_message_free_unpacked(member->answer, NULL);
     member->diagnosis = NULL;
     member->answer = NULL;
+    member->is_copy = false;
 }
 
 /* Gives the member a client for the next calls. After a failed call it gets a new client and login, because it may have
@@ -104,6 +105,8 @@ static void *member_ask(void *argument)
 
 const char *survey_error(const struct survey_member *member)
 {
+    if (member->is_copy)
+        return "a second process of this member runs there, and the peers ignore it";
     if (member->code == GRPC_UNIMPLEMENTED)
         return "it runs etcd, or a release of decree before 0.3.0, or lacks the part 'insight'";
     return member->code != GRPC_OK ? client_error_text(member->client) : NULL;
@@ -187,7 +190,7 @@ static bool member_is_foreign(const struct survey_member *member, const Decree__
 bool survey_member_is(const struct survey_member *member, const Decree__V1__Diagnosis *best,
                       uint64_t id)
 {
-    return member->id == id && !member_is_foreign(member, best);
+    return member->id == id && !member->is_copy && !member_is_foreign(member, best);
 }
 
 static void member_name(struct survey_member *member, const Decree__V1__MemberView *view)
@@ -220,7 +223,7 @@ static void survey_learn(struct survey *survey, const Decree__V1__Diagnosis *bes
         if (is_there && member->id == 0)
             member_name(member, view);
         is_known |= survey_member_is(member, best, view->id) ||
-                    (is_there && member_is_foreign(member, best));
+                    (is_there && (member->is_copy || member_is_foreign(member, best)));
     }
     if (!is_known && view->n_client_urls > 0)
         survey_add_view(
@@ -274,6 +277,23 @@ static int survey_widen(struct survey *survey, const ProtobufCMessage *request,
     return survey_ask_from(survey, known, request);
 }
 
+/* Drops the answers of members' copies, so that the originals get asked. Returns true if there was one. */
+static bool survey_drop_copies(struct survey *survey)
+{
+    Decree__V1__Diagnosis *all[SURVEY_MEMBERS_MAX] = {NULL};
+    bool has_dropped = false;
+
+    survey_diagnoses(survey, all);
+    for (size_t i = 0; i < survey->count; i++) {
+        if (!judgement_is_copy(all, survey->count, i))
+            continue;
+        all[i] = NULL;
+        member_forget_answers(&survey->members[i]);
+        survey->members[i].is_copy = has_dropped = true;
+    }
+    return has_dropped;
+}
+
 /* Drops the second answer of a member that has answered at two addresses. */
 static void survey_drop_twins(struct survey *survey)
 {
@@ -290,6 +310,8 @@ int survey_ask(struct survey *survey, const ProtobufCMessage *request)
     int status = survey_ask_from(survey, 0, request);
 
     if (status == EXIT_OK)
+        status = survey_widen(survey, request, survey_learn);
+    if (status == EXIT_OK && survey_drop_copies(survey))
         status = survey_widen(survey, request, survey_learn);
     if (status == EXIT_OK)
         status = survey_widen(survey, request, survey_learn_detour);

@@ -33,6 +33,7 @@ struct survey_member {
     struct shown name; /* This is the URL while the member's name is unknown. */
     uint64_t id;       /* 0: unknown */
     bool is_given;     /* The user has named this address, so any member may answer there. */
+    bool is_copy;      /* A copy of the member has answered, so its answers were dropped. */
     struct client *client;
     struct client_login login;
     const ProtobufCMessage *request;

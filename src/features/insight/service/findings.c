@@ -10,11 +10,10 @@
 #include "memory_budget.h"
 #include "publisher.h"
 
-/* A finding is reported when this many events of one kind have happened recently. The four limits
- * are for broken links, replaced connections, changes of leader, and starts of the member. */
+/* A finding is reported when this many events of one kind have happened recently. The three limits
+ * are for broken links, replaced connections, and starts of the member. */
 #define BREAKS_MANY 3u
 #define REPLACEMENTS_MANY 2u
-#define LEADERS_MANY 3u
 #define STARTS_MANY 3u
 /* Starts after clean stops give only a note, and only if there are this many. */
 #define CLEAN_STARTS_MANY 8u
@@ -573,10 +572,11 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
     if (leaders >= LEADERS_MANY)
         findings_add(
             findings,
-            &(struct finding){"leader_changes",
-                              SEE_EVENTS
-                              " Changes by `decree move-leader` count too, and need no action.",
-                              SEVERITY_WARNING, .since_ms = insight->monitor.leaders.series_ms},
+            &(struct finding){
+                "leader_changes",
+                SEE_EVENTS
+                " A change by `decree move-leader` counts too if the former leader has restarted, or gives no answer.",
+                SEVERITY_WARNING, .since_ms = insight->monitor.leaders.series_ms},
             "The leader has changed %u times within three minutes.", leaders);
     findings_of_upkeep(findings, &status);
     findings_end_episodes(insight);

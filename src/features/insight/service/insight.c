@@ -126,6 +126,15 @@ static void insight_on_change(void *context, enum monitor_change change, uint32_
                                             ROWS[change].kind, name.text, text});
 }
 
+static void insight_note_move(const struct services *services)
+{
+    struct insight *insight = insight_of(services);
+    struct backend_status status;
+
+    services->backend->ops->status(services->backend, &status);
+    insight->moved_rounds[insight->moves++ % OCCASIONS_MAX] = status.term;
+}
+
 static void read_for_monitor(struct insight *insight, const struct backend_status *status)
 {
     struct backend *backend = insight->services->backend;
@@ -133,6 +142,7 @@ static void read_for_monitor(struct insight *insight, const struct backend_statu
     const struct event_log *event_log;
     struct monitor_reading reading = {.now_ms = tasks_now_ms(insight->services->tasks),
                                       .due_ms = insight->tick_due_ms,
+                                      .round = status->term,
                                       .has_leader = status->leader_id != 0,
                                       .has_quorum = insight_quorum(insight, status).can_serve,
                                       .is_disk_low = status->is_disk_low,
@@ -541,6 +551,7 @@ static int insight_open(const struct service_parts *parts, void **ret_insight)
     if (*ret_insight == NULL)
         return DECREE_NOMEM;
     parts->hooks->on_deletion = insight_note_deletion;
+    parts->hooks->on_lead_moved = insight_note_move;
     parts->hooks->slow_requests = insight_slow_requests;
     parts->hooks->link_breaks = insight_link_breaks;
     return 0;

@@ -91,6 +91,8 @@ struct insight {
     uint64_t figures_ms; /* when the present interval of `figures` began */
     /* `figures` collects the metrics of the present interval. `sums` has the counters as they were at its start. */
     struct figures figures, sums;
+    /* This ring has the rounds that began because this member handed the lead over on request. */
+    uint64_t moved_rounds[OCCASIONS_MAX], moves;
     struct known_finding known[FINDINGS_MAX];
     struct findings findings; /* the result of the last findings_judge() */
     struct monitor monitor;

@@ -116,7 +116,7 @@ static void member_view_write(struct byte_buffer *out, const struct insight *ins
     const struct kv_member *published = publisher_find(backend->ops->kv(backend),
                                                        member->public_id);
     const struct monitored_peer *peer = &insight->monitor.peers[roster_seat(member->id)];
-    bool is_heard = backend->ops->progress(backend, member->id).heard;
+    struct engine_progress progress = backend->ops->progress(backend, member->id);
     size_t begun = message_begin(out, 9);
 
     number_write(out, 1, member->public_id);
@@ -125,12 +125,13 @@ static void member_view_write(struct byte_buffer *out, const struct insight *ins
          audience != AUDIENCE_STRANGER && published != NULL && i < published->url_count; i++)
         bytes_write(out, 3, published->urls[i].data, published->urls[i].size);
     number_write(out, 4, (member->flags & ROSTER_VOTER) != 0);
-    number_write(out, 5, is_heard);
+    number_write(out, 5, progress.heard);
     number_write(out, 6,
                  insight_wall_ms(insight, peer->id != 0 ? peer->since_ms : insight->started_ms));
-    number_write(out, 7, is_heard && !peer->is_broken ? peer->round_trip_us : 0);
+    number_write(out, 7, progress.heard && !peer->is_broken ? peer->round_trip_us : 0);
     number_write(out, 8, insight_is_counted(backend, member));
     number_write(out, 9, insight_is_unfit(insight, member, status));
+    number_write(out, 10, audience != AUDIENCE_STRANGER ? progress.run : 0);
     message_end(out, begun);
 }
 
@@ -155,10 +156,10 @@ static void finding_write(struct byte_buffer *out, const struct insight *insight
     message_end(out, begun);
 }
 
-/* Writes what contrasts.h compares: the identity, the time of the backup, and the settings that
- * should be equal at all members. A text counts up to its first comma, because paths may follow.
+/* Writes what a judgement compares: the identity, the leaders' rounds, the time of the backup, and the settings
+ * that should be equal at all members. A text counts up to its first comma, because paths may follow.
  * number_write() has no fields above 15, so protobuf-c writes these. */
-static void compared_fields_write(struct byte_buffer *out, const struct insight *insight,
+static void compared_fields_write(struct byte_buffer *out, struct insight *insight,
                                   uint64_t identity, enum audience audience)
 {
     const struct settings *settings = insight->services->settings;
@@ -187,6 +188,7 @@ static void compared_fields_write(struct byte_buffer *out, const struct insight 
     Decree__V1__Diagnosis part = DECREE__V1__DIAGNOSIS__INIT;
     Decree__V1__MemberSetting told[COUNT], *list[COUNT];
     struct shown values[COUNT];
+    uint64_t rounds[OCCASIONS_MAX];
     uint8_t *room;
 
     for (size_t i = 0; i < COUNT; i++) {
@@ -200,6 +202,10 @@ static void compared_fields_write(struct byte_buffer *out, const struct insight 
         list[i] = &told[i];
     }
     part.identity = identity;
+    part.n_leader_rounds = monitor_leader_rounds(&insight->monitor, rounds);
+    part.leader_rounds = rounds;
+    part.n_moved_rounds = insight->moves < OCCASIONS_MAX ? (size_t)insight->moves : OCCASIONS_MAX;
+    part.moved_rounds = insight->moved_rounds;
     if (audience != AUDIENCE_STRANGER) {
         part.n_settings = COUNT;
         part.settings = list;
@@ -301,6 +307,8 @@ static bool judge_request_fits(const Decree__V1__JudgeRequest *request)
     for (size_t i = 0; i < request->n_diagnoses; i++)
         if (request->diagnoses[i]->quorum == NULL ||
             request->diagnoses[i]->n_members > MARGIN_MEMBERS_MAX ||
+            request->diagnoses[i]->n_leader_rounds > OCCASIONS_MAX ||
+            request->diagnoses[i]->n_moved_rounds > OCCASIONS_MAX ||
             request->diagnoses[i]->n_findings > JUDGED_FINDINGS_MAX)
             return false;
     return request->n_diagnoses <= MARGIN_MEMBERS_MAX;

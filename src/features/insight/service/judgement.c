@@ -38,6 +38,8 @@ struct views {
     uint32_t counted[MARGIN_MEMBERS_MAX];
     /* for each member, the set of the members that it reports as lost */
     uint32_t missed[MARGIN_MEMBERS_MAX];
+    uint32_t
+        moved; /* the members that have seen few changes of leader, except for requested ones */
 };
 
 void names_append(char names[SHOWN_BYTES], const char *name)
@@ -144,6 +146,31 @@ static uint32_t views_with(const struct views *views, const char *kind, uint64_t
             if (strcmp(views->own[i]->findings[j]->kind, kind) == 0 &&
                 finding_age_ms(views->own[i], views->own[i]->findings[j]) >= age_ms)
                 set |= BIT(i);
+    return set;
+}
+
+static bool views_have_moved(const struct views *views, uint64_t round)
+{
+    for (uint32_t i = 0; i < views->count; i++)
+        for (size_t j = 0; views->own[i] != NULL && j < views->own[i]->n_moved_rounds; j++)
+            if (views->own[i]->moved_rounds[j] == round)
+                return true;
+    return false;
+}
+
+/* Returns the set for views->moved. Only the former leader knows that a change was requested. */
+static uint32_t views_moved(const struct views *views)
+{
+    uint32_t set = 0;
+
+    for (uint32_t i = 0; i < views->count; i++) {
+        const Decree__V1__Diagnosis *own = views->own[i];
+        size_t count = own != NULL ? own->n_leader_rounds : 0, unasked = 0;
+
+        for (size_t j = 0; j < count; j++)
+            unasked += !views_have_moved(views, own->leader_rounds[j]);
+        set |= count > 0 && unasked < LEADERS_MANY ? BIT(i) : 0;
+    }
     return set;
 }
 
@@ -633,6 +660,8 @@ static bool finding_is_overruled(const struct judgement *judgement, const struct
         return judgement->stop[0] == '\0' && views_with(views, "states_differ", 0) != 0;
     if (strcmp(finding->kind, "few_voters") == 0)
         return !serves;
+    if (strcmp(finding->kind, "leader_changes") == 0)
+        return self < views->count && (views->moved & BIT(self)) != 0;
     return (views_lost_in(views, finding) & (views->alive | views->foreign)) != 0 ||
            finding_is_of_pause(views, finding);
 }
@@ -904,6 +933,29 @@ const Decree__V1__Diagnosis *judgement_best(Decree__V1__Diagnosis *const *diagno
     return best;
 }
 
+/* A peer must also keep logging about the member, because the runs differ just after a restart too. */
+bool judgement_is_copy(Decree__V1__Diagnosis *const *diagnoses, size_t count, size_t at)
+{
+    const Decree__V1__Diagnosis *own = diagnoses[at];
+    const Decree__V1__MemberView *self = own != NULL ? diagnosis_view(own, own->member_id) : NULL;
+    bool is_copy = false;
+
+    for (size_t i = 0; i < count && self != NULL && self->run != 0; i++) {
+        const Decree__V1__Diagnosis *peer = diagnoses[i];
+        const Decree__V1__MemberView *view = peer != NULL ? diagnosis_view(peer, self->id) : NULL;
+
+        if (view == NULL || !view->is_heard || view->run == 0 || peer->member_id == self->id ||
+            diagnosis_is_foreign(peer, own))
+            continue;
+        if (view->run == self->run)
+            return false;
+        for (size_t j = 0; j < peer->n_findings; j++)
+            is_copy |= peer->findings[j]->peer_id == self->id &&
+                       strcmp(peer->findings[j]->severity, "notice") != 0;
+    }
+    return is_copy;
+}
+
 void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const *diagnoses,
                   size_t count)
 {
@@ -916,11 +968,12 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
     for (; views.count < views.best->n_members && views.count < MARGIN_MEMBERS_MAX; views.count++)
         views.voters |= views.best->members[views.count]->is_voter ? BIT(views.count) : 0;
     for (size_t i = 0; i < count; i++)
-        if (diagnosis_is_usable(diagnoses[i]))
+        if (diagnosis_is_usable(diagnoses[i]) && !judgement_is_copy(diagnoses, count, i))
             views_add(&views, diagnoses[i]);
     /* A member that has lost a file is silent on purpose, so its links are not to blame. */
     for (uint32_t i = 0; i < views.count; i++)
         views.missed[i] &= ~views_with(&views, "file_lost", 0);
+    views.moved = views_moved(&views);
     views.paused = views_with(&views, "paused", 0);
     views.unfit |= views_with(&views, "trouble", 0); /* Releases up to 0.4.0 lack is_unfit. */
     ret_judgement->best = views.best;
@@ -929,7 +982,8 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
     judgement_set_margin(ret_judgement, &views);
     judgement_add_cuts(ret_judgement, &views);
     for (size_t i = 0; i < count; i++)
-        if (diagnosis_is_usable(diagnoses[i]) && !diagnosis_is_foreign(diagnoses[i], views.best))
+        if (diagnosis_is_usable(diagnoses[i]) && !diagnosis_is_foreign(diagnoses[i], views.best) &&
+            !judgement_is_copy(diagnoses, count, i))
             judgement_add_reported(ret_judgement, &views, diagnoses[i]);
     judgement_add_contrasts(ret_judgement, &views, diagnoses, count);
     judgement_refer_symptoms(ret_judgement);

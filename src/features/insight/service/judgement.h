@@ -18,6 +18,8 @@
 
 #define JUDGEMENT_FINDINGS_MAX 128u
 #define JUDGEMENT_TEXT_BYTES 768u
+/* This many recent changes of leader are a finding. */
+#define LEADERS_MANY 3u
 
 /* The advice for a mere symptom begins with this. The judgement replaces such an advice if any member
  * has found a possible cause. */
@@ -79,7 +81,12 @@ struct judgement {
  * Of several clusters, the one with the most answers counts. Returns NULL without any answer. */
 const Decree__V1__Diagnosis *judgement_best(Decree__V1__Diagnosis *const *diagnoses, size_t count);
 
-/* Joins the diagnoses into a judgement. Those that are NULL, or lack the field `quorum`, are left out. */
+/* Returns true if diagnoses[at] comes from a second process of its member, which the peers ignore.
+ * What that process sees says nothing about the member or its links. */
+bool judgement_is_copy(Decree__V1__Diagnosis *const *diagnoses, size_t count, size_t at);
+
+/* Joins the diagnoses into a judgement. Those that are NULL, lack the field `quorum`, or come from
+ * a copy are left out. */
 void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const *diagnoses,
                   size_t count);
 

@@ -43,13 +43,17 @@ static void occasions_add(struct occasions *occasions, uint64_t now_ms)
     occasions->times_ms[occasions->count++ % OCCASIONS_MAX] = now_ms;
 }
 
+static bool occasion_is_recent(uint64_t time_ms, uint64_t now_ms)
+{
+    return time_ms != 0 && now_ms - time_ms <= MONITOR_RECENT_MS;
+}
+
 uint32_t occasions_recent(const struct occasions *occasions, uint64_t now_ms)
 {
     uint32_t count = 0;
 
     for (size_t i = 0; i < OCCASIONS_MAX && i < occasions->count; i++)
-        count += occasions->times_ms[i] != 0 &&
-                 now_ms - occasions->times_ms[i] <= MONITOR_RECENT_MS;
+        count += occasion_is_recent(occasions->times_ms[i], now_ms);
     return count;
 }
 
@@ -368,8 +372,20 @@ static void follow_leader(struct monitor *monitor, const struct monitor_reading 
         monitor->on_change(monitor->context, MONITOR_LEADER_LOST, 0, 0);
     }
     if (reading->node.leader_changes != monitor->last.leader_changes &&
-        monitor->now_ms - monitor->began_ms >= monitor->grace_ms)
+        monitor->now_ms - monitor->began_ms >= monitor->grace_ms) {
+        monitor->leader_rounds[monitor->leaders.count % OCCASIONS_MAX] = reading->round;
         occasions_add(&monitor->leaders, monitor->now_ms);
+    }
+}
+
+size_t monitor_leader_rounds(const struct monitor *monitor, uint64_t ret_rounds[OCCASIONS_MAX])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < OCCASIONS_MAX; i++)
+        if (occasion_is_recent(monitor->leaders.times_ms[i], monitor->now_ms))
+            ret_rounds[count++] = monitor->leader_rounds[i];
+    return count;
 }
 
 bool monitor_election_is_overdue(const struct monitor *monitor)

@@ -65,6 +65,7 @@ struct monitor_reading {
     uint32_t heard; /* has a bit for the seat of each peer that is heard */
     uint32_t link_breaks[ROSTER_SEATS], link_replacements[ROSTER_SEATS];
     uint64_t runs[ROSTER_SEATS], applied[ROSTER_SEATS]; /* as in struct engine_progress */
+    uint64_t round;                                     /* of the leader's ballot */
     bool has_leader, has_quorum;
     bool is_disk_low, is_disk_full;
     struct node_figures node;
@@ -110,6 +111,7 @@ struct monitor {
     uint64_t stall_length_ms; /* the length of the last stall */
     uint64_t cpu_waited_ms;
     struct occasions leaders, stalls;
+    uint64_t leader_rounds[OCCASIONS_MAX]; /* indexed like leaders.times_ms */
     struct node_figures last;
     uint32_t period;
     struct amounts syncs[PERIODS];
@@ -158,6 +160,9 @@ uint64_t monitor_noise_us(const struct monitor *monitor);
 bool monitor_peer_is_stuck(const struct monitor *monitor, const struct monitored_peer *peer);
 
 struct disk_verdict monitor_disk(const struct monitor *monitor);
+
+/* Writes the rounds of the recent changes of leader, and returns their number. */
+size_t monitor_leader_rounds(const struct monitor *monitor, uint64_t ret_rounds[OCCASIONS_MAX]);
 
 /* Returns how many of the recorded events lie within the last MONITOR_RECENT_MS, up to
  * OCCASIONS_MAX. */
