@@ -372,6 +372,23 @@ def test_unread_answers_of_writes_leave_memory_for_others(limited):
     assert [pair.value for pair in answer.responses[1].response_range.kvs] == [NOISE[:50_000]] * 8
 
 
+def test_answers_of_writes_do_not_wait_for_cancelled_ones(limited):
+    node = limited(1, 8 * 10**9)[0].started().nodes[0]
+    values = [NOISE[number:number + 50_000] for number in range(8)]
+    for number, value in enumerate(values):
+        node.client.put(key_of(number), value)
+    txn = messages.TxnRequest(success=[messages.RequestOp(request_put=messages.PutRequest(key=b"a")), *[
+        messages.RequestOp(request_range=messages.RangeRequest(key=key_of(number))) for number in range(8)]])
+    streams = range(1, 201, 2)
+    with h2.Connection(node.client_port) as writer:
+        writer.send(b"".join(h2.request(id, "/etcdserverpb.KV/Txn", h2.message(txn.SerializeToString())) for id in streams))
+        writer.wait_for(lambda kind, *_: kind == h2.HEADERS)
+        writer.send(b"".join(h2.frame(h2.RST_STREAM, 0, id, (8).to_bytes(4, "big")) for id in streams))
+        answers = at_once(16, lambda _: node.client.call("/etcdserverpb.KV/Txn", txn, messages.TxnResponse, SECONDS), range(32))
+    for answer in answers:
+        assert [each.response_range.kvs[0].value for each in answer.responses[1:]] == values
+
+
 def damage_a_value(node):
     """Damages the first value in the newest segment of the journal that has values. Which segment that is depends on
     timing."""

@@ -353,11 +353,13 @@ struct large_answer {
     const struct kv *kv;
     /* The answer is not kept in memory, so the first pass only counts its bytes. */
     bool is_measured;
-    bool is_counted;      /* It counts in large_answers.count. */
-    struct spool spool;   /* the unsent bytes, while the answer is sent in pieces */
-    size_t size;          /* the size of the message while it is sent in pieces; else 0 */
-    size_t counted_bytes; /* the bytes that this answer adds to large_answers.spooled_bytes */
-    uint64_t read_ms;     /* when the client last took a piece */
+    bool is_counted; /* It counts in large_answers.count. */
+    bool is_builder; /* It has had its turn in large_answers.unbuilt, and holds up the others. */
+    struct fair_ticket ticket; /* open while it waits in that queue */
+    struct spool spool;        /* the unsent bytes, while the answer is sent in pieces */
+    size_t size;               /* the size of the message while it is sent in pieces; else 0 */
+    size_t counted_bytes;      /* the bytes that this answer adds to large_answers.spooled_bytes */
+    uint64_t read_ms;          /* when the client last took a piece */
 };
 
 static void copy_frame(struct large_answer *large, size_t end)
@@ -575,6 +577,49 @@ static void begin_sending(struct large_answer *large)
     call->answer = on_room;
 }
 
+/* ---- the answers of writes ---- */
+
+/* Lets the next waiting answer of a write begin, unless another one is being built. */
+static void choose_builder(struct large_answers *answers)
+{
+    struct tasks *tasks = answers->services->tasks;
+    struct large_answer *large;
+
+    if (answers->has_builder || fair_queue_is_empty(&answers->unbuilt) || tasks->is_stopped)
+        return;
+    large = list_owner(fair_queue_next(&answers->unbuilt), struct large_answer, ticket);
+    fair_queue_charge(&answers->unbuilt, large->ticket.share, 1);
+    fair_ticket_close(&large->ticket, &answers->unbuilt, tasks_now_ms(tasks));
+    large->is_builder = answers->has_builder = true;
+    tasks_add(tasks, &large->deferred.task);
+}
+
+/* Queues an answer for its turn as the builder. That wait depends on no client, because an answer
+ * that is large or has no reader ends its turn at once, and is measured. */
+static void wait_to_build(struct large_answer *large, struct large_answers *answers)
+{
+    struct fair_share *share = call_share(large->deferred.call, &answers->unbuilt);
+
+    large->is_measured = share == NULL;
+    if (share == NULL)
+        return;
+    fair_ticket_open(&large->ticket, share, 1);
+    fair_ticket_wait(&large->ticket, &answers->unbuilt);
+}
+
+static void stop_building(struct large_answer *large)
+{
+    struct large_answers *answers = call_services(large->deferred.call)->large_answers;
+
+    if (large->ticket.share != NULL)
+        fair_ticket_close(&large->ticket, &answers->unbuilt,
+                          tasks_now_ms(answers->services->tasks));
+    if (!large->is_builder)
+        return;
+    large->is_builder = answers->has_builder = false;
+    choose_builder(answers);
+}
+
 /* ---- the first pass ---- */
 
 /* Does the next slice of the first pass over a large answer. Returns true if there is more.
@@ -586,8 +631,11 @@ static bool read_some(struct large_answer *large)
 {
     const struct grpc_call *call = large->deferred.call;
     const struct member_memory *memory = call_backend(call)->memory;
-    uint64_t parts = is_in_the_way(large) ? 1 : STREAMED_PARTS;
+    uint64_t parts = large->is_counted && is_in_the_way(large) ? 1 : STREAMED_PARTS;
 
+    if (large->is_builder &&
+        (!grpc_may_answer(call) || needs_spool(call, large->frame.size + large->whole.size)))
+        large->is_measured = true;
     if (!put_together(large)) {
         if (!large->whole.failed)
             write_lengths(large);
@@ -596,8 +644,10 @@ static bool read_some(struct large_answer *large)
     if (memory != NULL && large->whole.size > memory->budget.whole_answer / parts &&
         grpc_takes_pieces(call))
         large->is_measured = true;
-    if (large->is_measured)
+    if (large->is_measured) {
         byte_buffer_release(&large->whole);
+        stop_building(large);
+    }
     return true;
 }
 
@@ -606,8 +656,11 @@ static enum deferred_state large_answer_step(struct deferred_call *deferred, boo
     struct large_answer *large = list_owner(deferred, struct large_answer, deferred);
     struct grpc_call *call = deferred->call;
 
+    if (!stop && large->ticket.share != NULL)
+        return DEFERRED_WAITS;
     if (!stop && read_some(large))
         return DEFERRED_WORKS;
+    stop_building(large);
     if (large->is_counted)
         large_answers_leave(call);
     if (!stop && !large->whole.failed &&
@@ -647,12 +700,13 @@ static void answer_later(struct answer *answer)
         large->frame.data = memcpy(frame, answer->out->data, answer->out->size);
         large->frame.size = answer->out->size;
         byte_buffer_release(answer->out);
-        /* The answer of a write cannot wait for room. It is streamed instead, and leaves the last
-         * place to reads. */
-        large->is_measured = call->has_proposed && answers->count + 1 >= LARGE_ANSWERS_MAX &&
-                             large->spool.heap != NULL && grpc_takes_pieces(call);
-        large->is_counted = !large->is_measured;
+        /* The answer of a write cannot wait for room. It has a queue of its own, and leaves the
+         * last place to reads. */
+        large->is_counted = !call->has_proposed || answers->count + 1 < LARGE_ANSWERS_MAX ||
+                            large->spool.heap == NULL || !grpc_takes_pieces(call);
         answers->count += large->is_counted;
+        if (!large->is_counted)
+            wait_to_build(large, answers);
     } else {
         large->whole = *answer->out;
         *answer->out = (struct byte_buffer){0};
@@ -661,6 +715,7 @@ static void answer_later(struct answer *answer)
     grpc_keep(call);
     grpc_lift_own_deadline(call);
     deferred_call_add(&large->deferred);
+    choose_builder(answers);
 }
 
 /* ---- waiting for room ---- */
@@ -770,12 +825,14 @@ void large_answers_init(struct large_answers *answers, const struct services *se
 {
     *answers = (struct large_answers){.services = services};
     fair_queue_init(&answers->late, 1);
+    fair_queue_init(&answers->unbuilt, 1);
     task_init(&answers->serving, serve_late_answer, NULL);
 }
 
 void large_answers_release(struct large_answers *answers)
 {
     fair_queue_release(&answers->late);
+    fair_queue_release(&answers->unbuilt);
 }
 
 void answer_end(struct answer *answer, void (*again)(struct grpc_call *call))

@@ -39,6 +39,10 @@ struct large_answers { /* one for each member */
     /* True while a call that has just left the queue `late` is answered. That call may pass the
      * others in the queue. */
     bool is_serving;
+    /* The answers of writes that have found no room are built one at a time. The others wait in this
+     * queue meanwhile. */
+    struct fair_queue unbuilt;
+    bool has_builder;
 };
 
 void large_answers_init(struct large_answers *answers, const struct services *services);

@@ -3,6 +3,7 @@
 #include "kv_messages.h"
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
+#define TAG_BYTES 2u /* the kind of a field that has a length */
 #define HEADER_BYTES_MAX (4u * (1 + VARINT_BYTES_MAX))
 
 static const struct wire_field RANGE_FIELDS[] = {
@@ -101,26 +102,50 @@ size_t pair_written_size(const struct kv_pair *pair, bool keys_only)
     return 1 + wire_varint_size(size) + size;
 }
 
+/* A pair's size is known before it is written, so these check no bounds. Lists spend most of their
+ * time here. Each returns the end of its field. */
+static inline uint8_t *put_field(uint8_t *at, uint32_t tag, uint64_t number)
+{
+    *at++ = (uint8_t)tag;
+    for (; number >= 0x80; number >>= 7)
+        *at++ = (uint8_t)(number | 0x80);
+    *at = (uint8_t)number;
+    return at + 1;
+}
+
+static inline uint8_t *put_number(uint8_t *at, uint32_t field, int64_t number)
+{
+    return number != 0 ? put_field(at, field << 3, (uint64_t)number) : at;
+}
+
+static inline uint8_t *put_bytes(uint8_t *at, uint32_t field, struct kv_bytes bytes)
+{
+    if (bytes.size == 0)
+        return at;
+    at = put_field(at, field << 3 | TAG_BYTES, bytes.size);
+    memcpy(at, bytes.data, bytes.size);
+    return at + bytes.size;
+}
+
 void pair_write(struct byte_buffer *out, uint32_t field, const struct kv_pair *pair, bool keys_only)
 {
     struct kv_bytes value = keys_only ? (struct kv_bytes){NULL, 0} : pair->value;
     size_t size = pair_body_size(pair, keys_only);
     size_t whole = 1 + wire_varint_size(size) + size;
     uint8_t *room = byte_buffer_reserve(out, whole);
-    struct writer writer;
+    uint8_t *at;
 
     if (room == NULL)
         return;
-    writer_init(&writer, room, whole);
-    wire_write_message_head(&writer, field, size);
-    wire_write_bytes(&writer, 1, pair->key);
-    wire_write_int(&writer, 2, (uint64_t)pair->create_revision);
-    wire_write_int(&writer, 3, (uint64_t)pair->mod_revision);
-    wire_write_int(&writer, 4, (uint64_t)pair->version);
-    wire_write_bytes(&writer, 5, value);
-    wire_write_int(&writer, 6, (uint64_t)pair->lease);
-    assert(!writer.failed);
-    assert(writer.at == writer.end);
+    assert(field < 16);
+    at = put_field(room, field << 3 | TAG_BYTES, size);
+    at = put_bytes(at, 1, pair->key);
+    at = put_number(at, 2, pair->create_revision);
+    at = put_number(at, 3, pair->mod_revision);
+    at = put_number(at, 4, pair->version);
+    at = put_bytes(at, 5, value);
+    at = put_number(at, 6, pair->lease);
+    assert(at == room + whole);
     byte_buffer_grew(out, whole);
 }
 
@@ -128,7 +153,7 @@ void pair_write(struct byte_buffer *out, uint32_t field, const struct kv_pair *p
  * makes room if the length needs more. */
 size_t message_begin(struct byte_buffer *out, uint32_t field)
 {
-    uint8_t head[] = {(uint8_t)(field << 3 | 2), 0};
+    uint8_t head[] = {(uint8_t)(field << 3 | TAG_BYTES), 0};
 
     assert(field < 16);
     byte_buffer_append(out, head, sizeof(head));

@@ -83,23 +83,6 @@ bool wire_next(struct reader *reader, struct wire_item *ret_item)
     return !reader->failed;
 }
 
-size_t wire_varint_size(uint64_t number)
-{
-    unsigned bits = 64u - (unsigned)__builtin_clzll(number | 1);
-
-    return (bits + 6) / 7;
-}
-
-size_t wire_int_size(uint64_t number)
-{
-    return number == 0 ? 0 : 1 + wire_varint_size(number);
-}
-
-size_t wire_bytes_size(size_t size)
-{
-    return size == 0 ? 0 : 1 + wire_varint_size(size) + size;
-}
-
 void wire_write_int(struct writer *writer, uint32_t field, uint64_t number)
 {
     if (number == 0)
