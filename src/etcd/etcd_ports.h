@@ -38,6 +38,7 @@ struct password_work {
 
 struct etcd_crypto {
     struct sha256 *(*sum_new)(void); /* begins a SHA-256; returns NULL when out of memory */
+    /* Any thread may call this, but only one at a time for each sum. */
     void (*sum_add)(struct sha256 *sum, const void *data, size_t size);
     /* Finishes a SHA-256, and writes its digest. It may be called only once for each sum. */
     void (*sum_end)(struct sha256 *sum, uint8_t ret_sum[SHA256_BYTES]);
@@ -74,7 +75,7 @@ struct etcd_jwt {
 
 #define AUTH_JOB_DATA_BYTES 320u
 
-enum auth_job_kind { AUTH_JOB_HASH = 1, AUTH_JOB_SIGN };
+enum auth_job_kind { AUTH_JOB_HASH = 1, AUTH_JOB_SIGN, AUTH_JOB_SUM };
 
 enum auth_job_outcome {
     AUTH_JOB_DONE = 1,

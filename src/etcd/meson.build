@@ -15,7 +15,7 @@ etcd_sources = [
   'lock/election_observe.c', 'lock/lock_contender.c', 'lock/lock_keys.c', 'lock/lock_service.c',
   'login/auth_service.c',
   'maintenance/auto_compactor.c', 'maintenance/cluster_service.c', 'maintenance/maintenance_service.c',
-  'maintenance/members_service.c', 'maintenance/publisher.c', 'maintenance/snapshot_service.c',
+  'maintenance/members_service.c', 'maintenance/publisher.c', 'maintenance/snapshot_service.c', 'maintenance/snapshot_sum.c',
   'registers/register_errors.c', 'registers/register_load.c', 'registers/register_service.c',
   'rights/auth_state.c', 'rights/auth_tokens.c', 'rights/caller.c', 'rights/login_cache.c', 'rights/password_hash.c',
   'rights/rights.c', 'rights/rights_barrier.c', 'rights/simple_token.c', 'rights/token_table.c',

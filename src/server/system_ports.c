@@ -99,7 +99,10 @@ static void system_add_job(void *context, enum auth_job_kind kind, struct auth_j
 {
     struct system_ports *system = context;
 
-    auth_workers_add(kind == AUTH_JOB_HASH ? &system->hashers : &system->signers, job);
+    auth_workers_add(kind == AUTH_JOB_HASH   ? &system->hashers
+                     : kind == AUTH_JOB_SIGN ? &system->signers
+                                             : &system->summers,
+                     job);
 }
 
 static void system_audit(void *context, const struct audit_entry *entry)
@@ -228,12 +231,14 @@ void system_ports_start(struct system_ports *system, uv_loop_t *loop, struct loo
     auth_workers_start(&system->hashers, loop, owner,
                        half < AUTH_WORKERS_MAX ? half : AUTH_WORKERS_MAX);
     auth_workers_start(&system->signers, loop, owner, 1);
+    auth_workers_start_helper(&system->summers, loop, owner);
 }
 
 void system_ports_close(struct system_ports *system)
 {
     auth_workers_close(&system->hashers);
     auth_workers_close(&system->signers);
+    auth_workers_close(&system->summers);
 }
 
 void system_ports_release(struct system_ports *system)

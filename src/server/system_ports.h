@@ -12,6 +12,7 @@
 struct system_ports {
     /* Hashing and signing have separate threads, so that wrong passwords delay no signature. */
     struct auth_workers hashers, signers;
+    struct auth_workers summers; /* for the SHA-256 of snapshots */
     struct audit_log audit;
     struct jwt_keys jwt; /* all zero for simple tokens */
     char root_hash[PASSWORD_HASH_BYTES + 1];
@@ -29,8 +30,8 @@ int system_ports_check(const struct settings *settings, bool is_founding, char *
 int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_options *options,
                       char *error_text);
 
-/* Starts the workers that hash passwords and sign tokens. They keep `owner` open until they are
- * closed. */
+/* Starts the workers that hash passwords, sign tokens and sum snapshots. They keep `owner` open
+ * until they are closed. */
 void system_ports_start(struct system_ports *system, uv_loop_t *loop, struct loop_part *owner);
 
 /* Ends all jobs of the workers. Call it after the services have stopped. */

@@ -29,6 +29,7 @@
 #include "rights.h"
 #include "rpc.pb-c.h"
 #include "snapshot.h"
+#include "snapshot_sum.h"
 
 #define SNAPSHOT_BLOB_BYTES (32u << 10)
 #define STREAMS_MAX 8u
@@ -54,17 +55,18 @@ struct snapshot_stream {
      * waits for the remaining times of the leases. */
     struct snapshot_writer *native;
     struct etcd_writer *writer;
-    struct sha256 *sum;
-    uint8_t *blob;
+    struct snapshot_sum *sum; /* The next blob is built in its room. */
     size_t blob_size;
     uint64_t begun_ms, waiting_since_ms;
     uint64_t time_ms; /* the time that the snapshot may take, once it is measured */
     Etcdserverpb__SnapshotResponse__Confirmation confirmation;
     bool measured, summed;
+    bool is_sent;       /* All blobs before the sum are sent. */
     bool names_cluster; /* The client wants the cluster's identity in the file. */
 };
 
 _Static_assert(sizeof(struct snapshot_stream) <= GRPC_STATE_BYTES, "a call has room for it");
+_Static_assert(SNAPSHOT_SUM_BATCH_BYTES % SNAPSHOT_BLOB_BYTES == 0, "whole blobs fill a batch");
 
 static struct snapshot_stream *snapshot_stream_of(struct grpc_call *call)
 {
@@ -85,15 +87,13 @@ static void snapshot_close(struct grpc_call *call)
         return;
     list_remove(&stream->link);
     stream->pump->count--;
-    stream->pump->crypto->sum_free(stream->sum);
+    snapshot_sum_free(stream->sum);
     stream->pump = NULL;
     snapshot_writer_free(stream->native);
     etcd_writer_free(stream->writer);
-    free(stream->blob);
     stream->native = NULL;
     stream->writer = NULL;
     stream->sum = NULL;
-    stream->blob = NULL;
 }
 
 /* Ends the call with this status. The snapshot's memory is freed first, so that it is available
@@ -128,7 +128,7 @@ static uint64_t stream_left(const struct snapshot_stream *stream)
  * when the snapshot has no more bytes. */
 static bool fill_blob(struct snapshot_stream *stream)
 {
-    uint8_t *room = stream->blob + stream->blob_size;
+    uint8_t *room = snapshot_sum_room(stream->sum) + stream->blob_size;
     size_t size = SNAPSHOT_BLOB_BYTES - stream->blob_size, got;
     int error;
 
@@ -153,11 +153,23 @@ static void stream_pause(struct snapshot_stream *stream)
     tasks_add_in(stream->pump->tasks, &stream->pump->poll, PAUSE_MS);
 }
 
-static void wait_for_client(struct snapshot_stream *stream)
+/* Makes the stream wait for its client, or for the thread that computes its sum. */
+static void stream_wait(struct snapshot_stream *stream)
 {
     list_remove(&stream->link);
     list_append(&stream->pump->waiting, &stream->link);
     stream->waiting_since_ms = tasks_now_ms(stream->pump->tasks);
+}
+
+static void stream_wake(void *context)
+{
+    struct snapshot_stream *stream = context;
+
+    if (stream->pump == NULL)
+        return;
+    list_remove(&stream->link);
+    list_append(&stream->pump->working, &stream->link);
+    tasks_add(stream->pump->tasks, &stream->pump->work);
 }
 
 /* Sends the filled blob to the client. Returns true if it was sent. */
@@ -174,23 +186,26 @@ static bool stream_send_blob(struct snapshot_stream *stream, uint64_t left)
     if (stream->confirmation != ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__NOT_ASKED)
         response.run = call_services(snapshot_call_of(stream))->run;
     response.remaining_bytes = left;
-    response.blob = (ProtobufCBinaryData){stream->blob_size, stream->blob};
+    response.blob = (ProtobufCBinaryData){stream->blob_size, snapshot_sum_room(stream->sum)};
     if (!stream->summed)
         response.version = (char *)(uintptr_t)ETCD_VERSION;
     error = grpc_stream_send_message(snapshot_call_of(stream), &response.base);
     if (error == DECREE_FULL)
-        wait_for_client(stream);
+        stream_wait(stream);
     else if (error != 0)
         stream_fail(stream, DECREE_NOMEM);
     return error == 0;
 }
 
-/* Makes the last blob, which is the SHA-256 of all earlier ones. */
-static void make_sum(struct snapshot_stream *stream)
+/* Sends the last blob, which is the SHA-256 of all earlier ones. */
+static void stream_send_sum(struct snapshot_stream *stream)
 {
-    stream->pump->crypto->sum_end(stream->sum, stream->blob);
+    if (!stream->summed)
+        snapshot_sum_end(stream->sum);
     stream->blob_size = SHA256_BYTES;
     stream->summed = true;
+    if (stream_send_blob(stream, 0))
+        stream_end(stream, GRPC_OK, "");
 }
 
 /* Makes the writer for etcd's format. Only the leader knows the remaining times of the leases,
@@ -233,23 +248,21 @@ static void stream_measure(struct snapshot_stream *stream)
         stream->time_ms = timeout_ms + stream_left(stream) * timeout_ms / BYTES_PER_TIMEOUT;
 }
 
-/* Does one slice of work on a snapshot, which takes about 0.1 ms. */
-static void stream_work(struct snapshot_stream *stream)
+/* Does one slice of work on a snapshot, which takes less than 0.1 ms. A polite stream does not work
+ * while its sum is computed, so the two together take one core at most. */
+static void stream_work(struct snapshot_stream *stream, bool is_polite)
 {
     if (!stream->measured) {
         stream_measure(stream);
-    } else if (stream->summed) {
-        if (stream_send_blob(stream, 0))
-            stream_end(stream, GRPC_OK, "");
-    } else if (fill_blob(stream)) {
-        uint64_t left = stream_left(stream);
-
-        if (!stream_send_blob(stream, left))
-            return;
-        stream->pump->crypto->sum_add(stream->sum, stream->blob, stream->blob_size);
+    } else if (stream->is_sent && !snapshot_sum_is_busy(stream->sum)) {
+        stream_send_sum(stream);
+    } else if (stream->is_sent || !snapshot_sum_make_room(stream->sum) ||
+               (is_polite && snapshot_sum_is_busy(stream->sum))) {
+        stream_wait(stream);
+    } else if (fill_blob(stream) && stream_send_blob(stream, stream_left(stream))) {
+        snapshot_sum_grew(stream->sum, stream->blob_size);
         stream->blob_size = 0;
-        if (left == 0)
-            make_sum(stream);
+        stream->is_sent = stream_left(stream) == 0;
     }
 }
 
@@ -283,10 +296,12 @@ static void pump_work(struct task *task)
     struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, work);
     uint64_t began_ns = tasks_now_ns(pump->tasks), rest_ms;
     uint32_t slices;
+    bool is_polite;
 
     if (list_alone(&pump->working))
         return;
     tasks_note_bulk(pump->tasks, (uint64_t)kv_revision(pump->backend->ops->kv(pump->backend)));
+    is_polite = pump->tasks->has_bulk && pump_growth(pump) <= pump->growth_max / 2;
     slices = tasks_bulk_slices(pump->tasks, SLICES_PER_TURN);
     for (bool has_room = true; has_room && !list_alone(&pump->working);
          has_room = tasks_spend(pump->tasks) && --slices > 0) {
@@ -294,12 +309,12 @@ static void pump_work(struct task *task)
 
         list_remove(link);
         list_append(&pump->working, link);
-        stream_work(list_owner(link, struct snapshot_stream, link));
+        stream_work(list_owner(link, struct snapshot_stream, link), is_polite);
     }
     if (list_alone(&pump->working))
         return;
     rest_ms = tasks_rest_ms(pump->tasks, began_ns);
-    if (rest_ms > 0 && pump_growth(pump) <= pump->growth_max / 2)
+    if (rest_ms > 0 && is_polite)
         tasks_add_in(pump->tasks, task, rest_ms);
     else
         tasks_add(pump->tasks, task);
@@ -428,9 +443,8 @@ static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *p
         lessor_checkpoint_stale(call_services(snapshot_call_of(stream))->lessor);
     if (stream->native != NULL)
         snapshot_writer_stay_released(stream->native);
-    stream->sum = pump->crypto->sum_new();
-    stream->blob = malloc(SNAPSHOT_BLOB_BYTES);
-    if ((is_native && stream->native == NULL) || stream->sum == NULL || stream->blob == NULL)
+    stream->sum = snapshot_sum_new(pump->ports, stream_wake, stream);
+    if ((is_native && stream->native == NULL) || stream->sum == NULL)
         stream_fail(stream, DECREE_NOMEM);
     else
         tasks_add(pump->tasks, &pump->work);
@@ -465,13 +479,7 @@ static void snapshot_call_half_close(struct grpc_call *call)
 
 static void snapshot_call_writable(struct grpc_call *call)
 {
-    struct snapshot_stream *stream = snapshot_stream_of(call);
-
-    if (stream->pump == NULL)
-        return;
-    list_remove(&stream->link);
-    list_append(&stream->pump->working, &stream->link);
-    tasks_add(stream->pump->tasks, &stream->pump->work);
+    stream_wake(snapshot_stream_of(call));
 }
 
 const struct grpc_stream_handler maintenance_snapshot_handler = {
@@ -485,7 +493,7 @@ void snapshot_pump_init(struct snapshot_pump *pump, const struct services *servi
                         uint32_t timeout_ms)
 {
     *pump = (struct snapshot_pump){.tasks = services->tasks,
-                                   .crypto = services->ports->crypto,
+                                   .ports = services->ports,
                                    .backend = services->backend,
                                    .timeout_ms = timeout_ms > 0 ? timeout_ms : TIMEOUT_MS};
     list_init(&pump->working);

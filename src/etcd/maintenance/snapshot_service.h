@@ -2,8 +2,8 @@
 /* snapshot_service.h -- writes the snapshots that clients have asked for, in slices.
  *
  * All snapshots together share the time budget of one turn (tasks.h). A snapshot whose client does
- * not read waits, and costs no work. While clients write, snapshots pause between their slices.
- * Otherwise hashing and sending them would use a whole core, and their client half of another.
+ * not read waits, and costs no work. While clients write, a snapshot takes a third of the loop's time at
+ * most, and pauses while a thread computes its sum (snapshot_sum.h). Otherwise it would take two cores.
  *
  * While a snapshot is under way, compaction frees no memory: overwritten records stay, and count for
  * the quota. So a snapshot ends with an error in these cases:
@@ -27,9 +27,9 @@ struct snapshot_pump {
     /* Three tasks serve the streams of all snapshots. `work` is queued while any stream has
      * work, `poll` while any waits for other members, and `check` while any exists. */
     struct task work, poll, check;
-    const struct etcd_crypto *crypto;
+    const struct etcd_ports *ports;
     struct backend *backend;
-    /* These list the snapshots that have work, and those whose client does not read. */
+    /* These list the snapshots that have work, and those that wait for their client or their sum. */
     struct list_link working, waiting;
     struct list_link pausing; /* streams that wait for other members, for some seconds at most */
     uint32_t count;

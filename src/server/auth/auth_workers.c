@@ -24,6 +24,7 @@ struct auth_thread {
     /* The thread's job, or NULL if it is free. Only the loop uses this field. */
     struct auth_job *job;
     uv_async_t *finished;
+    bool is_helper;
     pthread_cond_t changed;
     pthread_mutex_t mutex;   /* guards the next three fields */
     void (*run)(void *data); /* While this is not NULL, `data` belongs to the thread. */
@@ -48,7 +49,8 @@ static void *auth_thread_main(void *argument)
     id_t self = (id_t)gettid();
     bool is_abandoned;
 
-    (void)setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + NICE_STEPS);
+    if (!thread->is_helper)
+        (void)setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + NICE_STEPS);
     pthread_mutex_lock(&thread->mutex);
     while (!thread->stops) {
         void (*run)(void *data) = thread->run;
@@ -72,17 +74,18 @@ static void *auth_thread_main(void *argument)
 }
 
 /* Starts a thread that blocks all signals. Returns NULL if that fails. */
-static struct auth_thread *auth_thread_new(uv_async_t *finished)
+static struct auth_thread *auth_thread_new(struct auth_workers *workers)
 {
+    const char *name = workers->is_helper ? "decree-helper" : "decree-auth";
     struct auth_thread *thread = calloc(1, sizeof(*thread));
 
     if (thread == NULL)
         return NULL;
-    thread->finished = finished;
+    thread->finished = &workers->finished;
+    thread->is_helper = workers->is_helper;
     pthread_cond_init(&thread->changed, NULL);
     pthread_mutex_init(&thread->mutex, NULL);
-    if (thread_start_with_stack(&thread->id, "decree-auth", AUTH_STACK_BYTES, auth_thread_main,
-                                thread) == 0)
+    if (thread_start_with_stack(&thread->id, name, AUTH_STACK_BYTES, auth_thread_main, thread) == 0)
         return thread;
     auth_thread_free(thread);
     return NULL;
@@ -178,7 +181,7 @@ static void auth_workers_feed(struct auth_workers *workers, struct auth_thread *
         struct auth_job *job;
 
         if (*place == NULL)
-            *place = auth_thread_new(&workers->finished);
+            *place = auth_thread_new(workers);
         if (*place == NULL && workers->threads[0] != NULL)
             return; /* the job waits for the first thread */
         if (workers->queued > LONG_QUEUE_JOBS)
@@ -234,8 +237,8 @@ void auth_workers_add(struct auth_workers *workers, struct auth_job *job)
     }
 }
 
-void auth_workers_start(struct auth_workers *workers, uv_loop_t *loop, struct loop_part *owner,
-                        uint32_t thread_count)
+static void auth_workers_init(struct auth_workers *workers, uv_loop_t *loop,
+                              struct loop_part *owner, uint32_t thread_count)
 {
     int error;
 
@@ -246,7 +249,20 @@ void auth_workers_start(struct auth_workers *workers, uv_loop_t *loop, struct lo
     assert(error == 0); /* uv_async_init() needs no new descriptor, so it cannot fail. */
     workers->finished.data = owner;
     loop_part_hold(owner);
-    workers->threads[0] = auth_thread_new(&workers->finished);
+}
+
+void auth_workers_start(struct auth_workers *workers, uv_loop_t *loop, struct loop_part *owner,
+                        uint32_t thread_count)
+{
+    auth_workers_init(workers, loop, owner, thread_count);
+    workers->threads[0] = auth_thread_new(workers);
+}
+
+void auth_workers_start_helper(struct auth_workers *workers, uv_loop_t *loop,
+                               struct loop_part *owner)
+{
+    auth_workers_init(workers, loop, owner, 1);
+    workers->is_helper = true;
 }
 
 void auth_workers_close(struct auth_workers *workers)

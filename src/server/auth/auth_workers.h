@@ -26,12 +26,19 @@ struct auth_workers {
      * has no job waiting, its new job goes into the next round. */
     uint64_t round;
     uint32_t queued, thread_count;
+    bool is_helper;
     struct auth_thread *threads[AUTH_WORKERS_MAX];
 };
 
 /* Starts the workers. They keep `owner` open until they are closed. */
 void auth_workers_start(struct auth_workers *workers, uv_loop_t *loop, struct loop_part *owner,
                         uint32_t thread_count);
+
+/* Starts one worker for work that the loop would otherwise do. So it has the loop's priority, and
+ * its thread begins only with its first job. */
+void auth_workers_start_helper(struct auth_workers *workers, uv_loop_t *loop,
+                               struct loop_part *owner);
+
 void auth_workers_add(struct auth_workers *workers, struct auth_job *job);
 
 /* Ends all jobs at once. No job may be added afterwards. */
