@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "arithmetic.h"
-#include "catch_up.h"
 #include "checksum.h"
 #include "value.h"
 
@@ -26,6 +25,7 @@
     X(agrees, 1u << 20)           \
     X(is_before_oldest, 1u << 21) \
     X(tells_checked, 1u << 22)    \
+    X(has_types, 1u << 23)        \
     X(recognises, 1024u)          \
     X(can_exchange, 2048u)
 
@@ -54,27 +54,7 @@
 #define NOTE_HEAD_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
 #define SAMPLE_BYTES_MAX ((size_t)2 * VARINT_BYTES_MAX + SAMPLE_PARTS * sizeof(uint64_t))
 
-enum note_kind { NOTE_GREETING = 1, NOTE_SAMPLES = 3, NOTE_REGISTERS = CATCH_UP_NOTE };
-
-enum { HEARTBEAT_LOADS = 1, HEARTBEAT_HAS_CHECKPOINT };
-
-const struct decree_message *packed_seal(struct packed *packed, decree_node_id from)
-{
-    packed->message.from = from;
-    if (packed->carrier.command.value != NULL) {
-        packed->carrier.slot = 1;
-        packed->carrier.ballot = (struct decree_ballot){1, from};
-        packed->carrier.command.origin = from;
-        packed->message.pvalue_count = 1;
-        packed->message.pvalues = &packed->carrier;
-    }
-    return &packed->message;
-}
-
-void packed_release(struct packed *packed)
-{
-    decree_value_unref(packed->carrier.command.value);
-}
+enum note_kind { NOTE_GREETING = 1, NOTE_SAMPLES = 3 };
 
 /* ---- notes ---- */
 
@@ -197,108 +177,29 @@ bool samples_decode(const struct decree_value *bytes, struct samples_note *note)
     return true;
 }
 
-bool note_is_of_registers(const struct decree_value *bytes)
+/* ---- stamps ---- */
+
+static bool register_message_counts(enum decree_register_message_type type)
 {
-    return bytes->size > 0 && bytes->data[0] == NOTE_REGISTERS;
+    return type == DECREE_REGISTER_STATE || type == DECREE_REGISTER_PROMISE ||
+           type == DECREE_REGISTER_ACCEPTED || type == DECREE_REGISTER_REFUSED ||
+           type == DECREE_REGISTER_PAGE;
 }
 
-struct packed note_pack(decree_node_id to, struct decree_value *bytes)
+static bool log_message_counts(enum decree_message_type type)
 {
-    assert(bytes != NULL);
-    return (struct packed){.message = {.type = DECREE_HEARTBEAT_ACK, .to = to},
-                           .carrier.command.value = bytes};
+    return stamp_travels_with(type) || type == DECREE_P1B || type == DECREE_HEARTBEAT_ACK ||
+           type == DECREE_READ_OK;
 }
 
-const struct decree_value *note_unpack(const struct decree_message *message)
+bool stamp_names_run_in(const struct peer_message *message)
 {
-    return message->pvalues[0].command.value;
-}
-
-/* ---- additions to the messages of the cores ---- */
-
-void heartbeat_extra_pack(struct heartbeat_extra extra, struct decree_message *heartbeat)
-{
-    heartbeat->last = extra.greets;
-    heartbeat->count = 0;
-    if (extra.can_load)
-        heartbeat->count = extra.has_checkpoint ? HEARTBEAT_HAS_CHECKPOINT : HEARTBEAT_LOADS;
-}
-
-struct heartbeat_extra heartbeat_extra_unpack(const struct decree_message *heartbeat)
-{
-    return (struct heartbeat_extra){.greets = heartbeat->last == 1,
-                                    .can_load = heartbeat->count >= HEARTBEAT_LOADS,
-                                    .has_checkpoint = heartbeat->count == HEARTBEAT_HAS_CHECKPOINT};
-}
-
-void stamp_pack_accepted(struct stamp stamp, struct decree_register_message *vote)
-{
-    vote->first = stamp.lsn;
-    vote->next = stamp.run;
-}
-
-struct stamp stamp_unpack_accepted(const struct decree_register_message *vote)
-{
-    return (struct stamp){vote->first, vote->next};
-}
-
-void stamp_toggle_run(uint64_t run, struct decree_register_message *message)
-{
-    if (message->type == DECREE_REGISTER_STATE || message->type == DECREE_REGISTER_PROMISE ||
-        message->type == DECREE_REGISTER_ACCEPTED || message->type == DECREE_REGISTER_REFUSED ||
-        message->type == DECREE_REGISTER_PAGE)
-        message->number ^= run;
-}
-
-/* ---- slots and checkpoints ---- */
-
-struct packed slots_ask_pack(decree_node_id to, struct slots_ask ask)
-{
-    return (struct packed){.message = {.type = DECREE_CATCH_UP,
-                                       .to = to,
-                                       .slot = ask.first,
-                                       .last = INT64_MAX,
-                                       .decided = ask.first - 1,
-                                       .count = ask.is_repeated}};
-}
-
-struct slots_ask slots_ask_unpack(const struct decree_message *message)
-{
-    return (struct slots_ask){message->slot, message->count > 0};
-}
-
-struct packed piece_ask_pack(decree_node_id to, struct piece_ask ask)
-{
-    return (struct packed){.message = {.type = DECREE_CHECKPOINT_ASK,
-                                       .to = to,
-                                       .last = ask.offset,
-                                       .round = ask.digest,
-                                       .count = ask.count}};
-}
-
-struct piece_ask piece_ask_unpack(const struct decree_message *message)
-{
-    return (struct piece_ask){message->round, message->last, message->count};
-}
-
-struct packed piece_pack(decree_node_id to, const struct journal_piece *piece)
-{
-    return (struct packed){.message = {.type = DECREE_CHECKPOINT,
-                                       .to = to,
-                                       .slot = piece->bytes,
-                                       .last = piece->offset,
-                                       .round = piece->digest},
-                           .carrier.command.value = decree_value_ref(piece->value)};
-}
-
-bool piece_unpack(const struct decree_message *message, struct journal_piece *piece)
-{
-    struct decree_value *value = message->pvalue_count == 1 ? message->pvalues[0].command.value
-                                                            : NULL;
-
-    *piece = (struct journal_piece){message->round, message->slot, message->last, value};
-    return value != NULL && value->size > 0 && value->size <= PIECE_BYTES &&
-           piece->offset < piece->bytes && value->size <= piece->bytes - piece->offset;
+    if (message->protocol == PEER_PAXOS)
+        return log_message_counts(message->u.paxos->type);
+    if (message->protocol == PEER_REGISTER)
+        return register_message_counts(message->u.reg->type);
+    return peer_message_is(message, MEMBER_REGISTER_LIST) ||
+           peer_message_is(message, MEMBER_SURVEY_ASK) || peer_message_is(message, MEMBER_SURVEY);
 }
 
 /* ---- streams ---- */
@@ -306,7 +207,6 @@ bool piece_unpack(const struct decree_message *message, struct journal_piece *pi
 enum { STREAM_IS_PART = 1, STREAM_IS_REPEATED = 2, STREAM_IS_LAST = 4 };
 
 #define STREAM_SUM_BYTES 8u
-#define STREAM_INDEX_AT 26u
 
 void stream_seal(struct decree_value *bytes, const struct stream_message *message)
 {
@@ -341,38 +241,21 @@ struct decree_value *stream_encode(const struct stream_message *message)
     return bytes;
 }
 
-/* The index in `bytes` is repeated in the field `last`, so that traces can show it. */
-struct packed stream_pack(decree_node_id to, struct decree_value *bytes, bool is_again)
+bool stream_decode(const struct decree_value *bytes, struct stream_message *ret_stream)
 {
-    struct reader reader;
-
-    reader_init(&reader, bytes->data + STREAM_INDEX_AT, sizeof(uint64_t));
-    return (struct packed){.message = {.type = DECREE_CHECKPOINT,
-                                       .to = to,
-                                       .last = read_u64(&reader),
-                                       .again = is_again},
-                           .carrier.command.value = bytes};
-}
-
-struct decree_value *stream_unpack(const struct decree_message *message,
-                                   struct stream_message *ret_stream)
-{
-    struct decree_value *bytes = message->pvalue_count == 1 ? message->pvalues[0].command.value
-                                                            : NULL;
     struct reader reader;
     uint8_t kind, flags;
 
-    if (message->slot != 0 || bytes == NULL || bytes->size < STREAM_HEAD_BYTES ||
-        bytes->size > PIECE_BYTES)
-        return NULL;
+    if (bytes->size < STREAM_HEAD_BYTES || bytes->size > PIECE_BYTES)
+        return false;
     reader_init(&reader, bytes->data, bytes->size);
     if (read_u64(&reader) !=
         checksum(bytes->data + STREAM_SUM_BYTES, bytes->size - STREAM_SUM_BYTES, 0))
-        return NULL;
+        return false;
     kind = read_u8(&reader);
     flags = read_u8(&reader);
     if (kind < STREAM_REQUEST || kind > STREAM_GONE)
-        return NULL;
+        return false;
     *ret_stream = (struct stream_message){.kind = (enum stream_kind)kind,
                                           .is_part = (flags & STREAM_IS_PART) != 0,
                                           .is_repeated = (flags & STREAM_IS_REPEATED) != 0,
@@ -383,50 +266,5 @@ struct decree_value *stream_unpack(const struct decree_message *message,
     ret_stream->number = read_u64(&reader);
     ret_stream->body = reader.at;
     ret_stream->size = reader_left(&reader);
-    return bytes;
-}
-
-/* ---- the survey ---- */
-
-struct packed survey_ask_pack(decree_node_id to, struct survey_ask ask)
-{
-    return (struct packed){.message = {.type = DECREE_SURVEY_ASK,
-                                       .to = to,
-                                       .slot = ask.first,
-                                       .last = ask.epoch,
-                                       .round = ask.question,
-                                       .count = ask.is_repeated}};
-}
-
-struct survey_ask survey_ask_unpack(const struct decree_message *message)
-{
-    return (struct survey_ask){message->round, message->last, message->slot, message->count > 0};
-}
-
-struct packed survey_answer_pack(decree_node_id to, const struct survey_answer *answer)
-{
-    return (struct packed){
-        .message = {.type = DECREE_SURVEY,
-                    .to = to,
-                    .ballot = answer->promised,
-                    .slot = answer->ask.first,
-                    .last = answer->last,
-                    .decided = answer->decided,
-                    .round = answer->ask.question,
-                    .count = answer->ask.first == 0 ? answer->is_damaged : answer->slot_count,
-                    .pvalue_count = answer->vote_count,
-                    .pvalues = answer->votes,
-                    .again = answer->ask.is_repeated}};
-}
-
-struct survey_answer survey_answer_unpack(const struct decree_message *message)
-{
-    return (struct survey_answer){.ask = {.question = message->round, .first = message->slot},
-                                  .decided = message->decided,
-                                  .promised = message->ballot,
-                                  .last = message->last,
-                                  .is_damaged = message->slot == 0 && message->count > 0,
-                                  .slot_count = message->slot == 0 ? 0 : message->count,
-                                  .vote_count = message->pvalue_count,
-                                  .votes = message->pvalues};
+    return true;
 }

@@ -1,33 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* messages.h -- encodes the messages that members exchange beside the protocols of their cores.
+/* messages.h -- encodes the values of the messages in base/port/member_message.h, and builds these messages.
  *
- * Each message has a struct. On the wire it uses the fields of a struct decree_message, because a new type or field
- * would end the connection to an earlier release. Only this codec knows which field holds what:
- *
- *     struct            type             slot    last     round      count            other fields
- *     a note            HEARTBEAT_ACK                     0                           its bytes
- *     greeting.checked  the greeting's note      lsn                                  age_ns: run; from commit a10c4632
- *     heartbeat_extra   HEARTBEAT                greets              0, 1 or 2
- *     the core's flags  HEARTBEAT_ACK                                see paxos/give_way.h
- *     stamp             P2A, P2B, DECISION       lsn                                  age_ns: run
- *     its run alone     see stamp_names_run_in()                                      age_ns: run; from commit a10c4632
- *     a hand-over       HAND_OVER                                    is_requested     see preference.h; from commit 89cd0750
- *     slots_ask         CATCH_UP         first   2^63-1              is_repeated      decided: first - 1
- *     journal_piece     CHECKPOINT       bytes   offset   digest                      its bytes
- *     stream_message    CHECKPOINT       0       index                                its bytes
- *     piece_ask         CHECKPOINT_ASK           offset   digest     count
- *     survey_ask        SURVEY_ASK       first   epoch    question   is_repeated
- *     survey_answer     SURVEY           0       last     question   is_damaged       ballot: promised; decided
- *                                        first            question   slot_count       pvalues: votes; decided
- *
- * Bytes travel as the value of a single pvalue with slot 1, the ballot (1, sender) and the sender as its origin. The
- * answer ACCEPTED of a register has a stamp in first and next. Earlier releases ignore stamps and extras.
- *
- * The notes of the registers have their sender's run in age_ns. Between two members that greet with tells_checked, the
- * answers of the registers have it in their number; see stamp_toggle_run(). Commit f224183a is the first that sends both.
- *
- * NOTES (peer_message_is_greeting()) consist of varints, and begin with their kind. Each release ignores the kinds
- * that it does not know.
+ * The values of the NOTES consist of varints, and begin with a number for their kind:
  *
  *     1 greeting    flags; the numbers of struct greeting in their order; the sender's contact; and, if the receiver
  *                   is behind, the sender's roster (roster.h)
@@ -48,6 +22,7 @@
  *     64, 256, 512, 2^17      all four are set from release 0.4.0 on; else is_old_release
  *     2^18, 2^19              lacks_part, holds_registers (from commit 2649a295)
  *     2^22                    tells_checked, which is set from release 0.6.0 on (from commit a10c4632)
+ *     2^23                    has_types, likewise (from commit FIRSTCOMMIT)
  *
  * If the sender's machine has versions, the flags also have (from commit f5ac819d):
  *
@@ -73,6 +48,7 @@
 
 #include "engine_types.h"
 #include "journal.h"
+#include "peer_message.h"
 #include "roster.h"
 
 /* The highest incarnation (count of a node's starts) that a greeting may report. The registers have
@@ -82,18 +58,15 @@
 /* A checkpoint is sent in pieces of this size. Its file has pieces of the same size, so nothing is
  * copied. */
 #define PIECE_BYTES (128u << 10)
-#define STAMP_RUN_MASK ((UINT64_C(1) << 28) - 1)
 
-struct packed { /* a message for a peer; the struct may be copied until packed_seal() */
-    struct decree_message message;
-    /* This pvalue carries the message's bytes, if it has any, and holds a reference on them. */
-    struct decree_pvalue carrier;
-};
-
-/* packed_seal() completes the message for the transport. packed_release() drops the reference on
- * its bytes after it is sent. */
-const struct decree_message *packed_seal(struct packed *packed, decree_node_id from);
-void packed_release(struct packed *packed);
+/* Returns a message without fields, which takes over the reference on `value`. The engine fills in
+ * the sender. */
+static inline struct peer_letter letter_of(enum member_message_type type, decree_node_id to,
+                                           struct decree_value *value)
+{
+    return (struct peer_letter){.protocol = PEER_MEMBER,
+                                .u.member = {.type = type, .to = to, .value = value}};
+}
 
 /* ---- notes: greetings, and checksums for the comparison of members ---- */
 
@@ -103,13 +76,6 @@ struct greeting_mark { /* how far a node's journal has come */
     uint64_t run;
     uint64_t incarnation; /* 0: the sender does not report its journal's progress yet */
     decree_lsn lsn;       /* the last durable record */
-};
-
-/* Says how far the sender's journal is durable. Votes carry this short form of struct
- * greeting_mark, so that peers can detect an old copy of the sender's data (marks.h). */
-struct stamp {
-    decree_lsn lsn;
-    uint64_t run; /* only the bits of STAMP_RUN_MASK; 0: the message does not name its run */
 };
 
 static inline struct stamp stamp_of_mark(struct greeting_mark mark)
@@ -136,13 +102,14 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     /* The sender's program no longer supports the version of the machine that is in force at its
      * applied slot. */
     bool is_before_oldest;
-    bool asks; /* The sender asks for a greeting in return. */
+    bool has_types; /* The sender needs none of forms_0_5.h. */
+    bool asks;      /* The sender asks for a greeting in return. */
     /* The sender has checked that its journal has everything that the receiver remembers of it.
      * So as far as the receiver can know, the sender's data directory is not an old copy
      * (marks.h). */
     bool recognises;
-    /* `checked` is the last your_mark that has passed this check. It travels as the stamp of the
-     * note, and not in its bytes. */
+    /* `checked` is the last your_mark that has passed this check. It is a field of the
+     * message, and not of its value. */
     bool tells_checked;
     struct stamp checked;
     uint64_t identity, former, epoch; /* These describe the sender's latest roster. */
@@ -194,36 +161,10 @@ struct decree_value *samples_encode(const struct samples_note *note);
 bool greeting_decode(const struct decree_value *bytes, struct greeting *greeting,
                      struct roster *roster);
 bool samples_decode(const struct decree_value *bytes, struct samples_note *note);
-bool note_is_of_registers(const struct decree_value *bytes);
 
-/* note_pack() wraps encoded bytes in a message, and takes over the reference on them. note_unpack()
- * returns the bytes of such a message. */
-struct packed note_pack(decree_node_id to, struct decree_value *bytes);
-const struct decree_value *note_unpack(const struct decree_message *message);
+/* ---- which messages have a stamp in their struct peer_extra ---- */
 
-/* ---- additions to the messages of the cores ---- */
-
-struct heartbeat_extra {
-    bool greets; /* the sender's release has greetings */
-    /* can_load says that the sender can load a checkpoint. has_checkpoint says that it also has a
-     * checkpoint of its own. An earlier release reads has_checkpoint only as can_load. */
-    bool can_load, has_checkpoint;
-};
-
-void heartbeat_extra_pack(struct heartbeat_extra extra, struct decree_message *heartbeat);
-struct heartbeat_extra heartbeat_extra_unpack(const struct decree_message *heartbeat);
-
-static inline void hand_over_pack(bool is_requested, struct decree_message *hand_over)
-{
-    hand_over->count = is_requested;
-}
-
-static inline bool hand_over_is_requested(const struct decree_message *hand_over)
-{
-    return hand_over->count > 0;
-}
-
-/* Returns true if messages of this type carry a struct stamp. These are the messages that reveal a
+/* Returns true if messages of this type have a whole stamp. These are the messages that reveal a
  * vote of their sender. The leader's announcements of decisions are among them, because a decision
  * may rest on the leader's own vote. */
 static inline bool stamp_travels_with(enum decree_message_type type)
@@ -231,62 +172,18 @@ static inline bool stamp_travels_with(enum decree_message_type type)
     return type == DECREE_P2A || type == DECREE_P2B || type == DECREE_DECISION;
 }
 
-/* Returns true if messages of this type name their sender's run, because only one run of a member may
- * give them (succession.h). Notes have their own rules. Release 0.5.0 names its run only in whole stamps. */
-static inline bool stamp_names_run_in(enum decree_message_type type)
+/* Returns true if the message names its sender's run, because only one run of a member may give it
+ * (succession.h). Greetings and samples have the run in their values. */
+bool stamp_names_run_in(const struct peer_message *message);
+
+/* ---- pieces of a checkpoint ---- */
+
+/* Returns true if a peer's piece, which may be NULL, lies inside its checkpoint. */
+static inline bool piece_is_valid(const struct piece_place *place, const struct decree_value *piece)
 {
-    return stamp_travels_with(type) || type == DECREE_P1B || type == DECREE_HEARTBEAT_ACK ||
-           type == DECREE_READ_OK || type == DECREE_SURVEY_ASK || type == DECREE_SURVEY;
+    return piece != NULL && piece->size > 0 && piece->size <= PIECE_BYTES &&
+           place->offset < place->bytes && piece->size <= place->bytes - place->offset;
 }
-
-static inline void stamp_pack_run(uint64_t run, struct decree_message *message)
-{
-    if (stamp_names_run_in(message->type))
-        message->age_ns = run & STAMP_RUN_MASK;
-}
-
-static inline void stamp_pack(struct stamp stamp, struct decree_message *vote)
-{
-    vote->last = stamp.lsn;
-    vote->age_ns = stamp.run;
-}
-
-static inline struct stamp stamp_unpack(const struct decree_message *vote)
-{
-    return (struct stamp){vote->last, vote->age_ns};
-}
-
-/* These put a stamp into an ACCEPTED message of the registers, and read it from there. */
-void stamp_pack_accepted(struct stamp stamp, struct decree_register_message *vote);
-struct stamp stamp_unpack_accepted(const struct decree_register_message *vote);
-
-/* The answers of the registers have no free field, so the whole id of the run is XORed into their
- * number. The sender does that with its own run, and the receiver with the run that counts. Any other
- * run's answer then matches no request. Messages that count in no quorum stay as they are. */
-void stamp_toggle_run(uint64_t run, struct decree_register_message *message);
-
-/* ---- slots and checkpoints ---- */
-
-/* Asks for the decided slots from `first` on. */
-struct slots_ask {
-    decree_slot first;
-    bool is_repeated;
-};
-
-struct piece_ask {
-    uint64_t digest; /* the digest of the checkpoint */
-    uint64_t offset;
-    uint32_t count; /* the number of pieces */
-};
-
-struct packed slots_ask_pack(decree_node_id to, struct slots_ask ask);
-struct slots_ask slots_ask_unpack(const struct decree_message *message);
-struct packed piece_ask_pack(decree_node_id to, struct piece_ask ask);
-struct piece_ask piece_ask_unpack(const struct decree_message *message);
-struct packed piece_pack(decree_node_id to, const struct journal_piece *piece);
-
-/* Returns false if the piece is invalid. Its value is borrowed from the message. */
-bool piece_unpack(const struct decree_message *message, struct journal_piece *piece);
 
 /* ---- a state transfer as a stream; see state_receiver.h ---- */
 
@@ -341,41 +238,7 @@ void stream_seal(struct decree_value *bytes, const struct stream_message *messag
  * without memory. */
 struct decree_value *stream_encode(const struct stream_message *message);
 
-/* Wraps an encoded message of a state transfer for the transport, and takes over the reference on
- * `bytes`. is_again becomes the field `again` of struct decree_message. */
-struct packed stream_pack(decree_node_id to, struct decree_value *bytes, bool is_again);
-
-/* Decodes a message of a state transfer, and returns its bytes, which are borrowed from `message`.
- * Returns NULL if it is another kind of message, or is damaged. */
-struct decree_value *stream_unpack(const struct decree_message *message,
-                                   struct stream_message *ret_stream);
-
-/* ---- a damaged member asks the others for their votes; see member_repair.h ---- */
-
-struct survey_ask {
-    uint64_t question; /* the number of the question */
-    uint64_t epoch;    /* the epoch of the sender's roster */
-    /* Asks for the votes from this slot on. With 0, it asks only how far the peer's promises,
-     * decisions and votes go. */
-    decree_slot first;
-    bool is_repeated;
-};
-
-struct survey_answer {
-    struct survey_ask ask; /* Of this struct, only `question` and `first` are sent. */
-    decree_slot decided;
-    /* These fields answer a question with `first` = 0. */
-    struct decree_ballot promised;
-    decree_slot last; /* the last slot with a vote */
-    bool is_damaged;
-    /* These fields answer a question for the votes in a range of slots. */
-    uint32_t slot_count, vote_count;
-    const struct decree_pvalue *votes; /* borrowed */
-};
-
-struct packed survey_ask_pack(decree_node_id to, struct survey_ask ask);
-struct survey_ask survey_ask_unpack(const struct decree_message *message);
-struct packed survey_answer_pack(decree_node_id to, const struct survey_answer *answer);
-struct survey_answer survey_answer_unpack(const struct decree_message *message);
+/* Decodes untrusted bytes, from which *ret_stream borrows its body. Returns false if they are damaged. */
+bool stream_decode(const struct decree_value *bytes, struct stream_message *ret_stream);
 
 #endif

@@ -116,7 +116,7 @@ struct ending {
 struct effect { /* an effect holds a reference on its value */
     enum effect_type type;
     union {
-        struct packed send;
+        struct peer_letter send;
         struct engine_event event;
         struct ending end;
         struct {
@@ -162,9 +162,9 @@ static inline void effects_add(struct effects *out, struct effect effect)
     out->list[out->count++] = effect;
 }
 
-static inline void effects_send(struct effects *out, struct packed packed)
+static inline void effects_send(struct effects *out, struct peer_letter letter)
 {
-    effects_add(out, (struct effect){EFFECT_SEND, {.send = packed}});
+    effects_add(out, (struct effect){EFFECT_SEND, {.send = letter}});
 }
 
 /* Sends a message of a state transfer. Without memory it is lost, as any message may be. */
@@ -174,7 +174,7 @@ static inline void effects_send_stream(struct effects *out, decree_node_id to,
     struct decree_value *bytes = stream_encode(message);
 
     if (bytes != NULL)
-        effects_send(out, stream_pack(to, bytes, false));
+        effects_send(out, letter_of(MEMBER_STREAM, to, bytes));
 }
 
 /* Returns when to call the machine again during a state transfer. `step` is the result of the

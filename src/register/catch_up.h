@@ -24,7 +24,7 @@
  * has a vote for every chosen value. So once a prepare quorum has answered, the member has a vote
  * or the decision for each value that was chosen before it asked.
  *
- * BYTES. Lists travel as notes between engines (member/messages.h), which earlier releases ignore.
+ * BYTES. Lists travel as notes between engines (member/messages.h).
  * Commit aa5aff4a is the first that sends them. All numbers are varints:
  *
  *     CATCH_UP_NOTE

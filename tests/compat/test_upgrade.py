@@ -232,6 +232,32 @@ def test_the_way_back_after_all_members_were_upgraded(released, tmp_path):
         cluster.close()
 
 
+@pytest.mark.parametrize("released", [LAST], indirect=True)
+@pytest.mark.parametrize("transport", ["tcp", "grpc", "http"])
+def test_killed_members_come_back_with_either_release(released, tmp_path, transport):
+    """The peers of a member that returns with 0.5.0 must stop sending it types that it does not know."""
+    cluster = Cluster(tmp_path, 3, [*STEADY, "--transport", transport])
+    try:
+        cluster.started()
+        with Load(cluster) as load, RegisterLoad(cluster) as registers:
+            for index, program in [(0, released), (1, released), (0, DECREE), (2, released), (1, DECREE), (0, released)]:
+                node = cluster.nodes[index]
+                node.kill()
+                node.program = program
+                cluster.start(node)
+                brought_up_to_date(node)
+                before = load.count()
+                wait_until(lambda: load.count() > before + 50, 60, "writes go on")
+        load.check()
+        registers.check()
+        assert not any("peer_old_release" in node.text_of_log() for node in cluster.nodes)
+    except BaseException:
+        cluster.print_logs()
+        raise
+    finally:
+        cluster.close()
+
+
 def has_checkpoints(released):
     """From release 0.4.0 on, only --help-all shows the flag."""
     return any("--journal-bytes" in subprocess.run([released, "serve", flag], capture_output=True, text=True).stdout

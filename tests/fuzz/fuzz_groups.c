@@ -34,10 +34,8 @@ static bool take_bundle(const uint8_t *data, size_t size)
     static const struct shared_links_limits limits = {1, 10, 1000, 1000, 1000, 1000};
     struct decree_value value = {.refs = 1, .size = (uint32_t)size, .data = data};
     struct bundle *empty = bundle_new(1, 1, 0);
-    struct decree_pvalue carrier;
-    struct decree_message paxos = bundle_seal(empty, shared_links_id("n2"), shared_links_id("n1"),
-                                              &carrier);
-    struct peer_message message = {PEER_PAXOS, {.paxos = &paxos}};
+    struct member_message sealed = bundle_seal(empty, shared_links_id("n2"), shared_links_id("n1"));
+    struct peer_message message = {.protocol = PEER_MEMBER, .u.member = &sealed};
     struct local_group local = {.key.hash = 1, .wire_id = 1, .self = 1};
     struct shared_links links;
     struct section section;
@@ -45,7 +43,7 @@ static bool take_bundle(const uint8_t *data, size_t size)
     uint64_t run, number;
     bool is_valid;
 
-    carrier.command.value = &value;
+    sealed.value = &value;
     shared_links_init(&links, &limits, ignore_mail, "n1", 1);
     if (shared_links_enter(&links, &local) != 0 ||
         shared_links_route(&links, &local, &(struct route_wish){2, "n2", "", 0, false}, 1) != 0)
@@ -91,7 +89,6 @@ void fuzz_make_seeds(void)
     struct decree_record record = {
         .lsn = 1, .type = DECREE_RECORD_FOREIGN, .pvalue.command.value = value};
     struct bundle *bundle = bundle_new(1, 1, 0);
-    struct decree_pvalue carrier;
     struct shared_log log;
     struct log_share share;
     decree_lsn sync_lsn;
@@ -99,7 +96,7 @@ void fuzz_make_seeds(void)
     for (uint64_t kind = SECTION_MESSAGE; kind <= SECTION_REPLY; kind++)
         if (!bundle_add(&bundle, &(struct section){1, 1, 0, kind, 2, 1, NULL, 0}, NULL, 0))
             abort();
-    (void)bundle_seal(bundle, 2, 1, &carrier);
+    (void)bundle_seal(bundle, 2, 1);
     fuzz_seed_part(PART_BUNDLE, bundle->value.data, bundle->value.size);
     free(bundle);
     shared_log_init(&log, &limits, &(struct shared_log_hooks){ignore_sync, NULL}, 0);

@@ -76,14 +76,20 @@ static void assert_round_trips(struct bed *bed, const struct peer_letter *letter
     byte_buffer_release(&frame);
 }
 
+static uint32_t pvalue_count_of(const struct peer_letter *letter)
+{
+    if (letter->protocol == PEER_MEMBER && letter->u.member.type == MEMBER_SURVEY)
+        return letter->u.member.u.survey.vote_count;
+    return letter->protocol == PEER_PAXOS ? letter->u.paxos.pvalue_count : 0;
+}
+
 static void take_letter(void *context, const struct peer_letter *letter)
 {
     struct bed *bed = context;
 
     if (bed->node.starts > 0)
         node_receive(&bed->node, letter);
-    else if (letter->protocol != PEER_PAXOS ||
-             letter->u.paxos.pvalue_count <= ROUND_TRIP_PVALUES_MAX)
+    else if (pvalue_count_of(letter) <= ROUND_TRIP_PVALUES_MAX)
         assert_round_trips(bed, letter);
 }
 
@@ -230,6 +236,11 @@ static void seed_letter(void *context, const struct peer_letter *letter)
 
 static bool has_type[UINT8_MAX + 1];
 
+static bool has_seed(unsigned type)
+{
+    return has_type[type] || has_type[type | FRAME_HAS_EXTRA];
+}
+
 /* Makes a seed of the first message of each type. The sender becomes node 2, because node 1
  * receives it. */
 static bool seed_message(void *context, unsigned kind, const uint8_t *data, size_t size)
@@ -321,9 +332,12 @@ void fuzz_make_seeds(void)
                                                         .value = decree_value_copy("value", 5)}};
 
     play_scenes(seed_node);
-    for (int type = DECREE_P1A; type < DECREE_MESSAGE_TYPES; type++)
-        /* The sample checkpoints have only one piece, so no node asks for a further one. */
-        assert(has_type[type] || type == DECREE_CHECKPOINT_ASK);
+    for (unsigned type = DECREE_P1A; type <= DECREE_HAND_OVER; type++)
+        assert(has_seed(type));
+    for (unsigned type = MEMBER_GREETING; type <= MEMBER_SURVEY; type++)
+        /* The sample machines send no streams, and their checkpoints have only one piece. */
+        assert(has_seed(FRAME_MEMBER + type) || type == MEMBER_STREAM ||
+               type == MEMBER_CHECKPOINT_ASK);
     seed_letter(NULL, &synod);
     seed_raw_bytes(&synod);
     decree_value_unref(synod.u.synod.value);

@@ -122,17 +122,34 @@ static void keep_register_message(struct letter *letter, const struct decree_reg
     decree_value_ref(sent->value);
 }
 
-static void send_message(struct transport *port, const struct peer_message *message)
+static void keep_member_message(struct letter *letter, const struct member_message *sent)
+{
+    letter->message = (struct decree_message){.from = sent->from, .to = sent->to};
+    letter->of_member = *sent;
+    decree_value_ref(sent->value);
+    if (sent->type == MEMBER_SURVEY) {
+        letter->message.pvalue_count = sent->u.survey.vote_count;
+        letter->message.pvalues = sent->u.survey.votes;
+    }
+}
+
+static void send_message(struct transport *port, const struct peer_message *sent)
 {
     struct letter *letter = &letters[letters_sent++ % LETTERS_MAX];
+    struct member_message room;
+    struct peer_message message = form_0_5_read(sent, &room);
 
     (void)port;
     assert_true(letters_sent - letters_delivered < LETTERS_MAX);
     letter->of_registers = (struct decree_register_message){.type = DECREE_REGISTER_NONE};
-    if (message->protocol == PEER_REGISTER)
-        keep_register_message(letter, message->u.reg);
+    letter->of_member = (struct member_message){.type = MEMBER_MESSAGE_NONE};
+    letter->extra = message.extra;
+    if (message.protocol == PEER_REGISTER)
+        keep_register_message(letter, message.u.reg);
+    else if (message.protocol == PEER_MEMBER)
+        keep_member_message(letter, message.u.member);
     else
-        letter->message = *message->u.paxos;
+        letter->message = *message.u.paxos;
     letter->is_lost = false;
     assert_true(letter->message.pvalue_count <= PVALUES_MAX);
     for (uint32_t i = 0; i < letter->message.pvalue_count; i++) {
@@ -351,22 +368,44 @@ static void *mend_begin(void *context, struct exchange_hint *hint)
 
 /* ---- the cluster ---- */
 
+static void deliver_any(struct peer_message message)
+{
+    const struct transport_sink *sink = engine_transport_sink(
+        nodes[peer_message_to(&message) - 1].engine);
+
+    sink->message(sink->context, &message);
+}
+
 void deliver(const struct decree_message *message)
 {
-    const struct transport_sink *sink = engine_transport_sink(nodes[message->to - 1].engine);
+    struct peer_extra extra = {
+        .stamp.run = engine_progress(nodes[message->to - 1].engine, message->from).run &
+                     STAMP_RUN_MASK};
 
-    sink->message(sink->context, &(struct peer_message){PEER_PAXOS, {.paxos = message}});
+    deliver_any((struct peer_message){.protocol = PEER_PAXOS, .u.paxos = message, .extra = extra});
+}
+
+void deliver_of_member(const struct member_message *message)
+{
+    deliver_any((struct peer_message){.protocol = PEER_MEMBER, .u.member = message});
 }
 
 static void deliver_letter(const struct letter *letter)
 {
-    const struct transport_sink *sink = engine_transport_sink(nodes[letter->message.to - 1].engine);
-    struct peer_message of_registers = {PEER_REGISTER, {.reg = &letter->of_registers}};
+    struct peer_message message = {.protocol = PEER_PAXOS, .u.paxos = &letter->message};
 
-    if (letter->of_registers.type == DECREE_REGISTER_NONE)
-        deliver(&letter->message);
-    else
-        sink->message(sink->context, &of_registers);
+    if (letter->of_registers.type != DECREE_REGISTER_NONE)
+        message = (struct peer_message){.protocol = PEER_REGISTER, .u.reg = &letter->of_registers};
+    else if (letter->of_member.type != MEMBER_MESSAGE_NONE)
+        message = (struct peer_message){.protocol = PEER_MEMBER, .u.member = &letter->of_member};
+    message.extra = letter->extra;
+    deliver_any(message);
+}
+
+bool is_stream_message(const struct letter *letter, struct stream_message *ret_message)
+{
+    return letter->of_member.type == MEMBER_STREAM &&
+           stream_decode(letter->of_member.value, ret_message);
 }
 
 uint32_t letters_under_way(void)
@@ -384,12 +423,15 @@ void deliver_one(uint32_t index, bool loses)
     letters_delivered++;
     letter->message.pvalues = letter->pvalues;
     letter->of_registers.key.data = letter->key;
+    if (letter->of_member.type == MEMBER_SURVEY)
+        letter->of_member.u.survey.votes = letter->pvalues;
     if (on_letter != NULL)
         on_letter(letter);
     if (!loses && !letter->is_lost && !nodes[letter->message.from - 1].is_cut_off &&
         !nodes[letter->message.to - 1].is_cut_off && nodes[letter->message.to - 1].engine != NULL)
         deliver_letter(letter);
     decree_value_unref(letter->of_registers.value);
+    decree_value_unref(letter->of_member.value);
     for (uint32_t i = 0; i < letter->message.pvalue_count; i++)
         decree_value_unref(letter->pvalues[i].command.value);
 }
@@ -626,11 +668,14 @@ bool has_caught_up(const struct node *node)
 
 void offer_to_n5(decree_node_id from)
 {
-    struct packed offer = stream_pack(
-        5, stream_encode(&(struct stream_message){.kind = STREAM_OFFER, .number = 1000}), false);
+    struct member_message offer = {
+        .type = MEMBER_STREAM,
+        .from = from,
+        .to = 5,
+        .value = stream_encode(&(struct stream_message){.kind = STREAM_OFFER, .number = 1000})};
 
-    deliver(packed_seal(&offer, from));
-    packed_release(&offer);
+    deliver_of_member(&offer);
+    member_message_drop(&offer);
 }
 
 decree_node_id leader_of(const struct node *node)

@@ -70,8 +70,10 @@ struct node {
 struct letter {
     struct decree_message message;
     struct decree_pvalue pvalues[PVALUES_MAX];
-    /* If this has a type, `message` has only the sender and the receiver. */
+    /* If one of these has a type, `message` has only the sender and the receiver. */
     struct decree_register_message of_registers;
+    struct member_message of_member;
+    struct peer_extra extra;
     uint8_t key[8];
     bool is_lost;
 };
@@ -85,6 +87,10 @@ extern void (*on_open)(struct engine_config *config, struct engine_members_confi
 extern void (*on_record)(struct node *node, const struct decree_record *record);
 
 void deliver(const struct decree_message *message);
+void deliver_of_member(const struct member_message *message);
+
+/* Returns false if the letter is no message of a state transfer. */
+bool is_stream_message(const struct letter *letter, struct stream_message *ret_message);
 uint32_t letters_under_way(void);
 
 /* Delivers or loses one of the letters under way. The oldest has the index 0. */

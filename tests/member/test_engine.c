@@ -73,6 +73,14 @@ static void fetch(struct journal *journal, const struct decree_fetch *fetch)
     note((struct bed *)journal, "fetch");
 }
 
+static void receive(struct bed *bed, const struct decree_message *message)
+{
+    const struct transport_sink *sink = engine_transport_sink(bed->engine);
+
+    sink->message(sink->context,
+                  &(struct peer_message){.protocol = PEER_PAXOS, .u.paxos = message});
+}
+
 static void send_message(struct transport *transport, const struct peer_message *message)
 {
     struct bed *bed = bed_of_transport(transport);
@@ -290,13 +298,13 @@ static struct decree_message lead_three(struct bed *bed)
         pass_time(bed);
         engine_turn(bed->engine);
         ack.round = bed->sent[DECREE_HEARTBEAT].round;
-        engine_on_message(bed->engine, &ack);
+        receive(bed, &ack);
         engine_turn(bed->engine);
     }
     assert_int_equal(bed->sent[DECREE_P1A].type, DECREE_P1A);
     p1b.ballot = bed->sent[DECREE_P1A].ballot;
     p1b.slot = bed->sent[DECREE_P1A].slot;
-    engine_on_message(bed->engine, &p1b);
+    receive(bed, &p1b);
     engine_turn(bed->engine);
     engine_status(bed->engine, &status);
     assert_true(status.leading);
@@ -328,7 +336,7 @@ static void each_call_counts_once_while_it_is_open(void **state)
     assert_int_equal(propose(bed, 6, 2), 0);
     check_calls(bed, &calls, true, 2);
     p2b.count = 2;
-    engine_on_message(bed->engine, &p2b);
+    receive(bed, &p2b);
     check_calls(bed, &calls, false, 0);
     assert_int_equal(engine_read(bed->engine, done, NULL), 0);
     check_calls(bed, &calls, true, 1);
@@ -345,7 +353,7 @@ static void check_the_order_of_effects(bool peers_poll)
     assert_string_equal(bed->script, "append send send flush ");
     bed->script[0] = '\0';
     assert_int_equal(propose(bed, 6, 2), 0);
-    engine_on_message(bed->engine, &p2b);
+    receive(bed, &p2b);
     engine_turn(bed->engine);
     assert_memory_equal(bed->script, "append send send flush apply done ", 34);
     assert_int_equal(bed->last_argument, 1);
@@ -383,7 +391,7 @@ static void a_single_proposal_uses_its_wait_and_a_completion_waits_for_nothing(v
     assert_string_equal(bed->script, "append send send flush passed prefetch5 ");
     bed->script[0] = '\0';
     assert_int_equal(propose(bed, 6, 2), 0);
-    engine_on_message(bed->engine, &p2b);
+    receive(bed, &p2b);
     engine_turn(bed->engine);
     assert_memory_equal(bed->script, "append send send flush apply done ", 34);
     close_bed(bed);
@@ -405,7 +413,7 @@ static decree_slot accept_slot(struct bed *bed, uint64_t round, decree_slot slot
 
     bed->sent[DECREE_P2B].slot = 0;
     persist(bed); /* the slot before */
-    engine_on_message(bed->engine, &p2a);
+    receive(bed, &p2a);
     engine_turn(bed->engine);
     return bed->sent[DECREE_P2B].slot;
 }
@@ -516,18 +524,18 @@ static void messages_without_room_are_dropped_and_counted(void **state)
     for (unsigned i = 0; i < 100000 && counters.messages_refused == 0; i++) {
         p2a.ballot.round = pvalue.ballot.round = i + 1;
         p2a.slot = pvalue.slot = 1;
-        engine_on_message(bed->engine, &p2a);
+        receive(bed, &p2a);
         bed->script[0] = '\0';
         if (bed->record_count > RECORDS_MAX / 2)
             bed->record_count = 0; /* no-ops: there is no value to let go */
         engine_counters(bed->engine, &counters);
     }
     assert_int_equal(counters.messages_refused, 1);
-    engine_on_message(bed->engine, &p2a);
+    receive(bed, &p2a);
     engine_counters(bed->engine, &counters);
     assert_int_equal(counters.messages_refused, 2);
     persist(bed); /* only noted: the turn that the next message brings about makes room for it */
-    engine_on_message(bed->engine, &p2a);
+    receive(bed, &p2a);
     engine_counters(bed->engine, &counters);
     assert_int_equal(counters.messages_refused, 2);
     close_bed(bed);
@@ -608,7 +616,7 @@ static struct histogram time_answers(unsigned delay, unsigned pause)
         rounds[i] = bed->sent[DECREE_HEARTBEAT].round;
         for (; i >= pause && answered + delay <= i; answered++) {
             ack.round = rounds[answered];
-            engine_on_message(bed->engine, &ack);
+            receive(bed, &ack);
         }
     }
     times = *engine_round_trips(bed->engine, 2);

@@ -274,7 +274,7 @@ static void send_state(struct bed *bed, decree_node_id from, uint64_t more_bytes
                                      .slot = value->size + more_bytes,
                                      .pvalue_count = 1,
                                      .pvalues = &pvalue};
-    struct peer_message wrapped = {PEER_PAXOS, {.paxos = &message}};
+    struct peer_message wrapped = {.protocol = PEER_PAXOS, .u.paxos = &message};
 
     sink->message(sink->context, &wrapped);
     decree_value_unref(value);
@@ -309,7 +309,7 @@ static void test_registers_count_as_state(void **state)
                                              .ballot = {1, 2},
                                              .mark = {2, 1, 1},
                                              .value = decree_value_copy(bytes, sizeof(bytes))};
-    struct peer_message wrapped = {PEER_REGISTER, {.reg = &accept}};
+    struct peer_message wrapped = {.protocol = PEER_REGISTER, .u.reg = &accept};
 
     (void)state;
     run(bed, SECOND);
@@ -340,7 +340,7 @@ static void run_under_load(struct bed *bed, unsigned seconds)
                                          .decided = slot - 1,
                                          .pvalue_count = 1,
                                          .pvalues = &pvalue};
-        struct peer_message wrapped = {PEER_PAXOS, {.paxos = &message}};
+        struct peer_message wrapped = {.protocol = PEER_PAXOS, .u.paxos = &message};
 
         sink->message(sink->context, &wrapped);
         run(bed, SECOND / 10);

@@ -8,12 +8,6 @@
 static unsigned requests;
 static uint64_t widest_window;
 
-static bool is_stream_message(const struct letter *letter, struct stream_message *ret_message)
-{
-    return letter->message.type == DECREE_CHECKPOINT &&
-           stream_unpack(&letter->message, ret_message) != NULL;
-}
-
 static void lose_first_request(struct letter *letter)
 {
     struct stream_message message;

@@ -158,8 +158,10 @@ static void a_start_offers_nothing_before_its_first_comparison(void **state)
 static void a_transfer_that_has_begun_gets_no_further_piece(void **state)
 {
     (void)state;
-    deliver(&(struct decree_message){
-        .type = DECREE_CHECKPOINT_ASK, .from = 3, .to = 1, .round = 77, .count = 1});
+    deliver_of_member(&(struct member_message){.type = MEMBER_CHECKPOINT_ASK,
+                                               .from = 3,
+                                               .to = 1,
+                                               .u.piece_ask = {.digest = 77, .count = 1}});
     assert_int_equal(n1->pieces_read, 0);
 }
 

@@ -126,11 +126,10 @@ static void a_journal_is_cut_only_if_the_latest_program_of_each_peer_can_load(vo
 
         for (unsigned shift = 0; shift < 8; shift += 2) {
             unsigned peer = story >> shift & 1;
-            struct decree_message heartbeat = {.type = DECREE_HEARTBEAT, .from = peer + 1};
 
             can_load[peer] = (story >> shift & 2) != 0;
-            heartbeat_extra_pack((struct heartbeat_extra){.can_load = can_load[peer]}, &heartbeat);
-            abilities_on_heartbeat(&abilities, &heartbeat, NULL);
+            abilities_on_heartbeat(&abilities, peer + 1,
+                                   (struct peer_extra){.can_load = can_load[peer]}, NULL);
             assert_int_equal(abilities_permit_cut(&abilities), can_load[0] && can_load[1]);
         }
     }
@@ -138,8 +137,7 @@ static void a_journal_is_cut_only_if_the_latest_program_of_each_peer_can_load(vo
 
 static void lose_greetings(struct letter *letter)
 {
-    letter->is_lost = peer_message_is_greeting(
-                          &(struct peer_message){PEER_PAXOS, {.paxos = &letter->message}}) &&
+    letter->is_lost = member_message_is_note(&letter->of_member) &&
                       letter->message.from == (leader_of(n5) == 5 ? 4 : 5);
 }
 

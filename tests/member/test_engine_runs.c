@@ -8,7 +8,7 @@
 static struct node other;
 static uint16_t second_port; /* if not 0, the second run has another address */
 static uint64_t first_run, reported_run;
-static struct packed kept_greeting; /* the latest from n5 to n1 */
+static struct member_message kept_greeting; /* the latest from n5 to n1 */
 
 static void note_event(void *context, const struct engine_event *event)
 {
@@ -44,7 +44,7 @@ static int start_cluster(void **state)
 {
     other = (struct node){.engine = NULL};
     reported_run = second_port = 0;
-    kept_greeting = (struct packed){.message.to = 0};
+    kept_greeting = (struct member_message){.to = 0};
     on_open = configure;
     (void)start_all(state);
     engine_campaign(nodes[0].engine);
@@ -58,7 +58,7 @@ static int start_cluster(void **state)
 static int stop_cluster(void **state)
 {
     release_node(&other);
-    packed_release(&kept_greeting);
+    member_message_drop(&kept_greeting);
     return stop_all(state);
 }
 
@@ -90,25 +90,22 @@ static void start_copy(bool is_in_doubt)
 
 static bool is_greeting_of_n5(const struct letter *letter)
 {
-    return letter->message.from == 5 &&
-           peer_message_is_greeting(
-               &(struct peer_message){PEER_PAXOS, {.paxos = &letter->message}}) &&
-           !note_is_of_registers(note_unpack(&letter->message));
+    return letter->message.from == 5 && letter->of_member.type == MEMBER_GREETING;
 }
 
 static void keep_greeting(struct letter *letter)
 {
     if (!is_greeting_of_n5(letter) || letter->message.to != 1)
         return;
-    packed_release(&kept_greeting);
-    kept_greeting = note_pack(1, decree_value_ref(letter->pvalues[0].command.value));
-    stamp_pack(stamp_unpack(&letter->message), &kept_greeting.message);
+    member_message_drop(&kept_greeting);
+    kept_greeting = letter->of_member;
+    decree_value_ref(kept_greeting.value);
 }
 
 static void catch_greeting(void)
 {
     on_letter = keep_greeting;
-    RUN_UNTIL(kept_greeting.message.to != 0);
+    RUN_UNTIL(kept_greeting.to != 0);
     on_letter = NULL;
 }
 
@@ -118,7 +115,7 @@ static void repeat_greeting(unsigned seconds)
     uint64_t before = counted_run();
 
     for (uint64_t end_ns = now_ns + seconds * SECOND_NS; now_ns < end_ns; run(STEP_NS)) {
-        deliver(packed_seal(&kept_greeting, 5));
+        deliver_of_member(&kept_greeting);
         assert_int_equal(counted_run(), before);
     }
 }

@@ -89,18 +89,16 @@ static void forge_piece(struct letter *letter)
 {
     static uint8_t body[PORTION_BYTES];
     struct stream_message piece;
-    struct packed forged;
+    struct member_message forged = letter->of_member;
 
-    if (letter->message.type != DECREE_CHECKPOINT ||
-        stream_unpack(&letter->message, &piece) == NULL || piece.size != PORTION_BYTES)
+    if (!is_stream_message(letter, &piece) || piece.size != PORTION_BYTES)
         return;
     for (unsigned i = 0; i < 2; i++) {
-        forged = stream_pack(5, stream_encode(&piece), false);
+        forged.value = stream_encode(&piece);
         if (i == 0)
-            ((uint8_t *)(uintptr_t)
-                 forged.carrier.command.value->data)[STREAM_HEAD_BYTES + PORTION_BYTES - 1] ^= 1;
-        deliver(packed_seal(&forged, letter->message.from));
-        packed_release(&forged);
+            ((uint8_t *)(uintptr_t)forged.value->data)[STREAM_HEAD_BYTES + PORTION_BYTES - 1] ^= 1;
+        deliver_of_member(&forged);
+        member_message_drop(&forged);
         piece.making += 2;
         piece.body = body;
     }
@@ -661,8 +659,7 @@ static bool remove_member(decree_node_id id)
 
 static void lose_greetings_of_n2(struct letter *letter)
 {
-    letter->is_lost = letter->message.from == 2 && peer_message_is_greeting(&(struct peer_message){
-                                                       PEER_PAXOS, {.paxos = &letter->message}});
+    letter->is_lost = letter->message.from == 2 && member_message_is_note(&letter->of_member);
 }
 
 static void a_removal_succeeds_and_is_complete_when_a_quorum_has_copied(void **state)

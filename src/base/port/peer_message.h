@@ -7,7 +7,9 @@
 #include <decree/register.h>
 #include <decree/synod.h>
 
-enum peer_protocol { PEER_PAXOS = 1, PEER_SYNOD, PEER_REGISTER };
+#include "member_message.h"
+
+enum peer_protocol { PEER_PAXOS = 1, PEER_SYNOD, PEER_REGISTER, PEER_MEMBER };
 
 /* PEER_SYNOD_TYPES is one more than the highest type of a synod's messages. PEER_COUNT adds 1 for
  * each row of their table. */
@@ -25,6 +27,8 @@ static inline const char *peer_protocol_name(enum peer_protocol protocol)
         return "synod";
     case PEER_REGISTER:
         return "register";
+    case PEER_MEMBER:
+        return "member";
     }
     return "?";
 }
@@ -35,7 +39,9 @@ struct peer_message { /* This struct only borrows the message that it points to.
         const struct decree_message *paxos;
         const struct decree_synod_message *synod;
         const struct decree_register_message *reg;
+        const struct member_message *member;
     } u;
+    struct peer_extra extra;
 };
 
 /* A message together with its storage, for code that builds or keeps a message. In contrast, struct
@@ -46,13 +52,15 @@ struct peer_letter {
         struct decree_message paxos;
         struct decree_synod_message synod;
         struct decree_register_message reg;
+        struct member_message member;
     } u;
+    struct peer_extra extra;
 };
 
 /* Returns a peer_message that points to the message stored in `letter`. */
 static inline struct peer_message peer_letter_message(const struct peer_letter *letter)
 {
-    struct peer_message message = {.protocol = letter->protocol};
+    struct peer_message message = {.protocol = letter->protocol, .extra = letter->extra};
 
     switch (letter->protocol) {
     case PEER_PAXOS:
@@ -63,6 +71,9 @@ static inline struct peer_message peer_letter_message(const struct peer_letter *
         break;
     case PEER_REGISTER:
         message.u.reg = &letter->u.reg;
+        break;
+    case PEER_MEMBER:
+        message.u.member = &letter->u.member;
         break;
     }
     return message;
@@ -77,6 +88,8 @@ static inline decree_node_id peer_message_from(const struct peer_message *messag
         return message->u.synod->from;
     case PEER_REGISTER:
         return message->u.reg->from;
+    case PEER_MEMBER:
+        return message->u.member->from;
     }
     return 0;
 }
@@ -90,14 +103,27 @@ static inline decree_node_id peer_message_to(const struct peer_message *message)
         return message->u.synod->to;
     case PEER_REGISTER:
         return message->u.reg->to;
+    case PEER_MEMBER:
+        return message->u.member->to;
     }
     return 0;
+}
+
+static inline bool peer_message_is(const struct peer_message *message,
+                                   enum member_message_type type)
+{
+    return message->protocol == PEER_MEMBER && message->u.member->type == type;
 }
 
 /* Returns true for small messages that other nodes wait for. They travel on a separate path, so
  * that they overtake large messages. */
 static inline bool peer_message_is_urgent(const struct peer_message *message)
 {
+    if (message->protocol == PEER_MEMBER)
+        return member_message_is_note(message->u.member) ||
+               peer_message_is(message, MEMBER_CHECKPOINT_ASK) ||
+               peer_message_is(message, MEMBER_SURVEY_ASK) ||
+               peer_message_is(message, MEMBER_URGENT_BUNDLE);
     if (message->protocol != PEER_PAXOS)
         return false;
     switch (message->u.paxos->type) {
@@ -126,22 +152,14 @@ static inline bool peer_message_is_urgent(const struct peer_message *message)
     return false;
 }
 
-/* Returns true for a greeting, by which a node introduces itself to a peer (member/messages.h). It
- * is the only message that an unknown node may send. */
-static inline bool peer_message_is_greeting(const struct peer_message *message)
-{
-    return message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_HEARTBEAT_ACK &&
-           message->u.paxos->round == 0 && message->u.paxos->pvalue_count == 1 &&
-           message->u.paxos->pvalues[0].command.value != NULL;
-}
-
 /* A transport drops a retransmission while more than this many bytes are on their way to its
  * receiver. */
 #define PEER_MESSAGE_AGAIN_BYTES (256u << 10)
 
 static inline bool peer_message_is_again(const struct peer_message *message)
 {
-    return message->protocol == PEER_PAXOS && message->u.paxos->again;
+    return (message->protocol == PEER_PAXOS && message->u.paxos->again) ||
+           (message->protocol == PEER_MEMBER && message->u.member->again);
 }
 
 #endif

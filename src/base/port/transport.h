@@ -9,7 +9,18 @@
 #ifndef DECREE_PORT_TRANSPORT_H
 #define DECREE_PORT_TRANSPORT_H
 
+#include "forms_0_5.h"
 #include "peer_message.h"
+
+/* Returns true for the messages by which a node introduces itself to a peer: the notes, and the urgent
+ * bundles of a process with groups. An unknown node may send no others. */
+static inline bool peer_message_is_greeting(const struct peer_message *message)
+{
+    if (message->protocol != PEER_MEMBER)
+        return form_0_5_is_note(message);
+    return member_message_is_note(message->u.member) ||
+           peer_message_is(message, MEMBER_URGENT_BUNDLE);
+}
 
 struct transport {
     const struct transport_ops *ops;

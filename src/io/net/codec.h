@@ -9,7 +9,9 @@
  *    0  2    0xdec4
  *    2  1    version of this format, 1
  *    3  1    type: 0 a hello; below 32 a message of paxos (enum decree_message_type); 32 and more one of a synod
- *            (enum decree_synod_message_type); 64 and more one of the registers (enum decree_register_message_type)
+ *            (enum decree_synod_message_type); 64 and more one of the registers (enum decree_register_message_type);
+ *            96 and more one of the members (enum member_message_type). With 128 added, the payload begins with an EXTRA.
+ *            A receiver skips a frame whose type it does not know
  *    4  4    bytes of payload
  *    8  8    checksum: XXH3-64 of the payload, seeded with the 8 bytes before, so that it covers these too
  *
@@ -20,15 +22,13 @@
  *   16  1    bit 0: the connection carries urgent messages only, see peer_message_is_urgent(); else it is the other one
  *            bit 1: the connecting side takes p2b on it
  *            bit 2: the connecting side takes receipts; in the answer: the accepting side sends them
+ *            (from commit b8cccf0d)
  *   17  3    0, reserved
  *   20  4    a random number for the connecting process. It is 0 in the answer. Commit a10c4632 is the first
  *            that sends it; release 0.5.0 sends 0, and ignores it
  *
  * Sender and receiver of a message are those of the hello, so that a frame is the same for every peer. A ballot is
  * two varints, round and node.
- *
- * PROBE      and RECEIPT, see peer_links.h: a p2b with slot 1 and no other field. It is a vote in no ballot, which every release
- *            ignores. Commit b8cccf0d is the first that sends it, and bit 2 of the hello
  *
  * PAXOS MESSAGE
  *    1       the fields that are not zero, from bit 0: ballot, slot, last, decided, round, age_ns, count, pvalues
@@ -64,6 +64,16 @@
  *            the bit alone. The incarnation also holds the place in a run, see register/run.h
  *    ...     the value, to the end of the payload
  *
+ * NUMBERS    one byte for their count, and that many varints. A receiver takes missing ones as 0, and skips further ones
+ *
+ * EXTRA      NUMBERS: the fields of PEER_EXTRA_TABLE in member_message.h
+ *
+ * MEMBER MESSAGE
+ *    ...     NUMBERS: the type's fields of MEMBER_FIELD_TABLE
+ *    ...     the value, to the end of the payload. A survey has its votes here, as a PAXOS MESSAGE with only pvalues
+ *
+ * Commit FIRSTCOMMIT is the first that sends extras and the members' messages. Release 0.5.0 gets those of forms_0_5.h.
+ *
  * A frame with one wrong bit, with bytes missing or left over, or above the bounds below is refused whole. Memory is
  * allocated only for bytes that have arrived, whatever lengths a frame claims.
  */
@@ -83,6 +93,9 @@
 #define FRAME_SYNOD 32u
 /* The frame type of a register's message is its message type plus this number. */
 #define FRAME_REGISTER 64u
+/* The frame type of a member's message is its message type plus this number. */
+#define FRAME_MEMBER 96u
+#define FRAME_HAS_EXTRA 128u
 #define HELLO_PAYLOAD_BYTES 24u
 #define HELLO_FRAME_BYTES (FRAME_HEADER_BYTES + HELLO_PAYLOAD_BYTES)
 #define FRAME_BYTES_MAX_DEFAULT (64u << 20)
@@ -162,7 +175,7 @@ void decoder_release(struct decoder *decoder);
 
 /* Decodes a payload that lies in `chunk` and has passed frame_is_sound(). `from` and `to` become
  * the message's sender and receiver. The pvalues belong to the decoder until its next call, and a
- * key stays in the payload. Each value has one reference, which decoder_drop() drops. The values'
+ * key stays in the payload. A frame of an unknown type gives MEMBER_UNKNOWN. Each value has one reference, which decoder_drop() drops. The values'
  * bytes stay in the chunk, unless they fill only a small part of it or `chunk` is NULL; then they
  * are copied. Errors: CORRUPT, NOMEM. */
 int decoder_decode(struct decoder *decoder, const struct frame_header *header,

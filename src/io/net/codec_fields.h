@@ -82,7 +82,8 @@ static inline uint64_t unzigzag(uint64_t number)
 
 /* These are the largest encoded sizes of the fields of a message. */
 #define VARINTS_BYTES_MAX(count) ((count)*VARINT_BYTES_MAX)
-#define SYNOD_FIELDS_BYTES_MAX (1u + VARINTS_BYTES_MAX(4u))
+#define NUMBERS_MAX 8u /* in an extra, or in a member's message */
+#define NUMBERS_BYTES_MAX (1u + VARINTS_BYTES_MAX(NUMBERS_MAX))
 #define REGISTER_FIELDS_BYTES_MAX (1u + VARINTS_BYTES_MAX(12u) + DECREE_REGISTER_KEY_BYTES_MAX)
 
 bool field_ballot_is_set(struct decree_ballot ballot);
@@ -98,6 +99,11 @@ void write_register_fields(struct writer *writer, const struct decree_register_m
  * value follows the fields. */
 bool read_synod_fields(struct reader *reader, struct decree_synod_message *message);
 bool read_register_fields(struct reader *reader, struct decree_register_message *message);
+
+void write_extra(struct writer *writer, const struct peer_extra *extra);
+void read_extra(struct reader *reader, struct peer_extra *extra);
+void write_member_fields(struct writer *writer, const struct member_message *message);
+void read_member_fields(struct reader *reader, struct member_message *message);
 
 /* These write a frame's header, derive the checksum's seed from it, and write the checksum. `data`
  * points to the start of the frame. */

@@ -268,9 +268,25 @@ static int decode_register(struct reader *reader, struct chunk *chunk,
     return decode_value(reader, with_value, chunk, &message->value);
 }
 
-/* Fills in the message's protocol, type, sender and receiver. Returns false if the type is
- * unknown. */
-static bool begin_decoded(struct peer_letter *decoded, uint8_t type, decree_node_id from,
+static int decode_member(struct decoder *decoder, struct reader *reader, struct chunk *chunk,
+                         struct member_message *message)
+{
+    struct decree_message votes = {.pvalue_count = 0};
+    int error;
+
+    if (message->type == MEMBER_UNKNOWN)
+        return 0;
+    read_member_fields(reader, message);
+    if (message->type != MEMBER_SURVEY)
+        return decode_value(reader, reader_left(reader) > 0, chunk, &message->value);
+    error = decode_paxos(decoder, reader, chunk, &votes);
+    message->u.survey.vote_count = votes.pvalue_count;
+    message->u.survey.votes = votes.pvalues;
+    return error;
+}
+
+/* Fills in the message's protocol, type, sender and receiver. */
+static void begin_decoded(struct peer_letter *decoded, unsigned type, decree_node_id from,
                           decree_node_id to)
 {
     if (type > FRAME_HELLO && type < DECREE_MESSAGE_TYPES) {
@@ -285,9 +301,12 @@ static bool begin_decoded(struct peer_letter *decoded, uint8_t type, decree_node
         decoded->u.reg = (struct decree_register_message){
             .type = type - FRAME_REGISTER, .from = from, .to = to};
     } else {
-        return false;
+        bool is_known = type > FRAME_MEMBER && type < FRAME_MEMBER + MEMBER_MESSAGE_TYPES;
+
+        decoded->protocol = PEER_MEMBER;
+        decoded->u.member = (struct member_message){
+            .type = is_known ? type - FRAME_MEMBER : MEMBER_UNKNOWN, .from = from, .to = to};
     }
-    return true;
 }
 
 int decoder_decode(struct decoder *decoder, const struct frame_header *header,
@@ -297,9 +316,13 @@ int decoder_decode(struct decoder *decoder, const struct frame_header *header,
     struct reader reader;
 
     assert(from != to);
-    if (!begin_decoded(ret_decoded, header->type, from, to))
+    if (header->type == FRAME_HELLO)
         return DECREE_CORRUPT;
+    begin_decoded(ret_decoded, header->type & ~FRAME_HAS_EXTRA, from, to);
     reader_init(&reader, payload, header->payload_size);
+    ret_decoded->extra = (struct peer_extra){.greets = false};
+    if ((header->type & FRAME_HAS_EXTRA) != 0)
+        read_extra(&reader, &ret_decoded->extra);
     switch (ret_decoded->protocol) {
     case PEER_PAXOS:
         return decode_paxos(decoder, &reader, chunk, &ret_decoded->u.paxos);
@@ -307,6 +330,8 @@ int decoder_decode(struct decoder *decoder, const struct frame_header *header,
         return decode_synod(&reader, chunk, &ret_decoded->u.synod);
     case PEER_REGISTER:
         return decode_register(&reader, chunk, &ret_decoded->u.reg);
+    case PEER_MEMBER:
+        return decode_member(decoder, &reader, chunk, &ret_decoded->u.member);
     }
     return DECREE_CORRUPT;
 }
@@ -326,6 +351,9 @@ void decoder_drop(struct decoder *decoder, const struct peer_letter *decoded)
         break;
     case PEER_REGISTER:
         value_unref(decoded->u.reg.value);
+        break;
+    case PEER_MEMBER:
+        member_message_drop(&decoded->u.member);
         break;
     }
 }

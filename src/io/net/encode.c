@@ -197,6 +197,8 @@ static void add_piece(struct frame *frame, const uint8_t *data, size_t size)
 
 static uint32_t value_count(const struct peer_message *message)
 {
+    if (peer_message_is(message, MEMBER_SURVEY))
+        return message->u.member->u.survey.vote_count;
     return message->protocol == PEER_PAXOS ? message->u.paxos->pvalue_count : 1;
 }
 
@@ -210,6 +212,10 @@ static struct decree_value *value_at(const struct peer_message *message, uint32_
         return message->u.synod->value;
     case PEER_REGISTER:
         return message->u.reg->value;
+    case PEER_MEMBER:
+        return message->u.member->type == MEMBER_SURVEY
+                   ? message->u.member->u.survey.votes[index].command.value
+                   : message->u.member->value;
     }
     return NULL;
 }
@@ -256,44 +262,57 @@ static uint64_t pieces_checksum(const struct frame *frame, uint64_t seed)
     return checksum_end(&stream);
 }
 
-static int write_paxos(struct encoder *encoder, const struct decree_message *message,
-                       struct layout *layout)
+static void write_paxos(struct writer *writer, const struct decree_message *message,
+                        struct layout *layout)
 {
-    struct writer writer;
-
-    assert(message->type > DECREE_MESSAGE_NONE);
-    assert(message->type < DECREE_MESSAGE_TYPES);
-    if (message->pvalue_count > FRAME_PVALUES_MAX)
-        return DECREE_TOO_LARGE;
-    if (!encoder_reserve(encoder, FIELDS_BYTES_MAX + (size_t)message->pvalue_count * RUN_BYTES_MAX))
-        return DECREE_NOMEM;
-    writer_init(&writer, encoder->fields, encoder->fields_size_max);
-    write_fields(&writer, message);
+    write_fields(writer, message);
     if (message->pvalue_count > 0)
-        write_runs(&writer, message, layout);
-    assert(!writer.failed);
-    layout->fields_size = (size_t)(writer.at - encoder->fields);
-    return 0;
+        write_runs(writer, message, layout);
 }
 
-/* Writes the fields of a synod's or a register's message, which has at most one value. */
-static int write_small(struct encoder *encoder, const struct peer_message *message,
-                       struct layout *layout)
+/* Writes the fields of a message that is not the log's. */
+static void write_other(struct writer *writer, const struct peer_message *message,
+                        struct layout *layout)
 {
-    const struct decree_value *value = value_at(message, 0);
+    if (message->protocol == PEER_SYNOD)
+        write_synod_fields(writer, message->u.synod);
+    else if (message->protocol == PEER_REGISTER)
+        write_register_fields(writer, message->u.reg);
+    else
+        write_member_fields(writer, message->u.member);
+    if (peer_message_is(message, MEMBER_SURVEY))
+        write_paxos(writer,
+                    &(struct decree_message){.pvalue_count = value_count(message),
+                                             .pvalues = message->u.member->u.survey.votes},
+                    layout);
+    else if (value_at(message, 0) != NULL)
+        lay_out(layout, value_at(message, 0)->size);
+}
+
+/* Writes all but the values to the encoder's buffer. */
+static int write_message(struct encoder *encoder, const struct peer_message *message,
+                         bool has_extra, struct layout *layout)
+{
+    size_t fields_size = message->protocol == PEER_REGISTER ? REGISTER_FIELDS_BYTES_MAX
+                                                            : NUMBERS_BYTES_MAX + FIELDS_BYTES_MAX;
+    uint32_t count = value_count(message);
     struct writer writer;
 
-    if (!encoder_reserve(encoder, REGISTER_FIELDS_BYTES_MAX + SYNOD_FIELDS_BYTES_MAX))
+    assert(message->protocol != PEER_PAXOS || (message->u.paxos->type > DECREE_MESSAGE_NONE &&
+                                               message->u.paxos->type < DECREE_MESSAGE_TYPES));
+    if (count > FRAME_PVALUES_MAX)
+        return DECREE_TOO_LARGE;
+    if (!encoder_reserve(encoder, NUMBERS_BYTES_MAX + fields_size + (size_t)count * RUN_BYTES_MAX))
         return DECREE_NOMEM;
     writer_init(&writer, encoder->fields, encoder->fields_size_max);
-    if (message->protocol == PEER_SYNOD)
-        write_synod_fields(&writer, message->u.synod);
+    if (has_extra)
+        write_extra(&writer, &message->extra);
+    if (message->protocol == PEER_PAXOS)
+        write_paxos(&writer, message->u.paxos, layout);
     else
-        write_register_fields(&writer, message->u.reg);
+        write_other(&writer, message, layout);
     assert(!writer.failed);
     layout->fields_size = (size_t)(writer.at - encoder->fields);
-    if (value != NULL)
-        lay_out(layout, value->size);
     return 0;
 }
 
@@ -306,6 +325,8 @@ static uint8_t frame_type(const struct peer_message *message)
         return (uint8_t)(FRAME_SYNOD + message->u.synod->type);
     case PEER_REGISTER:
         return (uint8_t)(FRAME_REGISTER + message->u.reg->type);
+    case PEER_MEMBER:
+        return (uint8_t)(FRAME_MEMBER + message->u.member->type);
     }
     return FRAME_HELLO;
 }
@@ -316,8 +337,8 @@ int encoder_encode(struct encoder *encoder, const struct peer_message *message,
     struct layout layout = {0};
     struct frame *frame;
     uint8_t *bytes;
-    int error = message->protocol == PEER_PAXOS ? write_paxos(encoder, message->u.paxos, &layout)
-                                                : write_small(encoder, message, &layout);
+    bool has_extra = peer_extra_is_set(&message->extra);
+    int error = write_message(encoder, message, has_extra, &layout);
 
     if (error != 0)
         return error;
@@ -327,7 +348,8 @@ int encoder_encode(struct encoder *encoder, const struct peer_message *message,
     frame = frame_new(&layout, &bytes);
     if (frame == NULL)
         return DECREE_NOMEM;
-    frame_header_write(bytes, frame_type(message), frame->size - FRAME_HEADER_BYTES);
+    frame_header_write(bytes, (uint8_t)(frame_type(message) | (has_extra ? FRAME_HAS_EXTRA : 0u)),
+                       frame->size - FRAME_HEADER_BYTES);
     memcpy(bytes + FRAME_HEADER_BYTES, encoder->fields, layout.fields_size);
     place_values(frame, message, bytes, bytes + FRAME_HEADER_BYTES + layout.fields_size);
     assert(frame->value_count == layout.kept_count);

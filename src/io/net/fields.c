@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fields.c -- reads and writes ballots, and the fields of synod and register messages, which carry at most one value.
- */
+/* fields.c -- reads and writes ballots, extras, and the fields of all messages but those of the log. */
 #include <assert.h>
 
 #include "codec_fields.h"
@@ -149,4 +148,90 @@ bool read_register_fields(struct reader *reader, struct decree_register_message 
         message->mark = read_mark(reader);
     message->decided = bits & REGISTER_DECIDED;
     return bits & REGISTER_VALUE;
+}
+
+/* ---- lists of numbers ---- */
+
+struct numbers {
+    unsigned count; /* how many are added, or taken */
+    uint64_t all[NUMBERS_MAX];
+};
+
+static void numbers_add(struct numbers *numbers, uint64_t number)
+{
+    assert(numbers->count < NUMBERS_MAX);
+    numbers->all[numbers->count++] = number;
+}
+
+static uint64_t numbers_take(struct numbers *numbers)
+{
+    assert(numbers->count < NUMBERS_MAX);
+    return numbers->all[numbers->count++];
+}
+
+static void write_numbers(struct writer *writer, const struct numbers *numbers)
+{
+    unsigned count = numbers->count;
+
+    while (count > 0 && numbers->all[count - 1] == 0)
+        count--;
+    write_u8(writer, (uint8_t)count);
+    for (unsigned i = 0; i < count; i++)
+        write_varint(writer, numbers->all[i]);
+}
+
+static struct numbers read_numbers(struct reader *reader)
+{
+    struct numbers numbers = {.count = 0};
+
+    for (unsigned i = 0, count = read_u8(reader); i < count; i++) {
+        uint64_t number = read_varint(reader);
+
+        if (i < NUMBERS_MAX)
+            numbers.all[i] = number;
+    }
+    return numbers;
+}
+
+void write_extra(struct writer *writer, const struct peer_extra *extra)
+{
+    struct numbers numbers = {.count = 0};
+
+#define EXTRA_ADD(field, name, c_type) numbers_add(&numbers, extra->field);
+    PEER_EXTRA_TABLE(EXTRA_ADD)
+#undef EXTRA_ADD
+    write_numbers(writer, &numbers);
+}
+
+void read_extra(struct reader *reader, struct peer_extra *extra)
+{
+    struct numbers numbers = read_numbers(reader);
+
+#define EXTRA_TAKE(field, name, c_type) extra->field = (c_type)numbers_take(&numbers);
+    PEER_EXTRA_TABLE(EXTRA_TAKE)
+#undef EXTRA_TAKE
+}
+
+void write_member_fields(struct writer *writer, const struct member_message *message)
+{
+    struct numbers numbers = {.count = 0};
+
+    assert(message->type > MEMBER_MESSAGE_NONE && message->type < MEMBER_MESSAGE_TYPES);
+#define FIELD_ADD(of, field, name, c_type) \
+    if (message->type == MEMBER_##of)      \
+        numbers_add(&numbers, message->u.field);
+    MEMBER_FIELD_TABLE(FIELD_ADD)
+#undef FIELD_ADD
+    write_numbers(writer, &numbers);
+}
+
+void read_member_fields(struct reader *reader, struct member_message *message)
+{
+    struct numbers numbers = read_numbers(reader);
+
+#define FIELD_TAKE(of, field, name, c_type) \
+    if (message->type == MEMBER_##of)       \
+        message->u.field = (c_type)numbers_take(&numbers);
+    MEMBER_FIELD_TABLE(FIELD_TAKE)
+#undef FIELD_TAKE
 }

@@ -42,9 +42,12 @@ bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed)
 
 struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id peer)
 {
-    struct decree_message probe = {
-        .type = DECREE_P2B, .from = links->config.self, .to = peer, .slot = 1};
-    struct peer_message message = {PEER_PAXOS, {.paxos = &probe}};
+    const struct peer_pair *pair = peer_links_find(links, peer);
+    struct member_message probe = {.type = MEMBER_PROBE, .from = links->config.self, .to = peer};
+    struct form_0_5 room;
+    struct peer_message message = form_0_5_write(
+        &(struct peer_message){.protocol = PEER_MEMBER, .u.member = &probe},
+        pair != NULL && pair->has_types, &room);
     struct frame *frame;
 
     return links->wire->encode(links, &message, &frame) == 0 ? frame : NULL;
@@ -52,9 +55,7 @@ struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id p
 
 bool peer_links_is_probe(const struct peer_message *message)
 {
-    return message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_P2B &&
-           message->u.paxos->ballot.round == 0 && message->u.paxos->ballot.node == 0 &&
-           message->u.paxos->slot == 1 && message->u.paxos->count == 0;
+    return peer_message_is(message, MEMBER_PROBE) || form_0_5_is_probe(message);
 }
 
 /* ---- receiving ---- */
@@ -75,15 +76,16 @@ bool peer_links_wants(struct peer_links *links, const struct peer_message *messa
 void peer_links_deliver(struct peer_links *links, const struct peer_message *message,
                         const char *remote)
 {
-    const struct peer_pair *greeter = peer_message_is_greeting(message)
-                                          ? peer_links_find(links, peer_message_from(message))
-                                          : NULL;
+    struct peer_pair *greeter = peer_message_is_greeting(message)
+                                    ? peer_links_find(links, peer_message_from(message))
+                                    : NULL;
 
-    if (peer_links_is_probe(message))
+    if (peer_links_is_probe(message) || peer_message_is(message, MEMBER_UNKNOWN))
         return;
     /* When a peer sends a greeting, connect to it without waiting for the back-off. The peer may
      * have just started, and be waiting for the answer. */
     if (greeter != NULL) {
+        greeter->has_types = message->protocol == PEER_MEMBER;
         peer_link_hurry(greeter->ordinary);
         peer_link_hurry(greeter->urgent);
     }

@@ -180,6 +180,7 @@ struct peer_pair {
     decree_node_id peer;
     struct peer_link *urgent, *ordinary;
     uint64_t bytes_received;
+    bool has_types; /* The peer's last greeting was not in the form of forms_0_5.h. */
 };
 
 /* The links to all peers. This is the first field of a transport's own struct. */
@@ -242,7 +243,7 @@ bool peer_links_wants(struct peer_links *links, const struct peer_message *messa
 struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id peer);
 bool peer_links_is_probe(const struct peer_message *message);
 
-/* Delivers a message to the node's callback (the sink), unless it is a probe. That callback may
+/* Delivers a message to the node's callback (the sink), unless it is a probe or unknown. That callback may
  * change the peers or close the transport. */
 void peer_links_deliver(struct peer_links *links, const struct peer_message *message,
                         const char *remote);

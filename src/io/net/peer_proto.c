@@ -3,6 +3,7 @@
 #include "peer_proto.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "codec.h"
 #include "value_block.h"
@@ -63,13 +64,32 @@ static bool wrap_pvalue(struct arena *arena, const struct decree_pvalue *pvalue,
     return wrap_ballot(arena, pvalue->ballot, &wrapped->ballot);
 }
 
+static bool wrap_pvalues(struct arena *arena, const struct decree_pvalue *pvalues, uint32_t count,
+                         Decree__V1__Pvalue ***ret_list)
+{
+    Decree__V1__Pvalue **list;
+
+    if (count == 0)
+        return true;
+    if (count > FRAME_PVALUES_MAX)
+        return false;
+    list = arena_alloc(arena, count * sizeof(Decree__V1__Pvalue *));
+    if (list == NULL)
+        return false;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!wrap_pvalue(arena, &pvalues[i], &list[i]))
+            return false;
+    }
+    *ret_list = list;
+    return true;
+}
+
 static Decree__V1__PaxosMessage *wrap_paxos(struct arena *arena,
                                             const struct decree_message *message)
 {
     Decree__V1__PaxosMessage *paxos = wrapped_new(arena, &decree__v1__paxos_message__descriptor);
-    size_t list_size = message->pvalue_count * sizeof(Decree__V1__Pvalue *);
 
-    if (paxos == NULL || message->pvalue_count > FRAME_PVALUES_MAX)
+    if (paxos == NULL)
         return NULL;
     paxos->type = (Decree__V1__PaxosMessage__Type)message->type;
     paxos->slot = message->slot;
@@ -78,18 +98,10 @@ static Decree__V1__PaxosMessage *wrap_paxos(struct arena *arena,
     paxos->round = message->round;
     paxos->age_ns = message->age_ns;
     paxos->count = message->count;
-    if (!wrap_ballot(arena, message->ballot, &paxos->ballot))
-        return NULL;
-    if (message->pvalue_count == 0)
-        return paxos;
     paxos->n_pvalues = message->pvalue_count;
-    paxos->pvalues = arena_alloc(arena, list_size);
-    if (paxos->pvalues == NULL)
+    if (!wrap_ballot(arena, message->ballot, &paxos->ballot) ||
+        !wrap_pvalues(arena, message->pvalues, message->pvalue_count, &paxos->pvalues))
         return NULL;
-    for (uint32_t i = 0; i < message->pvalue_count; i++) {
-        if (!wrap_pvalue(arena, &message->pvalues[i], &paxos->pvalues[i]))
-            return NULL;
-    }
     return paxos;
 }
 
@@ -150,6 +162,51 @@ static Decree__V1__RegisterMessage *wrap_register(struct arena *arena,
     return reg;
 }
 
+static void wrap_member_fields(const struct member_message *message,
+                               Decree__V1__MemberMessage *member)
+{
+#define FIELD_WRAP(of, field, name, c_type) \
+    if (message->type == MEMBER_##of)       \
+        member->name = message->u.field;
+    MEMBER_FIELD_TABLE(FIELD_WRAP)
+#undef FIELD_WRAP
+}
+
+static Decree__V1__MemberMessage *wrap_member(struct arena *arena,
+                                              const struct member_message *message)
+{
+    Decree__V1__MemberMessage *member = wrapped_new(arena, &decree__v1__member_message__descriptor);
+    const struct survey_answer *survey = &message->u.survey;
+
+    if (member == NULL)
+        return NULL;
+    member->type = (char *)(uintptr_t)member_message_name(message->type);
+    wrap_member_fields(message, member);
+    if (message->value != NULL)
+        member->value = bytes_of(message->value);
+    if (message->type != MEMBER_SURVEY)
+        return member;
+    member->n_votes = survey->vote_count;
+    return wrap_pvalues(arena, survey->votes, survey->vote_count, &member->votes) ? member : NULL;
+}
+
+static bool wrap_extra(struct arena *arena, const struct peer_extra *extra,
+                       Decree__V1__Extra **ret_extra)
+{
+    Decree__V1__Extra *wrapped;
+
+    if (!peer_extra_is_set(extra))
+        return true;
+    wrapped = wrapped_new(arena, &decree__v1__extra__descriptor);
+    if (wrapped == NULL)
+        return false;
+#define EXTRA_WRAP(field, name, c_type) wrapped->name = extra->field;
+    PEER_EXTRA_TABLE(EXTRA_WRAP)
+#undef EXTRA_WRAP
+    *ret_extra = wrapped;
+    return true;
+}
+
 Decree__V1__Message *peer_proto_wrap(struct arena *arena, uint64_t cluster_id,
                                      const struct peer_message *message)
 {
@@ -177,8 +234,13 @@ Decree__V1__Message *peer_proto_wrap(struct arena *arena, uint64_t cluster_id,
         wrapped->register_ = wrap_register(arena, message->u.reg);
         done = wrapped->register_ != NULL;
         break;
+    case PEER_MEMBER:
+        wrapped->protocol_case = DECREE__V1__MESSAGE__PROTOCOL_MEMBER;
+        wrapped->member = wrap_member(arena, message->u.member);
+        done = wrapped->member != NULL;
+        break;
     }
-    return done ? wrapped : NULL;
+    return done && wrap_extra(arena, &message->extra, &wrapped->extra) ? wrapped : NULL;
 }
 
 /* ---- unwrapping ---- */
@@ -191,16 +253,17 @@ static struct decree_ballot unwrap_ballot(const Decree__V1__Ballot *ballot)
 
 /* Allocates one block for all values of a message, or sets *ret_block to NULL if it has none.
  * Returns false when out of memory. */
-static bool make_value_block(const Decree__V1__PaxosMessage *paxos, struct value_block **ret_block)
+static bool make_value_block(Decree__V1__Pvalue *const *list, size_t length,
+                             struct value_block **ret_block)
 {
     uint32_t count = 0;
     size_t size = 0;
 
-    for (size_t i = 0; i < paxos->n_pvalues; i++) {
-        if (paxos->pvalues[i]->command_case != DECREE__V1__PVALUE__COMMAND_VALUE)
+    for (size_t i = 0; i < length; i++) {
+        if (list[i]->command_case != DECREE__V1__PVALUE__COMMAND_VALUE)
             continue;
         count++;
-        size += paxos->pvalues[i]->value.len;
+        size += list[i]->value.len;
     }
     *ret_block = count > 0 ? value_block_new(count, size, NULL) : NULL;
     return count == 0 || *ret_block != NULL;
@@ -218,23 +281,20 @@ static void unwrap_pvalue(const Decree__V1__Pvalue *wrapped, struct value_block 
                                                     (uint32_t)wrapped->value.len);
 }
 
-static const char *unwrap_pvalues(struct arena *arena, const Decree__V1__PaxosMessage *paxos,
-                                  struct decree_message *message)
+static const char *unwrap_pvalues(struct arena *arena, Decree__V1__Pvalue *const *list,
+                                  size_t length, const struct decree_pvalue **ret_pvalues)
 {
     struct decree_pvalue *pvalues;
     struct value_block *block;
 
-    if (paxos->n_pvalues > FRAME_PVALUES_MAX)
-        return "paxos.pvalues: too many";
-    if (paxos->n_pvalues == 0)
+    if (length == 0)
         return NULL;
-    pvalues = arena_alloc(arena, paxos->n_pvalues * sizeof(*pvalues));
-    if (pvalues == NULL || !make_value_block(paxos, &block))
+    pvalues = arena_alloc(arena, length * sizeof(*pvalues));
+    if (pvalues == NULL || !make_value_block(list, length, &block))
         return no_memory;
-    for (size_t i = 0; i < paxos->n_pvalues; i++)
-        unwrap_pvalue(paxos->pvalues[i], block, &pvalues[i]);
-    message->pvalues = pvalues;
-    message->pvalue_count = (uint32_t)paxos->n_pvalues;
+    for (size_t i = 0; i < length; i++)
+        unwrap_pvalue(list[i], block, &pvalues[i]);
+    *ret_pvalues = pvalues;
     return NULL;
 }
 
@@ -251,7 +311,10 @@ static const char *unwrap_paxos(struct arena *arena, const Decree__V1__PaxosMess
     message->round = paxos->round;
     message->age_ns = paxos->age_ns;
     message->count = paxos->count;
-    return unwrap_pvalues(arena, paxos, message);
+    if (paxos->n_pvalues > FRAME_PVALUES_MAX)
+        return "paxos.pvalues: too many";
+    message->pvalue_count = (uint32_t)paxos->n_pvalues;
+    return unwrap_pvalues(arena, paxos->pvalues, paxos->n_pvalues, &message->pvalues);
 }
 
 /* Copies a protobuf message's value into a decree_value, if has_value is set. Returns an error
@@ -306,11 +369,52 @@ static const char *unwrap_register(const Decree__V1__RegisterMessage *reg,
                         &reg->value, &message->value);
 }
 
+static void unwrap_member_fields(const Decree__V1__MemberMessage *member,
+                                 struct member_message *message)
+{
+#define FIELD_UNWRAP(of, field, name, c_type) \
+    if (message->type == MEMBER_##of)         \
+        message->u.field = member->name;
+    MEMBER_FIELD_TABLE(FIELD_UNWRAP)
+#undef FIELD_UNWRAP
+}
+
+static const char *unwrap_member(struct arena *arena, const Decree__V1__MemberMessage *member,
+                                 struct member_message *message)
+{
+    message->type = MEMBER_MESSAGE_TYPES - 1;
+    while (message->type > MEMBER_UNKNOWN &&
+           strcmp(member->type, member_message_name(message->type)) != 0)
+        message->type--;
+    if (message->type == MEMBER_UNKNOWN)
+        return NULL;
+    unwrap_member_fields(member, message);
+    if (message->type != MEMBER_SURVEY)
+        return unwrap_value(member->value.len > 0, &member->value, &message->value);
+    if (member->n_votes > FRAME_PVALUES_MAX)
+        return "member.votes: too many";
+    message->u.survey.vote_count = (uint32_t)member->n_votes;
+    return unwrap_pvalues(arena, member->votes, member->n_votes, &message->u.survey.votes);
+}
+
+static struct peer_extra unwrap_extra(const Decree__V1__Extra *wrapped)
+{
+    struct peer_extra extra = {.greets = false};
+
+    if (wrapped == NULL)
+        return extra;
+#define EXTRA_UNWRAP(field, name, c_type) extra.field = wrapped->name;
+    PEER_EXTRA_TABLE(EXTRA_UNWRAP)
+#undef EXTRA_UNWRAP
+    return extra;
+}
+
 const char *peer_proto_unwrap(struct arena *arena, const Decree__V1__Message *message,
                               struct peer_letter *ret_decoded)
 {
     decree_node_id from = message->sender, to = message->receiver;
 
+    ret_decoded->extra = unwrap_extra(message->extra);
     switch (message->protocol_case) {
     case DECREE__V1__MESSAGE__PROTOCOL_PAXOS:
         ret_decoded->protocol = PEER_PAXOS;
@@ -324,6 +428,10 @@ const char *peer_proto_unwrap(struct arena *arena, const Decree__V1__Message *me
         ret_decoded->protocol = PEER_REGISTER;
         ret_decoded->u.reg = (struct decree_register_message){.from = from, .to = to};
         return unwrap_register(message->register_, &ret_decoded->u.reg);
+    case DECREE__V1__MESSAGE__PROTOCOL_MEMBER:
+        ret_decoded->protocol = PEER_MEMBER;
+        ret_decoded->u.member = (struct member_message){.from = from, .to = to};
+        return unwrap_member(arena, message->member, &ret_decoded->u.member);
     case DECREE__V1__MESSAGE__PROTOCOL__NOT_SET:
     case _DECREE__V1__MESSAGE__PROTOCOL__CASE_IS_INT_SIZE:
         break;
@@ -343,6 +451,9 @@ void peer_proto_drop(const struct peer_letter *decoded)
         break;
     case PEER_REGISTER:
         decree_value_unref(decoded->u.reg.value);
+        break;
+    case PEER_MEMBER:
+        member_message_drop(&decoded->u.member);
         break;
     }
 }

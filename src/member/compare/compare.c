@@ -659,7 +659,7 @@ static void compare_send(struct compare *compare, const struct peer *peer)
                  (compare->is_prompt && !compare->lacks_digest ? SAMPLES_OFFER : 0u);
     bytes = samples_encode(&note);
     if (bytes != NULL)
-        effects_send(compare->out, note_pack(peer->id, bytes));
+        effects_send(compare->out, letter_of(MEMBER_SAMPLES, peer->id, bytes));
 }
 
 /* If these are the first samples from a peer that has just started, or the first that ask for a

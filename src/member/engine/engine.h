@@ -152,11 +152,6 @@ int engine_restore(struct engine *engine, const struct decree_record *record);
  * and transport are borrowed until engine_close(). */
 void engine_start(struct engine *engine, struct journal *journal, struct transport *transport);
 
-/* Takes in a message. If the core is full, the engine runs a turn and tries again. If the core
- * is still full, it drops the message and counts it. The transport sink's message() does the
- * same with messages of the log. */
-void engine_on_message(struct engine *engine, const struct decree_message *message);
-
 /* Proposes a command. The engine takes its own reference on value. A later turn calls done when the
  * command is applied here, with the result of apply; or with LOST. Errors, without a call of done:
  * FULL (call again after a turn), TOO_LARGE. */

@@ -207,7 +207,10 @@ static void engine_on_piece_ask(struct engine *engine, decree_node_id from, stru
 
 void engine_on_checkpoint_read(void *context, decree_node_id to, const struct journal_piece *piece)
 {
-    engine_send_now(context, piece_pack(to, piece));
+    struct peer_letter letter = letter_of(MEMBER_CHECKPOINT, to, decree_value_ref(piece->value));
+
+    letter.u.member.u.piece = (struct piece_place){piece->digest, piece->bytes, piece->offset};
+    engine_send_now(context, letter);
 }
 
 /* ---- checkpoints of peers ---- */
@@ -349,18 +352,20 @@ static void engine_on_stream_message(struct engine *engine, decree_node_id from,
     engine_carry_out(engine);
 }
 
-void engine_on_checkpoint_message(struct engine *engine, const struct decree_message *message)
+void engine_on_checkpoint_message(struct engine *engine, const struct member_message *message)
 {
+    const struct piece_place *place = &message->u.piece;
+    struct decree_value *value = message->value;
     struct stream_message stream;
-    struct journal_piece piece;
-    struct decree_value *bytes;
 
-    if (message->type == DECREE_CHECKPOINT_ASK)
-        engine_on_piece_ask(engine, message->from, piece_ask_unpack(message));
-    else if (piece_unpack(message, &piece))
-        engine_on_piece(engine, message->from, &piece);
-    else if (engine->view.can_exchange && (bytes = stream_unpack(message, &stream)) != NULL)
-        engine_on_stream_message(engine, message->from, &stream, bytes);
+    if (message->type == MEMBER_CHECKPOINT_ASK)
+        engine_on_piece_ask(engine, message->from, message->u.piece_ask);
+    else if (message->type == MEMBER_CHECKPOINT && piece_is_valid(place, value))
+        engine_on_piece(engine, message->from,
+                        &(struct journal_piece){place->digest, place->bytes, place->offset, value});
+    else if (message->type == MEMBER_STREAM && value != NULL && engine->view.can_exchange &&
+             stream_decode(value, &stream))
+        engine_on_stream_message(engine, message->from, &stream, value);
 }
 
 static void engine_on_switched(struct engine *engine)

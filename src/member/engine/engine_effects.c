@@ -12,32 +12,50 @@
 
 /* ---- messages ---- */
 
-bool engine_send(struct engine *engine, const struct peer_message *message)
+/* Returns true if the message may go to this peer, which may be NULL. Notes go even to a node that is
+ * not a member. */
+static bool engine_may_send(const struct engine *engine, const struct peer *peer,
+                            const struct peer_message *message)
 {
-    if (engine->view.has_roster &&
-        (engine_is_silent(engine) ||
-         !engine_works_with(engine, peers_find(&engine->peers, peer_message_to(message))) ||
-         (!view_takes_part(&engine->view) && message->protocol == PEER_PAXOS &&
-          !engine_is_about_the_past(message->u.paxos->type))))
+    if (engine_is_silent(engine))
         return false;
-    engine->transport->ops->send(engine->transport, message);
+    if (message->protocol == PEER_MEMBER && member_message_is_note(message->u.member))
+        return true;
+    if (!view_takes_part(&engine->view) && message->protocol == PEER_PAXOS &&
+        !engine_is_about_the_past(message->u.paxos->type))
+        return false;
+    return engine_works_with(engine, peer);
+}
+
+bool engine_send(struct engine *engine, struct peer_message *message)
+{
+    const struct peer *peer = peers_find(&engine->peers, peer_message_to(message));
+    struct peer_message sent;
+    struct form_0_5 room;
+
+    if (engine->view.has_roster && !engine_may_send(engine, peer, message))
+        return false;
+    if (stamp_names_run_in(message))
+        message->extra.stamp.run = engine->view.run & STAMP_RUN_MASK;
+    sent = form_0_5_write(message, peer_has_types(peer), &room);
+    engine->transport->ops->send(engine->transport, &sent);
     return true;
 }
 
-/* Sends and flushes one message. Greetings, samples of checksums and the registers' catch-up
- * messages (NOTES in messages.h) are sent even to a node that is not a member. */
-void engine_send_now(struct engine *engine, struct packed packed)
+/* Sends and flushes one message, and drops the reference on its value. */
+void engine_send_now(struct engine *engine, struct peer_letter letter)
 {
-    struct peer_message message = {PEER_PAXOS, {.paxos = packed_seal(&packed, engine->view.self)}};
-    bool is_note = peer_message_is_greeting(&message) && !engine_is_silent(engine);
+    struct peer_message message = peer_letter_message(&letter);
 
-    if (is_note)
-        engine->transport->ops->send(engine->transport, &message);
+    assert(letter.protocol == PEER_MEMBER || letter.protocol == PEER_PAXOS);
+    if (letter.protocol == PEER_MEMBER)
+        letter.u.member.from = engine->view.self;
     else
-        stamp_pack_run(engine->view.run, &packed.message);
-    if (is_note || engine_send(engine, &message))
+        letter.u.paxos.from = engine->view.self;
+    if (engine_send(engine, &message))
         engine->transport->ops->flush(engine->transport);
-    packed_release(&packed);
+    if (letter.protocol == PEER_MEMBER)
+        decree_value_unref(letter.u.member.value);
 }
 
 /* ---- events for the engine's owner ---- */

@@ -165,12 +165,11 @@ static inline bool engine_works_with(const struct engine *engine, const struct p
     return engine->marks.has_heard && peers_is_partner(&engine->peers, peer);
 }
 
-/* Returns true for messages that promise nothing and count in no quorum. Such messages may be
- * sent and received even while the node takes no part in the protocol. */
+/* Returns true for the log's messages that promise nothing and count in no quorum. Such messages may
+ * be sent and received even while the node takes no part in the protocol. */
 static inline bool engine_is_about_the_past(enum decree_message_type type)
 {
-    return type == DECREE_CATCH_UP || type == DECREE_DECISION || type == DECREE_CHECKPOINT ||
-           type == DECREE_CHECKPOINT_ASK || type == DECREE_SURVEY || type == DECREE_SURVEY_ASK;
+    return type == DECREE_CATCH_UP || type == DECREE_DECISION;
 }
 
 /* Returns true while this node receives a peer's state as a stream, until the Paxos core has moved
@@ -258,9 +257,9 @@ void engine_offer_base(struct engine *engine, decree_node_id to);
 /* Offers this node's state to lagging peers, if no peer objects to it any more. */
 void engine_end_withholding(struct engine *engine);
 
-/* engine_on_checkpoint_message() handles a peer's CHECKPOINT or CHECKPOINT_ASK. The other two are
+/* engine_on_checkpoint_message() handles a peer's message of a state transfer. The other two are
  * callbacks of the journal. */
-void engine_on_checkpoint_message(struct engine *engine, const struct decree_message *message);
+void engine_on_checkpoint_message(struct engine *engine, const struct member_message *message);
 void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *what);
 void engine_on_checkpoint_read(void *context, decree_node_id to, const struct journal_piece *piece);
 
@@ -307,7 +306,7 @@ void members_start(struct engine *engine);
 void members_on_configuration(struct engine *engine, const struct decree_value *command);
 void members_on_load(struct engine *engine);
 
-void members_on_note(struct engine *engine, const struct decree_message *message);
+void members_on_note(struct engine *engine, const struct member_message *note);
 
 /* Ends the node if its data directory is an old copy. That shows when the log has commands from a
  * start of this node that its journal does not know (marks.h). */
@@ -417,10 +416,10 @@ void engine_carry_out(struct engine *engine);
 
 /* Queues a message of the protocols, unless its receiver must not get it. Returns true if it was
  * queued. Greetings and other notes (messages.h) do not use this. */
-bool engine_send(struct engine *engine, const struct peer_message *message);
+bool engine_send(struct engine *engine, struct peer_message *message);
 
 /* These carry out an effect (part.h) at once, without adding it to the list. */
-void engine_send_now(struct engine *engine, struct packed packed);
+void engine_send_now(struct engine *engine, struct peer_letter letter);
 void engine_report(struct engine *engine, enum engine_event_type type, decree_node_id peer,
                    decree_slot slot);
 void engine_end(struct engine *engine, struct ending end);

@@ -243,12 +243,8 @@ static void members_send_lists(struct engine *engine, struct decree_registers *c
 
         if (!members_list_for(engine, peer) || !peers_progress(&engine->peers, peer->id).heard)
             continue;
-        while ((note = catch_up_next_note(core, peer->id, peer->greeting.mark.run)) != NULL) {
-            struct packed packed = note_pack(peer->id, note);
-
-            stamp_pack_run(engine->view.run, &packed.message);
-            engine_send_now(engine, packed);
-        }
+        while ((note = catch_up_next_note(core, peer->id, peer->greeting.mark.run)) != NULL)
+            engine_send_now(engine, letter_of(MEMBER_REGISTER_LIST, peer->id, note));
     }
 }
 
@@ -298,27 +294,29 @@ static void members_on_greeting(struct engine *engine, decree_node_id from,
     }
 }
 
-void members_on_note(struct engine *engine, const struct decree_message *message)
+void members_on_note(struct engine *engine, const struct member_message *note)
 {
-    const struct decree_value *bytes = note_unpack(message);
-    const struct peer *peer = peers_find(&engine->peers, message->from);
+    const struct peer *peer = peers_find(&engine->peers, note->from);
     struct samples_note samples;
     struct greeting greeting;
 
     assert(!engine->view.is_busy);
-    if (note_is_of_registers(bytes)) {
-        if (!members_list_for(engine, peer) || peer_disowns(peer, stamp_unpack(message)))
+    if (note->value == NULL)
+        return;
+    if (note->type == MEMBER_REGISTER_LIST) {
+        if (!members_list_for(engine, peer))
             return;
-        catch_up_on_note(engine->registers.core, peer->id, peer->greeting.mark.run, bytes,
+        catch_up_on_note(engine->registers.core, peer->id, peer->greeting.mark.run, note->value,
                          engine->view.now_ns);
         engine->registers.stepped = true;
         return;
     }
-    if (engine->config.compares && samples_decode(bytes, &samples)) {
-        compare_on_note(&engine->compare, message->from, &samples);
-    } else if (greeting_decode(bytes, &greeting, &engine->scratch)) {
-        greeting.checked = stamp_unpack(message);
-        members_on_greeting(engine, message->from, &greeting, &engine->scratch);
+    if (note->type == MEMBER_SAMPLES) {
+        if (engine->config.compares && samples_decode(note->value, &samples))
+            compare_on_note(&engine->compare, note->from, &samples);
+    } else if (greeting_decode(note->value, &greeting, &engine->scratch)) {
+        greeting.checked = note->u.checked;
+        members_on_greeting(engine, note->from, &greeting, &engine->scratch);
     }
     engine_carry_out(engine);
     if (engine->new_roster)

@@ -35,7 +35,8 @@ static void engine_end_round_trip(struct engine *engine, const struct decree_mes
     trips->round = 0;
 }
 
-static void engine_note_received(struct engine *engine, const struct decree_message *message)
+static void engine_note_received(struct engine *engine, const struct decree_message *message,
+                                 const struct peer_extra *extra)
 {
     uint32_t seat = roster_seat(message->from);
 
@@ -53,32 +54,34 @@ static void engine_note_received(struct engine *engine, const struct decree_mess
     }
     if (message->type == DECREE_HEARTBEAT) {
         abilities_on_heartbeat(
-            &engine->abilities, message,
+            &engine->abilities, message->from, *extra,
             engine->registers.core == NULL ? NULL : peers_find(&engine->peers, message->from));
         engine_carry_out(engine);
     } else if (message->type == DECREE_P2A && message->from == message->ballot.node) {
         engine->told.ballot = message->ballot;
         engine->told.decided = message->decided;
     } else if (message->type == DECREE_HAND_OVER) {
-        preference_on_hand_over(&engine->preference, message->from,
-                                hand_over_is_requested(message));
+        preference_on_hand_over(&engine->preference, message->from, extra->is_requested);
     } else if (message->type == DECREE_CATCH_UP) {
         engine->asking_again &= ~roster_seat_bit(message->from);
-        if (slots_ask_unpack(message).is_repeated)
+        if (message->count > 0)
             engine->asking_again |= roster_seat_bit(message->from);
     } else if (message->type == DECREE_HEARTBEAT_ACK && seat != 0) {
         engine_end_round_trip(engine, message);
     }
 }
 
-void engine_on_message(struct engine *engine, const struct decree_message *message)
+/* If the core is full, the engine runs a turn and tries again. If the core is still full, it drops the
+ * message and counts it. */
+static void engine_on_message(struct engine *engine, const struct decree_message *message,
+                              const struct peer_extra *extra)
 {
     struct decree_event event = {.type = DECREE_EVENT_MESSAGE, .u.message = *message};
     struct log_core *log = &engine->log;
     int error = log_core_has_room(log, message) ? log_core_step(log, &event) : DECREE_FULL;
 
     assert(engine->view.is_started);
-    engine_note_received(engine, message);
+    engine_note_received(engine, message, extra);
     if (error == DECREE_FULL) {
         log->stepped = true; /* Taking the effects makes room in the core. */
         engine_turn(engine);
@@ -88,16 +91,13 @@ void engine_on_message(struct engine *engine, const struct decree_message *messa
         engine->counters.messages_refused++;
 }
 
-static void engine_on_register_message(struct engine *engine, const struct peer *peer,
+static void engine_on_register_message(struct engine *engine,
                                        const struct decree_register_message *message)
 {
     struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_MESSAGE,
                                           .u.message = *message};
-    int error;
+    int error = register_core_step(&engine->registers, &event);
 
-    if (peer != NULL && peer->greeting.tells_checked)
-        stamp_toggle_run(peer->greeting.mark.run, &event.u.message);
-    error = register_core_step(&engine->registers, &event);
     if (error == DECREE_FULL) {
         engine_turn(engine);
         error = register_core_step(&engine->registers, &event);
@@ -106,36 +106,42 @@ static void engine_on_register_message(struct engine *engine, const struct peer 
         engine->counters.messages_refused++;
 }
 
-static void engine_on_survey(struct engine *engine, const struct decree_message *message)
+static void engine_on_survey_ask(struct engine *engine, decree_node_id from, struct survey_ask ask)
 {
-    struct survey_ask ask = survey_ask_unpack(message);
+    struct peer_letter letter = letter_of(MEMBER_SURVEY, from, NULL);
     struct decree_pvalue votes[SURVEY_SLOTS];
-    struct survey_answer answer;
 
-    if (message->type == DECREE_SURVEY && engine->view.is_repairing) {
-        answer = survey_answer_unpack(message);
-        repair_on_answer(&engine->repair, message->from, &answer);
-    } else if (message->type == DECREE_SURVEY_ASK && ask.first <= INT64_MAX &&
-               ask.epoch == engine->view.standing.roster.epoch) {
-        answer = repair_answer(&engine->repair, ask, votes);
-        engine_send_now(engine, survey_answer_pack(message->from, &answer));
-    }
+    if (ask.first > INT64_MAX || ask.epoch != engine->view.standing.roster.epoch)
+        return;
+    letter.u.member.u.survey = repair_answer(&engine->repair, ask, votes);
+    letter.u.member.again = ask.is_repeated;
+    engine_send_now(engine, letter);
+}
+
+/* Takes a message from a peer that this node works with. */
+static void engine_on_member_message(struct engine *engine, const struct member_message *message)
+{
+    if (message->type == MEMBER_SURVEY && engine->view.is_repairing)
+        repair_on_answer(&engine->repair, message->from, &message->u.survey);
+    else if (message->type == MEMBER_SURVEY_ASK && engine->view.has_roster)
+        engine_on_survey_ask(engine, message->from, message->u.survey_ask);
+    else if (message->to == engine->view.self &&
+             (engine->view.seats & roster_seat_bit(message->from)) != 0)
+        engine_on_checkpoint_message(engine, message);
 }
 
 /* Filters an incoming message, in an engine whose members can change. Returns true if it is for the
- * core or for a state transfer. Otherwise it was handled here, or dropped. */
-static bool engine_admit(struct engine *engine, const struct decree_message *message)
+ * core. Otherwise it was handled here, or dropped. */
+static bool engine_admit(struct engine *engine, const struct peer *peer,
+                         const struct decree_message *message, const struct peer_extra *extra)
 {
-    const struct peer *peer = peers_find(&engine->peers, message->from);
     bool takes_part = view_takes_part(&engine->view);
 
     if (message->type == DECREE_HEARTBEAT) {
-        peers_on_heartbeat(&engine->peers, message);
+        peers_on_heartbeat(&engine->peers, message, extra->greets);
         engine_carry_out(engine);
     }
     if (!engine_works_with(engine, peer))
-        return false;
-    if (stamp_names_run_in(message->type) && peer_disowns(peer, stamp_unpack(message)))
         return false;
     if (engine->backlog.bytes > BACKLOG_BYTES_MAX &&
         (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
@@ -149,13 +155,10 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
     if (message->type == DECREE_HAND_OVER && engine_cannot_lead(engine))
         return false;
     if (stamp_travels_with(message->type))
-        marks_on_stamp(&engine->marks, peer->id, stamp_unpack(message));
-    if (message->type == DECREE_SURVEY_ASK || message->type == DECREE_SURVEY)
-        engine_on_survey(engine, message);
-    else if (message->type == DECREE_CATCH_UP &&
-             (view_needs_base(&engine->view, peer->id, peer->greeting.lacks_base,
-                              slots_ask_unpack(message).first) ||
-              engine_skips_versions(engine, peer)))
+        marks_on_stamp(&engine->marks, peer->id, extra->stamp);
+    if (message->type == DECREE_CATCH_UP &&
+        (view_needs_base(&engine->view, peer->id, peer->greeting.lacks_base, message->slot) ||
+         engine_skips_versions(engine, peer)))
         engine_offer_base(engine, peer->id);
     else if (message->type == DECREE_DECISION &&
              (!takes_part || !membership_has(&engine->view.configured, peer->id)))
@@ -165,32 +168,19 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
     return false;
 }
 
-static void engine_on_paxos_message(struct engine *engine, const struct decree_message *message)
+static void engine_on_other_message(struct engine *engine, const struct peer *peer,
+                                    const struct peer_message *message)
 {
-    if (engine->view.has_roster && !engine_admit(engine, message))
-        return;
-    if (message->type != DECREE_CHECKPOINT && message->type != DECREE_CHECKPOINT_ASK)
-        engine_on_message(engine, message);
-    else if (message->to == engine->view.self &&
-             (engine->view.seats & roster_seat_bit(message->from)) != 0)
-        engine_on_checkpoint_message(engine, message);
-}
-
-static void engine_on_other_message(struct engine *engine, const struct peer_message *message)
-{
-    decree_node_id from = peer_message_from(message);
-    const struct peer *peer = peers_find(&engine->peers, from);
-
     if (engine->view.has_roster && !engine_works_with(engine, peer))
         return;
-    if (engine->view.has_roster && message->protocol == PEER_REGISTER &&
-        message->u.reg->type == DECREE_REGISTER_ACCEPTED) {
-        if (peer_disowns(peer, stamp_unpack_accepted(message->u.reg)))
-            return;
-        marks_on_stamp(&engine->marks, from, stamp_unpack_accepted(message->u.reg));
-    }
-    if (message->protocol == PEER_REGISTER && engine->registers.core != NULL)
-        engine_on_register_message(engine, peer, message->u.reg);
+    if (message->protocol == PEER_MEMBER)
+        engine_on_member_message(engine, message->u.member);
+    if (message->protocol != PEER_REGISTER)
+        return;
+    if (engine->view.has_roster && message->u.reg->type == DECREE_REGISTER_ACCEPTED)
+        marks_on_stamp(&engine->marks, peer->id, message->extra.stamp);
+    if (engine->registers.core != NULL)
+        engine_on_register_message(engine, message->u.reg);
 }
 
 /* A heartbeat names a leader only if that leader reaches a quorum. After an election timeout, a
@@ -214,21 +204,26 @@ bool engine_is_dispensable(const struct engine *engine)
            engine->spared_from_ns + SPARED_NS + 3 * engine->view.election_ns;
 }
 
-static void engine_on_peer_message(void *context, const struct peer_message *message)
+static void engine_on_peer_message(void *context, const struct peer_message *received)
 {
     struct engine *engine = context;
+    struct member_message room;
+    const struct peer_message message = form_0_5_read(received, &room);
+    const struct peer *peer = peers_find(&engine->peers, peer_message_from(&message));
+    bool has_roster = engine->view.has_roster;
 
-    if (engine->has_lost_file && message->protocol == PEER_PAXOS)
-        engine_overhear(engine, message->u.paxos);
-    if (engine->view.has_roster &&
-        (engine_is_silent(engine) || peer_message_to(message) != engine->view.self))
+    if (engine->has_lost_file && message.protocol == PEER_PAXOS)
+        engine_overhear(engine, message.u.paxos);
+    if (has_roster && (engine_is_silent(engine) || peer_message_to(&message) != engine->view.self))
         return;
-    if (message->protocol != PEER_PAXOS)
-        engine_on_other_message(engine, message);
-    else if (peer_message_is_greeting(message) && engine->view.has_roster)
-        members_on_note(engine, message->u.paxos);
-    else
-        engine_on_paxos_message(engine, message->u.paxos);
+    if (peer != NULL && stamp_names_run_in(&message) && peer_disowns(peer, message.extra.stamp))
+        return;
+    if (has_roster && message.protocol == PEER_MEMBER && member_message_is_note(message.u.member))
+        members_on_note(engine, message.u.member);
+    else if (message.protocol != PEER_PAXOS)
+        engine_on_other_message(engine, peer, &message);
+    else if (!has_roster || engine_admit(engine, peer, message.u.paxos, &message.extra))
+        engine_on_message(engine, message.u.paxos, &message.extra);
 }
 
 static void engine_on_unreachable(void *context, decree_node_id peer)

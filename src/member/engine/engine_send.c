@@ -20,15 +20,12 @@ static bool engine_send_of_registers(struct engine *engine,
     uint32_t sent = 0;
 
     for (uint32_t i = 0; i < effects->message_count; i++) {
-        struct decree_register_message own = effects->messages[i];
-        struct peer_message message = {PEER_REGISTER, {.reg = &own}};
-        const struct peer *peer = peers_find(&engine->peers, own.to);
+        const struct decree_register_message *own = &effects->messages[i];
+        struct peer_message message = {.protocol = PEER_REGISTER, .u.reg = own};
 
-        if (own.type == DECREE_REGISTER_ACCEPTED && engine->marks.gives_marks)
-            stamp_pack_accepted(marks_stamp(&engine->marks), &own);
-        if (peer != NULL && peer->greeting.tells_checked)
-            stamp_toggle_run(engine->view.run, &own);
-        sent += own.to != 0 && engine_send(engine, &message);
+        if (own->type == DECREE_REGISTER_ACCEPTED && engine->marks.gives_marks)
+            message.extra.stamp = marks_stamp(&engine->marks);
+        sent += own->to != 0 && engine_send(engine, &message);
     }
     return sent > 0;
 }
@@ -83,7 +80,7 @@ static void engine_begin_round_trip(struct engine *engine, const struct decree_m
 
 static void engine_send_of_log(struct engine *engine, struct decree_message own)
 {
-    struct peer_message message = {PEER_PAXOS, {.paxos = &own}};
+    struct peer_message message = {.protocol = PEER_PAXOS, .u.paxos = &own};
 
     assert(own.type > 0 && own.type < DECREE_MESSAGE_TYPES);
     if (own.type == DECREE_P2B && engine_vote_is_late(engine, &own))
@@ -94,18 +91,17 @@ static void engine_send_of_log(struct engine *engine, struct decree_message own)
         (engine_refuses_commands(engine, false) || engine_is_paused(engine)))
         return;
     if (own.type == DECREE_HEARTBEAT)
-        heartbeat_extra_pack((struct heartbeat_extra){engine->view.has_roster,
-                                                      engine->view.can_load,
-                                                      engine->saver.has_checkpoint},
-                             &own);
+        message.extra = (struct peer_extra){.greets = engine->view.has_roster,
+                                            .can_load = engine->view.can_load,
+                                            .has_checkpoint = engine->view.can_load &&
+                                                              engine->saver.has_checkpoint};
     else if (own.type == DECREE_HEARTBEAT_ACK)
         own.count |= engine_ack_flags(engine);
     else if (own.type == DECREE_HAND_OVER)
-        hand_over_pack(engine->preference.is_requested && !paxos_is_giving_way(engine->log.paxos),
-                       &own);
+        message.extra.is_requested = engine->preference.is_requested &&
+                                     !paxos_is_giving_way(engine->log.paxos);
     else if (stamp_travels_with(own.type) && engine->marks.gives_marks)
-        stamp_pack(marks_stamp(&engine->marks), &own);
-    stamp_pack_run(engine->view.run, &own);
+        message.extra.stamp = marks_stamp(&engine->marks);
     if (!engine_send(engine, &message))
         return;
     engine->counters.sent[own.type]++;

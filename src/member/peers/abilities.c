@@ -8,11 +8,10 @@ static void abilities_report(struct abilities *abilities, enum engine_difference
     effects_add(abilities->out, (struct effect){EFFECT_DIFFERENCE, {.difference = {kind, peer}}});
 }
 
-void abilities_on_heartbeat(struct abilities *abilities, const struct decree_message *heartbeat,
-                            const struct peer *peer)
+void abilities_on_heartbeat(struct abilities *abilities, decree_node_id from,
+                            struct peer_extra extra, const struct peer *peer)
 {
-    struct heartbeat_extra extra = heartbeat_extra_unpack(heartbeat);
-    uint32_t bit = roster_seat_bit(heartbeat->from);
+    uint32_t bit = roster_seat_bit(from);
 
     /* Forget members that have left, because their seats are reused. */
     abilities->unable &= abilities->view->seats;
@@ -21,7 +20,7 @@ void abilities_on_heartbeat(struct abilities *abilities, const struct decree_mes
         abilities->without_registers &= ~bit;
     } else if ((abilities->without_registers & bit) == 0) {
         abilities->without_registers |= bit;
-        abilities_report(abilities, ENGINE_PEER_WITHOUT_REGISTERS, heartbeat->from);
+        abilities_report(abilities, ENGINE_PEER_WITHOUT_REGISTERS, from);
     }
     if (extra.can_load) {
         abilities->loading |= bit;
@@ -30,7 +29,7 @@ void abilities_on_heartbeat(struct abilities *abilities, const struct decree_mes
         return;
     }
     if ((abilities->unable & bit) == 0 && extra.greets && abilities->view->can_load)
-        abilities_report(abilities, ENGINE_PEER_CANNOT_LOAD, heartbeat->from);
+        abilities_report(abilities, ENGINE_PEER_CANNOT_LOAD, from);
     abilities->loading &= ~bit;
     abilities->unable |= bit;
 }

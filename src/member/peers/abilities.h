@@ -10,7 +10,7 @@
  *     - It has never started. It has no votes, and will begin with a checkpoint, like an added member.
  *     - Some peer has a checkpoint already. That peer must have heard from the members that this node has missed.
  *
- * Each heartbeat says what its sender can do; see struct heartbeat_extra.
+ * Each heartbeat says what its sender can do; see struct peer_extra.
  */
 #ifndef DECREE_MEMBER_ABILITIES_H
 #define DECREE_MEMBER_ABILITIES_H
@@ -30,8 +30,8 @@ struct abilities {
 
 /* Notes what a heartbeat says about its sender's abilities. `peer` is that sender. It is NULL if
  * the sender is unknown, or if this node has no registers itself. */
-void abilities_on_heartbeat(struct abilities *abilities, const struct decree_message *heartbeat,
-                            const struct peer *peer);
+void abilities_on_heartbeat(struct abilities *abilities, decree_node_id from,
+                            struct peer_extra extra, const struct peer *peer);
 
 /* Returns true if the journal may delete records that a checkpoint replaces, from now on. The
  * journal remembers this permission. */

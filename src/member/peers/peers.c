@@ -154,7 +154,7 @@ static void peers_refuse_release(struct peers *peers, struct peer *peer)
     peer->state = PEER_OLD_RELEASE;
 }
 
-void peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat)
+void peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat, bool greets)
 {
     uint32_t index = peers_index(peers, heartbeat->from);
     struct peer *peer = &peers->all[index];
@@ -164,7 +164,7 @@ void peers_on_heartbeat(struct peers *peers, const struct decree_message *heartb
     peer->heard_ns = peers->view->now_ns;
     peer->applied = heartbeat->decided;
     peer->says_emptied = false;
-    if (!heartbeat_extra_unpack(heartbeat).greets)
+    if (!greets)
         peers_refuse_release(peers, peer);
 }
 
@@ -294,16 +294,16 @@ static void greet_send(struct peers *peers, const struct peer *peer, struct gree
 {
     const struct roster *roster = &peers->view->standing.roster;
     struct decree_value *bytes;
-    struct packed note;
+    struct peer_letter note;
 
     greeting->your_folder = greet_expected_folder(peers, peer);
     greeting->your_mark = marks_of_peer(peers->marks, peer->id).mark;
-    greeting->tells_checked = true;
+    greeting->tells_checked = greeting->has_types = true;
     bytes = greeting_encode(greeting, is_behind ? roster : NULL);
     if (bytes == NULL)
         return;
-    note = note_pack(peer->id, bytes);
-    stamp_pack(peer->checked, &note.message);
+    note = letter_of(MEMBER_GREETING, peer->id, bytes);
+    note.u.member.u.checked = peer->checked;
     effects_send(peers->out, note);
 }
 
@@ -533,6 +533,7 @@ struct peer *greet_receive(struct peers *peers, decree_node_id from,
 
     if (peer == NULL)
         return NULL;
+    peer->has_types = greeting->has_types;
     /* Such a peer's start is never echoed, so it does not count on this node either. */
     if (greeting->is_old_release) {
         peer->greeting.contact = greeting->contact;

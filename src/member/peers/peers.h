@@ -37,6 +37,7 @@ struct peer {
     bool is_member;
     uint64_t until_ns; /* A peer that is no member is forgotten at this time. */
     bool needs_answer;
+    bool has_types; /* as in its latest greeting, also one of a run that does not count */
     /* The peer's last answer to a heartbeat said that it would not take the lead now. */
     bool declines_lead;
     /* An answer that the peer cannot vote holds until this time. It has to expire, because a peer
@@ -115,10 +116,19 @@ static inline bool peers_is_partner(const struct peers *peers, const struct peer
            peer->state == PEER_RECOGNISED;
 }
 
-/* Returns true if the stamp is from another run of the peer than the one that counts. */
+/* Returns true if the stamp is from another run of the peer than the one that counts. Release 0.5.0
+ * names its run only in votes. */
 static inline bool peer_disowns(const struct peer *peer, struct stamp stamp)
 {
-    return stamp.run != 0 && stamp.run != stamp_of_mark(peer->greeting.mark).run;
+    return (stamp.run != 0 || peer->greeting.has_types) &&
+           stamp.run != stamp_of_mark(peer->greeting.mark).run;
+}
+
+/* Returns false if the peer, which may be NULL, needs the forms of forms_0_5.h. A peer that has
+ * stopped may come back with either release. */
+static inline bool peer_has_types(const struct peer *peer)
+{
+    return peer != NULL && peer->has_types && peer->heard_ns != 0;
 }
 
 /* ---- the table ---- */
@@ -134,7 +144,7 @@ void peers_tick(struct peers *peers);
  * whether all have. */
 void peers_hear(struct peers *peers);
 
-void peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat);
+void peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat, bool greets);
 void peers_on_ack(struct peers *peers, decree_node_id id, bool declines_lead, bool cannot_vote);
 void peers_on_unreachable(struct peers *peers, decree_node_id id);
 

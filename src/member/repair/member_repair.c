@@ -389,7 +389,10 @@ static void survey_send(struct repair *repair, struct survey *survey)
         const struct peer *peer = peers_find(repair->peers, roster->members[i].id);
 
         if ((survey->waiting >> i & 1) != 0 && peer != NULL && peer->state == PEER_RECOGNISED)
-            effects_send(repair->out, survey_ask_pack(peer->id, ask));
+            effects_send(repair->out, (struct peer_letter){.protocol = PEER_MEMBER,
+                                                           .u.member = {.type = MEMBER_SURVEY_ASK,
+                                                                        .to = peer->id,
+                                                                        .u.survey_ask = ask}});
     }
     survey->again_ns = repair->view->now_ns + backoff_next_ns(repair->view->heartbeat_ns,
                                                               &survey->sendings, DOUBLINGS_MAX);

@@ -59,5 +59,11 @@ void follow_turn(struct follow *follow)
     follow->asked = first;
     follow->answered = false;
     follow->again_ns = follow->view->now_ns + (follow->view->heartbeat_ns << follow->doublings);
-    effects_send(follow->out, slots_ask_pack(peer->id, (struct slots_ask){first, repeats}));
+    effects_send(follow->out, (struct peer_letter){.protocol = PEER_PAXOS,
+                                                   .u.paxos = {.type = DECREE_CATCH_UP,
+                                                               .to = peer->id,
+                                                               .slot = first,
+                                                               .last = INT64_MAX,
+                                                               .decided = first - 1,
+                                                               .count = repeats}});
 }

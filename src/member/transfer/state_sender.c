@@ -276,8 +276,12 @@ static void state_sender_send_some(struct state_sender *sender, struct outgoing_
         assert(outgoing->sent >= outgoing->confirmed); /* confirmed pieces are freed */
         assert(outgoing->sent < outgoing->made);
         piece = decree_value_ref(outgoing->pieces[outgoing->sent % STREAM_PIECES_MAX]);
-        effects_send(sender->out,
-                     stream_pack(outgoing->to, piece, outgoing->sent < outgoing->sent_once));
+        effects_send(sender->out, (struct peer_letter){
+                                      .protocol = PEER_MEMBER,
+                                      .u.member = {.type = MEMBER_STREAM,
+                                                   .to = outgoing->to,
+                                                   .again = outgoing->sent < outgoing->sent_once,
+                                                   .value = piece}});
         outgoing->sent_once = max_u64(outgoing->sent_once, ++outgoing->sent);
     }
 }

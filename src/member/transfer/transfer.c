@@ -59,7 +59,10 @@ static void transfer_ask(struct transfer *transfer)
     ask.count = (uint32_t)((limit - transfer->asked + PIECE_BYTES - 1) / PIECE_BYTES);
     transfer->asked += ask.count * (uint64_t)PIECE_BYTES;
     transfer->asked_ns = transfer->view->now_ns;
-    effects_send(transfer->out, piece_ask_pack(transfer->from, ask));
+    effects_send(transfer->out, (struct peer_letter){.protocol = PEER_MEMBER,
+                                                     .u.member = {.type = MEMBER_CHECKPOINT_ASK,
+                                                                  .to = transfer->from,
+                                                                  .u.piece_ask = ask}});
 }
 
 /* Adapts the number of pieces that are requested at once, when all requested ones have arrived. */

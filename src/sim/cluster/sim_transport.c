@@ -20,6 +20,7 @@
 #include "engine_cores.h"
 #include "give_way.h"
 #include "sim_describe.h"
+#include "sim_mixed.h"
 
 /* ---- showing messages of the log ---- */
 
@@ -173,6 +174,23 @@ static void add_register_message(struct sim_node *node, unsigned to,
         cluster->watch.on_register_promise(cluster->watch.context, node);
 }
 
+/* Notes are as frequent as heartbeats, and are shown only where those are. */
+static void show_member_message(const struct sim_node *node, unsigned to,
+                                const struct member_message *message)
+{
+    const struct sim_cluster *cluster = node->cluster;
+    bool is_note = member_message_is_note(message);
+    struct sim_svg_message drawn = {
+        .number = cluster->network.sent + 1, .from = node->id, .to = to, .kind = SIM_SVG_OTHER};
+
+    if (!sim_trace_wants(cluster->trace) || (is_note && cluster->trace->detail == SIM_TRACE_EVENTS))
+        return;
+    snprintf(drawn.text, sizeof(drawn.text), "%s", member_message_name(message->type));
+    sim_trace_send(cluster->trace, cluster->world->now_ns, node->id, "%s >%u", drawn.text, to);
+    if (cluster->trace->svg != NULL && !is_note)
+        sim_svg_sent(cluster->trace->svg, cluster->world->now_ns, &drawn);
+}
+
 /* Shows an outgoing message to the checkers, the trace and the drawing. `to` is the number of the
  * receiving node. */
 static void sim_sendings_add(struct sim_node *node, unsigned to, const struct peer_message *message)
@@ -188,6 +206,9 @@ static void sim_sendings_add(struct sim_node *node, unsigned to, const struct pe
         return;
     case PEER_REGISTER:
         add_register_message(node, to, message->u.reg);
+        return;
+    case PEER_MEMBER:
+        show_member_message(node, to, message->u.member);
         return;
     case PEER_SYNOD:
         break;
@@ -253,7 +274,7 @@ static void transport_send(struct transport *transport, const struct peer_messag
     if (peer_message_is_again(message) && network_waiting(&cluster->network, node->id, to) > 0)
         return;
     sim_sendings_add(node, to, message);
-    if (sim_wire_write(&cluster->wire, message) != 0) {
+    if (sim_mixed_write(node, message) != 0) {
         verdict_fail(cluster->verdict, "codec", cluster->world->now_ns,
                      "node %u: cannot encode a message of %s", node->id,
                      peer_protocol_name(message->protocol));
@@ -289,7 +310,6 @@ static bool transport_deliver(struct sim_node *node, decree_node_id from, const 
                               size_t size)
 {
     struct sim_cluster *cluster = node->cluster;
-    const struct transport_sink *sink = engine_transport_sink(node->engine);
     struct peer_message message;
     struct peer_letter letter;
     int error = sim_wire_read(&cluster->wire, from, node->member.id, bytes, size, &letter);
@@ -302,7 +322,7 @@ static bool transport_deliver(struct sim_node *node, decree_node_id from, const 
         return false;
     }
     message = peer_letter_message(&letter);
-    sink->message(sink->context, &message);
+    sim_mixed_deliver(node, &message);
     sim_wire_drop(&cluster->wire, &letter);
     return true;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "random_range.h"
+#include "sim_mixed.h"
 #include "sim_node_inside.h"
 
 /* A second run lasts for at most this many election timeouts. */
@@ -55,22 +56,25 @@ static void second_run_deliver(void *context, uint64_t life, void *memory)
     struct sim_node *peer = context;
     const struct second_letter *letter = memory;
     decree_node_id member = letter->answer.from;
-    struct packed packed = {.message = letter->answer};
-    const struct transport_sink *sink;
+    struct peer_letter sent = {.protocol = PEER_PAXOS,
+                               .u.paxos = letter->answer,
+                               .extra.stamp = stamp_of_mark(letter->greeting.mark)};
+    struct peer_message message;
 
     if (life != peer->life || peer->state != SIM_NODE_UP ||
         roster_find(engine_roster(peer->engine), member) == NULL ||
         engine_witness(peer->engine, member).incarnation <= letter->greeting.mark.incarnation)
         return;
-    if (letter->answer.type == DECREE_MESSAGE_NONE)
-        packed = note_pack(peer->member.id, greeting_encode(&letter->greeting, NULL));
-    else
-        stamp_pack(stamp_of_mark(letter->greeting.mark), &packed.message);
-    sink = engine_transport_sink(peer->engine);
+    if (letter->answer.type == DECREE_MESSAGE_NONE) {
+        sent = letter_of(MEMBER_GREETING, peer->member.id,
+                         greeting_encode(&letter->greeting, NULL));
+        sent.u.member.from = member;
+    }
+    message = peer_letter_message(&sent);
     sim_node_set_now(peer);
-    sink->message(sink->context,
-                  &(struct peer_message){PEER_PAXOS, {.paxos = packed_seal(&packed, member)}});
-    packed_release(&packed);
+    sim_mixed_deliver(peer, &message);
+    if (sent.protocol == PEER_MEMBER)
+        member_message_drop(&sent.u.member);
     sim_node_turn_soon(peer);
 }
 
@@ -102,18 +106,19 @@ static void second_run_answer(const struct second_run *second, struct sim_node *
 void second_run_on_send(struct second_run *second, struct sim_node *sender,
                         const struct peer_message *message)
 {
-    const struct decree_message *sent = message->u.paxos;
+    struct member_message room;
+    struct peer_message sent = form_0_5_read(message, &room);
     struct greeting greeting;
     struct roster roster;
 
-    if (sender->cluster->world->now_ns >= second->until_ns || message->protocol != PEER_PAXOS)
+    if (sender->cluster->world->now_ns >= second->until_ns)
         return;
     if (second->greeting.mark.run != 0) {
-        if (sent->to == second->member &&
-            (sent->type == DECREE_P2A || sent->type == DECREE_HEARTBEAT))
-            second_run_answer(second, sender, sent);
-    } else if (sent->from == second->member && peer_message_is_greeting(message) &&
-               greeting_decode(note_unpack(sent), &greeting, &roster) &&
+        if (sent.protocol == PEER_PAXOS && sent.u.paxos->to == second->member &&
+            (sent.u.paxos->type == DECREE_P2A || sent.u.paxos->type == DECREE_HEARTBEAT))
+            second_run_answer(second, sender, sent.u.paxos);
+    } else if (peer_message_is(&sent, MEMBER_GREETING) && sent.u.member->from == second->member &&
+               greeting_decode(sent.u.member->value, &greeting, &roster) &&
                greeting.mark.incarnation != 0 && greeting.identity != 0) {
         second->greeting = greeting;
     }

@@ -35,8 +35,8 @@
 struct packet {
     struct packet *next;
     uint64_t due_ns;
-    struct decree_message message;
-    struct decree_pvalue carrier;
+    struct member_message message;
+    bool has_type;
 };
 
 static struct {
@@ -68,25 +68,31 @@ static unsigned draw(unsigned bound)
 void world_send(struct transport *transport, const struct peer_message *message)
 {
     size_t from = (size_t)(list_owner(transport, struct sim_process, transport) - world.processes);
-    const struct decree_value *value = message->u.paxos->pvalues[0].command.value;
+    bool has_type = message->protocol == PEER_MEMBER;
+    const struct decree_value *value = has_type ? message->u.member->value
+                                                : form_0_5_value(message);
     struct packet *packet, **end;
     unsigned to = 0;
 
-    while (shared_links_id(world.processes[to].name) != message->u.paxos->to)
+    while (shared_links_id(world.processes[to].name) != peer_message_to(message))
         to++;
     network.bytes += value->size;
     if (network.loses_large[from] && value->size > LARGE_BYTES) {
-        sharing_on_link_failure(&world.processes[from].sharing, message->u.paxos->to);
+        sharing_on_link_failure(&world.processes[from].sharing, peer_message_to(message));
         return;
     }
     if (network.is_cut_off[from] || network.is_cut_off[to] ||
         prng_chance(&world.prng, network.loss))
         return;
     EXPECT((packet = malloc(sizeof(*packet))) != NULL);
-    *packet = (struct packet){NULL, world.now_ns + draw(3 * MS), *message->u.paxos,
-                              message->u.paxos->pvalues[0]};
-    packet->message.pvalues = &packet->carrier;
-    packet->carrier.command.value = decree_value_copy(value->data, value->size);
+    *packet = (struct packet){
+        NULL,
+        world.now_ns + draw(3 * MS),
+        {.type = peer_message_is_urgent(message) ? MEMBER_URGENT_BUNDLE : MEMBER_BUNDLE,
+         .from = peer_message_from(message),
+         .to = peer_message_to(message),
+         .value = decree_value_copy(value->data, value->size)},
+        has_type};
     for (end = &network.first[from][to]; *end != NULL;)
         end = &(*end)->next;
     *end = packet;
@@ -98,15 +104,19 @@ static void network_deliver(unsigned from, unsigned to)
     struct sim_process *sender = &world.processes[from], *receiver = &world.processes[to];
     struct transport_sink sink = sharing_transport_sink(receiver->is_up ? &receiver->sharing
                                                                         : &sender->sharing);
+    struct form_0_5 room;
+    struct peer_message message = form_0_5_write(
+        &(struct peer_message){.protocol = PEER_MEMBER, .u.member = &packet->message},
+        packet->has_type, &room);
 
     network.first[from][to] = packet->next;
     if (receiver->is_up)
-        sink.message(sink.context, &(struct peer_message){PEER_PAXOS, {.paxos = &packet->message}});
+        sink.message(sink.context, &message);
     else if (sender->is_up && !network.is_silent[to])
         sink.on_unreachable(sink.context, packet->message.to);
     if (receiver->is_up)
         receiver->centre_ns = world.now_ns;
-    decree_value_unref(packet->carrier.command.value);
+    member_message_drop(&packet->message);
     free(packet);
 }
 

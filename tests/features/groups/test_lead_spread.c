@@ -52,15 +52,14 @@ static void send_bundles(struct process *sender)
         struct bundle *bundle;
 
         while ((bundle = neighbour_next(&sender->links, neighbour)) != NULL) {
-            struct decree_pvalue carrier;
-            struct decree_message message = bundle_seal(bundle, sender->links.self, neighbour->id,
-                                                        &carrier);
+            struct member_message message = bundle_seal(bundle, sender->links.self, neighbour->id);
 
             for (unsigned at = 0; at < PROCESSES && !sender->is_down; at++)
                 if (processes[at].links.self == neighbour->id)
-                    shared_links_receive(&processes[at].links,
-                                         &(struct peer_message){PEER_PAXOS, {.paxos = &message}},
-                                         now_ns);
+                    shared_links_receive(
+                        &processes[at].links,
+                        &(struct peer_message){.protocol = PEER_MEMBER, .u.member = &message},
+                        now_ns);
             free(bundle);
         }
     }

@@ -26,17 +26,17 @@ static void ignore_mail(struct local_group *local)
 static void beat(unsigned times, bool arrives)
 {
     for (; times > 0; times--, now_ns++) {
-        struct decree_pvalue carrier;
-        struct decree_message message;
+        struct member_message message;
         struct bundle *bundle;
 
         shared_links_tick(&here, now_ns);
         shared_links_tick(&there, now_ns);
         bundle = neighbour_next(&there, there.neighbours[0]);
-        message = bundle_seal(bundle, there.self, here.self, &carrier);
+        message = bundle_seal(bundle, there.self, here.self);
         if (arrives)
-            shared_links_receive(&here, &(struct peer_message){PEER_PAXOS, {.paxos = &message}},
-                                 now_ns);
+            shared_links_receive(
+                &here, &(struct peer_message){.protocol = PEER_MEMBER, .u.member = &message},
+                now_ns);
         free(bundle);
     }
 }

@@ -724,16 +724,16 @@ static struct engine_progress n2_at_n1(void)
 static void a_peer_before_0_4_counts_as_down_until_it_is_upgraded(void **state)
 {
     struct greeting greeting;
-    struct packed note;
+    struct member_message note = {.type = MEMBER_GREETING, .from = 2, .to = 1};
 
     (void)state;
     found(2);
     UNTIL(n2_at_n1().heard);
     greeting = host_engine(n1->host)->peers.all[0].greeting;
     greeting.is_old_release = true;
-    note = note_pack(1, greeting_encode(&greeting, NULL));
-    members_on_note(host_engine(n1->host), packed_seal(&note, 2));
-    packed_release(&note);
+    note.value = greeting_encode(&greeting, NULL);
+    members_on_note(host_engine(n1->host), &note);
+    member_message_drop(&note);
     assert_true(n2_at_n1().is_old_release && !n2_at_n1().heard);
     stop(n2);
     start(n2);

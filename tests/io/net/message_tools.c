@@ -245,9 +245,51 @@ static struct decree_register_message any_register(struct prng *prng, int type)
     };
 }
 
+/* Returns a survey's votes as a message of the log, for the functions above. */
+static struct decree_message votes_of(const struct member_message *message)
+{
+    if (message->type != MEMBER_SURVEY)
+        return (struct decree_message){.pvalue_count = 0};
+    return (struct decree_message){.pvalue_count = message->u.survey.vote_count,
+                                   .pvalues = message->u.survey.votes};
+}
+
+static struct member_message any_member(struct prng *prng, int type)
+{
+    struct member_message message = {.type = (enum member_message_type)type, .from = 1, .to = 2};
+    struct decree_message votes;
+
+#define ANY_FIELD(of, field, name, c_type) \
+    if (type == MEMBER_##of)               \
+        message.u.field = (c_type)any_number(prng);
+    MEMBER_FIELD_TABLE(ANY_FIELD)
+#undef ANY_FIELD
+    if (type != MEMBER_SURVEY) {
+        if (prng_chance(prng, 700000))
+            message.value = any_value(1 + any_size(prng), prng_next(prng));
+        return message;
+    }
+    votes = message_random(prng, DECREE_DECISION);
+    message.u.survey.vote_count = votes.pvalue_count;
+    message.u.survey.votes = votes.pvalues;
+    return message;
+}
+
+static struct peer_extra any_extra(struct prng *prng)
+{
+    struct peer_extra extra = {.greets = false};
+
+    if (prng_chance(prng, 500000))
+        return extra;
+#define ANY_FIELD(field, name, c_type) extra.field = (c_type)any_number(prng);
+    PEER_EXTRA_TABLE(ANY_FIELD)
+#undef ANY_FIELD
+    return extra;
+}
+
 struct peer_letter any_message_random(struct prng *prng, enum peer_protocol protocol, int type)
 {
-    struct peer_letter any_message = {.protocol = protocol};
+    struct peer_letter any_message = {.protocol = protocol, .extra = any_extra(prng)};
 
     switch (protocol) {
     case PEER_PAXOS:
@@ -259,13 +301,17 @@ struct peer_letter any_message_random(struct prng *prng, enum peer_protocol prot
     case PEER_REGISTER:
         any_message.u.reg = any_register(prng, type);
         break;
+    case PEER_MEMBER:
+        any_message.u.member = any_member(prng, type);
+        break;
     }
     return any_message;
 }
 
 struct peer_letter any_message_copy(const struct peer_message *message)
 {
-    struct peer_letter any_message = {.protocol = message->protocol};
+    struct peer_letter any_message = {.protocol = message->protocol, .extra = message->extra};
+    struct decree_message votes;
     uint8_t *key;
 
     switch (message->protocol) {
@@ -283,6 +329,13 @@ struct peer_letter any_message_copy(const struct peer_message *message)
         memcpy(key, any_message.u.reg.key.data, any_message.u.reg.key.size);
         any_message.u.reg.key.data = key;
         break;
+    case PEER_MEMBER:
+        any_message.u.member = *message->u.member;
+        (void)decree_value_ref(any_message.u.member.value);
+        votes = votes_of(message->u.member);
+        if (votes.pvalue_count > 0)
+            any_message.u.member.u.survey.votes = message_copy(&votes).pvalues;
+        break;
     }
     return any_message;
 }
@@ -299,6 +352,10 @@ void any_message_release(struct peer_letter *any_message)
     case PEER_REGISTER:
         decree_value_unref(any_message->u.reg.value);
         free((void *)(uintptr_t)any_message->u.reg.key.data);
+        break;
+    case PEER_MEMBER:
+        member_message_drop(&any_message->u.member);
+        free((void *)(uintptr_t)votes_of(&any_message->u.member).pvalues);
         break;
     }
     *any_message = (struct peer_letter){0};
@@ -336,8 +393,26 @@ static void assert_register_equal(const struct decree_register_message *a,
     assert_int_equal(a->decided, b->decided);
 }
 
+static void assert_member_equal(const struct member_message *a, const struct member_message *b)
+{
+    struct decree_message a_votes = votes_of(a), b_votes = votes_of(b);
+
+    assert_int_equal(a->type, b->type);
+    assert_int_equal(a->from, b->from);
+    assert_int_equal(a->to, b->to);
+#define ASSERT_FIELD(of, field, name, c_type) \
+    assert_true(a->type != MEMBER_##of || a->u.field == b->u.field);
+    MEMBER_FIELD_TABLE(ASSERT_FIELD)
+#undef ASSERT_FIELD
+    assert_value_equal(a->value, b->value);
+    message_assert_equal(&a_votes, &b_votes);
+}
+
 void any_message_assert_equal(const struct peer_letter *a, const struct peer_letter *b)
 {
+#define ASSERT_FIELD(field, name, c_type) assert_int_equal(a->extra.field, b->extra.field);
+    PEER_EXTRA_TABLE(ASSERT_FIELD)
+#undef ASSERT_FIELD
     assert_int_equal(a->protocol, b->protocol);
     switch (a->protocol) {
     case PEER_PAXOS:
@@ -348,6 +423,9 @@ void any_message_assert_equal(const struct peer_letter *a, const struct peer_let
         break;
     case PEER_REGISTER:
         assert_register_equal(&a->u.reg, &b->u.reg);
+        break;
+    case PEER_MEMBER:
+        assert_member_equal(&a->u.member, &b->u.member);
         break;
     }
 }
@@ -361,4 +439,7 @@ void any_message_each(void (*do_one)(void *context, enum peer_protocol protocol,
         do_one(context, PEER_SYNOD, type);
     for (int type = DECREE_REGISTER_NONE + 1; type < DECREE_REGISTER_MESSAGE_TYPES; type++)
         do_one(context, PEER_REGISTER, type);
+    for (int type = MEMBER_UNKNOWN + 1; type < MEMBER_MESSAGE_TYPES; type++)
+        if (type != MEMBER_PROBE) /* Transports keep that one to themselves. */
+            do_one(context, PEER_MEMBER, type);
 }

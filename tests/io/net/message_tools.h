@@ -24,7 +24,7 @@ void message_release(struct decree_message *message);
 /* As the transports take it. */
 static inline struct peer_message message_of(const struct decree_message *message)
 {
-    return (struct peer_message){PEER_PAXOS, {.paxos = message}};
+    return (struct peer_message){.protocol = PEER_PAXOS, .u.paxos = message};
 }
 
 /* The same for messages of all protocols. any_message_each() calls do_one once for every type of each

@@ -331,24 +331,38 @@ static void runs_that_do_not_add_up_are_corrupt(void **state)
     assert_int_equal(decode_payload(*state, good, sizeof(good)), 0);
 }
 
-static void types_of_no_protocol_are_corrupt(void **state)
+static void types_of_no_protocol_are_unknown(void **state)
 {
-    static const uint8_t synod[] = {0}, reg[] = {0, 1, 'k'};
-    uint32_t taken = 0;
+    static const uint8_t payload[] = {1, 5, 'l', 'a', 't', 'e', 'r'};
+    struct codec *codec = *state;
+    uint32_t unknown = 0;
 
-    for (unsigned type = 0; type < 256; type++) {
-        bool is_synod = type > FRAME_SYNOD && type < FRAME_SYNOD + PEER_SYNOD_TYPES;
-        bool is_register = type > FRAME_REGISTER &&
-                           type < FRAME_REGISTER + DECREE_REGISTER_MESSAGE_TYPES;
-        bool is_paxos = type > 0 && type < DECREE_MESSAGE_TYPES;
-        int one_byte = is_synod || is_paxos ? 0 : DECREE_CORRUPT;
+    assert_int_equal(decode_as(codec, FRAME_HELLO, payload, sizeof(payload)), DECREE_CORRUPT);
+    for (unsigned type = 1; type < 256; type++) {
+        struct frame_header header = {.type = (uint8_t)type, .payload_size = sizeof(payload)};
+        struct peer_letter decoded;
 
-        assert_int_equal(decode_as(*state, type, synod, sizeof(synod)), one_byte);
-        assert_int_equal(decode_as(*state, type, reg, sizeof(reg)),
-                         is_register ? 0 : DECREE_CORRUPT);
-        taken += is_synod || is_register || is_paxos;
+        if (decoder_decode(&codec->decoder, &header, payload, NULL, 1, 2, &decoded) != 0)
+            continue;
+        unknown += decoded.protocol == PEER_MEMBER && decoded.u.member.type == MEMBER_UNKNOWN;
+        decoder_drop(&codec->decoder, &decoded);
     }
-    assert_int_equal(taken, DECREE_MESSAGE_TYPES - 1 + 8 + 11);
+    assert_int_equal(unknown, 255 - 2 * (16 + 8 + 11 + 11));
+}
+
+static void later_fields_are_skipped_and_missing_ones_are_zero(void **state)
+{
+    static const uint8_t payload[] = {10, 11, 12, 0, 0, 0, 0, 1, 2, 3, 4, 1, 13};
+    struct frame_header header = {.type = FRAME_HAS_EXTRA + FRAME_MEMBER + MEMBER_CHECKPOINT_ASK,
+                                  .payload_size = sizeof(payload)};
+    struct codec *codec = *state;
+    struct peer_letter decoded;
+
+    assert_int_equal(decoder_decode(&codec->decoder, &header, payload, NULL, 1, 2, &decoded), 0);
+    assert_true(decoded.extra.stamp.run == 11 && decoded.extra.stamp.lsn == 12);
+    assert_true(decoded.u.member.u.piece_ask.digest == 13 &&
+                decoded.u.member.u.piece_ask.count == 0);
+    assert_null(decoded.u.member.value);
 }
 
 static void wrong_fields_of_small_messages_are_corrupt(void **state)
@@ -475,7 +489,8 @@ int main(void)
         cmocka_unit_test(runs_that_do_not_add_up_are_corrupt),
         cmocka_unit_test(random_payloads_do_no_harm),
         cmocka_unit_test(too_large_messages_are_not_encoded),
-        cmocka_unit_test(types_of_no_protocol_are_corrupt),
+        cmocka_unit_test(types_of_no_protocol_are_unknown),
+        cmocka_unit_test(later_fields_are_skipped_and_missing_ones_are_zero),
         cmocka_unit_test(wrong_fields_of_small_messages_are_corrupt),
         cmocka_unit_test(changed_payloads_of_all_types_do_no_harm),
     };

@@ -54,6 +54,24 @@ static void every_message_arrives_as_it_was_sent(void **state)
     bed_close(&bed);
 }
 
+static void an_unknown_type_costs_no_other_message(void **state)
+{
+    struct peer_letter unknown = {.protocol = PEER_MEMBER,
+                                  .u.member = {.type = MEMBER_UNKNOWN, .from = 1, .to = 2}};
+    struct peer_letter run = {.protocol = PEER_PAXOS, .u.paxos = message_run(9, 3, 10)};
+    struct bed bed;
+
+    bed_open(&bed, kind_of(state), 2, 0);
+    bed_acquaint(&bed);
+    bed_send_any(&bed, &unknown);
+    bed_send_any(&bed, &run);
+    bed_flush(&bed, 1);
+    bed_until_received(&bed, 2, 1);
+    any_message_assert_equal(&run, &bed.nodes[2].received[0]);
+    any_message_release(&run);
+    bed_close(&bed);
+}
+
 static void a_healthy_link_keeps_the_order_and_loses_nothing(void **state)
 {
     const uint64_t count = 5000;
@@ -355,6 +373,7 @@ int main(int argc, char **argv)
     char pattern[32];
     const struct CMUnitTest tests[] = {
         OF_EACH(every_message_arrives_as_it_was_sent),
+        OF_EACH(an_unknown_type_costs_no_other_message),
         OF_EACH(a_healthy_link_keeps_the_order_and_loses_nothing),
         OF_EACH(messages_of_all_sizes_mix),
         OF_EACH(values_of_five_mebibytes_arrive),

@@ -12,7 +12,7 @@
 #include "codec.h"
 #include "message_tools.h"
 
-#define GOLDEN_MAX (FRAME_REGISTER + DECREE_REGISTER_MESSAGE_TYPES)
+#define GOLDEN_MAX 256
 
 /* One frame of each type, byte by byte: other versions of decree, on other machines, must read
  * these. */
@@ -24,11 +24,15 @@ static const char *const names[GOLDEN_MAX] = {
 #define NAME(name, text, fields) [DECREE_##name] = text,
     DECREE_MESSAGE_TABLE(NAME)
 #undef NAME
+#define NAME(type, name) [FRAME_MEMBER + MEMBER_##type] = name,
+        MEMBER_MESSAGE_TABLE(NAME)
+#undef NAME
+            [FRAME_HAS_EXTRA + DECREE_HEARTBEAT] = "heartbeat with an extra",
 #define NAME(name, text, fields) [FRAME_SYNOD + DECREE_SYNOD_##name] = "synod " text,
-        DECREE_SYNOD_MESSAGE_TABLE(NAME)
+    DECREE_SYNOD_MESSAGE_TABLE(NAME)
 #undef NAME
 #define NAME(name, text, fields) [FRAME_REGISTER + DECREE_REGISTER_##name] = "register " text,
-            DECREE_REGISTER_MESSAGE_TABLE(NAME)
+        DECREE_REGISTER_MESSAGE_TABLE(NAME)
 #undef NAME
 };
 
@@ -85,6 +89,34 @@ static void frames_of_paxos_are_golden(void **state)
     message_release(&sample);
 }
 
+static void frames_of_members_are_golden(void **state)
+{
+    struct decree_value *value = decree_value_copy("bread", 5);
+    const struct decree_pvalue vote = {{7, 1}, 300, {2, 3, 4, value}};
+    const struct member_message messages[] = {
+        {.type = MEMBER_GREETING, .value = value, .u.checked = {11, 12}},
+        {.type = MEMBER_SAMPLES, .value = value},
+        {.type = MEMBER_REGISTER_LIST, .value = value},
+        {.type = MEMBER_STREAM, .value = value},
+        {.type = MEMBER_CHECKPOINT, .value = value, .u.piece = {11, 12, 13}},
+        {.type = MEMBER_CHECKPOINT_ASK, .u.piece_ask = {11, 12, 13}},
+        {.type = MEMBER_SURVEY_ASK, .u.survey_ask = {11, 12, 13, true}},
+        {.type = MEMBER_SURVEY,
+         .u.survey = {{.question = 11, .first = 12}, 13, {14, 15}, 16, true, 17, 1, &vote}},
+        {.type = MEMBER_PROBE},
+        {.type = MEMBER_BUNDLE, .value = value},
+        {.type = MEMBER_URGENT_BUNDLE, .value = value}};
+    struct decree_message beat = message_beat(1, 2, 5);
+
+    for (size_t i = 0; i < sizeof(messages) / sizeof(messages[0]); i++)
+        check_golden(*state,
+                     &(struct peer_message){.protocol = PEER_MEMBER, .u.member = &messages[i]});
+    check_golden(*state, &(struct peer_message){.protocol = PEER_PAXOS,
+                                                .u.paxos = &beat,
+                                                .extra = {{11, 12}, true, false, true, true}});
+    decree_value_unref(value);
+}
+
 static void frames_of_a_synod_are_golden(void **state)
 {
     struct decree_value *value = decree_value_copy("bread", 5);
@@ -98,7 +130,7 @@ static void frames_of_a_synod_are_golden(void **state)
                        type >= DECREE_SYNOD_DECIDED ? 0 : 2},
             .voted = {type == DECREE_SYNOD_PROMISE ? 299 : 0, type == DECREE_SYNOD_PROMISE ? 1 : 0},
             .value = with_value ? value : NULL};
-        struct peer_message message = {PEER_SYNOD, {.synod = &synod}};
+        struct peer_message message = {.protocol = PEER_SYNOD, .u.synod = &synod};
 
         check_golden(*state, &message);
     }
@@ -126,7 +158,7 @@ static void frames_of_registers_are_golden(void **state)
             .mark = {with_value ? 3 : 0, with_value ? 5 : 0, with_value ? 600 : 0},
             .value = with_value ? value : NULL,
             .decided = type == DECREE_REGISTER_STATE};
-        struct peer_message message = {PEER_REGISTER, {.reg = &reg}};
+        struct peer_message message = {.protocol = PEER_REGISTER, .u.reg = &reg};
 
         check_golden(*state, &message);
     }
@@ -154,6 +186,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(frames_of_paxos_are_golden),
+        cmocka_unit_test(frames_of_members_are_golden),
         cmocka_unit_test(frames_of_a_synod_are_golden),
         cmocka_unit_test(frames_of_registers_are_golden),
     };

@@ -90,7 +90,7 @@ static void send_next(struct node *node)
                                          .round = node->sent,
                                          .pvalue_count = 10,
                                          .pvalues = pvalues};
-        struct peer_message peer_message = {PEER_PAXOS, {.paxos = &message}};
+        struct peer_message peer_message = {.protocol = PEER_PAXOS, .u.paxos = &message};
 
         if (to != node->id)
             node->transport->ops->send(node->transport, &peer_message);

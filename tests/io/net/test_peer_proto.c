@@ -152,6 +152,24 @@ static void nonsense_is_refused(void **state)
                  "register.key: must have 1 to 4096 bytes");
 }
 
+static void a_later_type_of_a_member_is_unknown(void **state)
+{
+    static const char text[] =
+        "{\"member\":{\"type\":\"later\",\"more\":1},\"extra\":{\"run\":7,\"more\":1}}";
+    struct trips *trips = *state;
+    ProtobufCMessage *message;
+    struct peer_letter letter;
+
+    assert_int_equal(protobuf_json_read(&message, text, sizeof(text) - 1, NULL,
+                                        &decree__v1__message__descriptor, &trips->arena,
+                                        trips->error_text),
+                     0);
+    assert_null(peer_proto_unwrap(&trips->arena, (const Decree__V1__Message *)message, &letter));
+    assert_true(letter.protocol == PEER_MEMBER && letter.u.member.type == MEMBER_UNKNOWN);
+    assert_int_equal(letter.extra.stamp.run, 7);
+    arena_reset(&trips->arena);
+}
+
 static void too_many_pvalues_are_refused_both_ways(void **state)
 {
     struct trips *trips = *state;
@@ -191,6 +209,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_message_comes_back_from_both_forms),
+        cmocka_unit_test(a_later_type_of_a_member_is_unknown),
         cmocka_unit_test(types_have_the_same_names_and_numbers),
         cmocka_unit_test(nonsense_is_refused),
         cmocka_unit_test(too_many_pvalues_are_refused_both_ways),

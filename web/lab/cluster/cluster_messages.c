@@ -118,6 +118,12 @@ void cluster_describe(void *context, unsigned from, unsigned to, const uint8_t *
     if (peer_message_is_greeting(&sent))
         *message = (struct lab_message){
             .protocol = "roster", .type = "greeting", .kind = "routine"};
+    else if (sent.protocol == PEER_MEMBER) /* The lab does not tell a stream from a checkpoint. */
+        *message = (struct lab_message){
+            .protocol = "log",
+            .type = member_message_name(sent.u.member->type == MEMBER_STREAM ? MEMBER_CHECKPOINT
+                                                                             : sent.u.member->type),
+            .kind = "other"};
     else if (sent.protocol == PEER_PAXOS)
         describe_log(cluster, sent.u.paxos, message);
     else

@@ -61,6 +61,8 @@ static struct exchange traffic_register_exchange(const struct decree_register_me
 
 static struct exchange traffic_exchange(const struct peer_message *message)
 {
+    if (message->protocol == PEER_MEMBER)
+        return (struct exchange){.question = 0};
     return message->protocol == PEER_PAXOS ? traffic_log_exchange(message->u.paxos)
                                            : traffic_register_exchange(message->u.reg);
 }

@@ -8,7 +8,12 @@
 #define BUNDLE_HEAD_BYTES_MAX (1u + 8u + VARINT_BYTES_MAX)
 #define SECTION_HEAD_BYTES_MAX (2u * 8u + 5u * VARINT_BYTES_MAX)
 
-enum { REPORT_BEGAN_EMPTY = 1, REPORT_WANTS_CENSUS = 2, REPORT_TAKES_LEADS = 4 };
+enum {
+    REPORT_BEGAN_EMPTY = 1,
+    REPORT_WANTS_CENSUS = 2,
+    REPORT_TAKES_LEADS = 4,
+    REPORT_HAS_TYPES = 8
+};
 
 struct bundle *bundle_new(uint64_t run, uint64_t number, size_t room)
 {
@@ -56,28 +61,23 @@ bool bundle_add(struct bundle **bundle, const struct section *section, const str
     return true;
 }
 
-struct decree_message bundle_seal(struct bundle *bundle, decree_node_id from, decree_node_id to,
-                                  struct decree_pvalue *carrier)
+struct member_message bundle_seal(struct bundle *bundle, decree_node_id from, decree_node_id to)
 {
     bundle->value = (struct decree_value){1, bundle->value.size, bundle->bytes, value_free};
-    *carrier = (struct decree_pvalue){
-        .ballot = {1, from}, .slot = 1, .command = {.origin = from, .value = &bundle->value}};
-    return (struct decree_message){.type = bundle->is_urgent ? DECREE_HEARTBEAT_ACK
-                                                             : DECREE_DECISION,
+    return (struct member_message){.type = bundle->is_urgent ? MEMBER_URGENT_BUNDLE : MEMBER_BUNDLE,
                                    .from = from,
                                    .to = to,
-                                   .pvalue_count = 1,
-                                   .pvalues = carrier};
+                                   .value = &bundle->value};
 }
 
 bool bundle_open(const struct peer_message *message, struct reader *ret_sections, uint64_t *ret_run,
                  uint64_t *ret_number)
 {
-    const struct decree_value *value;
+    bool is_typed = peer_message_is(message, MEMBER_BUNDLE) ||
+                    peer_message_is(message, MEMBER_URGENT_BUNDLE);
+    const struct decree_value *value = is_typed ? message->u.member->value
+                                                : form_0_5_value(message);
 
-    if (message->protocol != PEER_PAXOS || message->u.paxos->pvalue_count != 1)
-        return false;
-    value = message->u.paxos->pvalues[0].command.value;
     if (value == NULL || value->size == 0)
         return false;
     reader_init(ret_sections, value->data, value->size);
@@ -121,7 +121,8 @@ size_t report_encode(const struct process_report *report, uint8_t data[REPORT_BY
     write_u64(&writer, report->your_disk);
     write_varint(&writer, (report->began_empty ? REPORT_BEGAN_EMPTY : 0u) |
                               (report->wants_census ? REPORT_WANTS_CENSUS : 0u) |
-                              (report->takes_leads ? REPORT_TAKES_LEADS : 0u));
+                              (report->takes_leads ? REPORT_TAKES_LEADS : 0u) |
+                              (report->has_types ? REPORT_HAS_TYPES : 0u));
     write_varint(&writer, report->leads);
     if (report->other_disk != 0) {
         write_varint(&writer, report->other);
@@ -143,6 +144,7 @@ bool report_decode(const struct section *section, struct process_report *report)
     report->began_empty = (flags & REPORT_BEGAN_EMPTY) != 0;
     report->wants_census = (flags & REPORT_WANTS_CENSUS) != 0;
     report->takes_leads = (flags & REPORT_TAKES_LEADS) != 0;
+    report->has_types = (flags & REPORT_HAS_TYPES) != 0;
     report->leads = read_varint(&body);
     if (body.failed || report->leads > UINT32_MAX)
         return false;

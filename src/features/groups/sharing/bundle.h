@@ -2,10 +2,9 @@
 /* bundle.h -- packs into one message all that the groups of a process send to another process in a
  * turn.
  *
- * A bundle travels as the value inside an ordinary Paxos message, so every transport can send it.
- * An "urgent" bundle has small messages that must overtake large ones, and goes in a HEARTBEAT_ACK.
- * Any other bundle goes in a DECISION. The sender and receiver of that message are the ids of the
- * processes; see shared_links.h.
+ * A bundle is the value of a member_message, so every transport can send it. An "urgent" bundle has
+ * small messages that must overtake large ones. The sender and receiver of that message are the ids of
+ * the processes; see shared_links.h.
  *
  * THE FORMAT, as commit b8a7f54d first sends it. Numbers of 8 bytes are little-endian. It uses
  * these words:
@@ -43,7 +42,7 @@
  *      8 report    The first section of each urgent bundle.
  *                  8 bytes   the sender's disk
  *                  8 bytes   the disk that the sender has noted for the receiver
- *                  varint    flags: 1 began_empty, 2 wants_census, 4 takes_leads
+ *                  varint    flags: 1 began_empty, 2 wants_census, 4 takes_leads; 8 has_types, from commit FIRSTCOMMIT
  *                  varint    the number of groups that the sender leads
  *                  Since commit d3e56bd5, one of the disks that the sender has recorded may follow.
  *                  They take turns:
@@ -68,7 +67,7 @@
 #include <sys/uio.h>
 
 #include "bytes.h"
-#include "peer_message.h"
+#include "forms_0_5.h"
 #include "roster.h"
 
 #define GROUP_NAME_BYTES 65u /* with the zero at the end */
@@ -99,6 +98,7 @@ struct process_report {
     uint64_t disk, your_disk;
     bool began_empty, wants_census;
     bool takes_leads;
+    bool has_types; /* The sender needs none of forms_0_5.h. */
     uint64_t leads; /* the number of groups that it leads */
     decree_node_id other;
     /* The random number that identifies the data directory of the process `other` (disk_notes.h),
@@ -159,10 +159,9 @@ struct bundle *bundle_new(uint64_t run, uint64_t number, size_t room);
 bool bundle_add(struct bundle **bundle, const struct section *section, const struct iovec *pieces,
                 uint32_t count);
 
-/* Makes the peer message that carries the bundle. The message points to `carrier`, which this
- * function fills. Afterwards bundle->value has one reference, which belongs to the caller. */
-struct decree_message bundle_seal(struct bundle *bundle, decree_node_id from, decree_node_id to,
-                                  struct decree_pvalue *carrier);
+/* Makes the message that carries the bundle. Afterwards bundle->value has one reference, which belongs
+ * to the caller. */
+struct member_message bundle_seal(struct bundle *bundle, decree_node_id from, decree_node_id to);
 
 /* These read the head of a bundle, and its next section. The input is untrusted, and they return false if it is invalid. */
 bool bundle_open(const struct peer_message *message, struct reader *ret_sections, uint64_t *ret_run,

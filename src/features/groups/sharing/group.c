@@ -40,6 +40,8 @@ static void group_unlock_to_send(struct group *group)
 
 static bool message_is_pulse(const struct peer_message *message)
 {
+    if (message->protocol == PEER_MEMBER)
+        return member_message_is_note(message->u.member);
     return message->protocol == PEER_PAXOS && (message->u.paxos->type == DECREE_HEARTBEAT ||
                                                message->u.paxos->type == DECREE_HEARTBEAT_ACK);
 }
@@ -48,7 +50,7 @@ static bool message_is_pulse(const struct peer_message *message)
  * same p2a to each member, so one encoded frame serves them all. Comparing the pointers to the
  * pvalues is enough, because the pvalues cannot change before the flush. */
 static bool message_repeats_p2a(const struct peer_message *message,
-                                const struct decree_message *last)
+                                const struct decree_message *last, struct stamp last_stamp)
 {
     const struct decree_message *next = message->protocol == PEER_PAXOS ? message->u.paxos : NULL;
 
@@ -56,7 +58,9 @@ static bool message_repeats_p2a(const struct peer_message *message,
            next->pvalues == last->pvalues && next->pvalue_count == last->pvalue_count &&
            ballot_equal(next->ballot, last->ballot) && next->slot == last->slot &&
            next->last == last->last && next->decided == last->decided &&
-           next->round == last->round && next->age_ns == last->age_ns && next->count == last->count;
+           next->round == last->round && next->age_ns == last->age_ns &&
+           next->count == last->count && message->extra.stamp.lsn == last_stamp.lsn &&
+           message->extra.stamp.run == last_stamp.run;
 }
 
 static void group_drop_frame(struct group *group)
@@ -72,7 +76,7 @@ static const struct frame *group_encode(struct group *group, const struct peer_m
     struct frame *frame;
     uint8_t *header;
 
-    if (group->frame != NULL && message_repeats_p2a(message, &group->framed))
+    if (group->frame != NULL && message_repeats_p2a(message, &group->framed, group->framed_stamp))
         return group->frame;
     group_drop_frame(group);
     group->encoder.omits_checksum = true;
@@ -84,6 +88,7 @@ static const struct frame *group_encode(struct group *group, const struct peer_m
     frame->pieces[0].iov_len -= FRAME_HEADER_BYTES - 1;
     group->framed = message->protocol == PEER_PAXOS ? *message->u.paxos
                                                     : (struct decree_message){0};
+    group->framed_stamp = message->extra.stamp;
     return group->frame = frame;
 }
 

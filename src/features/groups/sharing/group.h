@@ -39,6 +39,7 @@ struct group {
     struct frame *frame; /* This is the last frame that was encoded since the flush, or NULL. */
     /* This is the message that `frame` encodes, if it is a message of the Paxos log. */
     struct decree_message framed;
+    struct stamp framed_stamp;
     struct decoder decoder;
     struct byte_buffer mail;
     struct group_sleep sleep;

@@ -124,26 +124,29 @@ void votes_drop(struct inbound *inbound)
 
 /* ---- the connecting side ---- */
 
-/* Decodes a frame and gives it to the sink. Returns false if it is not a vote. If memory runs out,
- * the vote is lost. */
+/* Gives a vote to the sink, and skips a receipt or an unknown type. Returns false for other messages
+ * of the cores. If memory runs out, the vote is lost. */
 static bool votes_deliver(struct peer_link *link, const struct frame_header *header,
                           const uint8_t *payload)
 {
     struct tcp *tcp = (struct tcp *)link->links;
     struct peer_message message;
     struct peer_letter decoded;
+    bool is_vote;
     int error;
 
-    if (header->type != DECREE_P2B || !frame_is_sound(header, payload))
+    if (!frame_is_sound(header, payload))
         return false;
     error = decoder_decode(&tcp->decoder, header, payload, NULL, link->peer, tcp->links.config.self,
                            &decoded);
     if (error != 0)
         return error != DECREE_CORRUPT;
     message = peer_letter_message(&decoded);
-    peer_links_deliver(&tcp->links, &message, link->endpoint.name);
+    is_vote = message.protocol == PEER_PAXOS && message.u.paxos->type == DECREE_P2B;
+    if (is_vote)
+        peer_links_deliver(&tcp->links, &message, link->endpoint.name);
     decoder_drop(&tcp->decoder, &decoded);
-    return true;
+    return is_vote || message.protocol == PEER_MEMBER;
 }
 
 bool votes_take(struct peer_link *link, struct votes_buffer *buffer, size_t count)
