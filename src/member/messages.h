@@ -22,7 +22,7 @@
  *     64, 256, 512, 2^17      all four are set from release 0.4.0 on; else is_old_release
  *     2^18, 2^19              lacks_part, holds_registers (from commit 2649a295)
  *     2^22                    tells_checked, which is set from release 0.6.0 on (from commit a10c4632)
- *     2^23                    has_types, likewise (from commit FIRSTCOMMIT)
+ *     2^23                    has_types, likewise (from commit df7ad2c7)
  *
  * If the sender's machine has versions, the flags also have (from commit f5ac819d):
  *

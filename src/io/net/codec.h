@@ -72,7 +72,7 @@
  *    ...     NUMBERS: the type's fields of MEMBER_FIELD_TABLE
  *    ...     the value, to the end of the payload. A survey has its votes here, as a PAXOS MESSAGE with only pvalues
  *
- * Commit FIRSTCOMMIT is the first that sends extras and the members' messages. Release 0.5.0 gets those of forms_0_5.h.
+ * Commit df7ad2c7 is the first that sends extras and the members' messages. Release 0.5.0 gets those of forms_0_5.h.
  *
  * A frame with one wrong bit, with bytes missing or left over, or above the bounds below is refused whole. Memory is
  * allocated only for bytes that have arrived, whatever lengths a frame claims.

@@ -42,7 +42,7 @@
  *      8 report    The first section of each urgent bundle.
  *                  8 bytes   the sender's disk
  *                  8 bytes   the disk that the sender has noted for the receiver
- *                  varint    flags: 1 began_empty, 2 wants_census, 4 takes_leads; 8 has_types, from commit FIRSTCOMMIT
+ *                  varint    flags: 1 began_empty, 2 wants_census, 4 takes_leads; 8 has_types, from commit df7ad2c7
  *                  varint    the number of groups that the sender leads
  *                  Since commit d3e56bd5, one of the disks that the sender has recorded may follow.
  *                  They take turns:
