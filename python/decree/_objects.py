@@ -356,8 +356,9 @@ class Objects:
         return ReadGuard(self.target, self._listed, self.values_max, self._nests_defaultdicts)
 
     def _saved_form(self, names: list[str]) -> bytes | None:
-        saved = has_own_state(self.target) and attributes_of(self.target)
-        return self.codec.outline([saved.get(name) for name in names], self.target) if isinstance(saved, dict) else None
+        if not isinstance(saved := attributes_of(self.target), dict):
+            return None
+        return self.codec.outline({name: saved[name] for name in names if name in saved}, self.target)
 
     def read(self, name: str, function: Callable[[], Any]) -> Any:
         """Runs code of the program that must leave the state as it is, and takes back its changes.
@@ -373,22 +374,23 @@ class Objects:
         guard = self._guard = self._guard or self._new_guard()
         result, raised = self._watched(name, outcome)
         if changed := guard.changed():
-            self._guard, filled = None, self._new_guard()
+            self._guard, filled, after = None, self._new_guard(), self._saved_form(changed)
             try:
                 copy = self.codec.encode(result)  # The result may be the cache itself.
                 again, raised_again = outcome()
                 is_cache = not filled.changed() and self.codec.encode(again) == copy and type(raised_again) is type(raised)
             except (TypeError, ValueError):
-                is_cache = False
+                copy, is_cache = b"", False
             text = (f"{name} has changed {type(self.target).__name__}.{changed[0]}, but a read runs at only one member; make it "
                     "a method without @decree.reads, or leave a cache out in __getstate__")
-            # __getstate__ may save a blank in place of a cache, and then the state is unchanged.
-            after, is_undone = self._saved_form(changed), guard.undo()
-            if after is not None and is_undone and after == self._saved_form(changed):
+            is_undone = guard.undo()
+            is_equal = is_undone and after is not None and after == self._saved_form(changed)
+            if is_equal and has_own_state(self.target):  # __getstate__ saves a blank in place of a cache, which may stay.
                 return function()
-            if not (is_undone and is_cache and returns_value(inspect.getattr_static(self.target, name, None))):
-                raise MisuseError(text) from raised
-            self.report_once(f"{text}. Until then, each such change is taken back")
+            if not (is_equal and copy):
+                if not (is_undone and is_cache and returns_value(inspect.getattr_static(self.target, name, None))):
+                    raise MisuseError(text) from raised
+                self.report_once(f"{text}. Until then, each such change is taken back")
             result = self.codec.decode(copy)
         if raised is not None:
             raise raised
@@ -470,9 +472,8 @@ class Objects:
 
     def load(self, state: bytes) -> None:
         """Replaces the state with a saved one. An attribute that the saving program did not know yet gets its initial value."""
-        self._load(state)
-        changes = self.changes
-        if changes.converted and self.contents() is not None:
+        has_caches, changes = self._load(state), self.changes
+        if (changes.converted or has_caches) and self.contents() is not None:
             self._load(converted := self.save())
             if self.changes.converted and words_of(self.save()) != words_of(converted):
                 raise Unknown(f"{min(self.changes.converted)}.__setstate__ would change the state again at each load. Give a "
@@ -485,7 +486,8 @@ class Objects:
     def _caches(self) -> list[Any]:
         return self._program.caches
 
-    def _load(self, state: bytes) -> None:
+    def _load(self, state: bytes) -> bool:
+        """Returns True if the state has attributes that this program does not save."""
         locks, earlier = self._locks, self._locks.holders
         attributes, known, locks.last, locks.holders, self._dicts.tables = self._parse_state(state)
         locks.heard = {name: locks.heard[name] if earlier.get(name) == holder else time.monotonic()
@@ -501,3 +503,4 @@ class Objects:
             attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}
         self.codec.set_state(self.target, attributes, self.changes, old)
         self._count_defaultdicts(state)
+        return not hasattr(self.target, "__setstate__") and not attributes.keys() <= attributes_of(self.target).keys()

@@ -20,7 +20,7 @@ from ._node import Node
 from ._objects import CONTAINER_METHODS, Objects
 from ._session import RETRY_SECONDS, Session
 from ._threads import pause
-from ._upgrades import CODE, Upgrades
+from ._upgrades import CODE, VERSIONS, Upgrades
 from ._values import Codec
 from ._waiting import Deadline, Future
 from ._witness import KIND, KIND_0_4, KIND_0_5, Witness, Writer05
@@ -116,13 +116,14 @@ def open_node(machine: Upgrades, compares: bool, options: dict[str, Any]) -> Nod
     is_earlier = is_missing and bool(glob.glob("*", root_dir=os.path.dirname(witness.path)))
     try:
         node = Node(machine, digest=(lambda each: each.digest(Writer05)) if is_earlier else Upgrades.digest,
-                    digest_version=earlier if is_earlier else version, **options)
+                    digest_version=earlier if is_earlier else version, versions=VERSIONS, **options)
     except VersionError as error:
         remedy = f"run the member once with compare_states={not compares}, and make a call" if is_earlier else witness.remedy
         raise VersionError(str(error).replace("raise the version of the digest", remedy)) from None
     except LockedError as error:
         raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
                           "for gunicorn, use --preload") from None
+    node._session.cleanups.callback(witness.close)
     if is_earlier:
         node.compare_states(Upgrades.digest, version=version)
     if is_missing:

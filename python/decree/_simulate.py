@@ -249,7 +249,7 @@ class SimulatedObjects(Objects):
     def apply(self, call: bytes) -> tuple[Any, Exception | None]:
         result, error = self.compared(self._parse(call)[1], call, lambda objects: objects._perform(call))
         self.outcomes[error is None] = error
-        return self.codec.decode(self.codec.encode(result)), error
+        return self.codec.copy(result), error
 
     def report_once(self, text: str) -> None:
         raise MisuseError(text)

@@ -20,7 +20,6 @@ from ._machine import Adapter, NotSaved
 from ._session import RETRY_SECONDS, Diverted, Request, Session
 from ._threads import pause, start_thread
 from ._upgrades import ANNOUNCEMENT, CALLS, FROZEN, SHARED, Postponed, Step, Upgrades
-from ._values import SCALARS
 from ._waiting import Deadline, settle
 
 JOBS_MAX = 4096
@@ -89,24 +88,27 @@ class Upgrader:
 
     def _finish(self, job: Job, is_proposed: bool, code: int, slot: int, pointer: int) -> Any:
         check(code)
-        self._machine.begin_serving()
+        self._machine.begin_serving(is_proposed)
         try:
             if is_proposed:
                 return self._conclude(job, *self._adapter.finish_proposal(code, slot, pointer))
             if job.is_read:
                 return self._conclude(job, self._machine.query(job.call), None)
-        except StopIteration as error:
-            return self._conclude(job, None, error)
         except Postponed:
             pass
+        except Exception as error:
+            return self._conclude(job, None, error)
         raise Diverted(functools.partial(self._take, job))
 
     def _conclude(self, job: Job, result: Any, error: Exception | None) -> Any:
-        """Copies the result at once, before the next command can change it."""
+        """Copies the result or the values of the exception at once, before the next command can change them."""
         if error is not None:
+            for name, value in {"args": error.args, **vars(error)}.items():
+                with contextlib.suppress(TypeError, ValueError, AttributeError):
+                    object.__setattr__(error, name, self._machine.codec.copy(value))
             raise RuntimeError("the method raised StopIteration") if isinstance(error, StopIteration) else error
         try:
-            copy = result if type(result) in SCALARS else self._machine.codec.decode(self._machine.codec.encode(result))
+            copy = self._machine.codec.copy(result)
         except (TypeError, ValueError) as error:
             raise TypeError(f"the call has taken effect, but its result cannot be returned: {error}") from None
         return job.convert(copy)

@@ -53,6 +53,7 @@ ANNOUNCED = re.compile(re.escape(ANNOUNCEMENT).replace("%d", r"(\d{1,10})").repl
 SAVED_CODE = re.compile(rb'\{"decree: code": \{"": "(%s)"(?:, "upgraded": "")?\}(?:, )?' % CODE.encode())
 LATER_STATE = b'["tuple",2]\n'
 STEP = b"\xff"
+VERSIONS = range(1, 3)  # Version 2 never comes into force. Release 0.4.0 takes a member without it for one of 0.3.0.
 
 
 class Postponed(Exception):
@@ -192,11 +193,11 @@ class Upgrades:
             self._unchecked = int(found[1])
         return bool(found)
 
-    def begin_serving(self) -> None:
+    def begin_serving(self, is_call: bool = False) -> None:
         """Call this when a request has succeeded. The member has then caught up, and no peer has contradicted it."""
         if not self.witness.has_served:
             self.witness.has_served, self.witness.slot = True, 0
-            if count := min(self._unchecked, self.witness.unchecked):
+            if count := min(self._unchecked, self.witness.unchecked - (is_call and self.takes_calls)):
                 self._logger.warning('replay_unchecked commands=%d reason="this start has run %d old call(s) that it could not '
                                      'check; if the program has changed, their results may have changed too"', count, count)
             if self.has_unsaved_calls:
@@ -312,7 +313,8 @@ class Upgrades:
             self._load_image()
             # A load may rightly change the state, as by a new attribute.
             if self.witness.slot == 0 if self.image is None else self.objects.save() == self.image:
-                contents = self.objects.contents(writer_class)
+                noted = self.witness.contents if self.image is None and writer_class is Digester else None
+                contents = noted or self.objects.contents(writer_class)
         if contents is None:
             raise NotSaved
         return hashlib.blake2b(contents).digest()

@@ -199,6 +199,9 @@ class Codec:
                 raise ValueError(f"a value cannot be replicated, because its copy fails: {error.__cause__!r}") from None
         return data
 
+    def copy(self, value: Any) -> Any:
+        return value if type(value) in SCALARS else self.decode(self.encode(value))
+
     def encode_call(self, target: str, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any], fence: object) -> bytes:
         if not keywords and fence is None and are_plain(arguments):  # the same bytes, sooner
             return dump(["tuple", target, name, ["tuple", *arguments], ["dict"], None])

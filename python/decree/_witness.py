@@ -73,6 +73,8 @@ class Witness:
         self.has_served = False  # Until then nothing is noted, because a wrong program would lock the right one out.
         self._own_kind, self._budget = KIND if compares else KIND_UNCOMPARED, Budget(TIME_SHARE)
         self._last = 0, b""  # the last slot and command
+        self.contents: bytes | None = None  # those of the state after that command, if it has a note
+        self._descriptor: int | None = None
         with contextlib.suppress(OSError, struct.error), open(self.path, "rb") as file:
             self._kind, slot, self._crc, self._digest, seal = NOTE.unpack(data := file.read(NOTE.size))
             if self._kind in (KIND_0_4, KIND_UNCOMPARED, self._own_kind) and seal == zlib.crc32(data[:-4]):
@@ -80,7 +82,7 @@ class Witness:
 
     def is_wrong(self, slot: int, command: bytes, replayed: Objects | None) -> bool:
         """Returns True if the member had diverged after this command. Raises VersionError if the state contradicts a digest."""
-        self._last = slot, command
+        self._last, self.contents = (slot, command), None
         noted, self.slot = self.slot, self.slot if slot < self.slot else 0
         if replayed is None or slot != noted or zlib.crc32(command) != self._crc:
             return False
@@ -90,7 +92,8 @@ class Witness:
                 raise VersionError(f"the calls up to slot {slot} have given another state than before. If the program has "
                                    "changed, start the earlier one, and stop it cleanly; nothing is lost. If a method is not "
                                    "deterministic, replace the member, and restart the new one if it ends as diverged. "
-                                   f"To accept the new results, {self.remedy}")
+                                   f"To accept the new results, {self.remedy}. If the members then differ, start all with "
+                                   "compare_states=False, and fix the method at one member after the other")
             self.unchecked = 0
         return not any(self._digest)
 
@@ -98,16 +101,20 @@ class Witness:
         note = NOTE.pack(kind, self._last[0], zlib.crc32(self._last[1]), digest, 0)[:-4]
         # A failed write is harmless, because the earlier note is still true.
         with contextlib.suppress(OSError):
-            descriptor = os.open(self.path, os.O_WRONLY | os.O_CREAT, 0o600)
-            try:
-                os.write(descriptor, note + zlib.crc32(note).to_bytes(4, "little"))
-            finally:
-                os.close(descriptor)
+            if self._descriptor is None:
+                self._descriptor = os.open(self.path, os.O_WRONLY | os.O_CREAT, 0o600)
+            os.pwrite(self._descriptor, note + zlib.crc32(note).to_bytes(4, "little"), 0)
+
+    def close(self) -> None:
+        if self._descriptor is not None:
+            os.close(self._descriptor)
+            self._descriptor = None
 
     def note(self, objects: Objects) -> None:
         def write_digest() -> None:
-            if contents := objects.contents():
-                self.write(self._own_kind, digest_of(contents))
+            self.contents = objects.contents()
+            if self.contents:
+                self.write(self._own_kind, digest_of(self.contents))
 
         if self.path and self.has_served and self._budget.has_room():
             self._budget.spend(write_digest)

@@ -20,12 +20,10 @@ if with_python
   python_left_out = {
     '0.4.0': [
       # These use private names or bytes.
-      '(says_so and (load or power))', 'test_the_note_catches_up', 'test_hostile_bytes', 'test_harmless_differences',
+      '(says_so and load)', 'test_the_note_catches_up', 'test_hostile_bytes', 'test_harmless_differences',
       # 0.5.0 refuses a read that writes. It also refuses a wrong replay, because a lagging peer's state may be wrong too.
       'test_states_are_compared_by_default', 'test_a_wrong_replay_gives_way'],
     '0.5.0': [
-      # These share a cluster with 0.4.0.
-      'test_an_upgrade_of_the_package', 'test_the_class_changes_together',
       # As in 0.4.0, a call that changes an attribute of its class returns its result.
       '(what_is_not_saved and (Bank.total or Bank.fresh or Base.books or Bank.ids))'],
   }

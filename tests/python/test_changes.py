@@ -134,6 +134,17 @@ def test_a_start_counts_the_calls_that_it_cannot_check(tmp_path, monkeypatch, ca
         close_unsaved(bank)
 
 
+def test_the_first_new_call_does_not_count_as_unchecked(on_hub, tmp_path, monkeypatch, caplog):
+    monkeypatch.setenv("BANK_FEE", "1")
+    a, b, c = (decree.Replicated(Bank(), name=name, data_dir=tmp_path / name, **on_hub) for name in NAMES)
+    c.book()
+    close_unsaved(c)
+    monkeypatch.setattr("decree._upgrader.Upgrader._run", lambda self: None)  # Its read could come before the call.
+    c = decree.Replicated(Bank(), name="c", data_dir=tmp_path / "c", **on_hub)
+    c.node.machine.decree_holds_line(b"replay_unchecked commands=1")  # After a kill, only python.witness covers the last call.
+    assert c.book() == 198 and "replay_unchecked" not in caplog.text
+
+
 @pytest.mark.parametrize("loses_note", [False, True], ids=["kill", "power cut"])
 def test_to_delete_the_note_accepts_new_results(tmp_path, monkeypatch, loses_note):
     monkeypatch.setenv("BANK_FEE", "1")
@@ -163,6 +174,35 @@ def test_a_refused_member_is_replaced(on_hub, tmp_path, monkeypatch):
     with pytest.raises(decree.EndedError):
         decree.Replicated(Bank(), **options).node.wait_closed(WAIT)
     assert decree.Replicated(Bank(), **options).balance == 99
+
+
+class Dice(Bank):
+    def book(self):
+        self.balance += int.from_bytes(os.urandom(8))
+
+
+def test_members_that_are_all_refused_come_back(on_hub, tmp_path, monkeypatch):
+    def start(name, kind, **options):
+        return decree.Replicated(kind(), name=name, data_dir=tmp_path / name, **options, **on_hub)
+
+    monkeypatch.setenv("BANK_FEE", "0")
+    members = {name: start(name, Dice) for name in NAMES}
+    assert [each.balance for each in members.values()] == [0] * 3
+    members["a"].book()
+    assert len({each.balance for each in members.values()}) == 3
+    for each in members.values():
+        close_unsaved(each)
+    for name in NAMES:
+        with pytest.raises(decree.VersionError, match="then differ, start all with compare_states=False"):
+            start(name, Dice)
+        os.remove(tmp_path / name / "python.witness")
+    members = {name: start(name, Dice, compare_states=False) for name in NAMES}
+    members["a"].book()
+    for name in NAMES:
+        members[name].close()
+        members[name] = start(name, Bank)
+        balance = members[name].book()
+    assert {each.balance for each in members.values()} == {balance}
 
 
 @pytest.mark.parametrize("compares", [True, False])

@@ -406,3 +406,73 @@ def test_a_defaultdict_deep_in_the_state_is_found_before_any_digest(kind, call, 
         saved, objects = objects.save(), Objects(Queues(), Codec(), None)
         objects.load(saved)
     assert objects.query(encoded("at", 250, 0, "mail")) == 0 and objects.target.queues[250] == [{}]
+
+
+class Refusal(Exception):
+    def __init__(self, rows):
+        super().__init__("refused", rows)
+        self.rows, self.unlisted = rows, Box()
+
+
+class Rows:
+    def __init__(self):
+        self.rows, self.is_odd = [1], False
+        self.same = self.rows
+
+    def add(self, number):
+        self.rows.append(number)
+        raise Refusal(self.rows)
+
+    @decree.reads
+    def preview(self, number):
+        before = list(self.rows)
+        self.rows.append(number)
+        after, self.rows = self.rows, before
+        return after
+
+    @decree.reads
+    def refuse(self):
+        raise Refusal(self.rows)
+
+    @decree.reads
+    def toggle(self):
+        self.is_odd = not self.is_odd
+        return 1
+
+
+def test_an_exception_shares_nothing_with_the_state():
+    with decree.Replicated(Rows()) as member:
+        for error in member.add_async(2).exception(), member.refuse_async().exception():
+            error.rows.clear()
+            error.args[1].clear()
+            assert member.rows == [1, 2] and type(error.unlisted) is Box
+
+
+def test_a_read_may_put_back_an_equal_value(caplog):
+    with decree.Replicated(Rows()) as member:
+        assert member.preview(4) == [1, 4] and "has changed" not in caplog.text
+        member.add_async(2).exception()
+        assert member.rows == member.same == [1, 2]
+
+
+def test_a_read_whose_second_run_reverts_the_first_is_refused():
+    class Chosen(Rows):
+        def __getstate__(self):
+            return dict(vars(self))
+
+    with decree.Replicated(Chosen()) as member:
+        with pytest.raises(decree.MisuseError, match="is_odd"):
+            member.toggle()
+        assert member.is_odd is False
+
+
+def test_a_cache_that_earlier_code_has_saved_is_emptied():
+    class Advised(Prices):
+        def __getstate__(self):
+            return {"prices": self.prices}
+
+    earlier, later = (Objects(kind(), Codec(), None) for kind in (Prices, Advised))
+    earlier.target.add(5)
+    assert earlier.target.total == 5
+    later.load(earlier.save())
+    assert (later.target.prices, later.target._total) == ([5], None)
