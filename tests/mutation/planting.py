@@ -58,8 +58,19 @@ def plant(source: str, changes: dict[int, Change]) -> str:
     return HEAD + source
 
 
+def reach(source: str, change: Change) -> tuple[int, int]:
+    """Returns the offsets of the expression or statement that the change affects."""
+    edits = edits_of(source, change, 0)
+    return edits[0].start, edits[-1].end
+
+
 def clashes(source: str, one: Change, other: Change) -> bool:
     """Returns true if the changes cannot be planted together, because both are in one chain of && or of ||."""
-    (begin, end), (other_begin, other_end) = sorted((edits[0].start, edits[-1].end)
-                                                    for edits in (edits_of(source, one, 0), edits_of(source, other, 0)))
+    (begin, end), (other_begin, other_end) = sorted([reach(source, one), reach(source, other)])
     return (begin, end) == (other_begin, other_end) or begin < other_begin < end < other_end
+
+
+def overlaps(source: str, one: Change, other: Change) -> bool:
+    """Returns true if one change lies within the other, so that it may undo it, as in !(a != b)."""
+    (_, end), (other_begin, _) = sorted([reach(source, one), reach(source, other)])
+    return other_begin < end

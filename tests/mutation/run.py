@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Callable, TypeVar
 
 from changes import Change, find_changes
-from planting import clashes, plant
+from planting import clashes, overlaps, plant
 from search import Outcome, Search
 from trial import BOARD_BYTES, Test, run_test
 from workshop import SOURCE, Workshop
@@ -50,6 +50,7 @@ def plant_first(workshop: Workshop, drawn: list[Bug], count: int) -> dict[int, B
     """Plants the first changes that can have a switch, and returns them by number. A constant expression can have none."""
     bugs: dict[int, Bug] = {}
     planted = {}
+    workshop.make_headers({bug.source for bug in drawn})
     for number, bug in enumerate(drawn[:BOARD_BYTES - 1], 1):
         if len(bugs) == count:
             break
@@ -59,6 +60,18 @@ def plant_first(workshop: Workshop, drawn: list[Bug], count: int) -> dict[int, B
             bugs[number], planted[bug.source] = bug, text
     workshop.copy_sources(planted)
     return bugs
+
+
+def keep_apart(bugs: dict[int, Bug]) -> list[set[int]]:
+    """Divides the changes into groups that may be on together. Two that cancel each other would both look like survivors."""
+    groups: list[set[int]] = []
+    for number, bug in bugs.items():
+        near = {other for other in bugs
+                if bugs[other].source == bug.source and overlaps(bug.text, bug.change, bugs[other].change)}
+        if not any(map(near.isdisjoint, groups)):
+            groups.append(set())
+        next(filter(near.isdisjoint, groups)).add(number)
+    return groups
 
 
 def for_each(tests: list[Test], jobs: int, work: Callable[[Test], Result]) -> list[Result]:
@@ -83,13 +96,15 @@ def run_unchanged(workshop: Workshop, tests: list[Test], jobs: int) -> dict[str,
 
 def measure(bugs: dict[int, Bug], tests: list[Test], unchanged: dict[str, Outcome], jobs: int) -> None:
     search = Search(lambda number, name: print(f"{number:4} {bugs[number].place()}: found by {name}", flush=True))
+    groups = keep_apart(bugs)
 
     def run(test: Test, numbers: set[int]) -> Outcome:
-        """A change can make a test hang. A run with one change decides about it, so its limit has room for a busy machine."""
-        return run_test(test, (10 if len(numbers) == 1 else 1) + 4 * unchanged[test.name].seconds, numbers)
+        """A change can make a test hang. Runs with and without one change decide about it, so they have more time."""
+        return run_test(test, (10 if len(numbers) <= 1 else 1) + 4 * unchanged[test.name].seconds, numbers)
 
     def examine(test: Test) -> None:
-        search.examine(test.name, partial(run, test), unchanged[test.name].met & bugs.keys())
+        for group in groups:
+            search.examine(test.name, partial(run, test), unchanged[test.name].met & group)
 
     for_each(tests, jobs, examine)
     for number, bug in bugs.items():
@@ -126,7 +141,7 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> None:
     options = parse_options()
-    workshop = Workshop(options.folder.resolve())
+    workshop = Workshop(options.folder.resolve(), options.jobs)
     tests = workshop.tests(set(options.suite), set(options.test), set(options.no_suite))
     if not tests or set(options.test) - {test.name for test in tests}:
         sys.exit(f"mutation: there is no such test or suite; meson test -C {workshop.build} --list names them")

@@ -3,7 +3,8 @@
 
 Most changes that one test has missed are missed by the next one too. So a test runs with many changes at once, and only a failure
 is traced to its cause. A change counts as found when the test fails with it alone. One change can hide another, which may give a
-survivor too many, but never one too few.
+survivor too many, but never one too few. A busy machine makes tests late too, so a late test has found a change only if it then
+passes in time without it.
 """
 from collections import Counter
 from dataclasses import dataclass
@@ -16,6 +17,7 @@ class Outcome:
     has_passed: bool
     met: set[int]  # the changes whose code has run, whether they were on or off
     seconds: float
+    is_late: bool = False  # the test was stopped at its limit of time
 
 
 class Search:
@@ -42,6 +44,8 @@ class Search:
                 return
             # A test can fail by chance, so one failure is not enough.
             if len(numbers) == 1 and has_failed:
+                if outcome.is_late and not run(set()).has_passed:
+                    return
                 if self.found.setdefault(min(numbers), name) == name:
                     self.on_found(min(numbers), name)
                 return

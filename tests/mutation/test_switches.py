@@ -7,6 +7,7 @@ from pathlib import Path
 
 from changes import find_changes
 from planting import clashes, plant
+from run import Bug, keep_apart
 from search import Outcome, Search
 from trial import Test, run_test
 
@@ -58,15 +59,25 @@ class Switches(unittest.TestCase):
         self.build("planted", plant(function, dict(enumerate(find_changes(function)))))
         self.assertEqual(self.shell("./planted", set()).met, {0})
 
+    def test_only_a_test_that_is_stopped_is_late(self):
+        self.assertTrue(run_test(Test("endless", ["tail", "-f", "/dev/null"], self.folder, {}, [], 0), 0, set()).is_late)
+        self.assertFalse(self.shell("kill -KILL $$", set()).is_late)
+
+    def test_changes_that_may_cancel_each_other_are_kept_apart(self):
+        function = "int same(int a, int b)\n{\n    if (a == b)\n        return 1;\n    return a < 0;\n}\n"
+        equal, less, condition = find_changes(function)
+        bugs = [Bug("a.c", function, change) for change in (equal, less, condition)] + [Bug("b.c", function, condition)]
+        self.assertEqual(keep_apart(dict(enumerate(bugs))), [{0, 1, 3}, {2}])
+
 
 class Tracing(unittest.TestCase):
     def setUp(self):
         self.search, self.runs = Search(lambda number, name: None), 0
 
-    def examine(self, fails, numbers):
+    def examine(self, fails, numbers, is_late=False):
         def run(on):
             self.runs += 1
-            return Outcome(not fails(on), set(numbers), 1)
+            return Outcome(not fails(on), set(numbers), 1, is_late and bool(fails(on)))
 
         self.search.examine("test", run, set(numbers))
         return set(self.search.found)
@@ -79,6 +90,12 @@ class Tracing(unittest.TestCase):
 
     def test_one_failure_by_chance_finds_nothing(self):
         self.assertEqual(self.examine(lambda on: self.runs == 1, [5]), set())
+
+    def test_a_change_that_makes_the_test_late_is_found(self):
+        self.assertEqual(self.examine(lambda on: 2 in on, range(4), is_late=True), {2})
+
+    def test_a_test_that_is_late_without_a_change_finds_nothing(self):
+        self.assertEqual(self.examine(lambda on: True, range(4), is_late=True), set())
 
     def test_a_new_change_is_suspected_before_old_survivors(self):
         for _ in range(10):

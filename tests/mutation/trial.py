@@ -42,7 +42,8 @@ def run_test(test: Test, seconds_max: float, numbers: set[int]) -> Outcome:
     # The name is short, because the tests' sockets lie below it. Some tests run programs as another user.
     with tempfile.TemporaryDirectory(prefix="m", ignore_cleanup_errors=True) as folder:
         board = Path(folder, "board")
-        board.write_bytes(bytes(ON * (number in numbers) for number in range(BOARD_BYTES)))
+        switches = bytes(ON * (number in numbers) for number in range(max(numbers, default=0) + 1))
+        board.write_bytes(switches.ljust(BOARD_BYTES, b"\0"))
         board.chmod(0o666)
         board.parent.chmod(0o1777)
         variables = {**os.environ, "TMPDIR": folder, "MALLOC_PERTURB_": "165", **test.variables,
@@ -53,7 +54,8 @@ def run_test(test: Test, seconds_max: float, numbers: set[int]) -> Outcome:
             try:
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     process.wait(seconds_max)
+                is_late = process.returncode is None
             finally:
                 end_processes(process.pid, board)
-        met = {number for number, byte in enumerate(board.read_bytes()) if byte & MET}
-        return Outcome(process.returncode == 0, met, time.monotonic() - begun)
+        met = {number for number, byte in enumerate(board.read_bytes().rstrip(b"\0")) if byte & MET}
+        return Outcome(process.returncode == 0, met, time.monotonic() - begun, is_late)

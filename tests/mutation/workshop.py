@@ -2,6 +2,7 @@
 """Keeps a copy of the sources in which changes are planted, and builds its tests."""
 import json
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -22,8 +23,9 @@ OPTIONS = ["-Ddebug=false", "-Dtests=enabled", "-Dunits=false", "-Dc_args=-w -ft
 
 
 class Workshop:
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, jobs: int) -> None:
         self.tree, self.build = folder / "tree", folder / "build"
+        self.jobs = min(jobs, os.cpu_count() or 1)
         self.copy_sources(None)
         shutil.copy2(self.tree / "tests/mutation/switches.h", self.tree / "include")  # every layer searches that folder
         if not (self.build / "build.ninja").exists():
@@ -31,16 +33,22 @@ class Workshop:
         self.make(["build.ninja"])
         self.files = {target["id"]: [os.path.relpath(name, self.build) for name in target["filename"]]
                       for target in self.read("meson-info/intro-targets.json")}
-        self.compilers = {os.path.relpath(self.build / entry["file"], self.tree): entry["command"].partition(" -MD ")[0]
-                          for entry in self.read("compile_commands.json")}
-        self.make([name for names in self.files.values() for name in names if name.endswith(".h")])
+        entries = {os.path.relpath(self.build / entry["file"], self.tree): entry for entry in self.read("compile_commands.json")}
+        self.compilers = {source: entry["command"].partition(" -MD ")[0] for source, entry in entries.items()}
+        self.objects = {source: entry["output"] for source, entry in entries.items()}
 
     def read(self, name: str) -> Any:
         return json.loads((self.build / name).read_text())
 
     def make(self, targets: list[str]) -> None:
-        if targets and subprocess.run(["ninja", "-C", self.build, *targets], capture_output=True).returncode != 0:
+        if targets and subprocess.run(["ninja", f"-j{self.jobs}", "-C", self.build, *targets], capture_output=True).returncode:
             sys.exit(f"mutation: the copy of the sources does not build; see ninja -C {self.build}")
+
+    def make_headers(self, sources: set[str]) -> None:
+        """Generates the headers that these sources may include. Ninja marks them with ||."""
+        if objects := [self.objects[source] for source in sources if source in self.objects]:
+            inputs = subprocess.check_output(["ninja", "-C", self.build, "-t", "query", *objects], text=True)
+            self.make(sorted(set(re.findall(r"^ +\|\| (.+)", inputs, re.M))))
 
     def copy_sources(self, planted: dict[str, str] | None) -> None:
         """Updates the copy, with the planted texts in the place of their sources. With None, the C sources of an earlier run
