@@ -59,13 +59,14 @@ def compile_unit(build: Path, command: str, target: Path) -> str:
 
 
 def run_tests(build: Path, program: str, names: str, objects: list[str], folder: Path) -> str:
-    """Links a copy of the program with the objects, runs its tests, and returns its path."""
+    """Links a copy of the program with the objects, runs its tests, and returns its path. Each program has a file of counts
+    of its own. Two linkers give build ids of different lengths, and their programs would damage a common file."""
     copy = str(folder / Path(program).name)
     words = link_command(str(build), program)
     output_of(["clang", "-fprofile-instr-generate", "-o", copy, *objects, *words[words.index("-o") + 2:]], build)
     for test in json.loads((build / "meson-info/intro-tests.json").read_text(encoding="utf-8")):
         if Path(test["cmd"][0]).resolve() == build / program and re.fullmatch(names, test["name"]):
-            output_of(["env", f"LLVM_PROFILE_FILE={folder}/%m.profraw", copy, *test["cmd"][1:]], build)
+            output_of(["env", f"LLVM_PROFILE_FILE={copy}-%m.profraw", copy, *test["cmd"][1:]], build)
     return copy
 
 
