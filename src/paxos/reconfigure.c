@@ -152,9 +152,9 @@ void decree_paxos_members(const struct decree_paxos *paxos, struct decree_member
         (void)error;
         return;
     }
+    assert(now->voters == membership_all(now)); /* struct decree_config has no learners. */
     ret_members->count = now->count;
     memcpy(ret_members->ids, now->ids, sizeof(ret_members->ids));
-    ret_members->learners = membership_all(now) & ~now->voters;
     ret_members->prepare_quorum = now->prepare_quorum;
     ret_members->vote_quorum = now->vote_quorum;
 }

@@ -10,6 +10,6 @@ unit_tests += {'folder': 'journal', 'suite': 'journal',
 unit_tests += {'folder': 'journal', 'suite': 'journal', 'priority': 1, 'names': ['recovery']}
 unit_tests += {'folder': 'journal', 'suite': 'journal', 'marks': 'threads',
   'names': ['journal_checkpoints', 'journal_direct', 'journal_thread']}
-unit_tests += {'folder': 'journal', 'suite': 'journal', 'names': ['schedule_checkpoints', 'schedule_writes']}
+unit_tests += {'folder': 'journal', 'suite': 'journal', 'names': ['schedule_checkpoints', 'schedule_world', 'schedule_writes']}
 unit_tests += {'folder': 'journal', 'suite': 'journal', 'program': 'schedule_no_memory', 'names': ['schedule_no_memory'],
   'needs': [journal_dep, declare_dependency(link_args: '-Wl,--wrap=realloc')]}

@@ -297,6 +297,52 @@ static void test_a_header_is_written_only_where_it_fits(void **state)
     }
 }
 
+static void test_each_field_comes_back_alone_at_the_edges_of_its_bytes(void **state)
+{
+    static const uint32_t edges[] = {1, 0x7f, 0x80, 0x3fff, 0x4000, UINT32_MAX};
+
+    (void)state;
+    for (uint32_t i = 0; i < 6 * sizeof(edges) / sizeof(*edges); i++) {
+        uint32_t fields[6] = {0};
+        struct decree_record record = {.type = DECREE_RECORD_ACCEPT};
+        const struct decree_pvalue *back;
+        uint8_t buffer[RECORD_HEADER_BYTES_MAX];
+        struct record_image image;
+        struct writer writer;
+        struct reader reader;
+
+        fields[i % 6] = edges[i / 6];
+        record.pvalue = (struct decree_pvalue){
+            {fields[0], fields[1]}, fields[2], {fields[3], fields[4], fields[5], NULL}};
+        writer_init(&writer, buffer, sizeof(buffer));
+        record_write_header(&writer, &record);
+        assert_int_equal(writer.at - buffer, record_size(&record) - RECORD_CHECKSUM_BYTES);
+        reader_init(&reader, buffer, (size_t)(writer.at - buffer));
+        assert_true(record_read_header(&reader, &image));
+        back = &image.record.pvalue;
+        assert_true(back->ballot.round == fields[0] && back->ballot.node == fields[1] &&
+                    back->slot == fields[2]);
+        assert_true(back->command.origin == fields[3] && back->command.incarnation == fields[4] &&
+                    back->command.sequence == fields[5]);
+    }
+}
+
+static void test_a_header_with_an_unknown_field_or_too_large_an_id_is_refused(void **state)
+{
+    static const uint8_t headers[][8] = {
+        {DECREE_RECORD_BOOT, 0x80},
+        {DECREE_RECORD_PROMISE, RECORD_FIELD_BALLOT, 1, 0x80, 0x80, 0x80, 0x80, 0x10}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(headers) / sizeof(*headers); i++) {
+        struct record_image image;
+        struct reader reader;
+
+        reader_init(&reader, headers[i], sizeof(*headers));
+        assert_false(record_read_header(&reader, &image));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -309,6 +355,8 @@ int main(void)
         cmocka_unit_test(test_a_frame_belongs_to_one_place_and_directory),
         cmocka_unit_test(test_the_slot_index_finds_the_last_or_nothing),
         cmocka_unit_test(test_a_header_is_written_only_where_it_fits),
+        cmocka_unit_test(test_each_field_comes_back_alone_at_the_edges_of_its_bytes),
+        cmocka_unit_test(test_a_header_with_an_unknown_field_or_too_large_an_id_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

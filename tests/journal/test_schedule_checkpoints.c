@@ -285,6 +285,125 @@ static void test_too_many_requests_of_peers_are_dropped(void **state)
     become_idle();
 }
 
+static struct cut_order cut_after(struct cut_order order)
+{
+    struct cut_order cut;
+
+    schedule_checkpoint(&schedule, &(struct checkpoint_order){.cut = order});
+    take(WORKER_CHECKPOINTS, JOB_FINISH)->outcome = (struct job_outcome){.is_complete = true,
+                                                                         .bytes = 400 * MIB};
+    done(WORKER_CHECKPOINTS);
+    (void)reported();
+    assert_int_equal(news.checkpoint_bytes, 400 * MIB);
+    cut = take(WORKER_WRITER, JOB_CUT)->u.cut;
+    done(WORKER_WRITER);
+    return cut;
+}
+
+/* The state of a peer replaces no records, and makes none be appended again. */
+static void test_a_checkpoint_without_a_first_record_keeps_that_of_the_last_one(void **state)
+{
+    (void)state;
+    assert_int_equal(cut_after((struct cut_order){0}).first_lsn, 1);
+    assert_false(is_due_at(1));
+    assert_int_equal(
+        cut_after((struct cut_order){.first_lsn = 2, .again_bytes = 400 * MIB}).first_lsn, 2);
+    assert_int_equal(cut_after((struct cut_order){0}).first_lsn, 2);
+    assert_false(is_due_at(100 * MIB));
+    assert_true(is_due_at(100 * MIB + 1));
+}
+
+static void test_a_start_knows_the_state_and_the_size_of_the_last_checkpoint(void **state)
+{
+    const struct schedule_limits limits = schedule.limits;
+
+    (void)state;
+    schedule_release(&schedule);
+    schedule_init(&schedule, &limits,
+                  &(struct schedule_start){.checkpoint_bytes = 800 * MIB,
+                                           .state.is_permitted = true,
+                                           .is_direct = true});
+    assert_true(schedule.is_direct);
+    succeed(JOB_ORDER_SEGMENT);
+    schedule_permit(&schedule);
+    assert_int_equal(sleeps(WORKER_WRITER), SCHEDULE_NEVER);
+    assert_false(is_due_at(100 * MIB));
+    assert_true(is_due_at(100 * MIB + 1));
+}
+
+static void test_a_complete_checkpoint_forgets_the_failure_and_the_burst_before_it(void **state)
+{
+    (void)state;
+    schedule.policy.state_bytes = 1000 * MIB;
+    assert_false(is_due_at(200 * MIB));
+    schedule_checkpoint(&schedule, &(struct checkpoint_order){.cut.first_lsn = 1});
+    fail_job(WORKER_CHECKPOINTS, JOB_FINISH, EMFILE, false);
+    assert_false(is_due(false));
+    complete_checkpoint(1);
+    now_ns += SECOND;
+    assert_false(is_due_at(100 * MIB));
+    now_ns += SECOND;
+    assert_true(is_due_at(100 * MIB));
+}
+
+static void test_a_full_disk_in_the_past_does_not_cancel_a_new_checkpoint(void **state)
+{
+    const struct decree_value piece = {.size = 4, .data = (const uint8_t *)"DSUM"};
+
+    (void)state;
+    fill_disk();
+    schedule_checkpoint(&schedule, &(struct checkpoint_order){.piece = &piece, .first = true});
+    assert_ptr_equal(take(WORKER_CHECKPOINTS, JOB_PIECE)->u.checkpoint.piece, &piece);
+}
+
+static void test_a_journal_counts_as_busy_for_less_than_100_ms(void **state)
+{
+    (void)state;
+    now_ns += 95 * MS;
+    end_flush(name_checkpoint());
+    (void)take(WORKER_CHECKPOINTS, JOB_FINISH);
+}
+
+static void test_a_large_checkpoint_stays_open_longer(void **state)
+{
+    (void)state;
+    become_idle();
+    begin_piece(2, 0)->outcome.bytes = 20000000;
+    done(WORKER_WRITER);
+    assert_int_equal(sleeps(WORKER_WRITER), now_ns + 11 * SECOND);
+    now_ns += 11 * SECOND - 1;
+    assert_false(begin_piece(2, 9)->u.send.reopens);
+}
+
+static void test_a_checkpoint_belongs_to_the_last_peer_that_has_read_it(void **state)
+{
+    (void)state;
+    become_idle();
+    assert_true(reopens_for(2, 0));
+    assert_false(reopens_for(3, 9));
+    assert_int_equal(sleeps(WORKER_WRITER), now_ns + 10 * SECOND);
+    assert_false(reopens_for(2, 0));
+    assert_true(reopens_for(3, 0));
+}
+
+static void test_a_tail_that_stays_or_grows_brings_no_cut(void **state)
+{
+    (void)state;
+    for (uint64_t i = 4; i <= 6; i++) {
+        schedule_keep_tail(&schedule, i / 2 * TAIL_BYTES);
+        (void)sleeps(WORKER_WRITER);
+    }
+}
+
+static void test_a_cut_that_frees_nothing_and_ends_no_checkpoint_wakes_nobody(void **state)
+{
+    (void)state;
+    schedule_trim(&schedule);
+    schedule.wakes = 0;
+    succeed(JOB_MAKE_ROOM);
+    assert_int_equal(schedule.wakes, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -303,6 +422,15 @@ int main(void)
         STORY(test_a_reader_protects_only_its_own_checkpoint),
         STORY(test_a_fetch_waits_for_earlier_records_and_not_for_later_ones),
         STORY(test_too_many_requests_of_peers_are_dropped),
+        STORY(test_a_checkpoint_without_a_first_record_keeps_that_of_the_last_one),
+        STORY(test_a_start_knows_the_state_and_the_size_of_the_last_checkpoint),
+        STORY(test_a_complete_checkpoint_forgets_the_failure_and_the_burst_before_it),
+        STORY(test_a_full_disk_in_the_past_does_not_cancel_a_new_checkpoint),
+        STORY(test_a_journal_counts_as_busy_for_less_than_100_ms),
+        STORY(test_a_large_checkpoint_stays_open_longer),
+        STORY(test_a_checkpoint_belongs_to_the_last_peer_that_has_read_it),
+        STORY(test_a_tail_that_stays_or_grows_brings_no_cut),
+        STORY(test_a_cut_that_frees_nothing_and_ends_no_checkpoint_wakes_nobody),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -29,10 +29,24 @@ static void test_a_record_without_memory_ends_the_journal(void **state)
     assert_true(news.trouble.fatal && news.trouble.code == DECREE_NOMEM);
 }
 
+static void test_a_list_doubles_and_then_needs_no_memory_until_it_is_full(void **state)
+{
+    (void)state;
+    for (int batch = 0; batch < 4; batch++) {
+        is_exhausted = batch >= 2; /* The schedule has two lists, which take turns. */
+        for (int i = 0; i < (batch < 2 ? 3 : 4); i++)
+            append(true);
+        succeed(JOB_WRITE);
+        succeed(JOB_SYNC);
+    }
+    is_exhausted = false;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(test_a_record_without_memory_ends_the_journal),
+        STORY(test_a_list_doubles_and_then_needs_no_memory_until_it_is_full),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

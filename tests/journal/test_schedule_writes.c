@@ -385,6 +385,233 @@ static void test_nothing_is_written_while_a_file_is_lost(void **state)
     assert_true(news.has_trouble && news.trouble.code == 0);
 }
 
+static void succeed_directly(void)
+{
+    append_and_flush()->outcome = (struct job_outcome){.count = 1};
+    done(WORKER_OWNER);
+}
+
+static void test_a_direct_write_that_succeeds_forgives_the_refusals(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 30; i++) {
+        refuse_direct_write(DECREE_IO);
+        if (i == 14)
+            succeed_directly();
+    }
+    succeed_directly();
+}
+
+static void test_direct_writes_are_tried_again_after_ten_seconds(void **state)
+{
+    (void)state;
+    for (int is_slow = 0; is_slow <= 1; is_slow++) {
+        for (int i = 0; i < 16 && !is_slow; i++)
+            refuse_direct_write(DECREE_IO);
+        assert_int_equal(schedule_note_wait(&schedule, is_slow ? 0 : now_ns, now_ns), is_slow);
+        now_ns += 10000 * MS - 1;
+        append(true);
+        write_and_sync();
+        assert_null(append_and_flush());
+        write_and_sync();
+        now_ns++;
+        succeed_directly();
+    }
+}
+
+static void test_records_that_follow_a_refusal_join_its_batch(void **state)
+{
+    (void)state;
+    append_and_flush()->outcome.result = DECREE_IO;
+    done(WORKER_OWNER);
+    append(true);
+    assert_int_equal(take(WORKER_WRITER, JOB_WRITE)->u.write.count, 2);
+}
+
+static void test_a_batch_is_as_old_as_its_first_record_and_its_first_write(void **state)
+{
+    uint64_t first_ns = now_ns;
+
+    (void)state;
+    append(false);
+    now_ns += MS;
+    for (int i = 0; i < 2; i++) {
+        append(false);
+        assert_int_equal(sleeps(WORKER_WRITER), first_ns + IDLE_NS);
+        schedule_write(&schedule);
+        succeed(JOB_WRITE);
+        assert_int_equal(schedule.wakes, 1u << WORKER_OWNER); /* It may drop the values now. */
+        now_ns += MS;
+    }
+    now_ns = first_ns + IDLE_NS;
+    assert_int_equal(take(WORKER_WRITER, JOB_SYNC)->u.sync.batch_ns, first_ns + MS);
+}
+
+static void test_a_write_wakes_the_owner_only_if_it_has_asked_for_that_one(void **state)
+{
+    (void)state;
+    schedule_write(&schedule);
+    append(true);
+    succeed(JOB_WRITE);
+    assert_int_equal(schedule.wakes, 0);
+}
+
+static void test_an_idle_writer_is_woken_for_records_and_not_for_none(void **state)
+{
+    (void)state;
+    become_idle();
+    assert_true(schedule_append(&schedule, NULL, 0, 0, now_ns));
+    assert_int_equal(schedule.wakes, 0);
+    append(false);
+    assert_int_equal(schedule.wakes, 1u << WORKER_WRITER);
+}
+
+static void test_a_write_that_succeeds_resets_the_pauses(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        append(true);
+        fail_job(WORKER_WRITER, JOB_WRITE, EMFILE, false);
+        now_ns += 10 * MS;
+        write_and_sync();
+    }
+    schedule_trim(&schedule);
+    succeed(JOB_MAKE_ROOM);
+    (void)reported();
+    assert_false(news.has_trouble);
+}
+
+static void free_space(void)
+{
+    schedule_trim(&schedule);
+    take(WORKER_WRITER, JOB_MAKE_ROOM)->outcome.bytes = 100;
+    done(WORKER_WRITER);
+}
+
+static void test_the_members_are_retried_after_a_pause_or_when_space_is_freed(void **state)
+{
+    (void)state;
+    become_idle();
+    order_members(false);
+    fail_job(WORKER_WRITER, JOB_MEMBERS, EMFILE, false);
+    assert_int_equal(sleeps(WORKER_WRITER), now_ns + 250 * MS);
+    free_space();
+    succeed(JOB_MEMBERS);
+}
+
+static void test_a_segment_is_retried_at_once_when_space_is_freed(void **state)
+{
+    (void)state;
+    order_segment();
+    fail_job(WORKER_SEGMENTS, JOB_FILL, EMFILE, false);
+    succeed(JOB_TAKE_SEGMENT);
+    free_space();
+    order_segment();
+}
+
+static void test_a_stop_gives_each_failed_write_one_last_attempt(void **state)
+{
+    (void)state;
+    order_members(false);
+    fail_job(WORKER_WRITER, JOB_MEMBERS, EMFILE, false);
+    append(true);
+    fail_job(WORKER_WRITER, JOB_WRITE, EMFILE, false);
+    schedule_fetch(&schedule, &(struct decree_fetch){2, 1, 1});
+    schedule_send(&schedule, &(struct send_order){.to = 2});
+    schedule_stop(&schedule);
+    fail_job(WORKER_WRITER, JOB_MEMBERS, EMFILE, false);
+    fail_job(WORKER_WRITER, JOB_WRITE, EMFILE, false);
+    assert_int_equal(sleeps(WORKER_WRITER), SCHEDULE_NEVER);
+}
+
+static void test_the_first_failure_is_the_one_that_is_reported(void **state)
+{
+    (void)state;
+    append(true);
+    fail_job(WORKER_WRITER, JOB_WRITE, EIO, true);
+    schedule_lack_memory(&schedule);
+    assert_int_equal(take(WORKER_WRITER, JOB_FAIL)->u.failure->system_errno, EIO);
+}
+
+static void test_a_file_that_is_lost_for_good_is_fatal_only_once_the_journal_is_closed(void **state)
+{
+    (void)state;
+    schedule.limits.check_ns = MS;
+    fail_job(WORKER_SEGMENTS, JOB_CHECK, ENOENT, true);
+    (void)reported();
+    assert_true(news.has_trouble && !news.trouble.fatal);
+    succeed(JOB_FAIL);
+    (void)reported();
+    assert_true(news.has_trouble && news.trouble.fatal);
+}
+
+static void test_a_segment_is_taken_or_dropped_although_a_file_is_lost(void **state)
+{
+    (void)state;
+    order_segment();
+    (void)take(WORKER_SEGMENTS, JOB_FILL);
+    done(WORKER_SEGMENTS);
+    schedule.limits.check_ns = 1000 * MS;
+    fail_job(WORKER_SEGMENTS, JOB_CHECK, ENOENT, false);
+    schedule_stop(&schedule);
+    (void)take(WORKER_SEGMENTS, JOB_DROP_SEGMENT);
+    done(WORKER_SEGMENTS);
+    succeed(JOB_TAKE_SEGMENT);
+}
+
+static void test_each_segment_is_compared_only_with_the_writes_of_its_own_time(void **state)
+{
+    (void)state;
+    for (int segment = 0; segment < 2; segment++) {
+        order_segment();
+        for (int step = 0; step < 3; step++) {
+            struct job *job = take(WORKER_SEGMENTS, JOB_FILL);
+
+            assert_int_equal(job->u.fill.hurries, step == 2);
+            job->outcome = (struct job_outcome){.bytes = 4096u << step, .is_complete = step == 2};
+            done(WORKER_SEGMENTS);
+            if (step == 2)
+                break;
+            assert_int_equal(sleeps(WORKER_SEGMENTS), now_ns + MS);
+            append(true);
+            take(WORKER_WRITER, JOB_WRITE)->outcome.bytes = 8192;
+            done(WORKER_WRITER);
+            succeed(JOB_SYNC);
+            now_ns += MS;
+        }
+        succeed(JOB_TAKE_SEGMENT);
+    }
+}
+
+static void test_the_bytes_of_a_write_count_towards_the_pace_since_the_start(void **state)
+{
+    struct schedule_limits limits = schedule.limits;
+
+    (void)state;
+    limits.hasty_records = 3;
+    limits.record_bytes = 100;
+    for (uint64_t bytes = 100; bytes <= 200; bytes += 100) {
+        schedule_release(&schedule);
+        schedule_init(&schedule, &limits, &(struct schedule_start){.lsn = 1000});
+        now_ns = IDLE_NS;
+        append(true);
+        take(WORKER_WRITER, JOB_WRITE)->outcome.bytes = bytes;
+        done(WORKER_WRITER);
+        succeed(JOB_SYNC);
+        assert_int_equal(schedule.pace.is_hasty, bytes == 200);
+    }
+}
+
+static void test_an_error_forgets_the_one_before_it(void **state)
+{
+    struct store_error error = {.fatal = true};
+
+    (void)state;
+    assert_int_equal(store_error_set(&error, DECREE_IO, EIO, "%s fails", "it"), DECREE_IO);
+    assert_string_equal(error.text, "it fails");
+    assert_false(error.fatal);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -410,6 +637,22 @@ int main(void)
         STORY(test_a_failed_sync_is_fatal_unless_it_lacks_room_or_has_not_begun),
         STORY(test_members_that_go_first_overtake_later_records),
         STORY(test_nothing_is_written_while_a_file_is_lost),
+        STORY(test_a_direct_write_that_succeeds_forgives_the_refusals),
+        STORY(test_direct_writes_are_tried_again_after_ten_seconds),
+        STORY(test_records_that_follow_a_refusal_join_its_batch),
+        STORY(test_a_batch_is_as_old_as_its_first_record_and_its_first_write),
+        STORY(test_a_write_wakes_the_owner_only_if_it_has_asked_for_that_one),
+        STORY(test_an_idle_writer_is_woken_for_records_and_not_for_none),
+        STORY(test_a_write_that_succeeds_resets_the_pauses),
+        STORY(test_the_members_are_retried_after_a_pause_or_when_space_is_freed),
+        STORY(test_a_segment_is_retried_at_once_when_space_is_freed),
+        STORY(test_a_stop_gives_each_failed_write_one_last_attempt),
+        STORY(test_the_first_failure_is_the_one_that_is_reported),
+        STORY(test_a_file_that_is_lost_for_good_is_fatal_only_once_the_journal_is_closed),
+        STORY(test_a_segment_is_taken_or_dropped_although_a_file_is_lost),
+        STORY(test_each_segment_is_compared_only_with_the_writes_of_its_own_time),
+        STORY(test_the_bytes_of_a_write_count_towards_the_pace_since_the_start),
+        STORY(test_an_error_forgets_the_one_before_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

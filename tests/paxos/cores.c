@@ -8,7 +8,8 @@
  *   - a p1a, a p1b that promises and a p2b that votes leave after their records are synced;
  *   - in one ballot a slot is proposed with one command only;
  *   - a read is answered from a state that has everything delivered anywhere before it was asked;
- *   - the invariants of invariants.h hold, of one core after each take, of all from time to time.
+ *   - the invariants of invariants.h hold, of one core after each take, of all from time to time;
+ *   - a core's books are in order after each take (books.h).
  */
 #include "cores.h"
 
@@ -17,6 +18,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "books.h"
 
 static void fail(struct cores *cores, const char *format, ...)
 {
@@ -330,7 +333,8 @@ static void judge_read(struct cores *cores, struct cores_node *node, uint64_t na
          (unsigned long long)name);
 }
 
-static void judge_state(struct cores *cores, struct cores_node *node)
+static void judge_state(struct cores *cores, struct cores_node *node,
+                        const struct decree_effects *effects)
 {
     const struct decree_paxos *running[CORES_MAX];
     const char *broken = invariants_growth(node->core, &node->past);
@@ -341,6 +345,8 @@ static void judge_state(struct cores *cores, struct cores_node *node)
         broken = invariants_cluster(running, cores->count);
     if (broken == NULL)
         broken = invariants_core(node->core);
+    if (broken == NULL)
+        broken = books_check(node->core, effects);
     if (broken != NULL)
         fail(cores, "%s (after an event at node %u)", broken, node->id);
 }
@@ -412,7 +418,7 @@ void cores_take(struct cores *cores, decree_node_id id)
         node->fetches[node->fetch_count++] = effects.fetches[i];
     node->sync_lsn = effects.sync_lsn;
     node->wake_at_ns = effects.wake_at_ns;
-    judge_state(cores, node);
+    judge_state(cores, node, &effects);
     if (cores->on_effects != NULL)
         cores->on_effects(cores->context, id, &effects);
 }

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "alone.h"
+#include "books.h"
 #include "repair.h"
 #include "rest.h"
 
@@ -38,7 +39,12 @@ static inline int try_event(struct decree_event event)
 
 static inline void take(void)
 {
+    const char *broken;
+
     decree_paxos_take(core, &effects);
+    broken = books_check(core, &effects);
+    if (broken != NULL)
+        fail_msg("%s", broken);
 }
 
 static inline struct decree_status status(void)

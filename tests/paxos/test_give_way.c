@@ -59,14 +59,27 @@ static struct decree_pvalue large_command(void)
     return pvalue;
 }
 
+/* This command takes no time on a slow network. */
+static void propose_empty(void)
+{
+    STEP(PROPOSE, .u.propose = keep(decree_value_copy("", 0)));
+}
+
+static void expect_request_at(uint64_t ms, decree_node_id to)
+{
+    assert_int_equal(asked_within(ms - 100), 0);
+    assert_int_equal(asked_within(100), to);
+}
+
+/* The wait for a slot begins at the first heartbeat after its proposal. */
 static void test_it_asks_its_peers_in_turn(void **state)
 {
     (void)state;
     lead();
-    propose();
-    expect_request_after(5000, 2);
-    expect_request_after(2000, 3);
-    expect_request_after(2000, 2);
+    propose_empty();
+    expect_request_at(5100, 2);
+    expect_request_at(2000, 3);
+    expect_request_at(2000, 2);
 }
 
 static void test_it_avoids_a_peer_that_has_given_way(void **state)
@@ -244,6 +257,180 @@ static void test_an_absent_member_scouts_only_after_its_return(void **state)
     assert_true(scouts_within(300));
 }
 
+static void test_links_that_failed_before_a_slot_do_not_shorten_its_time(void **state)
+{
+    (void)state;
+    lead();
+    paxos_on_link_failure(core, 2);
+    paxos_on_link_failure(core, 3);
+    receive_proposal(large_command());
+    expect_request_at(15100, 2);
+}
+
+/* The large command may still be sent twice more. */
+static void test_a_small_command_gets_the_time_of_a_large_one_before_it(void **state)
+{
+    (void)state;
+    lead();
+    receive_proposal(large_command());
+    assert_int_equal(asked_within(100), 0);
+    choose(1);
+    peers[2].decided = 1;
+    propose_empty();
+    expect_request_at(35000, 2);
+}
+
+static void test_an_idle_leader_never_gives_way(void **state)
+{
+    (void)state;
+    lead();
+    propose();
+    assert_int_equal(asked_within(100), 0);
+    choose(1);
+    assert_int_equal(asked_within(6000), 0);
+}
+
+static void test_the_wait_stands_still_while_a_peer_cannot_vote(void **state)
+{
+    (void)state;
+    lead();
+    for (decree_slot slot = 1; slot <= 8; slot++) {
+        propose();
+        choose(slot);
+    }
+    propose_empty();
+    peers[2].decided = 8;
+    assert_int_equal(asked_within(6000), 0); /* Member 3 is a whole window behind. */
+    peers[3] = (struct peer){.flags = ACK_CANNOT_VOTE, .decided = 1};
+    assert_int_equal(asked_within(6000), 0);
+    peers[3].flags = 0;
+    expect_request_at(5000, 2);
+}
+
+static void test_a_pause_of_the_process_counts_as_two_heartbeats(void **state)
+{
+    (void)state;
+    lead();
+    propose_empty();
+    assert_int_equal(asked_within(100), 0);
+    now_ms += 700;
+    expect_request_at(4900, 2);
+}
+
+static void test_an_answer_that_was_overtaken_changes_no_flags(void **state)
+{
+    (void)state;
+    beat();
+    RECEIVE(2, HEARTBEAT_ACK, .round = core->election.round, .count = ACK_HAS_GIVEN_WAY);
+    RECEIVE(2, HEARTBEAT_ACK, .round = core->election.round - 1);
+    assert_true(paxos_has_given_way(core, 2));
+}
+
+static void test_a_report_counts_against_the_slots_of_its_first_time(void **state)
+{
+    (void)state;
+    lead();
+    propose();
+    choose(1);
+    peers[3].flags = ACK_RELAYS_IN_VAIN;
+    assert_int_equal(asked_within(100), 0);
+    peers[3].flags = 0;
+    assert_int_equal(asked_within(100), 0);
+    propose();
+    choose(2);
+    peers[3] = (struct peer){.flags = ACK_RELAYS_IN_VAIN, .decided = 1};
+    assert_int_equal(asked_within(100), 0);
+    propose();
+    choose(3);
+    peers[3].decided = 2;
+    assert_int_equal(asked_within(100), 3);
+    depose();
+    take();
+}
+
+static void relay_in_vain(struct decree_pvalue pvalue, uint64_t ms)
+{
+    receive_proposal(pvalue);
+    assert_int_equal(flags_after(ms), 0);
+    assert_int_equal(flags_after(100), ACK_RELAYS_IN_VAIN);
+}
+
+static void test_a_follower_waits_anew_for_each_command_and_each_leader(void **state)
+{
+    struct decree_pvalue second = command_in(2);
+
+    (void)state;
+    second.command.value = keep(decree_value_copy("", 0));
+    peers[2].leader = alone_ballot(1, 2);
+    beat();
+    paxos_on_link_failure(core, 2);
+    relay_in_vain(large_command(), 15000);
+    receive_proposal(second);
+    assert_int_equal(flags_after(15000), ACK_RELAYS_IN_VAIN);
+    assert_int_equal(sent_to(3, DECREE_HEARTBEAT_ACK)->count, 0);
+    learn(command_in(1));
+    assert_int_equal(flags_after(100), 0);
+    relay_in_vain(second, 5000);
+    assert_int_equal(sent_to(2, DECREE_HEARTBEAT_ACK)->decided, 1);
+    peers[2].leader.round++;
+    assert_int_equal(flags_after(100), 0);
+}
+
+static void test_a_command_is_not_awaited_once_its_origin_has_restarted_or_gone(void **state)
+{
+    (void)state;
+    peers[2].leader = alone_ballot(1, 2);
+    beat();
+    relay_in_vain(command_in(1), 5100);
+    STEP(UNREACHABLE, .u.unreachable = 3);
+    wake_after(100);
+    assert_int_equal(flags_after(200), 0);
+    relay_in_vain(command_in(1), 5100);
+    RECEIVE(3, HEARTBEAT, .round = UINT64_C(1) << 32);
+    assert_int_equal(flags_after(100), 0);
+}
+
+static void test_a_member_with_a_stalled_journal_says_so(void **state)
+{
+    (void)state;
+    vote_for(command_in(1));
+    for (int i = 0; i < 2; i++) {
+        now_ms += i == 0 ? 1000 : 1;
+        follow();
+        take();
+        assert_int_equal(sent_to(2, DECREE_HEARTBEAT_ACK)->count, i == 0 ? 0 : ACK_CANNOT_VOTE);
+    }
+}
+
+static void lose_lead_after(uint64_t ms)
+{
+    lead();
+    receive_proposal(command_in(1));
+    assert_int_equal(asked_within(100 + ms), 0);
+    depose();
+}
+
+static void test_a_deposed_leader_rests_if_it_was_stuck_for_two_timeouts(void **state)
+{
+    (void)state;
+    lose_lead_after(1900);
+    assert_false(rests_after(0));
+    lose_lead_after(2000);
+    assert_true(rests_after(0));
+}
+
+static void test_the_rest_doubles_five_times_and_ten_rests_are_not_yet_forgiven(void **state)
+{
+    (void)state;
+    lose_lead_after(2000);
+    wake_after(600000 - 2100);
+    for (uint32_t i = 1; i <= 6; i++) {
+        lose_lead_after(2000);
+        assert_true(rests_after((60u << (i < 5 ? i : 5)) - 1));
+        assert_false(rests_after(1));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -260,6 +447,18 @@ int main(void)
         WITH_PEERS(test_a_reluctant_member_waits_unless_it_succeeds_itself),
         WITH_PEERS(test_a_passive_member_says_so_and_never_scouts),
         WITH_PEERS(test_an_absent_member_scouts_only_after_its_return),
+        WITH_PEERS(test_links_that_failed_before_a_slot_do_not_shorten_its_time),
+        WITH_PEERS(test_a_small_command_gets_the_time_of_a_large_one_before_it),
+        WITH_PEERS(test_an_idle_leader_never_gives_way),
+        WITH_PEERS(test_the_wait_stands_still_while_a_peer_cannot_vote),
+        WITH_PEERS(test_a_pause_of_the_process_counts_as_two_heartbeats),
+        WITH_PEERS(test_an_answer_that_was_overtaken_changes_no_flags),
+        WITH_PEERS(test_a_report_counts_against_the_slots_of_its_first_time),
+        WITH_PEERS(test_a_follower_waits_anew_for_each_command_and_each_leader),
+        WITH_PEERS(test_a_command_is_not_awaited_once_its_origin_has_restarted_or_gone),
+        WITH_PEERS(test_a_member_with_a_stalled_journal_says_so),
+        WITH_PEERS(test_a_deposed_leader_rests_if_it_was_stuck_for_two_timeouts),
+        WITH_PEERS(test_the_rest_doubles_five_times_and_ten_rests_are_not_yet_forgiven),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

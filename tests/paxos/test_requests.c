@@ -151,6 +151,22 @@ static void test_odd_windows_forget_nothing(void **state)
     assert_true(seen(&window, 1, 7));
 }
 
+/* A sequence counts as seen if it was marked, or if a marked one is at least a whole window ahead. */
+static void test_a_jump_of_any_length_leaves_no_old_marks(void **state)
+{
+    (void)state;
+    for (uint64_t far = 6; far <= 4 * WIDTH; far++) {
+        struct window window;
+
+        begin(&window);
+        mark(&window, 1, 3);
+        mark(&window, 1, 5);
+        mark(&window, 1, far);
+        for (uint64_t i = 1; i <= far + WIDTH + 1; i++)
+            assert_int_equal(seen(&window, 1, i), i == 3 || i == 5 || i == far || i + WIDTH <= far);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +176,7 @@ int main(void)
         cmocka_unit_test(test_a_jump_is_bounded_work_and_loses_the_oldest),
         cmocka_unit_test(test_copy),
         cmocka_unit_test(test_odd_windows_forget_nothing),
+        cmocka_unit_test(test_a_jump_of_any_length_leaves_no_old_marks),
     };
 
     return cmocka_run_group_tests_name("requests", tests, NULL, NULL);

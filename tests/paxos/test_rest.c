@@ -138,6 +138,76 @@ static void test_tables_that_no_machine_holds_are_not_asked_for(void **state)
     assert_int_equal(blocks, 0);
 }
 
+/* Lets a follower learn 600 slots, one at a time. Returns how many of them it keeps in memory. */
+static uint64_t slots_kept(void)
+{
+    for (int i = 0; i < 600; i++) {
+        learn(command_in(status().decided + 1));
+        persist();
+    }
+    return status().decided + 1 - status().log_first;
+}
+
+static void test_a_log_touches_only_as_much_memory_as_its_kind_of_core_needs(void **state)
+{
+    (void)state;
+    config.log_slots_max = 1024;
+    reopen(NULL);
+    boot();
+    assert_int_equal(slots_kept(), 600);
+    reopen(NULL);
+    paxos_keep_recent(core);
+    boot();
+    assert_int_equal(slots_kept(), 512);
+    reopen(&pages);
+    boot();
+    assert_int_equal(slots_kept(), 32);
+    for (decree_slot slot = 601; slot <= 700; slot++)
+        learn(command_in(slot));
+    persist();
+    assert_true(slots_kept() > 100);
+    assert_true(rests());
+    assert_int_equal(slots_kept(), 32);
+}
+
+static void test_a_core_lets_go_of_all_values_when_it_rests_or_closes(void **state)
+{
+    struct decree_pvalue pvalue = command_in(1);
+
+    (void)state;
+    pvalue.command.value = keep(decree_value_copy("v", 1));
+    reopen(&pages);
+    boot();
+    learn(pvalue);
+    persist();
+    STEP(FETCHED, .u.fetched = {3, 1, &pvalue});
+    take();
+    assert_true(rests());
+    assert_int_equal(pvalue.command.value->refs, 1);
+    pvalue.slot = 2;
+    campaign();
+    RECEIVE(2, P1B, .ballot = status().promised, .slot = 2, .last = 3, .pvalues = &pvalue,
+            .pvalue_count = 1);
+    assert_int_equal(pvalue.command.value->refs, 2);
+    reopen(NULL);
+    assert_int_equal(blocks, 0);
+}
+
+static void test_a_leader_with_an_open_slot_is_not_calm_but_a_follower_is(void **state)
+{
+    (void)state;
+    vote_for(command_in(1));
+    take();
+    assert_false(paxos_is_calm(core));
+    persist();
+    assert_true(paxos_is_calm(core));
+    campaign();
+    assert_false(paxos_is_calm(core));
+    receive_promise(0);
+    persist();
+    assert_false(paxos_is_calm(core));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -147,6 +217,9 @@ int main(void)
         STORY(test_a_core_stays_at_rest_until_there_is_memory),
         STORY(test_a_core_without_pages_keeps_its_recent_slots),
         STORY(test_tables_that_no_machine_holds_are_not_asked_for),
+        STORY(test_a_log_touches_only_as_much_memory_as_its_kind_of_core_needs),
+        STORY(test_a_core_lets_go_of_all_values_when_it_rests_or_closes),
+        STORY(test_a_leader_with_an_open_slot_is_not_calm_but_a_follower_is),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -267,6 +267,83 @@ static void test_a_rewrite_has_the_votes_and_not_the_gaps(void **state)
     assert_int_equal(effects.records[2].pvalue.slot, 2);
 }
 
+static void rewrite_u64(size_t at, uint64_t number)
+{
+    rewrite(at, (uint32_t)number);
+    rewrite(at + 4, (uint32_t)(number >> 32));
+}
+
+static void test_each_number_of_a_snapshot_may_reach_its_limit(void **state)
+{
+    static const struct {
+        size_t at;
+        uint64_t most;
+    } fields[] = {
+        {AT_SLOT, INT64_MAX}, {AT_FIRST_INCARNATION, INT64_MAX / 2}, {AT_TAIL, INT64_MAX}};
+    decree_slot slot;
+
+    (void)state;
+    learn(first_change(1));
+    save_and_forget();
+    for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++) {
+        rewrite_u64(fields[i].at, fields[i].most + 1);
+        assert_int_equal(decree_paxos_saved_slot(core, snapshot.bytes, snapshot.size, &slot),
+                         DECREE_CORRUPT);
+        rewrite_u64(fields[i].at, fields[i].most);
+        assert_int_equal(decree_paxos_saved_slot(core, snapshot.bytes, snapshot.size, &slot), 0);
+    }
+}
+
+static void test_a_member_finds_its_own_entry_at_any_place(void **state)
+{
+    const size_t entry_bytes = (AT_TAIL - AT_FIRST_ID) / 3;
+    decree_slot slot;
+
+    (void)state;
+    save_and_forget();
+    for (config.self = 1; config.self <= 3; config.self++) {
+        reopen(NULL);
+        boot();
+        for (decree_node_id id = 1; id <= 3; id++) {
+            struct snapshot sound = snapshot;
+            size_t at = AT_FIRST_INCARNATION + (id - 1) * entry_bytes;
+
+            rewrite_u64(at, INT64_MAX);
+            assert_int_equal(decree_paxos_saved_slot(core, snapshot.bytes, snapshot.size, &slot),
+                             id == config.self ? DECREE_CORRUPT : 0);
+            rewrite_u64(at, 10 + id);
+            paxos_look_for_twin(core, snapshot.bytes, snapshot.size);
+            snapshot = sound;
+        }
+        assert_int_equal(paxos_twin(core), 10 + config.self);
+    }
+}
+
+static void test_a_guest_that_has_loaded_a_snapshot_asks_for_what_follows(void **state)
+{
+    (void)state;
+    learn(command_in(1));
+    config.self = 4;
+    save_and_forget();
+    assert_int_equal(load(), 0);
+    RECEIVE(2, HEARTBEAT, .decided = 2);
+    wake_after(50);
+    assert_int_equal(sent_to(2, DECREE_CATCH_UP)->slot, 2);
+}
+
+static void test_a_snapshot_answers_the_question_for_missing_slots(void **state)
+{
+    (void)state;
+    learn(command_in(1));
+    save_and_forget();
+    RECEIVE(2, HEARTBEAT, .decided = 2);
+    wake_after(50);
+    assert_int_equal(load(), 0);
+    take();
+    assert_int_equal(sent_to(2, DECREE_CATCH_UP)->slot, 2);
+    assert_int_equal(load(), DECREE_MISUSE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -282,6 +359,10 @@ int main(void)
         STORY(test_decisions_beyond_a_snapshot_are_still_delivered),
         STORY(test_a_vote_that_a_snapshot_covers_still_restores_its_promise),
         STORY(test_a_rewrite_has_the_votes_and_not_the_gaps),
+        STORY(test_each_number_of_a_snapshot_may_reach_its_limit),
+        STORY(test_a_member_finds_its_own_entry_at_any_place),
+        STORY(test_a_guest_that_has_loaded_a_snapshot_asks_for_what_follows),
+        STORY(test_a_snapshot_answers_the_question_for_missing_slots),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

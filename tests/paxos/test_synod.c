@@ -695,6 +695,179 @@ static void test_messages_have_names(void **state)
     assert_string_equal(decree_synod_message_name((enum decree_synod_message_type)99), "?");
 }
 
+static struct decree_synod_effects tell(struct decree_synod *synod, decree_node_id from,
+                                        enum decree_synod_message_type type,
+                                        struct decree_ballot in)
+{
+    return receive(
+        synod, (struct decree_synod_message){.type = type, .from = from, .to = 1, .ballot = in});
+}
+
+static struct decree_synod_effects look(struct decree_synod *synod)
+{
+    struct decree_synod_effects effects;
+
+    decree_synod_take(synod, &effects);
+    return effects;
+}
+
+static void test_only_a_higher_ballot_ends_a_ballot(void **state)
+{
+    static const struct {
+        enum decree_synod_message_type type;
+        struct decree_ballot ballot;
+        bool ends;
+    } news[] = {{DECREE_SYNOD_REFUSED, {1, 1}, false},
+                {DECREE_SYNOD_REFUSED, {1, 4}, true},
+                {DECREE_SYNOD_PREPARE, {1, 4}, true}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(news) / sizeof(*news); i++) {
+        struct decree_synod *synod = claimed();
+        uint64_t wake_at_ns = tell(synod, 4, news[i].type, news[i].ballot).wake_at_ns;
+
+        assert_in_range(wake_at_ns, (100 * MS) << news[i].ends, (200 * MS) << news[i].ends);
+        assert_int_equal(tell(synod, 4, news[i].type, news[i].ballot).wake_at_ns, wake_at_ns);
+        (void)tell(synod, 2, DECREE_SYNOD_PROMISE, ballot(1, 1));
+        assert_int_equal(tell(synod, 3, DECREE_SYNOD_PROMISE, ballot(1, 1)).message_count,
+                         news[i].ends ? 0 : 4);
+        decree_synod_close(synod);
+    }
+}
+
+static void test_ballots_follow_each_other_ever_later_up_to_a_limit(void **state)
+{
+    struct decree_synod *synod = open_synod(1, 3, 0, 0), *other = open_synod(2, 3, 0, 0);
+    struct decree_synod_effects effects = propose(synod, "v");
+    struct decree_synod_event event = {.now_ns = 0};
+
+    (void)state;
+    assert_int_not_equal(propose(other, "v").wake_at_ns, effects.wake_at_ns);
+    for (uint64_t i = 0; i < 7; i++) {
+        uint64_t least_ns = (100 * MS) << (i < 4 ? i : 4);
+
+        assert_ballot(effects.record->promised, i + 1, 1);
+        assert_in_range(effects.wake_at_ns - event.now_ns, least_ns, 2 * least_ns);
+        event.type = DECREE_SYNOD_PERSISTED;
+        event.u.persisted = effects.record->version;
+        assert_int_equal(give(synod, event).message_count, 2);
+        event = (struct decree_synod_event){.type = DECREE_SYNOD_WAKE,
+                                            .now_ns = effects.wake_at_ns - 1};
+        assert_null(give(synod, event).record);
+        event.now_ns++;
+        effects = give(synod, event);
+    }
+    decree_synod_close(synod);
+    decree_synod_close(other);
+}
+
+static void test_a_repeated_request_is_answered_again_without_a_record(void **state)
+{
+    struct decree_synod *synod = open_synod(1, 3, 0, 0);
+    struct decree_value *value = decree_value_copy("v", 1);
+    struct decree_synod_message request = {.from = 2, .to = 1, .ballot = {UINT64_MAX / 2, 2}};
+
+    (void)state;
+    for (int votes = 0; votes <= 1; votes++) {
+        struct decree_synod_effects first, again;
+
+        request.type = votes ? DECREE_SYNOD_ACCEPT : DECREE_SYNOD_PREPARE;
+        request.value = votes ? value : NULL;
+        first = persisted(synod, receive(synod, request).record->version);
+        assert_int_equal(first.wake_at_ns != UINT64_MAX, votes);
+        (void)persisted(synod, 0);
+        again = receive(synod, request);
+        assert_null(again.record);
+        assert_int_equal(again.wake_at_ns, first.wake_at_ns);
+        assert_int_equal(again.message_count, 1);
+        assert_int_equal(again.messages[0].type,
+                         votes ? DECREE_SYNOD_ACCEPTED : DECREE_SYNOD_PROMISE);
+        assert_int_equal(look(synod).message_count, 0);
+    }
+    decree_synod_close(synod);
+    decree_value_unref(value);
+}
+
+static void test_a_decision_replaces_the_answers_that_are_owed_and_is_told_once(void **state)
+{
+    struct decree_synod *synod = open_synod(1, 3, 0, 0);
+    struct decree_value *value = decree_value_copy("v", 1);
+    struct decree_synod_effects effects;
+
+    (void)state;
+    (void)propose(synod, "mine");
+    (void)tell(synod, 2, DECREE_SYNOD_PREPARE, ballot(1, 2));
+    effects = receive(synod, (struct decree_synod_message){
+                                 .type = DECREE_SYNOD_DECIDED, .from = 3, .to = 1, .value = value});
+    assert_int_equal(effects.message_count, 1);
+    assert_int_equal(effects.messages[0].type, DECREE_SYNOD_DECIDED);
+    assert_int_equal(effects.messages[0].to, 2);
+    effects = persisted(synod, effects.record->version);
+    assert_int_equal(effects.message_count, 2);
+    assert_int_equal(effects.messages[0].type, DECREE_SYNOD_LEARNED);
+    assert_int_equal(look(synod).message_count, 0);
+    for (enum decree_synod_message_type type = DECREE_SYNOD_PREPARE; type <= DECREE_SYNOD_LEARNED;
+         type++) {
+        bool asks = type == DECREE_SYNOD_PREPARE || type == DECREE_SYNOD_ACCEPT ||
+                    type == DECREE_SYNOD_ASK;
+
+        effects = receive(synod, (struct decree_synod_message){.type = type,
+                                                               .from = 2,
+                                                               .to = 1,
+                                                               .ballot = {2, 2},
+                                                               .voted = {1, 2},
+                                                               .value = value});
+        assert_int_equal(effects.message_count, asks ? 2 : 0);
+        assert_int_equal(effects.wake_at_ns, UINT64_MAX);
+    }
+    decree_synod_close(synod);
+    decree_value_unref(value);
+}
+
+static void test_a_restored_decision_needs_no_record_no_ballot_and_no_timer(void **state)
+{
+    struct decree_synod *synod = open_synod(1, 3, 0, 0);
+    struct decree_value *value = decree_value_copy("v", 1);
+    struct decree_synod_event restore = {
+        .type = DECREE_SYNOD_RESTORE, .u.restore = {.version = 5, .value = value, .decided = true}};
+
+    (void)state;
+    assert_null(give(synod, restore).record);
+    assert_null(propose(synod, "late").record);
+    assert_int_equal(look(synod).wake_at_ns, UINT64_MAX);
+    decree_synod_close(synod);
+    assert_int_equal(value->refs, 1);
+    decree_value_unref(value);
+}
+
+/* Several events come before one take. */
+static void test_requests_of_a_phase_that_has_ended_are_not_sent(void **state)
+{
+    static const enum decree_synod_message_type ends[] = {
+        DECREE_SYNOD_PROMISE, DECREE_SYNOD_REFUSED, DECREE_SYNOD_DECIDED};
+    struct decree_value *value = decree_value_copy("v", 1);
+
+    (void)state;
+    for (uint64_t i = 0; i <= 3; i++) {
+        struct decree_synod *synod = open_synod(1, 3, 0, 0);
+        struct decree_synod_event event = {.type = DECREE_SYNOD_PERSISTED,
+                                           .u.persisted = propose(synod, "v").record->version};
+
+        assert_int_equal(decree_synod_step(synod, &event), 0);
+        event = (struct decree_synod_event){.type = DECREE_SYNOD_WAKE, .now_ns = 1000 * MS};
+        if (i < 3)
+            event = (struct decree_synod_event){.type = DECREE_SYNOD_MESSAGE,
+                                                .u.message = {.type = ends[i],
+                                                              .from = 2,
+                                                              .to = 1,
+                                                              .ballot = {1 + i, 1},
+                                                              .value = i == 2 ? value : NULL}};
+        assert_int_equal(give(synod, event).message_count, i == 0 ? 2 : 0);
+        decree_synod_close(synod);
+    }
+    decree_value_unref(value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -720,6 +893,12 @@ int main(void)
         cmocka_unit_test(test_malformed_events_change_nothing),
         cmocka_unit_test(test_the_time_of_a_retry_can_be_chosen),
         cmocka_unit_test(test_messages_have_names),
+        cmocka_unit_test(test_only_a_higher_ballot_ends_a_ballot),
+        cmocka_unit_test(test_ballots_follow_each_other_ever_later_up_to_a_limit),
+        cmocka_unit_test(test_a_repeated_request_is_answered_again_without_a_record),
+        cmocka_unit_test(test_a_decision_replaces_the_answers_that_are_owed_and_is_told_once),
+        cmocka_unit_test(test_a_restored_decision_needs_no_record_no_ballot_and_no_timer),
+        cmocka_unit_test(test_requests_of_a_phase_that_has_ended_are_not_sent),
     };
 
     return cmocka_run_group_tests_name("synod", tests, NULL, NULL);
