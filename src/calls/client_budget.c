@@ -347,6 +347,9 @@ size_t budget_account_event_room(const struct budget_account *account, int64_t w
 
 size_t budget_account_answer_room(const struct budget_account *account, int64_t window)
 {
+    /* Each read asks this twice, and most connections have nothing unsent. */
+    if (account->bytes[BUDGET_ANSWERS] == 0 && account->bytes[BUDGET_BLOCKED] == 0)
+        return SIZE_MAX;
     if (!budget_account_may_send(account, BUDGET_ANSWERS, 0))
         return 0;
     if (budget_account_may_send(account, BUDGET_BLOCKED, 0))

@@ -57,9 +57,13 @@ static const char *environment_find(const char *wanted)
     const char *value = getenv(wanted);
 
     for (char **entry = environ; value == NULL && entry != NULL && *entry != NULL; entry++) {
+        const char *name, *equals;
         size_t size;
-        const char *name = environment_entry_name(*entry, &size), *equals = strchr(name, '=');
 
+        if (strstr(*entry, wanted) == NULL) /* A start looks up every flag, and trimming is slow. */
+            continue;
+        name = environment_entry_name(*entry, &size);
+        equals = strchr(name, '=');
         if (equals != NULL && size == strlen(wanted) && memcmp(name, wanted, size) == 0)
             value = equals + 1;
     }

@@ -68,24 +68,44 @@ bool compaction_request_read(const uint8_t *message, size_t size,
     return wire_read(message, size, COMPACTION_FIELDS, COUNT(COMPACTION_FIELDS), ret_request);
 }
 
+/* These write a field with a number below 16, and return its end. They check no bounds, because the
+ * caller has reserved the room. Every answer spends time here, and lists spend most of theirs. */
+static inline uint8_t *put_field(uint8_t *at, uint32_t tag, uint64_t number)
+{
+    *at++ = (uint8_t)tag;
+    for (; number >= 0x80; number >>= 7)
+        *at++ = (uint8_t)(number | 0x80);
+    *at = (uint8_t)number;
+    return at + 1;
+}
+
+static inline uint8_t *put_number(uint8_t *at, uint32_t field, uint64_t number)
+{
+    return number != 0 ? put_field(at, field << 3, number) : at;
+}
+
+static inline uint8_t *put_bytes(uint8_t *at, uint32_t field, struct kv_bytes bytes)
+{
+    if (bytes.size == 0)
+        return at;
+    at = put_field(at, field << 3 | TAG_BYTES, bytes.size);
+    memcpy(at, bytes.data, bytes.size);
+    return at + bytes.size;
+}
+
 void response_header_write(struct byte_buffer *out, const struct response_header *header)
 {
-    size_t size = wire_int_size(header->cluster_id) + wire_int_size(header->member_id) +
-                  wire_int_size((uint64_t)header->revision) + wire_int_size(header->term);
-    uint8_t *room = byte_buffer_reserve(out, 2 + HEADER_BYTES_MAX);
-    struct writer writer;
+    uint8_t *room = byte_buffer_reserve(out, 2 + HEADER_BYTES_MAX), *at;
 
+    _Static_assert(HEADER_BYTES_MAX < 0x80, "the header's length has one byte");
     if (room == NULL)
         return;
-    writer_init(&writer, room, 2 + HEADER_BYTES_MAX);
-    wire_write_message_head(&writer, 1, size);
-    wire_write_int(&writer, 1, header->cluster_id);
-    wire_write_int(&writer, 2, header->member_id);
-    wire_write_int(&writer, 3, (uint64_t)header->revision);
-    wire_write_int(&writer, 4, header->term);
-    assert(!writer.failed);
-    assert((size_t)(writer.at - room) == 2 + size);
-    byte_buffer_grew(out, 2 + size);
+    at = put_number(room + 2, 1, header->cluster_id);
+    at = put_number(at, 2, header->member_id);
+    at = put_number(at, 3, (uint64_t)header->revision);
+    at = put_number(at, 4, header->term);
+    (void)put_field(room, 1 << 3 | TAG_BYTES, (uint64_t)(at - room) - 2);
+    byte_buffer_grew(out, (size_t)(at - room));
 }
 
 static inline size_t pair_body_size(const struct kv_pair *pair, bool keys_only)
@@ -102,31 +122,6 @@ size_t pair_written_size(const struct kv_pair *pair, bool keys_only)
     return 1 + wire_varint_size(size) + size;
 }
 
-/* A pair's size is known before it is written, so these check no bounds. Lists spend most of their
- * time here. Each returns the end of its field. */
-static inline uint8_t *put_field(uint8_t *at, uint32_t tag, uint64_t number)
-{
-    *at++ = (uint8_t)tag;
-    for (; number >= 0x80; number >>= 7)
-        *at++ = (uint8_t)(number | 0x80);
-    *at = (uint8_t)number;
-    return at + 1;
-}
-
-static inline uint8_t *put_number(uint8_t *at, uint32_t field, int64_t number)
-{
-    return number != 0 ? put_field(at, field << 3, (uint64_t)number) : at;
-}
-
-static inline uint8_t *put_bytes(uint8_t *at, uint32_t field, struct kv_bytes bytes)
-{
-    if (bytes.size == 0)
-        return at;
-    at = put_field(at, field << 3 | TAG_BYTES, bytes.size);
-    memcpy(at, bytes.data, bytes.size);
-    return at + bytes.size;
-}
-
 void pair_write(struct byte_buffer *out, uint32_t field, const struct kv_pair *pair, bool keys_only)
 {
     struct kv_bytes value = keys_only ? (struct kv_bytes){NULL, 0} : pair->value;
@@ -140,11 +135,11 @@ void pair_write(struct byte_buffer *out, uint32_t field, const struct kv_pair *p
     assert(field < 16);
     at = put_field(room, field << 3 | TAG_BYTES, size);
     at = put_bytes(at, 1, pair->key);
-    at = put_number(at, 2, pair->create_revision);
-    at = put_number(at, 3, pair->mod_revision);
-    at = put_number(at, 4, pair->version);
+    at = put_number(at, 2, (uint64_t)pair->create_revision);
+    at = put_number(at, 3, (uint64_t)pair->mod_revision);
+    at = put_number(at, 4, (uint64_t)pair->version);
     at = put_bytes(at, 5, value);
-    at = put_number(at, 6, pair->lease);
+    at = put_number(at, 6, (uint64_t)pair->lease);
     assert(at == room + whole);
     byte_buffer_grew(out, whole);
 }
@@ -178,16 +173,11 @@ void message_end(struct byte_buffer *out, size_t begun)
 
 void number_write(struct byte_buffer *out, uint32_t field, uint64_t number)
 {
-    size_t size = wire_int_size(number);
-    uint8_t *room = byte_buffer_reserve(out, size);
-    struct writer writer;
+    uint8_t *room = byte_buffer_reserve(out, wire_int_size(number));
 
-    if (room == NULL || size == 0)
-        return;
-    writer_init(&writer, room, size);
-    wire_write_int(&writer, field, number);
-    assert(writer.at == writer.end);
-    byte_buffer_grew(out, size);
+    assert(field < 16);
+    if (room != NULL)
+        byte_buffer_grew(out, (size_t)(put_number(room, field, number) - room));
 }
 
 /* ---- checks ---- */

@@ -158,6 +158,7 @@ struct http2_connection {
     bool greeted;
     bool block_ends_stream;  /* the arriving headers end their stream */
     bool block_is_malformed; /* one of them has a character that HTTP/2 forbids */
+    bool block_has_begun;    /* a piece of them has been decoded */
     /* The client has sent a malformed header before, so HPACK's table may still hold one. */
     bool has_had_malformed;
     bool has_wider_windows; /* SETTINGS in this read have enlarged the windows */

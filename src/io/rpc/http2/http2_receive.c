@@ -64,7 +64,7 @@ static void on_headers_frame(struct http2_connection *connection, const struct h
     struct http2_stream *stream;
 
     connection->block_ends_stream = (frame->flags & NGHTTP2_FLAG_END_STREAM) != 0;
-    connection->block_is_malformed = false;
+    connection->block_is_malformed = connection->block_has_begun = false;
     if (frame->id % 2 == 0) {
         protocol_error(connection, "a client's stream must have an odd number");
     } else if (frame->id > connection->last_id) {
@@ -148,12 +148,14 @@ static void on_block(struct http2_connection *connection, const struct http2_eve
                                        "the headers of a request cannot be decoded");
             return;
         }
-        /* Only a reference to HPACK's table is one byte long. The first byte of this piece does not
+        /* Only a reference to HPACK's table is one byte long. The first byte of a later piece does not
          * count, because it may be the end of a longer field from the piece before. */
         if (flags & NGHTTP2_HD_INFLATE_EMIT)
-            on_field(connection, stream, &field, at > 0 && taken == 1);
+            on_field(connection, stream, &field,
+                     taken == 1 && (at > 0 || !connection->block_has_begun));
         at += (size_t)taken;
     } while (flags == NGHTTP2_HD_INFLATE_EMIT && !connection->broken);
+    connection->block_has_begun = true;
     if (!event->is_last || connection->broken)
         return;
     nghttp2_hd_inflate_end_headers(connection->inflater);
