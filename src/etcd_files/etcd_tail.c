@@ -15,21 +15,47 @@
 #include "protobuf_wire.h"
 
 enum request_field {
-    REQUEST_PUT = 4,
+    REQUEST_ID = 1,
+    REQUEST_V2,
+    REQUEST_RANGE,
+    REQUEST_PUT,
     REQUEST_DELETE,
     REQUEST_TXN,
     REQUEST_COMPACTION,
     REQUEST_GRANT,
     REQUEST_REVOKE,
     REQUEST_ALARM,
+    REQUEST_LEASE_CHECKPOINT,
     REQUEST_HEADER = 100,
     REQUEST_AUTH_ENABLE = 1000,
+    REQUEST_AUTHENTICATE = 1012,
+    REQUEST_AUTH_STATUS,
     REQUEST_USER_ADD = 1100,
-    REQUEST_ROLE_ADD = 1200
+    REQUEST_USER_GET = 1102,
+    REQUEST_USER_LIST = 1106,
+    REQUEST_ROLE_LIST,
+    REQUEST_ROLE_ADD = 1200,
+    REQUEST_ROLE_GET = 1202,
+    REQUEST_CLUSTER_VERSION = 1300,
+    REQUEST_MEMBER_ATTRIBUTES,
+    REQUEST_DOWNGRADE,
+    REQUEST_DOWNGRADE_TEST = 9900
 };
 
+/* These are the fields of the messages in a request. */
+enum header_field { HEADER_USER = 2, HEADER_AUTH_REVISION };
 enum op_field { OP_RANGE = 1, OP_PUT, OP_DELETE, OP_TXN };
 enum txn_field { TXN_COMPARE = 1, TXN_SUCCESS, TXN_FAILURE };
+/* A range, a put and a deletion all begin with their key. */
+enum keys_field { KEYS_KEY = 1, DELETE_END = 2, RANGE_REVISION = 4 };
+enum put_field { PUT_LEASE = 3, PUT_IGNORE_VALUE = 5, PUT_IGNORE_LEASE };
+/* The operands follow each other in the order of the targets. */
+enum test_field { TEST_RESULT = 1, TEST_TARGET, TEST_KEY, TEST_OPERANDS, TEST_END = 64 };
+enum grant_field { GRANT_TTL = 1, GRANT_ID };
+enum alarm_field { ALARM_FIELD_ACTION = 1, ALARM_FIELD_MEMBER, ALARM_FIELD_TYPE };
+enum other_field { REVOKE_ID = 1, COMPACTION_REVISION = 1, ADDED_NAME = 1, V2_PATH = 3 };
+
+enum alarm_action { ACTION_LIST = 0, ACTION_RAISE };
 
 /* The effect of a request on the store. A txn has the highest outcome of its parts. */
 enum outcome { OUTCOME_NOTHING = 1, OUTCOME_CHANGE, OUTCOME_UNKNOWN, OUTCOME_FAILURE };
@@ -57,15 +83,29 @@ struct trial {
  * field number is 0. */
 static struct wire_item request_body(struct kv_bytes payload)
 {
-    static const uint32_t harmless[] = {1,    2,    3,    11,   REQUEST_HEADER, 1012, 1013, 1102,
-                                        1106, 1107, 1202, 1300, 1301,           1302, 9900};
+    static const uint32_t harmless[] = {REQUEST_ID,
+                                        REQUEST_V2,
+                                        REQUEST_RANGE,
+                                        REQUEST_LEASE_CHECKPOINT,
+                                        REQUEST_HEADER,
+                                        REQUEST_AUTHENTICATE,
+                                        REQUEST_AUTH_STATUS,
+                                        REQUEST_USER_GET,
+                                        REQUEST_USER_LIST,
+                                        REQUEST_ROLE_LIST,
+                                        REQUEST_ROLE_GET,
+                                        REQUEST_CLUSTER_VERSION,
+                                        REQUEST_MEMBER_ATTRIBUTES,
+                                        REQUEST_DOWNGRADE,
+                                        REQUEST_DOWNGRADE_TEST};
     struct wire_item item;
     struct reader reader;
 
     reader_init(&reader, payload.data, payload.size);
     while (wire_next(&reader, &item)) {
         bool writes = item.is_bytes &&
-                      (item.field != REQUEST_ALARM || etcd_field_number(item.bytes, 1) != 0);
+                      (item.field != REQUEST_ALARM ||
+                       etcd_field_number(item.bytes, ALARM_FIELD_ACTION) != ACTION_LIST);
 
         for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++)
             writes = writes && item.field != harmless[i];
@@ -129,7 +169,7 @@ static enum outcome try_attaching(const struct trial *trial, int64_t id)
 
 static bool grant_is_possible(struct kv_bytes grant)
 {
-    return (int64_t)etcd_field_number(grant, 1) <= KV_LEASE_SECONDS_MAX;
+    return (int64_t)etcd_field_number(grant, GRANT_TTL) <= KV_LEASE_SECONDS_MAX;
 }
 
 /* Returns the effect of a LeaseGrant. The grant is a missing write only if the store lacks the
@@ -137,7 +177,7 @@ static bool grant_is_possible(struct kv_bytes grant)
  * database need not show this grant any more. */
 static enum outcome try_grant(const struct trial *trial, struct kv_bytes grant)
 {
-    int64_t id = (int64_t)etcd_field_number(grant, 2);
+    int64_t id = (int64_t)etcd_field_number(grant, GRANT_ID);
     struct kv_lease lease;
 
     return grant_is_possible(grant) && find_event(trial, id, true) == NULL &&
@@ -154,7 +194,7 @@ static void note_key(void *context, struct kv_bytes key)
 
 static enum outcome try_revoke(const struct trial *trial, struct kv_bytes revoke)
 {
-    int64_t id = (int64_t)etcd_field_number(revoke, 1);
+    int64_t id = (int64_t)etcd_field_number(revoke, REVOKE_ID);
     struct kv_lease lease;
     bool has_keys = false;
 
@@ -180,17 +220,19 @@ static uint64_t count_keys(const struct trial *trial, struct kv_bytes key, struc
 
 static enum outcome try_put(const struct trial *trial, struct kv_bytes put)
 {
-    int64_t lease = (int64_t)etcd_field_number(put, 3);
-    bool needs_key = etcd_field_number(put, 5) != 0 || etcd_field_number(put, 6) != 0;
+    int64_t lease = (int64_t)etcd_field_number(put, PUT_LEASE);
+    bool needs_key = etcd_field_number(put, PUT_IGNORE_VALUE) != 0 ||
+                     etcd_field_number(put, PUT_IGNORE_LEASE) != 0;
 
-    if (needs_key && count_keys(trial, etcd_field_bytes(put, 1), (struct kv_bytes){0}) == 0)
+    if (needs_key && count_keys(trial, etcd_field_bytes(put, KEYS_KEY), (struct kv_bytes){0}) == 0)
         return OUTCOME_FAILURE;
     return lease != 0 ? try_attaching(trial, lease) : OUTCOME_CHANGE;
 }
 
 static enum outcome try_delete(const struct trial *trial, struct kv_bytes range)
 {
-    return count_keys(trial, etcd_field_bytes(range, 1), etcd_field_bytes(range, 2)) > 0
+    return count_keys(trial, etcd_field_bytes(range, KEYS_KEY),
+                      etcd_field_bytes(range, DELETE_END)) > 0
                ? OUTCOME_CHANGE
                : OUTCOME_NOTHING;
 }
@@ -200,7 +242,7 @@ static enum outcome try_delete(const struct trial *trial, struct kv_bytes range)
  * compacted only after the read. */
 static enum outcome try_range(const struct trial *trial, struct kv_bytes range)
 {
-    int64_t revision = (int64_t)etcd_field_number(range, 4);
+    int64_t revision = (int64_t)etcd_field_number(range, RANGE_REVISION);
 
     if (revision > kv_revision(trial->kv))
         return OUTCOME_FAILURE;
@@ -214,7 +256,7 @@ struct comparison {
 
 static int order_of_values(const struct comparison *comparison, struct kv_bytes value)
 {
-    struct kv_bytes wanted = etcd_field_bytes(comparison->compare, 7);
+    struct kv_bytes wanted = etcd_field_bytes(comparison->compare, TEST_OPERANDS + COMPARE_VALUE);
 
     if (value.size == 0 || wanted.size == 0)
         return (value.size > wanted.size) - (value.size < wanted.size);
@@ -226,15 +268,15 @@ static void compare_pair(void *context, const struct kv_pair *pair)
     struct comparison *comparison = context;
     const int64_t numbers[] = {pair->version, pair->create_revision, pair->mod_revision, 0,
                                pair->lease};
-    uint64_t result = etcd_field_number(comparison->compare, 1);
-    uint64_t target = etcd_field_number(comparison->compare, 2);
+    uint64_t result = etcd_field_number(comparison->compare, TEST_RESULT);
+    uint64_t target = etcd_field_number(comparison->compare, TEST_TARGET);
     int64_t wanted;
     int order;
 
     comparison->is_unknown |= target > COMPARE_LEASE || result > COMPARE_NOT_EQUAL;
     if (comparison->is_unknown || !comparison->holds)
         return;
-    wanted = (int64_t)etcd_field_number(comparison->compare, 4 + (uint32_t)target);
+    wanted = (int64_t)etcd_field_number(comparison->compare, TEST_OPERANDS + (uint32_t)target);
     order = target == COMPARE_VALUE ? order_of_values(comparison, pair->value)
                                     : (numbers[target] > wanted) - (numbers[target] < wanted);
     comparison->holds = result == COMPARE_EQUAL     ? order == 0
@@ -246,13 +288,13 @@ static void compare_pair(void *context, const struct kv_pair *pair)
 static void try_compare(const struct trial *trial, struct comparison *comparison)
 {
     const struct kv_range_request request = {
-        .key = etcd_field_bytes(comparison->compare, 3),
-        .range_end = etcd_field_bytes(comparison->compare, 64)};
+        .key = etcd_field_bytes(comparison->compare, TEST_KEY),
+        .range_end = etcd_field_bytes(comparison->compare, TEST_END)};
     struct kv_range_result result = {0};
 
     if (request.key.size > 0)
         (void)kv_range(trial->kv, &request, compare_pair, comparison, &result);
-    if (result.count == 0 && etcd_field_number(comparison->compare, 2) == COMPARE_VALUE)
+    if (result.count == 0 && etcd_field_number(comparison->compare, TEST_TARGET) == COMPARE_VALUE)
         comparison->holds = false;
     else if (result.count == 0)
         compare_pair(comparison, &(struct kv_pair){0});
@@ -341,15 +383,17 @@ static enum outcome try_alarm(const struct trial *trial, struct kv_bytes alarm)
     bool is_raised = false;
 
     for (size_t i = 0; i < count; i++)
-        is_raised |= alarms[i].member == etcd_field_number(alarm, 2) &&
-                     alarms[i].type == etcd_field_number(alarm, 3);
-    return is_raised == (etcd_field_number(alarm, 1) == 1) ? OUTCOME_NOTHING : OUTCOME_UNKNOWN;
+        is_raised |= alarms[i].member == etcd_field_number(alarm, ALARM_FIELD_MEMBER) &&
+                     alarms[i].type == etcd_field_number(alarm, ALARM_FIELD_TYPE);
+    return is_raised == (etcd_field_number(alarm, ALARM_FIELD_ACTION) == ACTION_RAISE)
+               ? OUTCOME_NOTHING
+               : OUTCOME_UNKNOWN;
 }
 
 static enum outcome try_body(const struct trial *trial, struct wire_item body)
 {
-    int64_t revision = (int64_t)etcd_field_number(body.bytes, 1);
-    struct kv_bytes name = etcd_field_bytes(body.bytes, 1);
+    int64_t revision = (int64_t)etcd_field_number(body.bytes, COMPACTION_REVISION);
+    struct kv_bytes name = etcd_field_bytes(body.bytes, ADDED_NAME);
     struct kv_user user;
     struct kv_role role;
 
@@ -384,8 +428,8 @@ static struct command_caller caller_of(struct kv_bytes payload)
 {
     struct kv_bytes header = etcd_field_bytes(payload, REQUEST_HEADER);
 
-    return (struct command_caller){CALLER_USER, etcd_field_bytes(header, 2),
-                                   etcd_field_number(header, 3)};
+    return (struct command_caller){CALLER_USER, etcd_field_bytes(header, HEADER_USER),
+                                   etcd_field_number(header, HEADER_AUTH_REVISION)};
 }
 
 /* Returns true if the request's user certainly had the rights for it. The versions of etcd demand
@@ -394,14 +438,15 @@ static bool is_surely_permitted(const struct trial *trial, struct kv_bytes paylo
                                 struct wire_item body)
 {
     struct command_caller caller = caller_of(payload);
-    struct kv_bytes key = etcd_field_bytes(body.bytes, 1);
+    struct kv_bytes key = etcd_field_bytes(body.bytes, KEYS_KEY);
 
     if (!kv_auth_is_enabled(trial->kv))
         return true;
     if (caller.user.size == 0)
         return false;
     return kv_permits_root(trial->kv, &caller) == KV_OK ||
-           (body.field == REQUEST_PUT && key.size > 0 && etcd_field_number(body.bytes, 3) == 0 &&
+           (body.field == REQUEST_PUT && key.size > 0 &&
+            etcd_field_number(body.bytes, PUT_LEASE) == 0 &&
             kv_permits_keys(trial->kv, &caller, AUTH_READ_WRITE, key, (struct kv_bytes){0}) ==
                 KV_OK);
 }
@@ -422,7 +467,7 @@ static bool op_is_refused(const struct trial *trial, const struct command_caller
         return false;
     if (caller->user.size == 0)
         return true;
-    verdict = kv_permits_keys(trial->kv, caller, AUTH_WRITE, etcd_field_bytes(op, 1),
+    verdict = kv_permits_keys(trial->kv, caller, AUTH_WRITE, etcd_field_bytes(op, KEYS_KEY),
                               (struct kv_bytes){0});
     return verdict == KV_PERMISSION_DENIED;
 }
@@ -477,13 +522,14 @@ static int note_event(struct trial *trial, struct kv_bytes payload)
     if (!ARRAY_RESERVE(trial->events, trial->event_room, trial->event_count + 1, 64))
         return DECREE_NOMEM;
     trial->events[trial->event_count++] = (struct lease_event){
-        (int64_t)etcd_field_number(body.bytes, is_grant ? 2 : 1), trial->index, is_grant};
+        (int64_t)etcd_field_number(body.bytes, is_grant ? (uint32_t)GRANT_ID : REVOKE_ID),
+        trial->index, is_grant};
     return 0;
 }
 
 static void note_start(struct trial *trial, struct kv_bytes payload)
 {
-    struct kv_bytes path = etcd_field_bytes(payload, 3);
+    struct kv_bytes path = etcd_field_bytes(payload, V2_PATH);
     char own[48];
     int size = snprintf(own, sizeof(own), "/0/members/%" PRIx64 "/attributes",
                         trial->options->wal->member_id);
