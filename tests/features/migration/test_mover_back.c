@@ -56,6 +56,58 @@ static void a_long_tail_arrives_in_order(void **state)
     close_world();
 }
 
+/* 200 writers with a sync of 400 ms make 500 revisions a second in etcd alone. */
+static void a_slow_sync_does_not_limit_the_replay(void **state)
+{
+    static const uint8_t value[10000];
+    char key[8];
+
+    (void)state;
+    for (size_t size = 100; size <= sizeof(value); size *= 100) {
+        unsigned revisions = size == 100 ? 3600 : 500;
+        uint64_t began_ms;
+
+        open_world_serving();
+        for (unsigned i = 0; i < revisions; i++) {
+            (void)snprintf(key, sizeof(key), "t%u", i % 200);
+            write_to_decree((struct command){.op = COMMAND_PUT,
+                                             .u.put = {.key = TEXT(key), .value = {value, size}}});
+        }
+        world.round_ms = 400;
+        world.disorder = size == 100 ? 4 : 0;
+        began_ms = world.now_ms;
+        move_run_until(&world, false);
+        assert_in_range(world.now_ms - began_ms, 0, 12000);
+        assert_int_equal(kv_revision(world.backend.kv), kv_revision(world.truth));
+        close_world();
+    }
+}
+
+/* The fewer keys there are, the sooner a key is deleted after its creation. */
+static void calls_in_any_order_make_each_revision_once(void **state)
+{
+    char key[8];
+
+    (void)state;
+    for (unsigned run = 0; run < 12; run++) {
+        open_world_serving();
+        for (unsigned i = 0; i < 600; i++) {
+            uint64_t draw = prng_next(&world.prng);
+
+            (void)snprintf(key, sizeof(key), "t%u", (unsigned)(draw >> 8) % (3u << run % 4 * 2));
+            write_to_decree(
+                draw % 3 == 0
+                    ? (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = TEXT(key)}
+                    : (struct command){.op = COMMAND_PUT, .u.put.key = TEXT(key)});
+        }
+        world.disorder = (size_t)4 << run / 4 * 2;
+        world.delays_one = true;
+        move_run_until(&world, false);
+        move_check_one_side_has_all(&world);
+        close_world();
+    }
+}
+
 static void a_new_access_remembers_that_etcd_was_changed(void **state)
 {
     struct move_actor actor;
@@ -134,6 +186,8 @@ int run_back_tests(void)
         cmocka_unit_test(renewals_that_are_owed_outlast_the_leader),
         cmocka_unit_test(renewals_can_be_owed_with_users),
         cmocka_unit_test(a_long_tail_arrives_in_order),
+        cmocka_unit_test(a_slow_sync_does_not_limit_the_replay),
+        cmocka_unit_test(calls_in_any_order_make_each_revision_once),
         cmocka_unit_test(a_new_access_remembers_that_etcd_was_changed),
         cmocka_unit_test(a_refusal_of_another_etcd_ends_no_recall),
         cmocka_unit_test(the_hash_of_a_snapshot_ignores_its_users)};

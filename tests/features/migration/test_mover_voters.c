@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_mover_voters.c -- tests that a move compares all voters of etcd. */
-#include "etcd_comparison.h"
+#include "mover_inside.h"
 #include "mover_tests.h"
 
 static bool has_words(struct kv_bytes bytes, const char *words)
@@ -79,6 +79,32 @@ static void the_copy_must_come_from_a_voter_that_was_compared(void **state)
     assert_int_equal(try_move(true), MIGRATION_FOLLOWING);
     assert_true(has_words(kv_migration(world.decree)->note, "that decree follows was not"));
     close_world();
+}
+
+/* The cut-over trusts nothing that the copy has found out about the voters or the hash. */
+static void each_step_takes_one_snapshot_and_compares_all_values(void **state)
+{
+    (void)state;
+    for (unsigned differs = 0; differs < 2; differs++) {
+        struct move_actor actor;
+
+        open_voters(MOVE_VOTER_EQUAL, MOVE_VOTER_EQUAL);
+        assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+        move_actor_init(&world, &actor);
+        for (unsigned i = 0; i < 30; i++) {
+            if (i == 10) {
+                assert_int_equal(world.snapshots, 1);
+                assert_int_not_equal(actor.mover->progress.equal_revision, 0);
+                world.voters[0] = differs ? MOVE_VOTER_OTHER_VALUE : MOVE_VOTER_EQUAL;
+                assert_int_equal(move_order(&world, MIGRATION_CUT_OVER), KV_OK);
+            }
+            move_step(&actor);
+        }
+        move_actor_release(&actor);
+        assert_int_equal(move_phase(&world), differs ? MIGRATION_PASSING : MIGRATION_SERVING);
+        assert_int_equal(world.snapshots, 2);
+        close_world();
+    }
 }
 
 static void miss_a_write(void *owner)
@@ -170,6 +196,7 @@ int run_voters_tests(void)
         cmocka_unit_test(only_equal_voters_let_a_move_end),
         cmocka_unit_test(the_copy_stops_until_the_voter_is_removed),
         cmocka_unit_test(the_copy_must_come_from_a_voter_that_was_compared),
+        cmocka_unit_test(each_step_takes_one_snapshot_and_compares_all_values),
         cmocka_unit_test(a_write_that_is_missed_at_the_last_moment_is_found),
         cmocka_unit_test(decree_goes_on_serving_if_a_voter_misses_a_write_of_the_way_back),
         cmocka_unit_test(no_key_falls_between_two_pages)};

@@ -190,6 +190,7 @@ static int check_etcd(struct run *run)
     struct migration_check check = {.remote = &run->remote,
                                     .members = members,
                                     .must_be_empty = is_in(run, "none"),
+                                    .compares_keys = run->arguments.only_checks,
                                     .found = print_finding};
     Decree__V1__MembersReport *roster;
     enum grpc_status code = client_members_status(run->client, false, &roster);

@@ -103,6 +103,21 @@ static uint64_t sum_of_page(const Etcdserverpb__RangeResponse *page)
     return sum << 1 | 1;
 }
 
+/* A voter that has the revision of a page shows the same page with or without a quorum. Only one
+ * that lacks it has to catch up first, by a linearizable read, which waits for etcd's syncs. */
+static Etcdserverpb__RangeResponse *ask_page(struct remote *remote,
+                                             Etcdserverpb__RangeRequest request)
+{
+    Etcdserverpb__RangeResponse *page;
+
+    request.serializable = !request.count_only;
+    page = remote_ask(remote, &request.base);
+    if (page != NULL || !request.serializable || !remote_says(remote, "future revision"))
+        return page;
+    request.serializable = false;
+    return remote_ask(remote, &request.base);
+}
+
 static Etcdserverpb__RangeResponse *ask_voter(struct remote *remote,
                                               const struct compared_voter *voter,
                                               const Etcdserverpb__RangeRequest *request,
@@ -116,7 +131,7 @@ static Etcdserverpb__RangeResponse *ask_voter(struct remote *remote,
     if (remote_connect_to(remote, voter->url) &&
         (remote->member_id == voter->id ||
          remote_fail(remote, "a URL leads to several members, as a load balancer does")))
-        page = remote_ask(remote, &request->base);
+        page = ask_page(remote, *request);
     remote->deadline_ms = remote->timeout_ms = remote->answer_bytes_max = 0;
     return page;
 }
@@ -155,18 +170,21 @@ static Etcdserverpb__RangeResponse *ask_voters(struct etcd_comparison *compariso
             continue;
         page = ask_voter(remote, voter, request, comparison->wait_ms);
         voter->sum = page != NULL ? sum_of_page(page) : 0;
+        /* This voter has caught up, and still lacks a revision that another has shown. No page has
+         * the sum 0, so it differs from each voter that answers. */
         if (page == NULL && request->revision > 0 && remote_says(remote, "future revision"))
             continue;
-        *ret_are_level &= last == NULL ||
-                          (page != NULL && page->header->revision == comparison->revision);
-        remote_free(last);
-        last = page;
         if (page == NULL) {
+            remote_free(last);
             prepare_retry(comparison, voter, remote);
-            break;
+            return NULL;
         }
+        if (last != NULL && page->header->revision != comparison->revision)
+            *ret_are_level = false;
         if (page->header->revision > comparison->revision)
             comparison->revision = page->header->revision;
+        remote_free(last);
+        last = page;
     }
     return last;
 }
@@ -228,6 +246,21 @@ static const struct compared_voter *commonest_voter(const struct etcd_comparison
     return best;
 }
 
+/* Decides after a step in which each compared voter has given its page, or lacks the revision. A
+ * wrong "equal" here would let a migration drop the writes that only one voter has. */
+static void judge_step(struct etcd_comparison *comparison, int64_t asked_revision, bool are_level)
+{
+    size_t alike = count_compared(comparison, commonest_voter(comparison));
+    bool has_read_all_keys = comparison->key.size == 0;
+    /* After the last page, no voter may lack a revision that another has. That is so if all show
+     * the same one. While clients write they do not, and the next step asks each for the highest. */
+    bool have_all_revisions = are_level || asked_revision > 0;
+
+    assert(alike > 0 && alike <= count_compared(comparison, NULL));
+    comparison->differs = alike < count_compared(comparison, NULL);
+    comparison->is_over = comparison->differs || (has_read_all_keys && have_all_revisions);
+}
+
 bool etcd_comparison_step(struct etcd_comparison *comparison, struct remote *remote)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -235,8 +268,10 @@ bool etcd_comparison_step(struct etcd_comparison *comparison, struct remote *rem
     struct byte_buffer end = {0}, *key = &comparison->key;
     bool are_level;
 
+    assert(!comparison->is_over);
     request.key = remote_bytes(REMOTE_ZERO);
     request.revision = comparison->revision;
+    /* Without a revision to read at, and after the last page, a step only asks for revisions. */
     request.count_only = request.revision == 0 || key->size == 0;
     if (!request.count_only) {
         find_page_end(comparison, &end);
@@ -245,10 +280,11 @@ bool etcd_comparison_step(struct etcd_comparison *comparison, struct remote *rem
         request.limit = comparison->limit;
     }
     page = ask_voters(comparison, remote, &request, &are_level);
-    comparison->differs = page != NULL && count_compared(comparison, commonest_voter(comparison)) <
-                                              count_compared(comparison, NULL);
-    comparison->is_over = comparison->differs || count_compared(comparison, NULL) < 2 ||
-                          (page != NULL && key->size == 0 && (request.revision > 0 || are_level));
+    if (page != NULL)
+        judge_step(comparison, request.revision, are_level);
+    /* A single voter has nobody to be compared with. The result names those that are missing. */
+    if (count_compared(comparison, NULL) < 2)
+        comparison->is_over = true;
     if (page != NULL && !request.count_only)
         turn_page(comparison, page, &end);
     remote_free(page);

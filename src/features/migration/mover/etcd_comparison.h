@@ -2,7 +2,7 @@
 /* etcd_comparison.h -- finds out whether the voters of a running etcd have the same keys.
  *
  * Each step reads one page of keys and values from every voter, at the highest revision that any
- * of them has shown so far. The reads are linearizable, so a voter that lags catches up first. If
+ * of them has shown so far. A voter that lags gets a linearizable read, so it catches up first. If
  * it then has another page, or lacks that revision, it differs.
  *
  * Each page has a new revision, so a compaction repeats only one page. HashKV is not used, because

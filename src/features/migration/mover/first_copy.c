@@ -2,7 +2,7 @@
 /* first_copy.c -- copies a snapshot of etcd into the store, in batches of changes. move_in.c uses the same batches for
  * etcd's later changes. See mover_inside.h.
  *
- * The snapshot waits in a file, and is read twice: for users, leases and the compacted revision, and then for the changes.
+ * The snapshot waits in a file, and is read first for users, leases and the compacted revision, and then for the changes.
  * No call of etcd returns the hash of a password, so a snapshot is also needed whenever etcd's users change.
  */
 #include <decree/error.h>
@@ -13,6 +13,12 @@
 #include "mover_inside.h"
 #include "users_difference.h"
 
+/* A member applies such a batch in a few milliseconds. Each batch waits for a sync of the log, so
+ * large values fill as much of a command as every member takes. */
+#define BATCH_BYTES ((size_t)1 << 20)
+#define BATCH_CHANGES 4096u
+#define LEASES_BYTES ((size_t)64 << 10)
+#define USERS_BYTES ((size_t)256 << 10)
 #define DOWNLOADING "taking a snapshot of etcd"
 #define COPYING "copying the snapshot"
 
@@ -24,7 +30,7 @@ static bool send_batch(struct mover *mover, enum migration_kind kind, uint64_t f
     bool is_sent = mover_propose(mover, kind, first, second, 0,
                                  (struct kv_bytes){mover->batch.data, mover->batch.size});
 
-    byte_buffer_reset(&mover->batch, 2 * MOVER_BATCH_BYTES);
+    byte_buffer_reset(&mover->batch, 2 * BATCH_BYTES);
     return is_sent;
 }
 
@@ -125,9 +131,10 @@ bool first_copy_add(struct mover *mover, const struct kv_change *change, int64_t
     size_t bytes = kv_change_bytes_max(change);
     struct writer writer;
 
-    if (mover->batch.size + bytes > MOVER_BATCH_BYTES &&
+    if ((mover->batch.size + bytes > BATCH_BYTES || mover->batch_changes >= BATCH_CHANGES) &&
         !first_copy_flush(mover, change->pair.mod_revision == last_main))
         return false;
+    mover->batch_changes = mover->batch.size == 0 ? 1 : mover->batch_changes + 1;
     if (mover_write(mover, &writer, bytes) == NULL)
         return false;
     kv_change_write(&writer, change);
@@ -148,7 +155,7 @@ bool first_copy_leases(struct mover *mover, const struct lease_rows *rows)
         write_varint(&writer,
                      (uint64_t)(seconds < 0 || seconds > MIGRATION_ENDLESS_SECONDS ? 0 : seconds));
         mover_wrote(mover, &writer);
-        if ((mover->batch.size >= MOVER_BATCH_BYTES / 4 || i + 1 == rows->count) &&
+        if ((mover->batch.size >= LEASES_BYTES || i + 1 == rows->count) &&
             !send_batch(mover, MIGRATION_LEASES, 0, 0))
             return false;
     }
@@ -173,7 +180,7 @@ static bool add_user_change(void *context, const struct command_auth *change)
     size_t size = command_size(&command);
     struct writer writer;
 
-    if (mover->batch.size > 0 && mover->batch.size + size > MOVER_BATCH_BYTES &&
+    if (mover->batch.size > 0 && mover->batch.size + size > USERS_BYTES &&
         !send_batch(mover, MIGRATION_USERS, kv_auth_revision(copy->rest), 0))
         return false;
     if (mover_write(mover, &writer, VARINT_BYTES_MAX + size) == NULL)
@@ -254,18 +261,36 @@ static bool walk(struct copy *copy, bool takes_changes, struct etcd_database *da
                       decree_error_text(error));
 }
 
+/* Compares the hash of the new copy with that of its snapshot, which saves downloading another. A
+ * cut-over needs a later proof anyway, which covers the changes that the watch brings. That proof
+ * also deals with a difference. */
+static bool hash_copy(struct copy *copy)
+{
+    struct mover *mover = copy->mover;
+    struct store_hash there, here;
+
+    if (mover->state.wants_cut_over != 0)
+        return true;
+    if (!mover_note(mover, MOVER_HASHING) || !snapshot_hash_file(mover, copy->file, &there) ||
+        !mover_hash_here(mover, 0, &here))
+        return false;
+    if (here.revision == there.revision && store_hashes_are_equal(here, there))
+        mover->work.copied_hash = here;
+    return true;
+}
+
 static bool copy_all(struct copy *copy, uint64_t mark, struct etcd_database *database)
 {
     struct mover *mover = copy->mover;
 
-    mover->progress.equal_revision = 0;
+    mover->progress.equal_revision = mover->work.copied_hash.revision = 0;
     return mover_propose(mover, MIGRATION_RENEW, (uint64_t)(database->compacted + 1), 0, 0,
                          (struct kv_bytes){0}) &&
            copy_users(copy, mark) && mover_note(mover, COPYING) && walk(copy, true, database) &&
            first_copy_flush(mover, false) && copy_leases(copy) &&
            mover_propose(mover, MIGRATION_COMPACT, 0, (uint64_t)kv_keyless(copy->rest), 0,
                          (struct kv_bytes){0}) &&
-           mover_enter(mover, MIGRATION_FOLLOWING, 0);
+           mover_enter(mover, MIGRATION_FOLLOWING, 0) && hash_copy(copy);
 }
 
 static bool on_download(void *argument, uint64_t bytes, uint64_t total_bytes)

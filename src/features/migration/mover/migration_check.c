@@ -179,6 +179,8 @@ static bool check_voters(struct migration_check *check)
     bool is_done = etcd_comparison_begin(&comparison, check->remote);
     enum comparison_result result;
 
+    if (is_done && !check->compares_keys)
+        etcd_comparison_repeat(&comparison, check->remote, comparison.wait_ms);
     if (is_done && !comparison.is_over)
         report(check, FINDING_FACT, "comparing the %zu voters of etcd", comparison.count);
     while (is_done && !comparison.is_over)

@@ -24,6 +24,9 @@ struct migration_check {
      * decree's data belongs to an earlier or running migration, because a new copy of etcd replaces
      * such data. */
     bool must_be_empty;
+    /* Unless this is set, only the revisions of etcd's voters are compared. A migration compares
+     * their keys by itself. */
+    bool compares_keys;
     void *context;
     /* This is called for each finding of the check. The text may contain any bytes. */
     void (*found)(void *context, enum finding_kind kind, const char *text);

@@ -17,7 +17,6 @@
 
 #define WAITING "waiting for etcd"
 #define REPLAYING "sending decree's changes to etcd"
-#define COMPARING "comparing the hashes"
 #define SAMPLE_KEYS 16
 #define SHORT_LEASE_SECONDS 15
 #define LONG_LEASES_IN_PAUSE_MAX 256u
@@ -259,7 +258,7 @@ static bool run_round(struct mover *mover)
 static bool note_comparing(struct mover *mover)
 {
     mover->progress.left_ms = 0;
-    return mover_note(mover, COMPARING);
+    return mover_note(mover, MOVER_HASHING);
 }
 
 /* Finds the URL of each voter of etcd, so that send_the_rest() can compare their revisions. That is

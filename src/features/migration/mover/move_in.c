@@ -329,13 +329,18 @@ static bool keep_up(struct mover *mover, uint64_t wait_ms)
 
 static bool run_comparison(struct mover *mover)
 {
-    uint64_t order = mover->state.order;
+    uint64_t order = mover->state.order, due_ms = 0;
     struct remote client;
     bool is_fine = mover_meet_voters(mover, &client);
 
     while (is_fine && !mover->comparison.is_over) {
-        if (!mover_note(mover, "comparing etcd's members") || !keep_up(mover, 1) ||
-            !mover_is_current(mover))
+        /* Following etcd waits for a sync of decree's log, so it is not done for each page. */
+        if (mover_now_ms(mover) >= due_ms) {
+            if (!mover_note(mover, "comparing etcd's members") || !keep_up(mover, 1))
+                return false;
+            due_ms = mover_now_ms(mover) + CHORES_MS;
+        }
+        if (!mover_is_current(mover))
             return false;
         if (mover->state.order != order)
             return mover_fail(mover, MOVER_TRIES_AGAIN, "another order has come");
@@ -385,14 +390,18 @@ static bool compare_last_revisions(struct mover *mover)
 static bool prove(struct mover *mover)
 {
     uint64_t order = mover->state.order;
-    struct store_hash there, here;
+    struct store_hash there, here = mover->work.copied_hash;
 
-    if (!mover_note(mover, "comparing the hashes") || !snapshot_hash(mover, &there) ||
+    mover->work.copied_hash.revision = 0;
+    if (here.revision != 0 && mover->state.wants_cut_over == 0) {
+        mover->progress.activity = (char *)(uintptr_t)FOLLOWING;
+        return mover_note_hash(mover, here, order);
+    }
+    if (!mover_note(mover, MOVER_HASHING) || !snapshot_hash(mover, &there) ||
         !catch_up(mover, there.revision) || !compact_to(mover, there.compacted) ||
         !mover_hash_here(mover, there.revision, &here))
         return false;
-    if (here.hash == there.hash &&
-        (here.compacted == there.compacted || (here.compacted < 1 && there.compacted < 1))) {
+    if (store_hashes_are_equal(here, there)) {
         mover->progress.activity = (char *)(uintptr_t)FOLLOWING;
         return mover_note_proof(mover, here, order);
     }

@@ -261,15 +261,20 @@ bool mover_hash_etcd(struct mover *mover, struct store_hash *ret_hash)
     return true;
 }
 
-bool mover_note_proof(struct mover *mover, struct store_hash hash, uint64_t order)
+bool mover_note_hash(struct mover *mover, struct store_hash hash, uint64_t order)
 {
-    mover->work.is_proven = true;
-    mover->work.mismatches = mover->work.copies = mover->work.refusals = 0;
     mover->progress.equal_revision = hash.revision;
     mover->progress.equal_hash = hash.hash;
     mover->progress.equal_order = order;
     mover->noted_ms = 0;
     return mover_note(mover, mover->progress.activity);
+}
+
+bool mover_note_proof(struct mover *mover, struct store_hash hash, uint64_t order)
+{
+    mover->work.is_proven = true;
+    mover->work.mismatches = mover->work.copies = mover->work.refusals = 0;
+    return mover_note_hash(mover, hash, order);
 }
 
 void mover_count_pause(struct mover *mover, uint64_t began_ms)

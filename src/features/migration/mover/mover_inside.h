@@ -29,13 +29,12 @@
 #include "remote.h"
 
 #define MOVER_TEXT_BYTES 1000u
-/* A batch of changes has about this size, so that a member applies it in a few milliseconds. */
-#define MOVER_BATCH_BYTES ((size_t)256 << 10)
 /* A cut-over to decree, or a hand-over back to etcd, is given up after this many failed tries. */
 #define MOVER_TRIES_MAX 5u
 #define MOVER_RETRY_MS 1000u
 #define MOVER_MISMATCHES_MAX 3u
 #define MOVER_HASH_MS 3600000u
+#define MOVER_HASHING "comparing the hashes"
 
 /* A lease that has already ended in etcd gets this TTL in decree, if a change that is still to be
  * copied refers to it. */
@@ -82,6 +81,11 @@ struct other_clients {
     uint64_t began_ms, quiet_since_ms, looked_ms, seen_all_ms;
 };
 
+struct store_hash {
+    int64_t revision, compacted;
+    uint32_t hash;
+};
+
 /* The mover's working state. It is reset to zero when somebody else, such as the operator, begins a
  * new attempt (migration.h). */
 struct mover_work {
@@ -119,6 +123,9 @@ struct mover_work {
     /* These are the revision and sub revision of the watch's last event. */
     int64_t watch_main, watch_sub;
     unsigned copies, refusals;
+    /* The first copy and its snapshot both had this hash. The revision is 0 if they did not, or if
+     * the operator has been told. */
+    struct store_hash copied_hash;
     uint64_t next_chores_ms, chores_ms;
     /* This is the number of the operator's last order. `tries` and `clients` are reset when a new
      * order comes. */
@@ -149,9 +156,8 @@ struct mover_work {
      * for etcd to catch up, have the fixed delay of pace_last_delay_ms(). It is shorter than the
      * longest that `pace` can cause, and `pace` does not change it. */
     bool has_last_delay;
-    /* replay.c sends up to CHAIN_REVISIONS + extra_revisions revisions to etcd at once. */
-    size_t extra_revisions;
-    unsigned resting_windows;
+    /* replay.c has about this many calls under way at once; see fit_window(). */
+    uint64_t window_calls;
     /* etcd has refused this revision as too large, so its txn is sent without the compares that
      * check etcd's revision. */
     int64_t bare_revision;
@@ -179,6 +185,7 @@ struct mover {
     struct mover_work work;
     /* This collects the changes, leases or users for the next command that the mover proposes. */
     struct byte_buffer batch;
+    size_t batch_changes; /* If the batch has changes, this counts them. */
     /* These are the leases that etcd had when it was last asked. On the way back, each row has
      * the TTL in etcd, or 0 if that is unknown. */
     struct lease_rows leases;
@@ -256,17 +263,21 @@ bool mover_note(struct mover *mover, const char *activity);
 struct writer *mover_write(struct mover *mover, struct writer *writer, size_t bytes_max);
 void mover_wrote(struct mover *mover, const struct writer *writer);
 
-struct store_hash {
-    int64_t revision, compacted;
-    uint32_t hash;
-};
-
 /* These compute the hash of the member's store, and of etcd's. A revision of 0 means the newest. */
 bool mover_hash_here(struct mover *mover, int64_t revision, struct store_hash *ret_hash);
 bool mover_hash_etcd(struct mover *mover, struct store_hash *ret_hash);
+/* Every revision below 1 means that a store was never compacted. */
+static inline bool store_hashes_are_equal(struct store_hash one, struct store_hash other)
+{
+    return one.hash == other.hash &&
+           (one.compacted == other.compacted || (one.compacted < 1 && other.compacted < 1));
+}
+
 /* Records how long clients were paused, from began_ms until now. The longest pause of all tries is
  * reported. */
 void mover_count_pause(struct mover *mover, uint64_t began_ms);
+/* Both publish that the two sides have this hash. Only the second sets work.is_proven. */
+bool mover_note_hash(struct mover *mover, struct store_hash hash, uint64_t order);
 bool mover_note_proof(struct mover *mover, struct store_hash hash, uint64_t order);
 
 /* Returns a new store with a copy of the member's users. The caller frees it with kv_free().
@@ -348,6 +359,7 @@ void first_copy_drop_download(struct mover *mover);
 /* Computes the same hash as mover_hash_etcd(), but from a snapshot. A member of etcd takes no
  * writes while it computes the hash itself, but does while it sends a snapshot. */
 bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash);
+bool snapshot_hash_file(struct mover *mover, struct bolt_file file, struct store_hash *ret_hash);
 
 /* Checks that no client has a stream open directly at etcd. etcd's metrics do not show whose
  * streams are open. So this first makes decree's members close the streams that they pass on to

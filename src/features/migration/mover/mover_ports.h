@@ -16,6 +16,7 @@
 #include "relay_port.h"
 
 #define LINK_PATH_BYTES 64u
+#define LINK_CALLS_MAX 1200u
 #define LINK_TEXT_BYTES 384u /* the size of each `reason` buffer below */
 
 /* One unary gRPC call to etcd. The link appends the response to `answer`. The caller releases both
@@ -23,6 +24,9 @@
 struct link_call {
     char path[LINK_PATH_BYTES];
     struct byte_buffer request, answer;
+    /* The request is sent only when etcd has read those of the earlier calls. It then probably
+     * reaches etcd's log after them, but nothing guarantees that. */
+    bool keeps_behind;
     enum grpc_status status;
     char text[LINK_TEXT_BYTES];
 };
@@ -56,6 +60,8 @@ struct link_port {
     /* Makes all the calls concurrently, and waits for their results. */
     void (*exchange)(void *context, struct link_call *const *calls, size_t count,
                      const struct link_terms *terms);
+    /* Returns how many calls of an exchange etcd takes at once, from 1 to LINK_CALLS_MAX. */
+    size_t (*calls_max)(void *context);
 
     /* These open, read and close one watch of etcd. The link receives its messages whenever any of
      * its functions waits, and queues them for watch_next(). A returned message is borrowed until

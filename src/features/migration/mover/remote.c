@@ -166,14 +166,16 @@ static bool lacks_login(const struct remote_call *call)
 static void send_calls(struct remote *remote, struct remote_call *calls, size_t count,
                        const struct link_terms *terms, bool is_again)
 {
-    struct link_call *wires[REMOTE_BATCH];
-    struct remote_call *sent[REMOTE_BATCH];
+    struct link_call *wires[LINK_CALLS_MAX];
+    struct remote_call *sent[LINK_CALLS_MAX];
     size_t sent_count = 0;
 
     for (size_t i = 0; i < count; i++) {
         if (is_again && !lacks_login(&calls[i]))
             continue;
         calls[i] = (struct remote_call){.request = calls[i].request};
+        calls[i].wire.keeps_behind = remote->keeps_order && sent_count > 0 &&
+                                     calls[i].request != sent[sent_count - 1]->request;
         if (pack_call(&calls[i])) {
             sent[sent_count] = &calls[i];
             wires[sent_count++] = &calls[i].wire;
@@ -430,7 +432,7 @@ bool remote_connect(struct remote *remote)
 
 static bool exchange(struct remote *remote, struct remote_call *calls, size_t count, bool acts)
 {
-    assert(count <= REMOTE_BATCH);
+    assert(count <= (remote->keeps_order ? LINK_CALLS_MAX : REMOTE_BATCH));
     for (size_t i = 0; i < count; i++)
         calls[i] = (struct remote_call){.request = calls[i].request,
                                         .wire.status = GRPC_UNAVAILABLE};
@@ -446,6 +448,16 @@ bool remote_act(struct remote *remote, struct remote_call *calls, size_t count)
 {
     assert(remote->may_act != NULL);
     return exchange(remote, calls, count, true);
+}
+
+bool remote_act_in_order(struct remote *remote, struct remote_call *calls, size_t count)
+{
+    bool is_done;
+
+    remote->keeps_order = true;
+    is_done = remote_act(remote, calls, count);
+    remote->keeps_order = false;
+    return is_done;
 }
 
 void remote_release(struct remote_call *calls, size_t count)

@@ -47,6 +47,7 @@ struct remote {
     /* The present call sets a password. etcd hashes it first, so the change may take effect later
      * than others would. */
     bool sends_password;
+    bool keeps_order; /* The present calls are those of remote_act_in_order(). */
     /* remote_act() sends its changes only if this returns true. */
     bool (*may_act)(void *actor);
     void *actor;
@@ -136,6 +137,10 @@ void remote_release(struct remote_call *calls, size_t count);
  * requests only if may_act() then agrees. So no change takes effect later than REMOTE_DOUBT_MS
  * after that agreement. This bound does not hold if timeout_ms is longer than the default. */
 bool remote_act(struct remote *remote, struct remote_call *calls, size_t count);
+
+/* Works like remote_act(), with up to link.calls_max() calls. A call with another request than the
+ * one before it keeps behind the earlier calls; see link_call.keeps_behind. */
+bool remote_act_in_order(struct remote *remote, struct remote_call *calls, size_t count);
 
 /* Makes one call. Returns its response, for remote_free(), or NULL. */
 void *remote_ask(struct remote *remote, const ProtobufCMessage *request);

@@ -8,16 +8,18 @@
  * no harm. A read at the previous revision would be a simpler guard. But most versions of etcd
  * check such a read only on the member that answers, and the other members would apply the txn.
  *
- * For speed, several small revisions are under way at once. They are called a WINDOW. Concurrent
- * calls reach etcd's log in any order, so each call must be able to make any of these revisions.
- * Therefore the txns are nested in each other's else branches, the latest outermost, which gives
- * a CHAIN. The chain is sent as many times as the window has revisions. Each call makes
- * whichever revision is next.
+ * A sync of etcd's log takes long, so many revisions are under way at once. They are called a
+ * WINDOW. Concurrent calls reach etcd's log in any order, so each call must be able to make any of
+ * the revisions near it. Therefore a few txns are nested in each other's else branches, the latest
+ * outermost, which gives a CHAIN. The chain is sent once for each of its new revisions. Each call
+ * makes whichever revision is next.
  *
- * A window may be longer than a chain can be. Each call then has only the txns near its own
- * position. A call that arrives far too early or too late does nothing, and the next window
- * begins with the first revision that was not made. A long window must not create a key and
- * delete it again, because a late call would create the key once more.
+ * The next chain of a window is sent when etcd has read the calls of the previous one, long before
+ * it has synced them. That keeps most calls in order. To make up for the others, a chain repeats
+ * the last txns of the previous one, and has a spare call. Safety does not depend on the order. A
+ * call that arrives too early or too late does nothing, and the next window begins with the first
+ * revision that was not made. But a window of several chains must have no PASSING KEY, one that it
+ * creates and deletes again, because a late call would create that key once more.
  *
  * A revision that is too large with its compares is sent alone and without them. remote_act()
  * keeps it from arriving twice.
@@ -28,6 +30,7 @@
  */
 #include <inttypes.h>
 
+#include "arithmetic.h"
 #include "array.h"
 #include "index_leaf.h"
 #include "kv_mend.h"
@@ -50,21 +53,15 @@
  * such levels stay below its limit of 128. */
 #define NESTED_OPS 32u
 #define CHAIN_REVISIONS 16u
-#define WINDOW_GROWTH 8u
-/* Concurrent calls reach etcd in any order, so each carries a chain: the nested txns of several
- * successive revisions, of which etcd applies the one that is next. If more than CHAIN_REVISIONS
- * revisions are sent at once, each chain has only SHORT_CHAIN of them. The chain of the n-th call
- * then ends SHORT_CHAIN_AHEAD revisions after the n-th revision, so the chains overlap. */
-#define SHORT_CHAIN 8u
-#define SHORT_CHAIN_AHEAD 2u
-/* A window is the revisions that are sent at once. One with more than CHAIN_REVISIONS does not
- * always pay, because its calls do nothing if they arrive far out of order. If fit_window() finds
- * that too few calls have made a revision, no such long window is tried for this many windows. */
-#define RESTING_WINDOWS 16u
-#define WINDOW_REVISIONS REMOTE_BATCH
-/* This limits the bytes of a chain, which is a request with the nested txns of several revisions.
- * The limit is approximate. */
-#define WINDOW_BYTES ((size_t)48 << 10)
+/* A chain of several revisions has at most about this many bytes. */
+#define CHAIN_BYTES ((size_t)48 << 10)
+/* A revision with more bytes has a window of its own. */
+#define LONE_BYTES (REQUEST_BYTES / 4)
+#define WINDOW_CALLS_MIN CHAIN_REVISIONS
+/* This bounds the search for passing keys, which takes quadratic time. */
+#define WINDOW_CHANGES_MAX 4096u
+/* A window is to take about this long, so that its calls end well within their timeout. */
+#define WINDOW_MS 1000u
 #define COMPARES_MAX 3u
 #define RUN_MIN 64u
 /* decree's writers stay slowed through errors for this long after etcd's last progress. An error
@@ -210,6 +207,7 @@ struct revision_txn {
      * etcd has reached that revision. It is NULL if the portion has no such change. */
     const struct kv_change *before;
     uint64_t skipped;
+    size_t chain_at; /* The chain in which this txn is new begins at this index of the window. */
     Etcdserverpb__TxnRequest txn;
     Etcdserverpb__Compare compares[COMPARES_MAX], *compare_list[COMPARES_MAX];
     Etcdserverpb__LeaseRevokeRequest revoke;
@@ -523,16 +521,14 @@ static bool judge_answers(struct mover *mover, const struct remote_call *calls,
     return true;
 }
 
-/* Returns true if a compare on this change's key can prove that etcd has applied the change. For
- * a put it always can. For a deletion, the proof is that the key is missing. That is not
- * reliable if an earlier change, from `start` on, has the same key, because the key may have
- * been missing before that change too. */
-static bool shows_its_revision(const struct kv_change *start, const struct kv_change *change)
+/* Returns true if this change deletes a key that an earlier change, from `start` on, has created.
+ * A compare then cannot tell the time before the creation from the time after the deletion. */
+static bool ends_passing_key(const struct kv_change *start, const struct kv_change *change)
 {
     for (const struct kv_change *earlier = start; change->deleted && earlier < change; earlier++)
-        if (key_compare(earlier->pair.key, change->pair.key) == 0)
-            return false;
-    return true;
+        if (earlier->pair.version == 1 && key_compare(earlier->pair.key, change->pair.key) == 0)
+            return true;
+    return false;
 }
 
 struct chain_link {
@@ -563,117 +559,186 @@ static const ProtobufCMessage *make_chain(struct arena *arena, const struct revi
     return links != NULL ? &links[count - 1].txn.base : NULL;
 }
 
-struct window_load {
-    size_t ops, bytes;
-    /* These describe the window, the revisions that are sent at once. has_large says that one of
-     * them has so many ops or bytes that CHAIN_REVISIONS like it would not fit into one request.
-     * has_passing_key says that a key is changed and then deleted within the window, so that a late
-     * call could create it again. If either is set, the window gets at most CHAIN_REVISIONS
-     * revisions. */
-    bool has_large, has_passing_key;
+struct load {
+    size_t revisions, ops, bytes;
 };
 
-static void add_load(struct window_load *load, const struct kv_change *start,
-                     const struct kv_change *first, size_t count)
+static struct load load_with(struct load load, const struct kv_change *changes, size_t count)
 {
-    size_t ops = count > COMPARES_MAX ? count : COMPARES_MAX, bytes = 0;
-
+    load.revisions++;
+    load.ops += count > COMPARES_MAX ? count : COMPARES_MAX;
     for (size_t i = 0; i < count; i++)
-        bytes += kv_change_bytes_max(&first[i]) + COMPARES_MAX * first[i].pair.key.size;
-    load->ops += ops;
-    load->bytes += bytes;
-    load->has_large |= ops > FLAT_OPS_MAX / CHAIN_REVISIONS ||
-                       bytes > WINDOW_BYTES / CHAIN_REVISIONS;
-    for (size_t i = 0; i < count && !load->has_large; i++)
-        load->has_passing_key |= !shows_its_revision(start, &first[i]);
+        load.bytes += kv_change_bytes_max(&changes[i]) + COMPARES_MAX * changes[i].pair.key.size;
+    return load;
 }
 
-/* Builds the txns for the next revisions, from the change `at` on. Returns the number of txns,
- * or 0 after a failure. A revision with many changes is sent alone, because etcd counts the ops
- * of nested txns together against its limit. */
-static size_t make_window(struct mover *mover, struct portion *portion, size_t at,
-                          struct revision_txn *txns)
+/* Returns true if `times` such loads fit into a chain. etcd counts the ops of nested txns together
+ * against its limit. */
+static bool load_fits(struct load load, size_t times)
 {
-    size_t most = mover->work.bare_revision == mover->work.position + 1
-                      ? 1
-                      : CHAIN_REVISIONS + mover->work.extra_revisions;
-    const struct kv_change *start = &portion->changes[at];
-    struct window_load load = {0};
-    size_t count = 0;
+    return times * load.revisions <= CHAIN_REVISIONS && times * load.ops <= FLAT_OPS_MAX &&
+           times * load.bytes <= CHAIN_BYTES;
+}
 
-    for (size_t end = at; at < portion->count && count < most; at = end) {
+struct window {
+    struct revision_txn *txns;
+    size_t count;
+    /* Each revision has a call, and each chain but the first has a spare one. */
+    size_t calls, calls_max;
+    struct load chain; /* the load of the last chain */
+    bool has_passing_key;
+    bool is_full; /* The window ends only because of calls_max. */
+};
+
+/* A revision with many changes or bytes is sent alone. make_txn() may have to ask etcd about it,
+ * which needs an etcd at the previous revision. */
+static bool is_lone(const struct mover *mover, const struct revision_txn *txn)
+{
+    struct load load = load_with((struct load){0}, txn->changes, txn->count);
+
+    return load.ops > FLAT_OPS_MAX || load.bytes > LONE_BYTES ||
+           txn->changes[0].pair.mod_revision == mover->work.bare_revision;
+}
+
+/* Begins a chain with this txn, and with as many earlier ones as fill it by half. */
+static void begin_chain(struct window *window, struct revision_txn *txn)
+{
+    window->chain = load_with((struct load){0}, txn->changes, txn->count);
+    for (txn->chain_at = window->count; txn->chain_at > 0; txn->chain_at--) {
+        const struct revision_txn *earlier = &window->txns[txn->chain_at - 1];
+        struct load longer = load_with(window->chain, earlier->changes, earlier->count);
+
+        if (!load_fits(longer, 2))
+            break;
+        window->chain = longer;
+    }
+}
+
+/* Gives a further txn a chain and its calls. Returns false if it has to wait for the next window. */
+static bool window_admit(struct window *window, struct revision_txn *txn)
+{
+    const struct kv_change *start = window->txns[0].changes;
+    size_t calls = window->calls + 1;
+
+    window->chain = load_with(window->chain, txn->changes, txn->count);
+    txn->chain_at = txn[-1].chain_at;
+    if (!load_fits(window->chain, 1)) {
+        begin_chain(window, txn);
+        calls++;
+    }
+    for (size_t i = 0; i < txn->count; i++)
+        window->has_passing_key |= ends_passing_key(start, &txn->changes[i]);
+    window->is_full = calls > window->calls_max;
+    if (window->is_full || (size_t)(txn->changes - start) > WINDOW_CHANGES_MAX ||
+        (window->has_passing_key && txn->chain_at > 0) || ends_passing_key(start, txn->before))
+        return false;
+    window->calls = calls;
+    return true;
+}
+
+/* Builds the txns for the next revisions, from the change `at` on. */
+static bool make_window(struct mover *mover, struct portion *portion, size_t at,
+                        struct window *window)
+{
+    for (size_t end = at; at < portion->count; at = end) {
+        struct revision_txn *txn = &window->txns[window->count];
         const struct kv_change *first = &portion->changes[at];
 
         while (end < portion->count &&
                portion->changes[end].pair.mod_revision == first->pair.mod_revision)
             end++;
-        add_load(&load, start, first, end - at);
-        if (count >= CHAIN_REVISIONS
-                ? load.has_large || load.has_passing_key
-                : count > 0 && (load.ops > FLAT_OPS_MAX || load.bytes > WINDOW_BYTES ||
-                                !shows_its_revision(start, first - 1)))
+        *txn = (struct revision_txn){.changes = first,
+                                     .count = end - at,
+                                     .before = at > 0 ? first - 1 : NULL,
+                                     .skipped = end == portion->count ? portion->skipped : 0};
+        if (window->count > 0 &&
+            (is_lone(mover, txn - 1) || is_lone(mover, txn) ||
+             replay_may_correct_leases(mover, portion, at, end) || !window_admit(window, txn)))
             break;
-        if (count > 0 && replay_may_correct_leases(mover, portion, at, end))
-            break;
-        if (count == 0 && !replay_correct_leases(mover, portion, at, end))
-            return 0;
+        if (window->count == 0) {
+            begin_chain(window, txn);
+            window->calls = 1;
+            if (!replay_correct_leases(mover, portion, at, end))
+                return false;
+        }
         replay_note_changes(mover, portion, at, end);
-        txns[count] = (struct revision_txn){.changes = first,
-                                            .count = end - at,
-                                            .before = at > 0 ? first - 1 : NULL,
-                                            .skipped = end == portion->count ? portion->skipped
-                                                                             : 0};
-        if (!make_txn(mover, portion, &txns[count++]))
-            return 0;
+        if (!make_txn(mover, portion, txn))
+            return false;
+        window->count++;
     }
-    return count;
+    return true;
 }
 
-/* Adapts how many revisions are sent at once. The number grows if nearly all of the last `count`
- * calls have made a revision, and shrinks if many were wasted. */
-static void fit_window(struct mover_work *work, size_t count, size_t made)
+/* Gives each call its chain, and sets `lasts` to the highest revision of each. */
+static void make_calls(struct arena *arena, const struct window *window, struct remote_call *calls,
+                       int64_t *lasts)
 {
-    if (work->resting_windows > 0) {
-        work->resting_windows--;
-    } else if (made < count && made < CHAIN_REVISIONS && work->extra_revisions <= WINDOW_GROWTH) {
-        work->extra_revisions = 0;
-        work->resting_windows = RESTING_WINDOWS;
-    } else if (4 * made < 3 * count) {
-        work->extra_revisions -= (work->extra_revisions + 2) / 3;
-    } else if (count == CHAIN_REVISIONS + work->extra_revisions &&
-               count + WINDOW_GROWTH <= WINDOW_REVISIONS) {
-        work->extra_revisions += WINDOW_GROWTH;
+    size_t at = 0;
+
+    for (size_t first = 0, end; first < window->count; first = end) {
+        size_t chain_at = window->txns[first].chain_at;
+        const ProtobufCMessage *chain;
+
+        for (end = first + 1; end < window->count && window->txns[end].chain_at == chain_at;)
+            end++;
+        chain = make_chain(arena, &window->txns[chain_at], end - chain_at);
+        for (size_t left = end - first + (first > 0); left > 0; left--, at++) {
+            calls[at].request = chain;
+            lasts[at] = window->txns[end - 1].changes[0].pair.mod_revision;
+        }
     }
+    assert(at == window->calls);
 }
 
-/* Sends etcd several revisions at once, beginning with the change at the index `at`. etcd must be
+/* Returns the most calls that the next window may have. It is shorter if the pause ends soon. */
+static size_t window_calls_max(const struct mover *mover)
+{
+    const struct link_port *link = &mover->remote.link;
+    uint64_t calls = mover->work.window_calls * remote_left_ms(&mover->remote, WINDOW_MS) /
+                     WINDOW_MS;
+
+    return (size_t)min_u64(max_u64(calls, WINDOW_CALLS_MIN), link->calls_max(link->context));
+}
+
+/* Adapts the length of windows. If many calls did nothing, the next window is as long as the
+ * part that has worked. Otherwise it is to take WINDOW_MS, but grows to twice its length at most. */
+static void fit_window(struct mover_work *work, const struct window *window, size_t made,
+                       uint64_t took_ms)
+{
+    if (8 * made < 7 * window->count)
+        work->window_calls = window->calls * made / window->count;
+    else if (window->is_full || took_ms > WINDOW_MS)
+        work->window_calls = window->calls_max * WINDOW_MS / max_u64(took_ms, WINDOW_MS / 2);
+}
+
+/* Sends etcd many revisions at once, beginning with the change at the index `at`. etcd must be
  * at the revision before that change. */
 static bool send_window(struct mover *mover, struct portion *portion, size_t at)
 {
-    struct revision_txn txns[WINDOW_REVISIONS];
-    struct remote_call calls[WINDOW_REVISIONS];
-    int64_t lasts[WINDOW_REVISIONS], position = mover->work.position;
-    size_t count = make_window(mover, portion, at, txns),
-           length = count <= CHAIN_REVISIONS ? count : SHORT_CHAIN;
+    struct arena *arena = &portion->arena;
+    struct window window = {.calls_max = window_calls_max(mover)};
+    struct remote_call *calls = arena_alloc(arena, window.calls_max * sizeof(*calls));
+    int64_t *lasts = arena_alloc(arena, window.calls_max * sizeof(*lasts));
+    int64_t position = mover->work.position;
+    uint64_t began_ms;
     bool is_fine;
 
-    if (count == 0)
+    /* The txn after the last one is begun before it is turned away. */
+    window.txns = arena_alloc(arena, (window.calls_max + 1) * sizeof(*window.txns));
+    if (arena->exhausted)
+        return mover_fail_memory(mover);
+    if (!make_window(mover, portion, at, &window))
         return false;
-    for (size_t i = 0; i < count; i++) {
-        size_t end = i + 1 + SHORT_CHAIN_AHEAD;
-
-        end = end < length ? length : end > count ? count : end;
-        lasts[i] = position + (int64_t)end;
-        calls[i].request = make_chain(&portion->arena, &txns[end - length], length);
-        if (calls[i].request == NULL)
-            return mover_fail_memory(mover);
-    }
-    (void)remote_act(&mover->remote, calls, count);
-    is_fine = judge_answers(mover, calls, lasts, count);
-    remote_release(calls, count);
-    arena_reset(&portion->arena);
-    if (is_fine)
-        fit_window(&mover->work, count, (size_t)(mover->work.position - position));
+    make_calls(arena, &window, calls, lasts);
+    if (arena->exhausted)
+        return mover_fail_memory(mover);
+    began_ms = mover_now_ms(mover);
+    (void)remote_act_in_order(&mover->remote, calls, window.calls);
+    is_fine = judge_answers(mover, calls, lasts, window.calls);
+    remote_release(calls, window.calls);
+    arena_reset(arena);
+    fit_window(&mover->work, &window, (size_t)(mover->work.position - position),
+               mover_now_ms(mover) - began_ms);
     return is_fine;
 }
 

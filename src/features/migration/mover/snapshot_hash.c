@@ -181,13 +181,21 @@ static bool hash_file(struct snapshot_hashing *hashing, struct store_hash *ret_h
     return true;
 }
 
-bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash)
+bool snapshot_hash_file(struct mover *mover, struct bolt_file file, struct store_hash *ret_hash)
 {
-    struct snapshot_hashing hashing = {.mover = mover};
-    bool is_done = first_copy_download(mover, &hashing.file) && hash_file(&hashing, ret_hash);
+    struct snapshot_hashing hashing = {.mover = mover, .file = file};
+    bool is_done = hash_file(&hashing, ret_hash);
 
-    first_copy_drop_download(mover);
     free(hashing.sightings);
     free(hashing.is_current);
+    return is_done;
+}
+
+bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash)
+{
+    struct bolt_file file;
+    bool is_done = first_copy_download(mover, &file) && snapshot_hash_file(mover, file, ret_hash);
+
+    first_copy_drop_download(mover);
     return is_done;
 }

@@ -88,6 +88,7 @@ void move_call_etcd(struct move_world *world, struct link_call *call, const char
         strstr(call->path, "/UserRevokeRole") != NULL)
         world->now_ms += world->role_ms;
     world->hashes += strstr(call->path, "/HashKV") != NULL;
+    world->snapshots += strstr(call->path, "/Snapshot") != NULL;
     if (world->is_stranger) {
         call->status = GRPC_INVALID_ARGUMENT;
         (void)snprintf(call->text, LINK_TEXT_BYTES, "etcdserver: %s",

@@ -3,6 +3,7 @@
  * out a migration reaches etcd and its own member of decree; see move_world.h. */
 #include <assert.h>
 
+#include "arithmetic.h"
 #include "kv_extension.h"
 #include "move_world.h"
 
@@ -45,15 +46,24 @@ static bool calls_arrive(struct move_world *world, struct link_call *const *call
 
 /* Makes the calls. Concurrent calls can reach a real etcd in any order, so one of them may be
  * moved to the front or to the end. */
-static void link_exchange(void *context, struct link_call *const *calls, size_t count,
+static void link_exchange(void *context, struct link_call *const *sent, size_t count,
                           const struct link_terms *terms)
 {
+    struct link_call *calls[LINK_CALLS_MAX];
     struct move_actor *actor = context;
     struct move_world *world = actor->world;
     bool is_lost = move_meets_fault(actor, true);
     size_t early = prng_next(&world->prng) % (2 * count);
 
-    world->now_ms += count > 8 ? world->round_ms : 0;
+    for (size_t i = 0; i < count; i++) {
+        size_t place = world->disorder == 0
+                           ? i
+                           : i - prng_below(&world->prng, min_u64(i, world->disorder) + 1);
+
+        memmove(calls + place + 1, calls + place, (i - place) * sizeof(struct link_call *));
+        calls[place] = sent[i];
+    }
+    world->now_ms += count > 8 || strstr(calls[0]->path, "/Txn") != NULL ? world->round_ms : 0;
     if (!calls_arrive(world, calls, count, terms))
         return;
     if (early < count && !actor->is_dead && !world->delays_one)
@@ -66,6 +76,12 @@ static void link_exchange(void *context, struct link_call *const *calls, size_t 
     }
     if (early < count && world->delays_one)
         move_call_etcd(world, calls[early], terms->token);
+}
+
+static size_t link_calls_max(void *context)
+{
+    (void)context;
+    return LINK_CALLS_MAX;
 }
 
 static uint64_t link_now_ms(void *context)
@@ -321,10 +337,11 @@ static int member_propose(void *context, const struct command *command, enum kv_
 
 struct link_port move_actor_link(struct move_actor *actor)
 {
-    return (struct link_port){
-        actor,         link_now_ms,         link_rest,       link_connect,
-        link_exchange, link_watch_open,     link_watch_next, link_watch_close,
-        link_snapshot, link_snapshot_close, link_metrics,    link_watch_close};
+    return (struct link_port){actor,           link_now_ms,         link_rest,
+                              link_connect,    link_exchange,       link_calls_max,
+                              link_watch_open, link_watch_next,     link_watch_close,
+                              link_snapshot,   link_snapshot_close, link_metrics,
+                              link_watch_close};
 }
 
 void move_actor_init(struct move_world *world, struct move_actor *actor)

@@ -52,7 +52,8 @@ static void change_range(struct link_call *call, enum move_voter *kind, struct k
             memcmp(page->kvs[i]->key.data, odd_key.data, odd_key.size) == 0)
             page->kvs[i]->value.data[0]++;
     page->header->revision -= *kind == MOVE_VOTER_MISSED_WRITE;
-    if (request->revision > page->header->revision) {
+    /* Each voter is so far behind that only a linearizable read finds the newest revision. */
+    if (request->revision > page->header->revision - request->serializable) {
         call->status = GRPC_OUT_OF_RANGE;
         (void)snprintf(call->text, LINK_TEXT_BYTES, "required revision is a future revision");
     } else if (*kind == MOVE_VOTER_LAGS) {

@@ -103,8 +103,9 @@ struct move_world {
     uint64_t now_ms;
     enum move_fault fault;
     /* `pauses` counts the commands that are proposed in the phase FENCED, so it is 0 if no cut-over
-     * has paused the clients. `hashes` counts the calls of HashKV that reach etcd. */
-    unsigned pauses, hashes;
+     * has paused the clients. `hashes` counts the calls of HashKV that reach etcd, and
+     * `snapshots` those of Snapshot. */
+    unsigned pauses, hashes, snapshots;
     unsigned calls, fault_at; /* The fault comes when `calls` reaches fault_at. */
     unsigned faults, tried_writes, writes;
     bool has_served, is_quiet;
@@ -118,6 +119,7 @@ struct move_world {
     /* link_exchange() may move one of its concurrent calls, because a real etcd gets them in any
      * order. If this is set, that call goes last instead of first. */
     bool delays_one;
+    size_t disorder;        /* Besides, each call may overtake up to this many others. */
     unsigned metrics_pages; /* counts the reads of etcd's /metrics */
     /* Every second read of /metrics shows more calls by clients other than decree than were really
      * made. */
@@ -140,7 +142,7 @@ struct move_world {
     struct link_call late; /* the call that is held up in the network */
     char late_token[REMOTE_TOKEN_BYTES];
     uint64_t late_until_ms;
-    /* the simulated duration of each batch of more than 8 concurrent calls to etcd */
+    /* the simulated duration of each batch of txns, and of more than 8 other calls, to etcd */
     uint64_t round_ms;
     /* These are the times that etcd needs to hash a password, and to grant or revoke a role. */
     uint64_t hash_ms, role_ms;

@@ -8,6 +8,7 @@
 
 #include <decree/error.h>
 
+#include "arithmetic.h"
 #include "grpc_client.h"
 #include "grpc_parse.h"
 #include "http1_call.h"
@@ -17,7 +18,6 @@
 #include "source_tls.h"
 #include "unnamed_file.h"
 
-#define CALLS_MAX 64u
 /* This is the interval of pings to etcd. etcd drops a client that pings more often than every 5
  * s. */
 #define PING_MS 10000u
@@ -46,10 +46,10 @@ struct etcd_link {
     struct grpc_client *connection; /* NULL before link_connect(), and after it has closed */
     bool is_ready, is_settled, is_late;
     char reason[LINK_TEXT_BYTES]; /* why the connection has ended */
-    struct grpc_client_call calls[CALLS_MAX];
+    struct grpc_client_call calls[LINK_CALLS_MAX];
     size_t open_calls;
-    /* link_await_marker() makes this extra call. Its answer shows that etcd has read the headers of
-     * all earlier calls. */
+    /* link_await_marker() makes this extra call. Its answer shows that etcd has read all that
+     * was sent before it. */
     struct grpc_client_call marker;
     bool is_marker_over, is_marker_answered;
     struct spooled watch, snapshot;
@@ -259,6 +259,8 @@ static bool link_await_marker(struct etcd_link *link, uint64_t timeout_ms)
                                              .done = on_marker_done,
                                              .context = link};
     link->is_marker_over = false;
+    if (link->is_ready) /* nghttp2 would send the marker's headers before the pending requests. */
+        grpc_client_flush(link->connection);
     if (link_begin(link, &link->marker))
         link_wait(link, &link->is_marker_over, timeout_ms);
     if (!link->is_marker_over)
@@ -274,13 +276,39 @@ static void link_end_calls(struct etcd_link *link, size_t count, enum grpc_statu
             grpc_client_cancel(link->connection, &link->calls[i], status, text);
 }
 
+static void link_send_requests(struct etcd_link *link, struct link_call *const *calls, size_t count,
+                               uint64_t until_ms)
+{
+    for (size_t i = 0; i < count; i++) {
+        uint64_t now_ms = link_now_ms(link);
+
+        if (link->calls[i].context != NULL && calls[i]->keeps_behind &&
+            (now_ms >= until_ms || !link_await_marker(link, until_ms - now_ms)))
+            link_end_calls(link, count, GRPC_DEADLINE_EXCEEDED, "no answer in time");
+        if (link->calls[i].context != NULL &&
+            link_send(link, &link->calls[i],
+                      (struct kv_bytes){calls[i]->request.data, calls[i]->request.size}))
+            grpc_client_half_close(link->connection, &link->calls[i]);
+    }
+}
+
+/* Half of the streams that etcd permits stay free. A marker that had to wait for a stream would
+ * wait for calls that wait for it. */
+static size_t link_calls_max(void *context)
+{
+    struct etcd_link *link = context;
+    uint32_t streams = link->is_ready ? grpc_client_streams_max(link->connection) : 0;
+
+    return (size_t)min_u64(max_u64(streams / 2, 1), LINK_CALLS_MAX);
+}
+
 static void link_exchange(void *context, struct link_call *const *calls, size_t count,
                           const struct link_terms *terms)
 {
     struct etcd_link *link = context;
     uint64_t until_ms = link_now_ms(link) + terms->timeout_ms, now_ms;
 
-    assert(count <= CALLS_MAX);
+    assert(count <= LINK_CALLS_MAX);
     uv_run(&link->loop, UV_RUN_NOWAIT); /* notices a connection that has ended meanwhile */
     for (size_t i = 0; i < count; i++) {
         link->calls[i] = (struct grpc_client_call){.path = calls[i]->path,
@@ -298,11 +326,7 @@ static void link_exchange(void *context, struct link_call *const *calls, size_t 
         link_end_calls(
             link, count, GRPC_ABORTED,
             "decree has not sent the call, because its try is over or an earlier call may still arrive");
-    for (size_t i = 0; i < count; i++)
-        if (link->calls[i].context != NULL &&
-            link_send(link, &link->calls[i],
-                      (struct kv_bytes){calls[i]->request.data, calls[i]->request.size}))
-            grpc_client_half_close(link->connection, &link->calls[i]);
+    link_send_requests(link, calls, count, until_ms);
     link->is_late = false;
     now_ms = link_now_ms(link);
     uv_update_time(&link->loop);
@@ -598,6 +622,7 @@ struct link_port etcd_link_port(struct etcd_link *link)
                               .rest = link_rest,
                               .connect = link_connect,
                               .exchange = link_exchange,
+                              .calls_max = link_calls_max,
                               .watch_open = link_watch_open,
                               .watch_next = link_watch_next,
                               .watch_close = link_watch_close,

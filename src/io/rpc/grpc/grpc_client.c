@@ -588,6 +588,12 @@ struct grpc_client *grpc_client_open(uv_loop_t *loop, const struct endpoint *end
     return client;
 }
 
+uint32_t grpc_client_streams_max(const struct grpc_client *client)
+{
+    return nghttp2_session_get_remote_settings(client->session,
+                                               NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
+}
+
 const uv_tcp_t *grpc_client_socket(const struct grpc_client *client)
 {
     return &client->socket.channel.tcp;

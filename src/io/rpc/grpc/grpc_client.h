@@ -115,6 +115,9 @@ bool grpc_client_is_silent(const struct grpc_client *client);
 /* Returns true if a new call would be refused: the server has sent GOAWAY, or the connection has ended. */
 bool grpc_client_is_going_away(const struct grpc_client *client);
 
+/* Returns how many calls the server lets be open at once. The client must be ready. */
+uint32_t grpc_client_streams_max(const struct grpc_client *client);
+
 /* Returns the socket, which is borrowed, for socket_progress.h. The client must be ready. */
 const uv_tcp_t *grpc_client_socket(const struct grpc_client *client);
 
