@@ -238,12 +238,13 @@ class Objects:
         self._dicts, self._locks = Dicts(codec), Locks()
         self.methods = {"object": methods_of(target), "dicts": methods_of(self._dicts), "locks": methods_of(self._locks)}
         self._first = codec.encode(attributes_of(target), target, is_state=True)
-        self._first_names = [] if hasattr(target, "__setstate__") else list(attributes_of(target))
+        self._first_names = list(first) if is_table(first := attributes_of(target)) else []
         self._program = program or survey_program(type(target), [])
         listed = {name: kind for name, kind in codec.kinds.items() if name not in BUILT_IN and not issubclass(kind, enum.Enum)}
         self._listed, self._classes = set(listed.values()), {**listed, "class:": type(target)}
         self._fields = {name: fields_of(kind) for name, kind in self._classes.items()}
-        self._fields["class:"] += [name for name in self._first_names if name not in self._fields["class:"]]
+        if not hasattr(target, "__setstate__"):
+            self._fields["class:"] += [name for name in self._first_names if name not in self._fields["class:"]]
         self.changes = Changes({})  # what the last load has found
         self._nests_defaultdicts = self._program.nests_defaultdicts
         self._count_defaultdicts(self._first)
@@ -497,10 +498,21 @@ class Objects:
         for each in (*self._caches(), *self._first_attributes.values()):
             if hasattr(type(each), "cache_clear"):
                 each.cache_clear()
-        self._guard, self._is_fresh, old = None, False, []
-        if not hasattr(self.target, "__setstate__"):
+        self._guard, self._is_fresh, has_setter = None, False, hasattr(self.target, "__setstate__")
+        if has_setter:
+            self._set_by_setter(attributes, known)
+        else:
             first, old = without_cached(self.target, self.codec.decode(self._first, self.target)), attributes_of(self.target)
             attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}
-        self.codec.set_state(self.target, attributes, self.changes, old)
+            self.codec.set_state(self.target, attributes, self.changes, old)
         self._count_defaultdicts(state)
-        return not hasattr(self.target, "__setstate__") and not attributes.keys() <= attributes_of(self.target).keys()
+        return not has_setter and not attributes.keys() <= attributes_of(self.target).keys()
+
+    def _set_by_setter(self, state: Any, known: list[str]) -> None:
+        """Calls __setstate__. An attribute that a method has deleted stays away, and a new one keeps its first value."""
+        fresh, saved_fields = all_attributes(self.target), self.changes.fields.get(type(self.target), (self._first_names,))[0]
+        absent = [name for name in self._first_names if name in fresh and type(state) is dict and name not in state]
+        self.codec.set_state(self.target, state, self.changes)
+        now = all_attributes(self.target)
+        new = {name: fresh[name] for name in absent if name not in now and name not in known and name not in saved_fields}
+        replace_attributes(self.target, new, [name for name in absent if name in known and now.get(name, self) is fresh[name]])

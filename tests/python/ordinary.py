@@ -149,6 +149,19 @@ class MemoWithSetstate(Memo):
 
 
 @sound
+class SpentBonus(MemoWithSetstate):
+    def __init__(self):
+        super().__init__()
+        self.bonus = 100
+
+    def __getstate__(self):
+        return {name: value for name, value in vars(self).items() if name != "_memo"}
+
+    def put(self, key, number):
+        return super().put(key, number + vars(self).pop("bonus", 0))
+
+
+@sound
 class MemoOfALibrary(Memo):
     def __init__(self):
         self.rows, self._memo = [], collections.UserDict()

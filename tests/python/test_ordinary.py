@@ -53,6 +53,21 @@ def test_a_load_cannot_be_told_from_a_replay(kind):
     assert restarted.query(call("get", "x")) == replayed.query(call("get", "x"))
 
 
+def test_a_new_attribute_outlasts_a_setstate_that_replaces_all():
+    class Later(ordinary.Ledger):
+        def __init__(self):
+            super().__init__()
+            self.fee = 3
+
+        def __setstate__(self, saved):
+            self.__dict__ = saved
+
+    earlier, later = (Objects(kind(), Codec(), None) for kind in (ordinary.Ledger, Later))
+    earlier.target.put("x", 1)
+    later.load(earlier.save())
+    assert vars(later.target) == {"rows": [("x", 1)], "fee": 3}
+
+
 def test_a_new_cached_property_is_computed_from_the_saved_state():
     class Later(ordinary.ReadsAtOnce, ordinary.CachedProperty):
         pass
