@@ -24,7 +24,8 @@ struct deadline {
 
 struct deadline_wheel {
     struct list_link slots[DEADLINE_SLOTS];
-    uint64_t tick; /* the last tick whose slot was visited */
+    uint64_t tick;              /* the last tick whose slot was visited */
+    struct list_link unvisited; /* the deadlines of that slot that are left for the next call */
     uint32_t count;
 };
 
@@ -41,8 +42,14 @@ void deadline_disarm(struct deadline_wheel *wheel, struct deadline *deadline);
 void deadline_wheel_turn(struct deadline_wheel *wheel, uint64_t now_ms,
                          void (*expired)(void *context, struct deadline *deadline), void *context);
 
+/* Works like deadline_wheel_turn(), but looks at no more than `budget` deadlines. Returns true if
+ * the next call has to continue. */
+bool deadline_wheel_turn_some(struct deadline_wheel *wheel, uint64_t now_ms, uint32_t budget,
+                              void (*expired)(void *context, struct deadline *deadline),
+                              void *context);
+
 /* Returns a time before which deadline_wheel_turn() reports nothing, so the owner may sleep until
- * then. At least one deadline must be armed. */
+ * then. At least one deadline must be armed, and the last turn must be complete. */
 uint64_t deadline_wheel_next_ms(const struct deadline_wheel *wheel);
 
 #endif

@@ -42,6 +42,7 @@ struct etcd_writer {
     struct kv_walk start;
     struct byte_buffer small;
     struct copied_lease *leases;
+    struct lease_walk *lease_walk; /* fills that copy */
     size_t lease_count;
     size_t unheaped, unsorted; /* the progress of the heapsort of the leases */
     const struct extras_source *extras;
@@ -65,20 +66,24 @@ struct etcd_writer {
 
 /* ---- the copy of the leases ---- */
 
-static bool copy_all_leases(struct etcd_writer *writer, const struct kv *kv)
+static void keep_lease(void *context, const struct kv_lease *lease)
+{
+    struct etcd_writer *writer = context;
+
+    writer->leases[writer->lease_count++] = (struct copied_lease){(uint64_t)lease->id,
+                                                                  lease->granted, lease->remaining};
+}
+
+static bool begin_lease_copy(struct etcd_writer *writer, const struct kv *kv)
 {
     struct kv_stats stats;
-    struct kv_lease lease;
-    size_t at = 0;
 
     kv_stats(kv, &stats);
-    writer->leases = malloc((size_t)(stats.leases + 1) * sizeof(writer->leases[0]));
-    while (writer->leases != NULL && kv_next_lease(kv, &at, &lease))
-        writer->leases[writer->lease_count++] = (struct copied_lease){
-            (uint64_t)lease.id, lease.granted, lease.remaining};
-    writer->unsorted = writer->lease_count;
-    writer->unheaped = writer->lease_count / 2;
-    return writer->leases != NULL;
+    writer->unsorted = (size_t)stats.leases;
+    writer->unheaped = writer->unsorted / 2;
+    writer->leases = malloc((writer->unsorted + 1) * sizeof(writer->leases[0]));
+    writer->lease_walk = kv_lease_walk(kv, keep_lease, writer);
+    return writer->leases != NULL && writer->lease_walk != NULL;
 }
 
 static void sink_lease(struct copied_lease *heap, size_t count, size_t at)
@@ -300,7 +305,7 @@ struct etcd_writer *etcd_writer_new(const struct kv *kv, const struct extras_sou
     writer->opened = extras != NULL ? extras->open(extras->context) : NULL;
     etcd_small_copy(kv, &writer->small);
     if (writer->bolt == NULL || (extras != NULL && writer->opened == NULL) ||
-        writer->small.failed || !copy_all_leases(writer, kv)) {
+        writer->small.failed || !begin_lease_copy(writer, kv)) {
         etcd_writer_free(writer);
         return NULL;
     }
@@ -317,6 +322,7 @@ void etcd_writer_free(struct etcd_writer *writer)
     kv_unpin(writer->start.kv);
     bolt_writer_free(writer->bolt);
     byte_buffer_release(&writer->small);
+    lease_walk_free(writer->lease_walk);
     free(writer->leases);
     free(writer);
 }
@@ -331,7 +337,8 @@ int etcd_writer_measure(struct etcd_writer *writer)
 {
     int state = 0;
 
-    if (!kv_walk_is_ready(&writer->start) || !sort_some_leases(writer))
+    if (!kv_walk_is_ready(&writer->start) || lease_walk_some(writer->lease_walk) ||
+        !sort_some_leases(writer))
         return EXTRAS_MORE;
     for (unsigned work = 0; state == 0 && work < WORK_PER_CALL && !writer->is_measured;)
         state = add_next(writer, &work);

@@ -3,9 +3,9 @@
  *
  *     new -> measure ... measure -> read ... read -> free
  *
- * The file shows the store as it was at etcd_writer_new(). That call copies the leases, users and
- * alarms. The history is not copied, so the store frees no memory until the writer is freed. The
- * writer walks the history twice: without the values to measure the file, and with them to write it.
+ * The file shows the store as it was at etcd_writer_new(). That call copies the users and alarms, and
+ * begins a kv_lease_walk(). The history is not copied, so the store frees no memory until the writer is freed.
+ * The writer walks the history twice: without the values to measure the file, and with them to write it.
  *
  * Besides the copies, the writer needs half a MiB for a store of any size. Stores that have applied
  * the same commands give the same bytes.

@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: MIT
 unit_tests += {'folder': 'base', 'suite': 'base',
-  'names': ['array', 'bytes', 'base', 'deadline_wheel', 'histogram', 'membership', 'refusal_log', 'sized', 'tasks',
-    'text_decoder', 'utf8'], 'needs': base_dep}
+  'names': ['array', 'bytes', 'base', 'deadline_wheel', 'histogram', 'id_table', 'membership', 'refusal_log', 'sized',
+    'tasks', 'text_decoder', 'utf8'], 'needs': base_dep}

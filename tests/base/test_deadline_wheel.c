@@ -104,10 +104,39 @@ static void test_after_standing_still(void **state)
     assert_int_equal(count, 2);
 }
 
+/* Half of the crowd is due, and the other half has the same slot one revolution later. */
+static void test_a_crowded_slot_takes_many_calls(void **state)
+{
+    static struct deadline deadlines[COUNT];
+    const uint64_t revolution_ms = (uint64_t)DEADLINE_SLOTS * DEADLINE_TICK_MS;
+    struct deadline_wheel wheel;
+    unsigned calls = 1;
+
+    (void)state;
+    expired_count = 0;
+    deadline_wheel_init(&wheel, 0);
+    for (unsigned i = 0; i < COUNT; i++) {
+        list_init(&deadlines[i].link);
+        deadline_arm(&wheel, &deadlines[i], 1000 + i % 2 * revolution_ms);
+    }
+    now_ms = 1000 + DEADLINE_TICK_MS;
+    for (; deadline_wheel_turn_some(&wheel, now_ms, 10, on_expired, NULL); calls++) {
+        assert_int_equal(expired_count, 5 * calls);
+        deadline_disarm(&wheel, &deadlines[COUNT - 2]);
+    }
+    assert_int_equal(calls, COUNT / 10);
+    assert_int_equal(expired_count, COUNT / 2 - 1);
+    now_ms += revolution_ms;
+    deadline_wheel_turn(&wheel, now_ms, on_expired, NULL);
+    assert_int_equal(expired_count, COUNT - 1);
+    assert_int_equal(wheel.count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_come_in_time),
+        cmocka_unit_test(test_a_crowded_slot_takes_many_calls),
         cmocka_unit_test(test_the_owner_sleeps_between_deadlines),
         cmocka_unit_test(test_after_standing_still),
     };

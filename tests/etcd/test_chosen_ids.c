@@ -36,7 +36,7 @@ static void test_leases(void **state)
     for (size_t i = 0; i < table.bucket_count; i++) {
         size_t chain = 0;
 
-        for (struct id_link *entry = table.buckets[i]; entry != NULL; entry = entry->next)
+        for (struct id_link *entry = id_table_chain(&table, i); entry != NULL; entry = entry->next)
             chain++;
         assert_in_range(chain, 0, CHAIN_MAX);
     }
@@ -64,7 +64,8 @@ static void test_watches(void **state)
     for (size_t i = 0; i < stream.ids.bucket_count; i++) {
         size_t chain = 0;
 
-        for (struct id_link *entry = stream.ids.buckets[i]; entry != NULL; entry = entry->next)
+        for (struct id_link *entry = id_table_chain(&stream.ids, i); entry != NULL;
+             entry = entry->next)
             chain++;
         assert_in_range(chain, 0, CHAIN_MAX);
     }

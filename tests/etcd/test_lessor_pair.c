@@ -727,6 +727,7 @@ static size_t count_written_down(const struct world *world)
 static void test_very_many_leases_begin_in_slices(void **state)
 {
     struct world *world = *state;
+    struct lessor *next = world->sides[1].lessor;
     struct kv_stats stats;
 
     for (int64_t id = 1; id <= MANY; id++) {
@@ -738,8 +739,19 @@ static void test_very_many_leases_begin_in_slices(void **state)
     }
     pass(world, 2);
     assert_int_equal(count_written_down(world), 0);
+    /* The next leader has no entries yet, as after a restart. */
+    lease_table_release(&next->table);
+    next->entries_missing = true;
     lead(world, 2);
-    assert_int_equal(world->sides[1].lessor->state, LESSOR_LEADS);
+    assert_in_range(next->table.count, 1, MANY / 2);
+    for (int i = 0; i < MANY / 100 && next->state == LESSOR_ARMS; i++) {
+        uint32_t armed = next->wheel.count;
+
+        assert_true(task_is_queued(&next->turn));
+        turn(world, false);
+        assert_in_range(next->wheel.count - armed, 0, MANY / 8);
+    }
+    assert_int_equal(next->state, LESSOR_LEADS);
     pass(world, 6);
     assert_int_equal(count_written_down(world), MANY);
     pass(world, 22);

@@ -419,8 +419,8 @@ const struct grpc_stream_handler lease_keep_alive_handler = {
  *
  *     copy the ids -> check each lease, and add it to a heap -> write the heap's first lease, until none is left
  *
- * The ids are copied at once, so that they belong to one state of the store. The rest takes far
- * longer, so a long list does it in slices, and counts as a large answer (answer.h).
+ * A kv_lease_walk() copies the ids, so they belong to one state of the store. A long list does all
+ * steps in slices, and counts as a large answer (answer.h).
  *
  * The caller needs READ on every key of every lease. Unless it may read all keys, each lease is
  * checked in a slice of its own.
@@ -440,7 +440,8 @@ struct listing {
     /* The first heap_count leases are a binary heap. Those from `next` to `count` are not checked
      * yet. */
     struct listed *list;
-    size_t heap_count, next, count;
+    size_t heap_count, next, copied, count;
+    struct lease_walk *walk;
     struct byte_buffer fields; /* the response without its header */
     enum etcd_error verdict;
     bool checks_rights;
@@ -519,6 +520,8 @@ static bool listing_work(struct listing *listing)
 {
     unsigned added_max = listing->checks_rights ? 1 : SLICE_LEASES;
 
+    if (lease_walk_some(listing->walk))
+        return true;
     for (unsigned i = 0; i < added_max && listing->next < listing->count; i++)
         listing_add_next(listing);
     if (listing->verdict != ETCD_OK)
@@ -543,6 +546,7 @@ static void listing_end(struct listing listing, bool stop)
 {
     struct grpc_call *call = listing.deferred.call;
 
+    lease_walk_free(listing.walk);
     if (is_long(listing.count))
         large_answers_leave(call);
     if (listing.fields.failed)
@@ -567,19 +571,12 @@ static enum deferred_state listing_step(struct deferred_call *deferred, bool sto
     return DEFERRED_DONE;
 }
 
-/* Returns the store's `count` leases in a new array, or NULL when out of memory. */
-static struct listed *copy_leases(const struct kv *kv, size_t count)
+static void listing_copy(void *context, const struct kv_lease *lease)
 {
-    struct listed *list = malloc((count + 1) * sizeof(*list));
-    struct kv_lease lease;
-    size_t at = 0, copied = 0;
+    struct listing *listing = context;
 
-    if (list == NULL)
-        return NULL;
-    while (kv_next_lease(kv, &at, &lease))
-        list[copied++] = (struct listed){.id = lease.id, .stamp = lease.stamp};
-    assert(copied == count);
-    return list;
+    assert(listing->copied < listing->count);
+    listing->list[listing->copied++] = (struct listed){.id = lease->id, .stamp = lease->stamp};
 }
 
 static void listing_begin(struct grpc_call *call)
@@ -597,12 +594,13 @@ static void listing_begin(struct grpc_call *call)
         return;
     *listing = (struct listing){
         .deferred = {.call = call, .step = listing_step, .is_bulk = is_long(count)},
-        .list = copy_leases(call_kv(call), count),
+        .list = malloc((count + 1) * sizeof(struct listed)),
+        .walk = kv_lease_walk(call_kv(call), listing_copy, listing),
         .count = count,
         .checks_rights = rights_on_keys(call, AUTH_READ, zero, zero) != ETCD_OK};
-    listing->verdict = listing->list != NULL ? ETCD_OK : ETCD_NO_MEMORY;
+    listing->verdict = listing->list != NULL && listing->walk != NULL ? ETCD_OK : ETCD_NO_MEMORY;
     grpc_keep(call);
-    if (listing->list != NULL && listing_work(listing))
+    if (listing->verdict == ETCD_OK && listing_work(listing))
         deferred_call_add(&listing->deferred);
     else
         listing_end(*listing, false);

@@ -5,8 +5,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define BUCKETS_MIN 64u
-
 struct lease_entry *lease_table_add(struct id_table *table, int64_t id)
 {
     struct lease_entry *entry = calloc(1, sizeof(*entry));
@@ -15,7 +13,7 @@ struct lease_entry *lease_table_add(struct id_table *table, int64_t id)
         return NULL;
     entry->by_id.id = id;
     list_init(&entry->deadline.link);
-    if (id_table_add(table, &entry->by_id, BUCKETS_MIN))
+    if (id_table_add(table, &entry->by_id, NULL))
         return entry;
     free(entry);
     return NULL;
@@ -31,9 +29,9 @@ void lease_table_remove(struct id_table *table, struct lease_entry *entry)
 void lease_table_release(struct id_table *table)
 {
     for (size_t i = 0; i < table->bucket_count; i++)
-        for (struct id_link *link = table->buckets[i], *next; link != NULL; link = next) {
+        for (struct id_link *link = id_table_chain(table, i), *next; link != NULL; link = next) {
             next = link->next;
             free(lease_entry_of(link));
         }
-    id_table_release(table);
+    id_table_release(table, NULL);
 }

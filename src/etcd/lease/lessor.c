@@ -52,17 +52,22 @@ static bool has_ended(const struct lessor *lessor, bool leads, uint64_t term)
 
 /* ---- FOLLOWS to BEGINS, BEGINS to ARMS ---- */
 
-/* Gives each lease of the store an entry in the table. Returns false when out of memory. */
-static bool add_missing_entries(struct lessor *lessor)
+static void add_missing_entry(void *context, const struct kv_lease *lease)
 {
-    struct kv_lease lease;
-    size_t at = 0;
+    struct lessor *lessor = context;
 
-    while (kv_next_lease(lessor_kv(lessor), &at, &lease))
-        if (lease_table_find(&lessor->table, lease.id) == NULL &&
-            lease_table_add(&lessor->table, lease.id) == NULL)
-            return false;
-    return true;
+    if (lease_table_find(&lessor->table, lease->id) == NULL &&
+        lease_table_add(&lessor->table, lease->id) == NULL)
+        lessor->must_begin_again = lessor->entries_missing = true;
+}
+
+/* Begins to give each lease of the store an entry in the table. This replaces the walk of an earlier
+ * term, which may be incomplete. */
+static void begin_to_add_entries(struct lessor *lessor)
+{
+    lease_walk_free(lessor->adding);
+    lessor->adding = kv_lease_walk(lessor_kv(lessor), add_missing_entry, lessor);
+    lessor->entries_missing = lessor->adding == NULL;
 }
 
 /* Handles the completion of lease_renew 0, the command with which a new leader takes over the
@@ -86,7 +91,8 @@ static void on_begun(void *argument, int error, decree_slot slot, void *result)
     lessor->stamp = kv_leases_begun(lessor_kv(lessor));
     lessor->led_since_ms = lessor->now_ms;
     lessor->next_bucket = 0;
-    lessor->entries_missing = lessor->entries_missing && !add_missing_entries(lessor);
+    if (lessor->entries_missing)
+        begin_to_add_entries(lessor);
     lessor->must_begin_again = lessor->entries_missing;
     lessor->proven_ms = 0;
     lessor->checkpointing_all = false;
@@ -126,17 +132,24 @@ static void arm_some_leases(struct lessor *lessor)
 {
     size_t end = lessor->next_bucket + LESSOR_BUCKETS_PER_TURN;
 
+    if (lessor->adding != NULL && lease_walk_some(lessor->adding)) {
+        lessor_wake(lessor);
+        return;
+    }
+    lease_walk_free(lessor->adding);
+    lessor->adding = NULL;
     for (; lessor->next_bucket < lessor->table.bucket_count && lessor->next_bucket < end;
          lessor->next_bucket++)
-        for (struct lease_entry *entry = lease_entry_of(lessor->table.buckets[lessor->next_bucket]),
-                                *next;
+        for (struct lease_entry *
+                 entry = lease_entry_of(id_table_chain(&lessor->table, lessor->next_bucket)),
+                *next;
              entry != NULL; entry = next) {
             next = lease_entry_of(entry->by_id.next);
             arm_lease(lessor, entry);
         }
     if (lessor->next_bucket < lessor->table.bucket_count)
         lessor_wake(lessor);
-    else
+    else if (!lessor->must_begin_again)
         lessor->state = LESSOR_LEADS;
 }
 
@@ -332,8 +345,11 @@ static void lessor_lead(struct lessor *lessor)
     assert(lessor->state == LESSOR_LEADS);
     if (lessor->proof == LESSOR_PROOF_ARRIVED)
         use_proof(lessor);
-    lessor->postponed_count = 0;
-    deadline_wheel_turn(&lessor->wheel, lessor->now_ms, check_lease, lessor);
+    if (deadline_wheel_turn_some(&lessor->wheel, lessor->now_ms, LESSOR_CHECKS_PER_TURN,
+                                 check_lease, lessor))
+        lessor_wake(lessor);
+    else
+        lessor->postponed_count = 0;
     lessor_propose_checkpoints(lessor);
     if (has_recent_proof(lessor))
         lessor_renew_here(lessor, &lessor->new_renewals);
@@ -543,6 +559,7 @@ void lessor_free(struct lessor *lessor)
     task_cancel(&lessor->tick);
     task_cancel(&lessor->room);
     lessor->backend->on_lease_event = NULL;
+    lease_walk_free(lessor->adding);
     lease_table_release(&lessor->table);
     free(lessor);
 }

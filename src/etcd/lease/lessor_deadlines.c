@@ -209,7 +209,7 @@ static void add_some_of_all(struct lessor *lessor)
     for (; lessor->next_bucket < lessor->table.bucket_count && lessor->next_bucket < end;
          lessor->next_bucket++)
         for (const struct lease_entry *entry =
-                 lease_entry_of(lessor->table.buckets[lessor->next_bucket]);
+                 lease_entry_of(id_table_chain(&lessor->table, lessor->next_bucket));
              entry != NULL; entry = lease_entry_of(entry->by_id.next))
             if (needs_checkpoint(lessor, entry) && !lessor_want_checkpoint(lessor, entry->by_id.id))
                 return;

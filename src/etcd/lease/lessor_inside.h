@@ -17,7 +17,8 @@
 #define LESSOR_SECOND_MS 1000u
 #define LESSOR_TICK_MS 100u
 /* When all leases are visited, one turn covers this many buckets of the table. */
-#define LESSOR_BUCKETS_PER_TURN 16384u
+#define LESSOR_BUCKETS_PER_TURN 1024u
+#define LESSOR_CHECKS_PER_TURN 1024u /* One turn looks at this many deadlines of the wheel. */
 
 /* A leader renews a lease without the log only if its proof of leadership is at most this old. A
  * new leader gives all leases this much extra time. */
@@ -66,6 +67,7 @@ struct lessor {
     bool must_begin_again;
     /* Some leases are missing from `table`, because the store was restored or memory was short. */
     bool entries_missing;
+    struct lease_walk *adding; /* A new leader adds the missing entries by this walk. */
     /* The last seen value of backend.store_changes. A difference means that the store was
      * replaced. */
     uint64_t store_changes;
@@ -97,7 +99,8 @@ struct lessor {
     size_t checkpoint_count;
     unsigned checkpoints_left;      /* the commands that this tick may still propose */
     unsigned checkpoints_under_way; /* checkpoint commands that are proposed, but not completed */
-    size_t postponed_count;         /* leases of this turn that found no room in checkpoint_ids */
+    size_t
+        postponed_count; /* leases that found no room in checkpoint_ids since the wheel last stood still */
     bool checkpointing_all;
     /* While checkpointing_all is set, a lease needs no checkpoint if its recorded time is at most
      * this many seconds too high. */

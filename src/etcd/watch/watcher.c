@@ -2,8 +2,6 @@
 /* watcher.c -- see watcher.h. */
 #include "watcher.h"
 
-#define FIRST_BUCKETS 8u
-
 struct watcher *watcher_new(struct watch_stream *stream, const struct watch_request *request,
                             int64_t id, int64_t next)
 {
@@ -44,12 +42,12 @@ struct watcher *watcher_ids_find(const struct id_table *ids, int64_t id)
 
 bool watcher_ids_add(struct id_table *ids, struct watcher *watcher)
 {
-    return id_table_add(ids, &watcher->by_id, FIRST_BUCKETS);
+    return id_table_add(ids, &watcher->by_id, NULL);
 }
 
 void watcher_ids_remove(struct id_table *ids, const struct watcher *watcher)
 {
     id_table_remove(ids, &watcher->by_id);
     if (ids->count == 0)
-        id_table_release(ids);
+        id_table_release(ids, NULL);
 }

@@ -375,7 +375,7 @@ void kv_stats(const struct kv *kv, struct kv_stats *ret_stats)
         .slab_bytes = kv->store.memory_bytes,
         .file_bytes = kv->store.file_bytes,
         .mapped_bytes = kv->store.mapped_bytes,
-        .leases = kv->leases.count,
+        .leases = kv->leases.table.count,
     };
     if (kv->shown.end == 0)
         return;

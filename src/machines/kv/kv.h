@@ -405,6 +405,17 @@ void kv_lease_keys(const struct kv *kv, int64_t id,
  * valid until the next kv_apply(). */
 bool kv_next_lease(const struct kv *kv, size_t *at, struct kv_lease *ret_lease);
 
+/* Begins a walk, which visits each present lease once, as it is now, in arbitrary order. The store may
+ * change meanwhile, or be freed: it first visits the leases that this would affect. So `visit` is also
+ * called within kv_apply(), and must not use the store. Returns NULL when out of memory. */
+struct lease_walk *kv_lease_walk(const struct kv *kv,
+                                 void (*visit)(void *context, const struct kv_lease *lease),
+                                 void *context);
+
+/* Visits a slice of the leases. Returns true if the walk is not complete yet. */
+bool lease_walk_some(struct lease_walk *walk);
+void lease_walk_free(struct lease_walk *walk); /* NULL is allowed. */
+
 /* Returns the raised alarms, oldest first. They are valid until the next kv_apply(). */
 const struct kv_alarm *kv_alarms(const struct kv *kv, size_t *ret_count);
 

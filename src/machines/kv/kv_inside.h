@@ -112,7 +112,7 @@ struct kv {
     uint32_t swept;
     uint32_t pins;                  /* readers that need all records to stay in place */
     int64_t expects_previous_until; /* kv_expect_previous() has its effect until this revision. */
-    size_t leases_freed; /* the place in the table of leases that kv_free_some() has reached */
+    size_t leases_freed; /* the bucket in the table of leases that kv_free_some() has reached */
     bool is_being_freed;
     enum damage_use damage_use; /* This is 0, except while kv_doubts_apply_despite_damage() runs. */
     bool is_incomplete; /* The index lacks keys, so nobody may read the store; see kv_mend.h. */

@@ -109,7 +109,7 @@ static enum kv_error migration_copy_leases(struct kv *kv, const struct command_e
     reader_init(&reader, step->data.data, step->data.size);
     while (reader_left(&reader) > 0) {
         struct command_lease_grant grant = command_read_lease(&reader);
-        struct lease *lease = leases_find(&kv->leases, grant.id);
+        struct lease *lease = leases_change(&kv->leases, grant.id);
 
         if (reader.failed || grant.id == 0 || grant.seconds > (uint64_t)MIGRATION_ENDLESS_SECONDS)
             return KV_LEASE_NOT_FOUND;
@@ -302,7 +302,7 @@ static enum kv_error order_follow(struct kv *kv, const struct command_extension 
     if (order->data.size == 0 ||
         !is_in(kv, PHASE(NONE) | PHASE(PASSING) | (is_same ? TAKES_COPIES | PHASE(LIFTING) : 0)))
         return KV_OUT_OF_TURN;
-    if (migration->phase == MIGRATION_NONE && (kv->index.alive > 0 || kv->leases.count > 0))
+    if (migration->phase == MIGRATION_NONE && (kv->index.alive > 0 || kv->leases.table.count > 0))
         return KV_OUT_OF_TURN;
     set_bytes(kv, &migration->source, order->data);
     if (is_in(kv, TAKES_COPIES))

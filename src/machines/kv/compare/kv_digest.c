@@ -34,15 +34,16 @@ static uint64_t digest_leases(uint64_t digest, const struct kv *kv)
     uint64_t sum = 0;
     size_t at = 0;
 
-    while (kv->leases.count <= LEASES_READ_MAX && (lease = leases_next(&kv->leases, &at)) != NULL) {
-        uint64_t one = digest_number(1, (uint64_t)lease->id);
+    while (kv->leases.table.count <= LEASES_READ_MAX &&
+           (lease = leases_next(&kv->leases, &at)) != NULL) {
+        uint64_t one = digest_number(1, (uint64_t)lease->by_id.id);
 
         one = digest_number(one, (uint64_t)lease->granted);
         one = digest_number(one, (uint64_t)lease->remaining);
         one = digest_number(one, lease->stamp);
         sum += digest_number(one, lease->keys.count);
     }
-    digest = digest_number(digest, kv->leases.count);
+    digest = digest_number(digest, kv->leases.table.count);
     digest = digest_number(digest, kv->lease_stamp);
     digest = digest_number(digest, kv->leases_begun);
     return digest_number(digest, sum);

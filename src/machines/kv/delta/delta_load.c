@@ -50,7 +50,7 @@ static void switch_begin(struct kv *kv, struct kv *rest)
     rest->allocator.bytes = empty_bytes;
     rest->leases.allocator = rest->accounts.allocator = rest->members.allocator = &kv->allocator;
     for (size_t at = 0; (lease = leases_next(&rest->leases, &at)) != NULL;)
-        if ((old = leases_find(&kv->leases, lease->id)) != NULL)
+        if ((old = leases_find(&kv->leases, lease->by_id.id)) != NULL)
             lease->keys = old->keys;
     kv->shown.is_switching = true;
 }
@@ -117,8 +117,9 @@ static void switch_end(struct kv *kv, struct kv *rest)
     struct lease *old;
 
     for (size_t at = 0; (old = leases_next(&kv->leases, &at)) != NULL;)
-        if (leases_share_keys(old, leases_find(&rest->leases, old->id)))
+        if (leases_share_keys(old, leases_find(&rest->leases, old->by_id.id)))
             old->keys = (struct lease_keys){0};
+    leases_finish_walks(&kv->leases);
     SWAP(struct leases, kv->leases, rest->leases);
     SWAP(struct accounts, kv->accounts, rest->accounts);
     SWAP(struct members, kv->members, rest->members);
@@ -199,7 +200,7 @@ struct delta_loader *delta_loader_new(struct kv *kv)
     const struct kv_options options = {.context = kv->allocator.context,
                                        .resize = kv->allocator.resize,
                                        .out_of_memory = kv->allocator.out_of_memory,
-                                       .seed = kv->leases.seed};
+                                       .seed = kv->leases.table.seed};
 
     if (loader == NULL || (loader->rest_loader = snapshot_loader_new(&options)) == NULL) {
         free(loader);

@@ -56,7 +56,7 @@ bool delta_can_write(const struct kv *kv, const struct delta_base *base)
  * full. */
 uint64_t delta_bytes(const struct kv *kv, int64_t revision)
 {
-    uint64_t bytes = kv->leases.count * SNAPSHOT_LEASE_BYTES;
+    uint64_t bytes = kv->leases.table.count * SNAPSHOT_LEASE_BYTES;
 
     for (uint32_t i = store_horizon(&kv->store, revision).slab; i < kv->store.slab_count; i++)
         bytes += kv->store.slabs[i].used - kv->store.slabs[i].waste;

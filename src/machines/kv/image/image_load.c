@@ -75,7 +75,7 @@ static inline bool image_records_lack(const struct image_records *records, size_
 
 static inline uint64_t image_records_hash(const struct kv *kv, uint64_t mark)
 {
-    struct prng prng = {mark ^ kv->leases.seed};
+    struct prng prng = {mark ^ kv->leases.table.seed};
 
     return prng_next(&prng);
 }

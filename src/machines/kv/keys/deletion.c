@@ -182,7 +182,7 @@ uint64_t kv_delete_lease_keys(struct kv *kv, struct lease *lease)
     if (count == 0)
         return 0;
     deletion = begin_deletion(kv, count, none, none);
-    deletion->lease = lease->id;
+    deletion->lease = lease->by_id.id;
     deletion->keys = lease->keys;
     lease->keys = (struct lease_keys){0};
     return count;

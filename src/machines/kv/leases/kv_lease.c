@@ -80,7 +80,7 @@ enum kv_error kv_lease_renew(struct kv *kv, int64_t id)
         kv->leases_begun = ++kv->lease_stamp;
         return KV_OK;
     }
-    lease = leases_find(&kv->leases, id);
+    lease = leases_change(&kv->leases, id);
     if (lease == NULL)
         return KV_LEASE_NOT_FOUND;
     lease->stamp = ++kv->lease_stamp;
@@ -137,19 +137,11 @@ void kv_lease_checkpoint(struct kv *kv, const struct command_checkpoint *checkpo
     reader_init(&reader, checkpoint->items.data, checkpoint->items.size);
     for (size_t i = 0; i < checkpoint->lease_count; i++) {
         struct command_lease_grant written = command_read_lease(&reader);
-        struct lease *lease = leases_find(&kv->leases, written.id);
+        struct lease *lease = leases_change(&kv->leases, written.id);
 
         if (lease != NULL && is_known(kv, lease, checkpoint->stamp))
             lease->remaining = (int64_t)written.seconds;
     }
-}
-
-static struct kv_lease describe(const struct lease *lease)
-{
-    return (struct kv_lease){.id = lease->id,
-                             .granted = lease->granted,
-                             .remaining = lease->remaining,
-                             .stamp = lease->stamp};
 }
 
 bool kv_lease(const struct kv *kv, int64_t id, struct kv_lease *ret_lease)
@@ -157,7 +149,7 @@ bool kv_lease(const struct kv *kv, int64_t id, struct kv_lease *ret_lease)
     const struct lease *lease = leases_find(&kv->leases, id);
 
     if (lease != NULL)
-        *ret_lease = describe(lease);
+        *ret_lease = lease_describe(lease);
     return lease != NULL;
 }
 
@@ -185,6 +177,14 @@ bool kv_next_lease(const struct kv *kv, size_t *at, struct kv_lease *ret_lease)
     const struct lease *lease = leases_next(&kv->leases, at);
 
     if (lease != NULL)
-        *ret_lease = describe(lease);
+        *ret_lease = lease_describe(lease);
     return lease != NULL;
+}
+
+/* Like a pin, a walk changes nothing that a reader of the store can see. */
+struct lease_walk *kv_lease_walk(const struct kv *kv,
+                                 void (*visit)(void *context, const struct kv_lease *lease),
+                                 void *context)
+{
+    return leases_walk(&((struct kv *)(uintptr_t)kv)->leases, visit, context);
 }

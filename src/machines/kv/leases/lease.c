@@ -1,145 +1,197 @@
 /* SPDX-License-Identifier: MIT */
-/* lease.c -- the hash table of leases. It uses open addressing with linear probing, and a removal
- * moves the following entries back into the gap. */
+/* lease.c -- the table of leases, and walks over it.
+ *
+ * A walk visits whole buckets, in their order. But before a bucket changes, it is visited out of
+ * turn by each walk that still lacks it. A bucket that is appended during a walk needs no visit: its
+ * leases come from a bucket that was split, and so has changed.
+ */
 #include "lease.h"
 
 #include <assert.h>
-#include <string.h>
+#include <stdlib.h>
 
-#include "byte_order.h"
-#include "checksum.h"
+#include "kv.h"
 
-#define PLACES_MIN 16u
-/* All clients wait while the table grows, so leases are prefetched this many places ahead. */
-#define AHEAD_PLACES 32u
+#define WALK_SLICE_BUCKETS 1024u
+
+static struct lease *lease_of(struct id_link *link)
+{
+    return (struct lease *)link;
+}
+
+struct kv_lease lease_describe(const struct lease *lease)
+{
+    return (struct kv_lease){.id = lease->by_id.id,
+                             .granted = lease->granted,
+                             .remaining = lease->remaining,
+                             .stamp = lease->stamp};
+}
+
+/* ---- walks ---- */
+
+struct lease_walk {
+    struct leases *leases; /* NULL once all leases are visited */
+    struct lease_walk *next;
+    void (*visit)(void *context, const struct kv_lease *lease);
+    void *context;
+    size_t bucket, bucket_count; /* the next bucket in turn; the buckets at the beginning */
+    uint8_t visited[];           /* a bit for each of these */
+};
+
+struct lease_walk *leases_walk(struct leases *leases,
+                               void (*visit)(void *context, const struct kv_lease *lease),
+                               void *context)
+{
+    size_t bucket_count = leases->table.bucket_count;
+    struct lease_walk *walk = calloc(1, sizeof(*walk) + bucket_count / 8 + 1);
+
+    if (walk == NULL)
+        return NULL;
+    walk->leases = leases;
+    walk->next = leases->walks;
+    walk->visit = visit;
+    walk->context = context;
+    walk->bucket_count = bucket_count;
+    leases->walks = walk;
+    return walk;
+}
+
+static void visit_bucket(struct lease_walk *walk, size_t bucket)
+{
+    uint8_t bit = (uint8_t)(1u << bucket % 8);
+
+    if (bucket >= walk->bucket_count || (walk->visited[bucket / 8] & bit) != 0)
+        return;
+    walk->visited[bucket / 8] |= bit;
+    for (struct id_link *link = id_table_chain(&walk->leases->table, bucket); link != NULL;
+         link = link->next) {
+        struct kv_lease lease = lease_describe(lease_of(link));
+
+        walk->visit(walk->context, &lease);
+    }
+}
+
+static void detach_walk(struct lease_walk *walk)
+{
+    struct lease_walk **at = &walk->leases->walks;
+
+    while (*at != walk)
+        at = &(*at)->next;
+    *at = walk->next;
+    walk->leases = NULL;
+}
+
+bool lease_walk_some(struct lease_walk *walk)
+{
+    for (unsigned i = 0; i < WALK_SLICE_BUCKETS && walk->bucket < walk->bucket_count; i++)
+        visit_bucket(walk, walk->bucket++);
+    if (walk->leases != NULL && walk->bucket == walk->bucket_count)
+        detach_walk(walk);
+    return walk->leases != NULL;
+}
+
+void lease_walk_free(struct lease_walk *walk)
+{
+    if (walk != NULL && walk->leases != NULL)
+        detach_walk(walk);
+    free(walk);
+}
+
+void leases_finish_walks(struct leases *leases)
+{
+    while (leases->walks != NULL)
+        (void)lease_walk_some(leases->walks);
+}
+
+/* Call this before the lease with this id is added, changed or removed. */
+static void announce_change(struct leases *leases, int64_t id)
+{
+    if (leases->table.bucket_count == 0)
+        return;
+    for (struct lease_walk *walk = leases->walks; walk != NULL; walk = walk->next) {
+        visit_bucket(walk, id_table_bucket_of(&leases->table, id));
+        visit_bucket(walk, id_table_next_split(&leases->table));
+    }
+}
+
+/* ---- the table ---- */
 
 void leases_init(struct leases *leases, struct allocator *allocator, uint64_t seed)
 {
-    *leases = (struct leases){.allocator = allocator, .seed = seed};
-}
-
-static void free_lease(struct allocator *allocator, struct lease *lease)
-{
-    lease_keys_release(&lease->keys, allocator);
-    allocator_free(allocator, lease, sizeof(*lease));
+    *leases = (struct leases){.allocator = allocator, .table.seed = seed};
 }
 
 void leases_release(struct leases *leases)
 {
-    for (size_t i = 0; i < leases->place_count; i++)
-        if (leases->places[i] != NULL)
-            free_lease(leases->allocator, leases->places[i]);
-    allocator_free(leases->allocator, leases->places,
-                   leases->place_count * sizeof(leases->places[0]));
-    leases_init(leases, leases->allocator, leases->seed);
+    size_t at = 0;
+
+    while (leases_release_some(leases, &at, UINT32_MAX))
+        continue;
+    id_table_release(&leases->table, leases->allocator);
 }
 
 bool leases_release_some(struct leases *leases, size_t *at, uint32_t budget)
 {
-    for (; *at < leases->place_count && budget > 0; ++*at, budget--) {
-        struct lease *lease = leases->places[*at];
+    leases_finish_walks(leases);
+    while (leases->table.count > 0 && budget > 0) {
+        struct lease *lease = lease_of(id_table_chain(&leases->table, *at));
 
+        budget--;
         if (lease == NULL)
-            continue;
-        if (lease_keys_release_some(&lease->keys, leases->allocator, &budget))
-            return true;
-        free_lease(leases->allocator, lease);
-        leases->places[*at] = NULL;
-        if (budget == 0)
-            return true;
+            ++*at;
+        else if (!lease_keys_release_some(&lease->keys, leases->allocator, &budget))
+            leases_remove(leases, lease);
     }
-    return *at < leases->place_count;
-}
-
-/* Returns the place that the id gets without a collision. */
-static size_t home_of(const struct leases *leases, int64_t id)
-{
-    return (size_t)checksum(&(uint64_t){little_endian((uint64_t)id)}, sizeof(uint64_t),
-                            leases->seed) &
-           (leases->place_count - 1);
-}
-
-/* Returns the place of the id, or the free place where it would be. The table always has a free
- * place. */
-static size_t place_of(const struct leases *leases, int64_t id)
-{
-    size_t at = home_of(leases, id);
-
-    assert(leases->count < leases->place_count);
-    while (leases->places[at] != NULL && leases->places[at]->id != id)
-        at = (at + 1) & (leases->place_count - 1);
-    return at;
+    return leases->table.count > 0;
 }
 
 struct lease *leases_find(const struct leases *leases, int64_t id)
 {
-    return leases->count == 0 ? NULL : leases->places[place_of(leases, id)];
+    return lease_of(id_table_find(&leases->table, id));
 }
 
-static void grow(struct leases *leases)
+struct lease *leases_change(struct leases *leases, int64_t id)
 {
-    struct leases grown = {.allocator = leases->allocator,
-                           .seed = leases->seed,
-                           .place_count = leases->place_count == 0 ? PLACES_MIN
-                                                                   : 2 * leases->place_count,
-                           .count = leases->count};
-
-    assert((grown.place_count & (grown.place_count - 1)) == 0);
-    grown.places = allocator_new(grown.allocator, grown.place_count * sizeof(grown.places[0]));
-    memset(grown.places, 0, grown.place_count * sizeof(grown.places[0]));
-    for (size_t i = 0; i < leases->place_count; i++) {
-        __builtin_prefetch(leases->places[(i + AHEAD_PLACES) & (leases->place_count - 1)]);
-        if (leases->places[i] != NULL)
-            grown.places[place_of(&grown, leases->places[i]->id)] = leases->places[i];
-    }
-    allocator_free(leases->allocator, leases->places,
-                   leases->place_count * sizeof(leases->places[0]));
-    *leases = grown;
+    announce_change(leases, id);
+    return leases_find(leases, id);
 }
 
 struct lease *leases_add(struct leases *leases, int64_t id, int64_t seconds)
 {
     struct lease *lease = allocator_new(leases->allocator, sizeof(*lease));
-    size_t at;
 
-    *lease = (struct lease){.id = id, .granted = seconds};
-    if (2 * (leases->count + 1) > leases->place_count)
-        grow(leases);
-    at = place_of(leases, id);
-    assert(leases->places[at] == NULL);
-    leases->places[at] = lease;
-    leases->count++;
-    assert(2 * leases->count <= leases->place_count);
+    *lease = (struct lease){.by_id.id = id, .granted = seconds};
+    announce_change(leases, id);
+    (void)id_table_add(&leases->table, &lease->by_id, leases->allocator); /* never fails */
     return lease;
 }
 
 void leases_remove(struct leases *leases, struct lease *lease)
 {
-    size_t mask = leases->place_count - 1;
-    size_t gap = place_of(leases, lease->id);
-
-    assert(leases->count > 0);
-    assert(leases->places[gap] == lease);
-    for (size_t at = (gap + 1) & mask; leases->places[at] != NULL; at = (at + 1) & mask) {
-        size_t home = home_of(leases, leases->places[at]->id);
-
-        if (((at - home) & mask) >= ((at - gap) & mask)) {
-            leases->places[gap] = leases->places[at];
-            gap = at;
-        }
-    }
-    leases->places[gap] = NULL;
-    leases->count--;
-    free_lease(leases->allocator, lease);
+    announce_change(leases, lease->by_id.id);
+    id_table_remove(&leases->table, &lease->by_id);
+    lease_keys_release(&lease->keys, leases->allocator);
+    allocator_free(leases->allocator, lease, sizeof(*lease));
 }
 
+/* *at is a bucket, plus the number of buckets for each of its leases that was returned already. */
 struct lease *leases_next(const struct leases *leases, size_t *at)
 {
-    while (*at < leases->place_count) {
-        struct lease *lease = leases->places[(*at)++];
+    size_t bucket_count = leases->table.bucket_count;
 
-        if (lease != NULL)
-            return lease;
+    while (bucket_count > 0) {
+        size_t bucket = *at % bucket_count;
+        struct id_link *link = id_table_chain(&leases->table, bucket);
+
+        for (size_t skipped = *at / bucket_count; skipped > 0; skipped--)
+            link = link->next;
+        if (link != NULL) {
+            *at += bucket_count;
+            return lease_of(link);
+        }
+        if (bucket + 1 == bucket_count)
+            break;
+        *at = bucket + 1;
     }
     return NULL;
 }

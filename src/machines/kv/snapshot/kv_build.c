@@ -53,7 +53,7 @@ bool kv_build_lease(struct kv *kv, int64_t id, int64_t seconds)
 
 void kv_build_remaining(struct kv *kv, int64_t id, int64_t seconds)
 {
-    struct lease *lease = leases_find(&kv->leases, id);
+    struct lease *lease = leases_change(&kv->leases, id);
 
     if (lease != NULL && seconds <= lease->granted)
         lease->remaining = seconds;
@@ -243,7 +243,7 @@ const char *kv_build_end_bulk(struct kv *kv, int64_t *ret_revision)
 
 struct key_states *kv_build_new_states(const struct kv *kv, struct key_states_memory memory)
 {
-    return key_states_new(memory, kv->leases.seed);
+    return key_states_new(memory, kv->leases.table.seed);
 }
 
 /* Adds a step that makes the same check as may_follow(). The state of a key is the result of

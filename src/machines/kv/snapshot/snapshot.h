@@ -6,10 +6,10 @@
  *     loader:  new -> add ... add -> finish -> a kv
  *     reader:  the same without a store: checks the bytes, and passes their entries to a visitor
  *
- * A snapshot shows the store as it was at snapshot_writer_new(). That call copies the leases, alarms, members
- * and users. The records up to its revision stay in the store, because compaction frees nothing until the last
- * writer is freed. So all the writer's work can be done in slices. Stores that applied the same commands write
- * the same bytes.
+ * A snapshot shows the store as it was at snapshot_writer_new(). That call copies the alarms, members and
+ * users, and begins a kv_lease_walk(). The records up to its revision stay in the store, because compaction frees
+ * nothing until the last writer is freed. So all the writer's work can be done in slices. Stores that applied the
+ * same commands write the same bytes.
  *
  * Numbers are little-endian; a varint has 7 bits a byte, lowest first; a checksum is XXH3, 64 bits.
  *

@@ -18,7 +18,6 @@
  * prefetching stops at the end of each page. */
 #define BYTES_AHEAD 2048u
 #define CACHE_LINE_BYTES 64u
-#define LEASES_AHEAD 16u /* This many leases are prefetched before they are read. */
 
 struct chunk {
     uint8_t *data; /* head and entries */
@@ -35,6 +34,7 @@ struct snapshot_writer {
     bool is_bare; /* the snapshot has no records */
     /* A copy of the leases. After measuring it is a heap, with the least id first. */
     struct snapshot_lease *leases;
+    struct lease_walk *lease_walk; /* fills that copy */
     uint64_t lease_count, leases_unheaped;
     uint8_t *small; /* the entries of the members, then those of the alarms */
     size_t members_bytes, small_bytes;
@@ -75,25 +75,24 @@ static void heap_sink(struct snapshot_lease *heap, uint64_t count, uint64_t at)
     }
 }
 
-static bool copy_leases(struct snapshot_writer *writer)
+static void copy_lease(void *context, const struct kv_lease *lease)
 {
-    const struct leases *leases = &writer->kv->leases;
+    struct snapshot_writer *writer = context;
 
-    writer->leases = malloc((leases->count + 1) * sizeof(writer->leases[0]));
-    if (writer->leases == NULL)
-        return false;
-    for (size_t i = 0; i < leases->place_count; i++) {
-        const struct lease *lease = leases->places[i];
+    assert(writer->lease_count < writer->header.lease_count);
+    writer->leases[writer->lease_count++] = (struct snapshot_lease){lease->id, lease->granted,
+                                                                    lease->remaining, lease->stamp};
+}
 
-        if (i + LEASES_AHEAD < leases->place_count)
-            __builtin_prefetch(leases->places[i + LEASES_AHEAD]);
-        if (lease != NULL)
-            writer->leases[writer->lease_count++] = (struct snapshot_lease){
-                lease->id, lease->granted, lease->remaining, lease->stamp};
-    }
-    writer->header.lease_count = writer->lease_count;
-    writer->leases_unheaped = writer->lease_count / 2;
-    return true;
+static bool begin_to_copy_leases(struct snapshot_writer *writer)
+{
+    size_t count = writer->kv->leases.table.count;
+
+    writer->header.lease_count = count;
+    writer->leases_unheaped = count / 2;
+    writer->leases = malloc((count + 1) * sizeof(writer->leases[0]));
+    writer->lease_walk = kv_lease_walk(writer->kv, copy_lease, writer);
+    return writer->leases != NULL && writer->lease_walk != NULL;
 }
 
 /* Does a slice of the work of arranging the copied leases as a binary heap. This happens while the
@@ -376,7 +375,6 @@ static void begin_walk(struct snapshot_writer *writer)
     writer->auth_added = 0;
     writer->position = 0;
     writer->last_main = 0;
-    writer->lease_count = writer->header.lease_count;
     writer->made = SNAPSHOT_HEADER_BYTES;
 }
 
@@ -394,7 +392,8 @@ struct snapshot_writer *snapshot_writer_new(const struct kv *kv)
                                               .leases_begun = kv->leases_begun,
                                               .auth_revision = kv->accounts.revision,
                                               .keyless = kv->keyless};
-    if (!copy_leases(writer) || !copy_small(writer) || !snapshot_auth_copy(kv, &writer->auth)) {
+    if (!begin_to_copy_leases(writer) || !copy_small(writer) ||
+        !snapshot_auth_copy(kv, &writer->auth)) {
         snapshot_writer_free(writer);
         return NULL;
     }
@@ -423,6 +422,7 @@ void snapshot_writer_free(struct snapshot_writer *writer)
     if (writer == NULL)
         return;
     kv_unpin(writer->kv);
+    lease_walk_free(writer->lease_walk);
     free(writer->leases);
     free(writer->small);
     free(writer->auth.data);
@@ -437,6 +437,7 @@ static void begin_reading(struct snapshot_writer *writer)
 
     writer->header.bytes = writer->made;
     writer->measured = true;
+    writer->lease_count = writer->header.lease_count;
     begin_walk(writer);
     if (data == NULL) {
         writer->failed = true;
@@ -451,7 +452,7 @@ bool snapshot_writer_measure(struct snapshot_writer *writer)
 {
     uint32_t visits = VISITS_PER_CALL;
 
-    if (!kv_settle(writer->kv, writer->header.revision))
+    if (!kv_settle(writer->kv, writer->header.revision) || lease_walk_some(writer->lease_walk))
         return true;
     heap_some(writer, &visits);
     while (!writer->measured && visits > 0)

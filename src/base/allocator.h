@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* allocator.h -- the allocator for all memory of machines/kv/. It counts the bytes, and calls a
+/* allocator.h -- an allocator that never fails, as for all memory of machines/kv/. It counts the bytes, and calls a
  * function when memory runs out. Callers know the sizes of their blocks, so blocks have no
  * headers. */
-#ifndef DECREE_KV_ALLOCATOR_H
-#define DECREE_KV_ALLOCATOR_H
+#ifndef DECREE_BASE_ALLOCATOR_H
+#define DECREE_BASE_ALLOCATOR_H
 
 #include <assert.h>
 #include <stddef.h>
