@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -20,12 +21,12 @@ static uv_loop_t loop;
 static struct memory_backend backend;
 static struct tasks tasks;
 static struct watch_hub *hub;
-static uint64_t now_ns, responses;
+static uint64_t now_ms, now_ns, responses;
 
 static uint64_t read_ms(void *context)
 {
     (void)context;
-    return 1;
+    return now_ms;
 }
 
 /* This clock is so fast that a turn has time for only one step. */
@@ -177,9 +178,137 @@ static void test_an_event_behind_a_large_revision_comes_once(void **state)
     assert_int_equal(stats.events, 1);
 }
 
+/* ---- crowds of watches ---- */
+
+#define CROWD 5000u
+#define SLICE_MAX 1024u /* A turn handles no more watches than this. */
+
+/* Returns a stream from malloc() with CROWD watches of the key "k", whose ids begin at 0. */
+static struct watch_stream *open_crowd(int64_t first)
+{
+    static const struct watch_sink PLAIN = {.send = take_response};
+    const struct watch_request request = {
+        .kind = WATCH_CREATE, .key = text("k"), .start_revision = first, .progress_notify = true};
+    struct watch_stream *stream = malloc(sizeof(*stream));
+
+    assert_non_null(stream);
+    watch_stream_open(stream, hub, &PLAIN);
+    for (unsigned i = 0; i < CROWD; i++)
+        assert_int_equal(watch_stream_request(stream, &request), 0);
+    responses = 0;
+    return stream;
+}
+
+static size_t count_in_place(const struct watch_stream *stream, enum watcher_place place)
+{
+    size_t count = 0;
+
+    for (struct list_link *at = stream->watchers.next; at != &stream->watchers; at = at->next)
+        count += list_owner(at, struct watcher, stream_link)->place == place;
+    return count;
+}
+
+/* Runs turns until no watch of the stream is in this place. */
+static void leave_in_slices(const struct watch_stream *stream, enum watcher_place place)
+{
+    for (size_t left = count_in_place(stream, place), turns = 0; left > 0; turns++) {
+        size_t before = left;
+
+        tasks_turn(&tasks);
+        left = count_in_place(stream, place);
+        assert_true(left + SLICE_MAX >= before);
+        assert_true(turns < 100);
+    }
+}
+
+static void test_a_crowd_resumes_and_catches_up_in_slices(void **state)
+{
+    static const struct watch_sink sink = {.send = take_response, .call = call_of};
+    struct watch_stream *stream = open_crowd(0);
+
+    (void)state;
+    stream->sink = &sink;
+    call_of(stream)->wants_writable = true;
+    assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
+    watch_hub_turn(hub);
+    call_of(stream)->wants_writable = false;
+    watch_stream_writable(stream);
+    assert_in_range(count_in_place(stream, WATCHER_BLOCKED), CROWD - SLICE_MAX, CROWD);
+    leave_in_slices(stream, WATCHER_BLOCKED);
+    leave_in_slices(stream, WATCHER_WAITING);
+    leave_in_slices(stream, WATCHER_BEHIND);
+    assert_int_equal(count_in_place(stream, WATCHER_SYNCED), CROWD);
+    assert_int_equal(responses, CROWD);
+    watch_stream_abandon(stream);
+}
+
+/* The first watch makes the group begin at revision 4, so both crowds have to wait for it. */
+static void test_waiting_crowds_enter_their_group_in_slices(void **state)
+{
+    struct watch_stream first, *late, *early;
+    struct watch_stats stats;
+
+    (void)state;
+    while (kv_revision(backend.kv) < 4)
+        assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
+    open_watch(&first, "k", 4);
+    late = open_crowd(3);
+    early = open_crowd(2);
+    assert_int_equal(count_in_place(early, WATCHER_WAITING), CROWD);
+    leave_in_slices(early, WATCHER_WAITING);
+    leave_in_slices(early, WATCHER_BEHIND);
+    watch_hub_stats(hub, &stats);
+    assert_int_equal(stats.behind, 0);
+    assert_int_equal(stats.events, 1 + 2 * CROWD + 3 * CROWD);
+    watch_stream_close(&first);
+    watch_stream_abandon(late);
+    watch_stream_abandon(early);
+}
+
+static void test_an_abandoned_crowd_goes_in_slices_and_gets_nothing(void **state)
+{
+    struct watch_stream *stream = open_crowd(0);
+
+    (void)state;
+    watch_stream_abandon(stream);
+    assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
+    watch_hub_turn(hub);
+    for (size_t left = CROWD; left > SLICE_MAX; left = stream->ids.count) {
+        tasks_turn(&tasks);
+        assert_in_range(left - stream->ids.count, 1, SLICE_MAX);
+    }
+    assert_int_equal(responses, 0);
+}
+
+/* During the round, the watch that is next is cancelled, and then the stream that is next ends. */
+static void test_a_crowd_gets_progress_in_slices(void **state)
+{
+    struct watch_stream *leaving = open_crowd(0), *staying = open_crowd(0);
+    struct watch_request cancel = {.kind = WATCH_CANCEL};
+
+    (void)state;
+    now_ms += 2000;
+    tasks_turn(&tasks);
+    assert_in_range(responses, 1, SLICE_MAX);
+    cancel.id = (int64_t)responses;
+    assert_int_equal(watch_stream_request(leaving, &cancel), 0);
+    tasks_turn(&tasks);
+    watch_stream_abandon(leaving);
+    responses = 0;
+    for (unsigned turn = 0; turn < 100; turn++) {
+        uint64_t before = responses;
+
+        tasks_turn(&tasks);
+        assert_in_range(responses - before, 0, SLICE_MAX);
+    }
+    assert_int_equal(responses, CROWD);
+    watch_stream_abandon(staying);
+}
+
 static int setup(void **state)
 {
     (void)state;
+    now_ms = 1;
     assert_int_equal(uv_loop_init(&loop), 0);
     memory_backend_init(&backend, &loop, NULL);
     tasks_init(&tasks, &(struct task_clock){NULL, read_ms, read_ns, NULL}, 0);
@@ -209,6 +338,10 @@ int main(void)
         TEST(test_no_event_is_made_for_a_full_stream),
         TEST(test_an_imported_revision_may_change_a_key_after_its_deletion),
         TEST(test_an_event_behind_a_large_revision_comes_once),
+        TEST(test_a_crowd_resumes_and_catches_up_in_slices),
+        TEST(test_waiting_crowds_enter_their_group_in_slices),
+        TEST(test_an_abandoned_crowd_goes_in_slices_and_gets_nothing),
+        TEST(test_a_crowd_gets_progress_in_slices),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

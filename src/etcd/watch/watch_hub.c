@@ -51,11 +51,35 @@ static void refund_watch(struct watch_stream *stream, size_t key_bytes)
 
 static void hub_free_watcher(struct watcher *watcher)
 {
+    struct progress_round *round = &watcher->stream->hub->round;
+
+    if (round->next == &watcher->stream_link)
+        round->next = round->next->next;
+    if (round->unserved == &watcher->stream_link)
+        round->unserved = NULL;
     refund_watch(watcher->stream, (size_t)watcher->key_size + watcher->range_end_size);
     hub_leave(watcher);
     list_remove(&watcher->stream_link);
     watcher_ids_remove(&watcher->stream->ids, watcher);
     free(watcher);
+}
+
+/* Frees one watcher of the abandoned streams, or one such stream that has none left. Returns false if
+ * nothing is left to free. */
+static bool free_abandoned(struct watch_hub *hub)
+{
+    struct watch_stream *stream;
+
+    if (list_alone(&hub->abandoned))
+        return false;
+    stream = list_owner(hub->abandoned.next, struct watch_stream, hub_link);
+    if (!list_alone(&stream->watchers)) {
+        hub_free_watcher(list_owner(stream->watchers.next, struct watcher, stream_link));
+        return true;
+    }
+    list_remove(&stream->hub_link);
+    free(stream);
+    return true;
 }
 
 /* ---- requests ---- */
@@ -110,6 +134,8 @@ static int add_watcher(struct watch_stream *stream, const struct watch_request *
         free(watcher);
         return DECREE_NOMEM;
     }
+    /* Abandoned watchers count in no account, so they must go as fast as new ones come. */
+    (void)free_abandoned(stream->hub);
     if (request->id == 0)
         stream->next_id++;
     list_append(&stream->watchers, &watcher->stream_link);
@@ -215,14 +241,38 @@ void watch_stream_open(struct watch_stream *stream, struct watch_hub *hub,
     list_append(&hub->streams, &stream->hub_link);
 }
 
+/* Places a slice of the watchers whose streams have got room. */
+static void place_resumed(struct watch_hub *hub)
+{
+    for (unsigned i = 0; i < HUB_SLICE_WATCHERS && !list_alone(&hub->resumed); i++)
+        hub_place(hub, list_owner(hub->resumed.next, struct watcher, place_link));
+    if (!list_alone(&hub->resumed))
+        tasks_add(hub->tasks, &hub->history);
+}
+
 void watch_stream_writable(struct watch_stream *stream)
 {
-    struct list_link blocked;
+    list_move_all(&stream->hub->resumed, &stream->blocked);
+    place_resumed(stream->hub);
+}
 
-    list_init(&blocked);
-    list_move_all(&blocked, &stream->blocked);
-    while (!list_alone(&blocked))
-        hub_place(stream->hub, list_owner(blocked.next, struct watcher, place_link));
+/* Lets the round of progress notifications continue with the stream after this link, or ends it. */
+static void notify_after(struct watch_hub *hub, struct list_link *link)
+{
+    hub->round = (struct progress_round){.stream = NULL};
+    if (link->next == &hub->streams)
+        return;
+    hub->round.stream = list_owner(link->next, struct watch_stream, hub_link);
+    hub->round.next = hub->round.stream->watchers.next;
+}
+
+static void unlink_stream(struct watch_stream *stream)
+{
+    struct watch_hub *hub = stream->hub;
+
+    if (hub->round.stream == stream)
+        notify_after(hub, &stream->hub_link);
+    list_remove(&stream->hub_link);
 }
 
 void watch_stream_close(struct watch_stream *stream)
@@ -230,7 +280,54 @@ void watch_stream_close(struct watch_stream *stream)
     while (!list_alone(&stream->watchers))
         hub_free_watcher(list_owner(stream->watchers.next, struct watcher, stream_link));
     assert(list_alone(&stream->blocked) && stream->charge.bytes == 0);
-    list_remove(&stream->hub_link);
+    unlink_stream(stream);
+}
+
+static int send_nothing(struct watch_stream *stream, const uint8_t *response, size_t size)
+{
+    (void)stream;
+    (void)response;
+    (void)size;
+    return DECREE_FULL;
+}
+
+static void fail_nobody(struct watch_stream *stream, enum etcd_error error)
+{
+    (void)stream;
+    (void)error;
+}
+
+/* An abandoned stream is full for ever, so its watchers get blocked when they have an event. */
+void watch_stream_abandon(struct watch_stream *stream)
+{
+    static const struct watch_sink NO_SINK = {.send = send_nothing, .fail = fail_nobody};
+    struct watch_hub *hub = stream->hub;
+
+    stream->sink = &NO_SINK;
+    stream->is_abandoned = true;
+    if (hub->large.served != NULL && hub->large.served->stream == stream)
+        hub_block(hub->large.served);
+    if (stream->charge.client != NULL)
+        budget_watches_remove(&stream->charge, stream->charge.bytes);
+    unlink_stream(stream);
+    list_append(&hub->abandoned, &stream->hub_link);
+    tasks_add(hub->tasks, &hub->removal);
+}
+
+static void remove_some(struct task *task)
+{
+    struct watch_hub *hub = list_owner(task, struct watch_hub, removal);
+
+    for (unsigned i = 0; i < HUB_SLICE_WATCHERS; i++)
+        if (!free_abandoned(hub))
+            return;
+    tasks_add(hub->tasks, task);
+}
+
+static void remove_all(struct task *task)
+{
+    while (free_abandoned(list_owner(task, struct watch_hub, removal)))
+        continue;
 }
 
 /* The default size at which a response is split into fragments. As in etcd, it is the limit of a
@@ -576,8 +673,10 @@ static void read_history(struct watch_hub *hub, struct watch_group *group)
 {
     if (hub->large.group == group)
         return;
-    if (list_alone(&group->members))
-        hub_begin_sweep(hub, group);
+    if (list_alone(&group->members) || group->is_filling)
+        hub_fill_group(hub, group);
+    if (group->is_filling)
+        return;
     if (!list_alone(&group->members))
         skip_compacted(hub, group);
     if (!list_alone(&group->members) && group->next < hub->synced.next &&
@@ -607,6 +706,7 @@ static void continue_history(struct task *task)
 
     watch_hub_turn(hub);
     hub_large_turn(hub);
+    place_resumed(hub);
     group = any_group_behind(hub);
     if (group != NULL)
         read_history(hub, group);
@@ -633,32 +733,47 @@ static bool send_progress(struct watch_hub *hub, struct watcher *watcher)
     return error != DECREE_FULL;
 }
 
-/* Sends progress notifications to a stream's watchers. If the stream runs out of room, the next
- * round begins with the first watcher that was left out. So every watcher gets its turn. */
-static void notify_stream(struct watch_stream *stream)
+/* If a stream has run out of room, its next round begins with the first watcher that was left out.
+ * So every watcher gets its turn. */
+static void begin_next_round_at(struct watch_stream *stream, struct list_link *unserved)
 {
-    struct list_link *unserved = NULL;
-
-    for (struct list_link *at = stream->watchers.next; at != &stream->watchers; at = at->next) {
-        struct watcher *watcher = list_owner(at, struct watcher, stream_link);
-
-        if (watcher->progress_notify && !send_progress(stream->hub, watcher) && unserved == NULL)
-            unserved = at;
-    }
     if (unserved == NULL)
         return;
     list_remove(&stream->watchers);
     list_append(unserved, &stream->watchers);
 }
 
+/* Notifies the round's next watcher, or moves on to the next stream. */
+static void notify_next(struct watch_hub *hub)
+{
+    struct progress_round *round = &hub->round;
+    struct watcher *watcher;
+
+    if (round->next == &round->stream->watchers) {
+        begin_next_round_at(round->stream, round->unserved);
+        notify_after(hub, &round->stream->hub_link);
+        return;
+    }
+    watcher = list_owner(round->next, struct watcher, stream_link);
+    round->next = round->next->next;
+    if (watcher->progress_notify && !send_progress(hub, watcher) && round->unserved == NULL)
+        round->unserved = &watcher->stream_link;
+}
+
 static void notify_progress(struct task *task)
 {
     struct watch_hub *hub = list_owner(task, struct watch_hub, progress);
 
-    tasks_add_in(hub->tasks, task, hub->progress_ms);
     watch_hub_turn(hub);
-    for (struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next)
-        notify_stream(list_owner(at, struct watch_stream, hub_link));
+    if (!hub->is_notifying)
+        notify_after(hub, &hub->streams);
+    for (unsigned i = 0; i < HUB_SLICE_WATCHERS && hub->round.stream != NULL; i++)
+        notify_next(hub);
+    hub->is_notifying = hub->round.stream != NULL;
+    if (hub->is_notifying)
+        tasks_add(hub->tasks, task);
+    else
+        tasks_add_in(hub->tasks, task, hub->progress_ms);
 }
 
 /* ---- the hub ---- */
@@ -677,10 +792,13 @@ struct watch_hub *watch_hub_new(struct backend *backend, struct tasks *tasks, ui
     hub->fragment_bytes = FRAGMENT_BYTES;
     task_init(&hub->history, continue_history, NULL);
     task_init(&hub->progress, notify_progress, NULL);
+    task_init(&hub->removal, remove_some, remove_all);
     tasks_add_in(tasks, &hub->progress, progress_ms);
     hub->batch.bytes_max = backend->memory != NULL ? (size_t)backend->memory->budget.whole_event / 4
                                                    : SIZE_MAX / 16;
     list_init(&hub->streams);
+    list_init(&hub->abandoned);
+    list_init(&hub->resumed);
     hub_places_init(hub, seed);
     return hub;
 }
@@ -699,7 +817,7 @@ void watch_hub_free(struct watch_hub *hub)
 {
     if (hub == NULL)
         return;
-    assert(list_alone(&hub->streams));
+    assert(list_alone(&hub->streams) && list_alone(&hub->abandoned));
     assert(!task_is_queued(&hub->history) && !task_is_queued(&hub->progress));
     assert(hub->synced.set.watch_count == 0);
     assert(any_group_behind(hub) == NULL);
@@ -724,7 +842,7 @@ static uint64_t count_links(const struct list_link *list)
 void watch_hub_stats(const struct watch_hub *hub, struct watch_stats *ret_stats)
 {
     *ret_stats = (struct watch_stats){.events = hub->events};
-    ret_stats->behind = count_links(&hub->large.watchers);
+    ret_stats->behind = count_links(&hub->large.watchers) + count_links(&hub->resumed);
     for (unsigned i = 0; i < HUB_BEHIND_GROUPS; i++)
         ret_stats->behind += count_links(&hub->behind[i].waiting) +
                              count_links(&hub->behind[i].members);

@@ -67,6 +67,7 @@ struct watch_stream { /* the owner provides this memory */
     struct budget_watches charge;
     int64_t next_id;
     bool request_waits; /* The last request has returned FULL. */
+    bool is_abandoned;
 };
 
 /* Makes a hub, which holds all watches of a member. `seed` is for its hash tables. progress_ms is
@@ -111,5 +112,9 @@ void watch_stream_writable(struct watch_stream *stream);
 
 /* Removes the stream and its watches. */
 void watch_stream_close(struct watch_stream *stream);
+
+/* Works like watch_stream_close(), for a stream that may have very many watches. The stream must begin
+ * a block from malloc(), which the hub frees when it has removed them all, in slices. */
+void watch_stream_abandon(struct watch_stream *stream);
 
 #endif

@@ -21,12 +21,16 @@
 #define HUB_BEHIND_GROUPS 10u
 #define HUB_FIRST_LAG 64
 
+/* Work on many watchers is done in slices of this many. */
+#define HUB_SLICE_WATCHERS 512u
+
 /* Watchers that get the same revisions at the same time. */
 struct watch_group {
     struct watch_set set;
     struct list_link members; /* the watchers, linked by place_link */
     int64_t next;             /* the next revision that they get */
     struct list_link waiting; /* watchers that need earlier revisions, linked by place_link */
+    bool is_filling; /* The group reads nothing yet, because more waiting watchers are to enter. */
 };
 
 /* The state of sending a revision with very many changes, which takes several turns; see
@@ -63,12 +67,21 @@ struct spooled_events {
 /* A watcher may ask for prev_kv, for fragments, for both or for neither. */
 #define HUB_RESPONSE_FORMS 4u
 
+/* How far a round of progress notifications has come. It is all zero between two rounds. */
+struct progress_round {
+    struct watch_stream *stream;
+    /* the stream_link of its next watcher, and of the first one that has found no room, or NULL */
+    struct list_link *next, *unserved;
+};
+
 struct watch_hub {
     struct tasks *tasks;
     /* This task is queued while any watcher has to catch up with earlier revisions. */
     struct task history;
     struct task progress;
     uint32_t progress_ms;
+    struct progress_round round;
+    bool is_notifying; /* The task `progress` is queued to continue a round. */
     struct backend *backend;
     /* The sets of watchers use this allocator, which returns the block `spare`. */
     struct allocator allocator;
@@ -78,7 +91,11 @@ struct watch_hub {
     struct watch_group synced, behind[HUB_BEHIND_GROUPS];
     struct prng prng;
     struct watch_large large;
-    struct list_link streams; /* all streams, linked by hub_link */
+    struct list_link streams;   /* all streams, linked by hub_link */
+    struct list_link abandoned; /* the streams whose watchers the task `removal` frees */
+    struct task removal;
+    /* Blocked watchers whose stream has room again, linked by place_link. `history` places them. */
+    struct list_link resumed;
     /* The last seen value of backend.store_changes. A difference means that the store was
      * replaced. */
     uint64_t store_changes;
@@ -100,7 +117,8 @@ static inline int64_t hub_revision(const struct watch_hub *hub)
 /* Returns true if the stream waits for its client to read. No event is made for it meanwhile. */
 static inline bool hub_stream_is_full(struct watch_stream *stream)
 {
-    return stream->sink->call != NULL && stream->sink->call(stream)->wants_writable;
+    return stream->is_abandoned ||
+           (stream->sink->call != NULL && stream->sink->call(stream)->wants_writable);
 }
 
 /* Returns the size above which a response for this stream goes to a spool. It is 0 while the
@@ -131,11 +149,11 @@ void hub_wait(struct watch_hub *hub, struct watcher *watcher);
 /* Adds the watcher to hub->large.watchers, which get a revision with very many changes. */
 void hub_enter_large(struct watch_hub *hub, struct watcher *watcher);
 
-/* Moves all watchers of the group to hub->synced, the group that is up to date. */
+/* Moves a slice of the watchers of the group to hub->synced, the group that is up to date. */
 void hub_promote(struct watch_hub *hub, struct watch_group *group);
 
-/* Moves the watchers that wait for an empty group into it. */
-void hub_begin_sweep(struct watch_hub *hub, struct watch_group *group);
+/* Moves a slice of the waiting watchers into a group that is empty or is_filling. */
+void hub_fill_group(struct watch_hub *hub, struct watch_group *group);
 
 /* Ends the stream after send() has returned an error other than FULL. */
 void hub_fail_stream(struct watch_stream *stream, int error);

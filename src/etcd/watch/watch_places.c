@@ -166,7 +166,7 @@ void hub_wait(struct watch_hub *hub, struct watcher *watcher)
 void hub_promote(struct watch_hub *hub, struct watch_group *group)
 {
     assert(group->next == hub->synced.next);
-    while (!list_alone(&group->members)) {
+    for (unsigned i = 0; i < HUB_SLICE_WATCHERS && !list_alone(&group->members); i++) {
         struct watcher *watcher = first_of(&group->members);
 
         hub_leave(watcher);
@@ -174,20 +174,19 @@ void hub_promote(struct watch_hub *hub, struct watch_group *group)
     }
 }
 
-void hub_begin_sweep(struct watch_hub *hub, struct watch_group *group)
+void hub_fill_group(struct watch_hub *hub, struct watch_group *group)
 {
-    assert(list_alone(&group->members));
-    group->next = INT64_MAX;
-    for (struct list_link *at = group->waiting.next; at != &group->waiting; at = at->next) {
-        const struct watcher *watcher = list_owner(at, struct watcher, place_link);
+    if (list_alone(&group->members))
+        group->next = INT64_MAX;
+    else
+        assert(group->is_filling);
+    for (unsigned i = 0; i < HUB_SLICE_WATCHERS && !list_alone(&group->waiting); i++) {
+        struct watcher *watcher = first_of(&group->waiting);
 
         if (watcher->next < group->next)
             group->next = watcher->next;
-    }
-    while (!list_alone(&group->waiting)) {
-        struct watcher *watcher = first_of(&group->waiting);
-
         hub_leave(watcher);
         enter_group(hub, watcher, group);
     }
+    group->is_filling = !list_alone(&group->waiting);
 }

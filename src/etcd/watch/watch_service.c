@@ -12,8 +12,8 @@
  */
 #include "services.h"
 
-#include <assert.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "rights.h"
 #include "spool.h"
@@ -21,12 +21,12 @@
 
 #define REFUSAL_BYTES 160u
 
+/* The call's state points to this block, which outlives the call; see watch_stream_abandon(). */
 struct watch_call {
     struct watch_stream stream; /* must be the first field */
     struct spool waiting;       /* a response that is being sent in pieces */
+    struct grpc_call *call;
 };
-
-_Static_assert(sizeof(struct watch_call) <= GRPC_STATE_BYTES, "a call has room for its stream");
 
 static struct spool *watch_spool_of(struct watch_stream *stream)
 {
@@ -35,12 +35,12 @@ static struct spool *watch_spool_of(struct watch_stream *stream)
 
 static struct watch_stream *watch_stream_of(struct grpc_call *call)
 {
-    return (struct watch_stream *)(void *)call->state;
+    return *(struct watch_stream **)(void *)call->state;
 }
 
 static struct grpc_call *watch_call_of(struct watch_stream *stream)
 {
-    return list_owner(stream, struct grpc_call, state);
+    return list_owner(stream, struct watch_call, stream)->call;
 }
 
 /* Sends more of the response that waits in the spool. Returns 0 once all of it is sent. */
@@ -109,8 +109,15 @@ static const struct watch_sink SINK = {send_response,    watch_call_fail, send_w
 static void watch_call_open(struct grpc_call *call)
 {
     const struct services *services = grpc_context(call);
+    struct watch_call *own = calloc(1, sizeof(*own));
 
-    watch_stream_open(watch_stream_of(call), services->watch_hub, &SINK);
+    if (own == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return;
+    }
+    own->call = call;
+    *(struct watch_stream **)(void *)call->state = &own->stream;
+    watch_stream_open(&own->stream, services->watch_hub, &SINK);
 }
 
 static enum etcd_error watch_call_verdict(struct grpc_call *call,
@@ -151,7 +158,7 @@ static int watch_call_message(struct grpc_call *call, const uint8_t *message, si
 
 static void watch_call_half_close(struct grpc_call *call)
 {
-    assert(watch_stream_of(call)->hub != NULL);
+    (void)call;
 }
 
 static void watch_call_writable(struct grpc_call *call)
@@ -170,8 +177,10 @@ static void watch_call_writable(struct grpc_call *call)
 
 static void watch_call_gone(struct grpc_call *call)
 {
+    if (watch_stream_of(call) == NULL)
+        return;
     spool_release(watch_spool_of(watch_stream_of(call)));
-    watch_stream_close(watch_stream_of(call));
+    watch_stream_abandon(watch_stream_of(call));
 }
 
 const struct grpc_stream_handler watch_handler = {
