@@ -180,11 +180,21 @@ static void settle(struct world *world)
         turn(world, true);
 }
 
+static bool wants_a_turn(const struct world *world)
+{
+    for (size_t i = 0; i < 2; i++)
+        if (!world->sides[i].closed && task_is_queued(&world->sides[i].lessor->turn))
+            return true;
+    return false;
+}
+
 static void pass(struct world *world, unsigned seconds)
 {
     for (unsigned i = 0; i < seconds * 1000 / STEP_MS; i++) {
         clock_ns += STEP_MS * MS_NS;
         settle(world);
+        for (int slice = 0; slice < MANY / 100 && wants_a_turn(world); slice++)
+            turn(world, false);
     }
 }
 
@@ -752,7 +762,12 @@ static void test_very_many_leases_begin_in_slices(void **state)
         assert_in_range(next->wheel.count - armed, 0, MANY / 8);
     }
     assert_int_equal(next->state, LESSOR_LEADS);
-    pass(world, 6);
+    /* A log that takes nothing gets only a few checkpoints, which it would apply in one turn. */
+    world->sides[1].held = true;
+    pass(world, 3);
+    assert_int_equal(next->checkpoints_under_way, LESSOR_CHECKPOINTS_OPEN_MAX);
+    world->sides[1].held = false;
+    pass(world, 3);
     assert_int_equal(count_written_down(world), MANY);
     pass(world, 22);
     kv_stats(world->sides[0].kv, &stats);

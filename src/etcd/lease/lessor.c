@@ -235,6 +235,19 @@ static void check_lease(void *context, struct deadline *deadline)
     list_append(&lessor->ended, &deadline->link);
 }
 
+/* Checks a slice of the leases that are due. The wheel waits for the checkpoints under way, but only
+ * until the next tick, because it also finds the leases that have ended. */
+static void check_some_leases(struct lessor *lessor)
+{
+    if (lessor_checkpoints_wait(lessor) && !lessor->log_is_slow)
+        return;
+    if (deadline_wheel_turn_some(&lessor->wheel, lessor->now_ms, LESSOR_CHECKS_PER_TURN,
+                                 check_lease, lessor))
+        lessor_wake(lessor);
+    else
+        lessor->postponed_count = 0;
+}
+
 /* ---- expiries ---- */
 
 /* Handles the completion of a command that revokes an expired lease. If the store has refused it,
@@ -345,11 +358,7 @@ static void lessor_lead(struct lessor *lessor)
     assert(lessor->state == LESSOR_LEADS);
     if (lessor->proof == LESSOR_PROOF_ARRIVED)
         use_proof(lessor);
-    if (deadline_wheel_turn_some(&lessor->wheel, lessor->now_ms, LESSOR_CHECKS_PER_TURN,
-                                 check_lease, lessor))
-        lessor_wake(lessor);
-    else
-        lessor->postponed_count = 0;
+    check_some_leases(lessor);
     lessor_propose_checkpoints(lessor);
     if (has_recent_proof(lessor))
         lessor_renew_here(lessor, &lessor->new_renewals);
@@ -475,6 +484,7 @@ void lessor_tick(struct lessor *lessor)
 {
     lessor->has_work = true;
     lessor->checkpoints_left = LESSOR_CHECKPOINTS_PER_TICK;
+    lessor->log_is_slow = lessor_checkpoints_wait(lessor);
     lessor_report_late_renewals(lessor);
 }
 

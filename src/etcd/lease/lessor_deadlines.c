@@ -111,6 +111,8 @@ static void on_checkpoint(void *argument, int error, decree_slot slot, void *res
     (void)slot;
     (void)result;
     assert(lessor->checkpoints_under_way > 0);
+    if (lessor_checkpoints_wait(lessor))
+        lessor_wake(lessor);
     lessor->checkpoints_under_way--;
     if (error != 0) { /* The member is stopping, or waits for a repair. */
         lessor->checkpointing_all = false;
@@ -158,7 +160,7 @@ static void propose_added(struct lessor *lessor)
     struct kv_lease lease;
     size_t count = 0;
 
-    if (lessor->checkpoints_left == 0)
+    if (lessor->checkpoints_left == 0 || lessor_checkpoints_wait(lessor))
         return;
     for (size_t i = 0; i < lessor->checkpoint_count; i++)
         count += read_remaining(lessor, lease_table_find(&lessor->table, lessor->checkpoint_ids[i]),

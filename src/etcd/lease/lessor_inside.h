@@ -17,8 +17,8 @@
 #define LESSOR_SECOND_MS 1000u
 #define LESSOR_TICK_MS 100u
 /* When all leases are visited, one turn covers this many buckets of the table. */
-#define LESSOR_BUCKETS_PER_TURN 1024u
-#define LESSOR_CHECKS_PER_TURN 1024u /* One turn looks at this many deadlines of the wheel. */
+#define LESSOR_BUCKETS_PER_TURN 256u
+#define LESSOR_CHECKS_PER_TURN 512u /* One turn looks at this many deadlines of the wheel. */
 
 /* A leader renews a lease without the log only if its proof of leadership is at most this old. A
  * new leader gives all leases this much extra time. */
@@ -28,6 +28,9 @@
 #define LESSOR_CHECKPOINTS_MAX 1024u
 /* One tick proposes at most this many commands with remaining times. */
 #define LESSOR_CHECKPOINTS_PER_TICK 8u
+/* Of very many leases, at most this many such commands are under way. More would be applied in one
+ * turn. */
+#define LESSOR_CHECKPOINTS_OPEN_MAX 2u
 /* The remaining time of a lease that nobody renews is written to the log at least this often. */
 #define LESSOR_CHECKPOINT_EVERY_MS 60000u
 
@@ -101,6 +104,7 @@ struct lessor {
     unsigned checkpoints_under_way; /* checkpoint commands that are proposed, but not completed */
     size_t
         postponed_count; /* leases that found no room in checkpoint_ids since the wheel last stood still */
+    bool log_is_slow; /* lessor_checkpoints_wait() held at the last tick. */
     bool checkpointing_all;
     /* While checkpointing_all is set, a lease needs no checkpoint if its recorded time is at most
      * this many seconds too high. */
@@ -132,6 +136,13 @@ static inline uint64_t lessor_clock_ms(const struct lessor *lessor)
 static inline bool lessor_has_begun(const struct lessor *lessor)
 {
     return lessor->state == LESSOR_ARMS || lessor->state == LESSOR_LEADS;
+}
+
+/* Returns true if the next checkpoint command has to wait until one under way is applied. */
+static inline bool lessor_checkpoints_wait(const struct lessor *lessor)
+{
+    return lessor->checkpoints_under_way >= LESSOR_CHECKPOINTS_OPEN_MAX &&
+           lessor->table.count > LESSOR_CHECKPOINTS_MAX && !lessor->is_closing;
 }
 
 /* Notes that the lessor has work, and schedules its turn at once. */

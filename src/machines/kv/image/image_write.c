@@ -613,7 +613,7 @@ static bool write_rest(struct image_writer *writer)
             return true;
         }
     }
-    writer->out.work_ns += IMAGE_WORK_NS / 2; /* leases are sorted while they are read */
+    writer->out.work_ns += IMAGE_WORK_NS / 2;
     image_out_complete(&writer->out, IMAGE_REST);
     if (size < left)
         return true;

@@ -12,7 +12,7 @@
 
 #include "kv.h"
 
-#define WALK_SLICE_BUCKETS 1024u
+#define WALK_SLICE_BUCKETS 512u
 
 static struct lease *lease_of(struct id_link *link)
 {

@@ -14,6 +14,7 @@
 #include "snapshot_format.h"
 
 #define VISITS_PER_CALL 1024u
+#define SINKS_PER_CALL 256u /* Each of these steps of sorting may miss the cache ten times. */
 /* A walk prefetches the bytes that lie this far after a record, because the processor's own
  * prefetching stops at the end of each page. */
 #define BYTES_AHEAD 2048u
@@ -32,10 +33,10 @@ struct snapshot_writer {
     struct snapshot_header header;
     bool measured, failed;
     bool is_bare; /* the snapshot has no records */
-    /* A copy of the leases. After measuring it is a heap, with the least id first. */
+    /* A copy of the leases. Measuring sorts it, with the least id last. */
     struct snapshot_lease *leases;
     struct lease_walk *lease_walk; /* fills that copy */
-    uint64_t lease_count, leases_unheaped;
+    uint64_t lease_count, leases_unheaped, leases_unsorted;
     uint8_t *small; /* the entries of the members, then those of the alarms */
     size_t members_bytes, small_bytes;
     struct snapshot_auth auth;
@@ -90,17 +91,24 @@ static bool begin_to_copy_leases(struct snapshot_writer *writer)
 
     writer->header.lease_count = count;
     writer->leases_unheaped = count / 2;
+    writer->leases_unsorted = count;
     writer->leases = malloc((count + 1) * sizeof(writer->leases[0]));
     writer->lease_walk = kv_lease_walk(writer->kv, copy_lease, writer);
     return writer->leases != NULL && writer->lease_walk != NULL;
 }
 
-/* Does a slice of the work of arranging the copied leases as a binary heap. This happens while the
- * snapshot is measured. */
-static void heap_some(struct snapshot_writer *writer, uint32_t *visits)
+/* Does a slice of the heapsort of the copied leases. Returns true if there is more to do. */
+static bool sort_some(struct snapshot_writer *writer)
 {
-    for (; writer->leases_unheaped > 0 && *visits > 0; --*visits)
-        heap_sink(writer->leases, writer->header.lease_count, --writer->leases_unheaped);
+    unsigned left = SINKS_PER_CALL;
+
+    for (; writer->leases_unheaped > 0 && left > 0; left--)
+        heap_sink(writer->leases, writer->leases_unsorted, --writer->leases_unheaped);
+    for (; writer->leases_unsorted > 0 && left > 0; left--) {
+        swap_leases(&writer->leases[0], &writer->leases[--writer->leases_unsorted]);
+        heap_sink(writer->leases, writer->leases_unsorted, 0);
+    }
+    return writer->leases_unsorted > 0;
 }
 
 static struct command command_of(const struct kv_member *member)
@@ -255,9 +263,7 @@ static bool add_leases(struct snapshot_writer *writer)
         if (room == NULL)
             continue;
         writer_init(&to, room, SNAPSHOT_LEASE_BYTES);
-        snapshot_lease_write(&to, &writer->leases[0]);
-        writer->leases[0] = writer->leases[writer->lease_count];
-        heap_sink(writer->leases, writer->lease_count, 0);
+        snapshot_lease_write(&to, &writer->leases[writer->lease_count]);
     }
     return writer->lease_count > 0;
 }
@@ -452,9 +458,9 @@ bool snapshot_writer_measure(struct snapshot_writer *writer)
 {
     uint32_t visits = VISITS_PER_CALL;
 
-    if (!kv_settle(writer->kv, writer->header.revision) || lease_walk_some(writer->lease_walk))
+    if (!kv_settle(writer->kv, writer->header.revision) || lease_walk_some(writer->lease_walk) ||
+        sort_some(writer))
         return true;
-    heap_some(writer, &visits);
     while (!writer->measured && visits > 0)
         if (!make_chunk(writer, &visits))
             begin_reading(writer);
