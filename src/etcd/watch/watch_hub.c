@@ -47,6 +47,8 @@ static void refund_watch(struct watch_stream *stream, size_t key_bytes)
 {
     if (stream->charge.client != NULL)
         budget_watches_remove(&stream->charge, WATCH_BYTES + 2 * key_bytes);
+    else if (stream->charge.bytes > 0) /* watch_stream_abandon() has left only the sum. */
+        stream->charge.bytes -= WATCH_BYTES + 2 * key_bytes;
 }
 
 static void hub_free_watcher(struct watcher *watcher)
@@ -77,7 +79,7 @@ static bool free_abandoned(struct watch_hub *hub)
         hub_free_watcher(list_owner(stream->watchers.next, struct watcher, stream_link));
         return true;
     }
-    list_remove(&stream->hub_link);
+    watch_stream_close(stream);
     free(stream);
     return true;
 }
@@ -134,8 +136,6 @@ static int add_watcher(struct watch_stream *stream, const struct watch_request *
         free(watcher);
         return DECREE_NOMEM;
     }
-    /* Abandoned watchers count in no account, so they must go as fast as new ones come. */
-    (void)free_abandoned(stream->hub);
     if (request->id == 0)
         stream->next_id++;
     list_append(&stream->watchers, &watcher->stream_link);
@@ -151,6 +151,8 @@ static int create(struct watch_stream *stream, const struct watch_request *reque
     size_t key_bytes = watch_request_key(request).size + request->range_end.size;
     int error;
 
+    /* Abandoned watchers count in no account, so they must go as fast as new ones come. */
+    (void)free_abandoned(stream->hub);
     complete.key = watch_request_key(request);
     response.header = hub_header(stream->hub, request->start_revision != 0
                                                   ? hub_revision(stream->hub)
@@ -302,13 +304,16 @@ void watch_stream_abandon(struct watch_stream *stream)
 {
     static const struct watch_sink NO_SINK = {.send = send_nothing, .fail = fail_nobody};
     struct watch_hub *hub = stream->hub;
+    size_t charged = stream->charge.bytes;
 
+    /* The account belongs to a port, which may be gone before the watchers are. */
+    if (charged > 0)
+        budget_watches_remove(&stream->charge, charged);
+    stream->charge.bytes = charged;
     stream->sink = &NO_SINK;
     stream->is_abandoned = true;
     if (hub->large.served != NULL && hub->large.served->stream == stream)
         hub_block(hub->large.served);
-    if (stream->charge.client != NULL)
-        budget_watches_remove(&stream->charge, stream->charge.bytes);
     unlink_stream(stream);
     list_append(&hub->abandoned, &stream->hub_link);
     tasks_add(hub->tasks, &hub->removal);
