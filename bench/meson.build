@@ -17,6 +17,8 @@ benchmarks = [
   executable('kube_load', 'kube_load.c', 'kube_objects.c', 'kube_traffic.c', raw_http2, dependencies: [base_dep, ssl_dep, math_dep],
     build_by_default: false),
   executable('lease_load', 'lease_load.c', raw_http2, dependencies: ssl_dep, build_by_default: false),
+  shared_module('turn_meter', 'turn_meter.c', name_prefix: '', dependencies: cc.find_library('dl', required: false),
+    build_by_default: false),
   executable('delay_line', 'delay_line.c', build_by_default: false),
   executable('node_bench', 'node_bench.c', 'three.c', dependencies: node_dep, build_by_default: false),
   executable('node_bench_polling', 'node_bench.c', 'three.c', c_args: '-DSPIN_US=250u', dependencies: node_dep, build_by_default: false),
