@@ -8,7 +8,7 @@
 #define BULK_PUTS_MAX 128u /* etcd's default limit of a txn */
 #define BULK_BYTES 400000u
 #define TXN_RANGES 100u
-#define LEASE_SECONDS 600u
+#define LEASE_SECONDS 3600u /* No lease ends during a case. */
 #define PAGE_KEYS 500u
 #define PAGE_KEYS_WITHOUT_VALUES 10000u
 #define REPEAT_NS UINT64_C(50000000)
