@@ -700,15 +700,20 @@ static size_t window_calls_max(const struct mover *mover)
     return (size_t)min_u64(max_u64(calls, WINDOW_CALLS_MIN), link->calls_max(link->context));
 }
 
-/* Adapts the length of windows. If many calls did nothing, the next window is as long as the
- * part that has worked. Otherwise it is to take WINDOW_MS, but grows to twice its length at most. */
+/* Adapts the length of windows. If many calls did nothing, the next window is up to half
+ * shorter. Otherwise it is to take WINDOW_MS. It doubles at most, and grows slowly once
+ * calls were wasted, because they cost etcd as much as the others. */
 static void fit_window(struct mover_work *work, const struct window *window, size_t made,
                        uint64_t took_ms)
 {
-    if (8 * made < 7 * window->count)
-        work->window_calls = window->calls * made / window->count;
-    else if (window->is_full || took_ms > WINDOW_MS)
-        work->window_calls = window->calls_max * WINDOW_MS / max_u64(took_ms, WINDOW_MS / 2);
+    uint64_t least_ms = work->has_wasted_calls ? WINDOW_MS / 8 * 7 : WINDOW_MS / 2;
+
+    if (8 * made < 7 * window->count) {
+        work->window_calls = max_u64(window->calls * made / window->count, window->calls / 2);
+        work->has_wasted_calls = true;
+    } else if (window->is_full || took_ms > WINDOW_MS) {
+        work->window_calls = window->calls_max * WINDOW_MS / max_u64(took_ms, least_ms);
+    }
 }
 
 /* Sends etcd many revisions at once, beginning with the change at the index `at`. etcd must be
