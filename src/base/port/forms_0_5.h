@@ -230,15 +230,18 @@ static inline struct peer_message form_0_5_read(const struct peer_message *messa
 {
     struct peer_message typed = *message;
 
-    if (message->protocol == PEER_PAXOS && form_0_5_member(message, room))
-        typed = (struct peer_message){.protocol = PEER_MEMBER, .u.member = room};
-    else if (peer_extra_is_set(&message->extra))
+    if (peer_extra_is_set(&message->extra))
         return typed;
     if (message->protocol == PEER_REGISTER && message->u.reg->type == DECREE_REGISTER_ACCEPTED)
         typed.extra.stamp = (struct stamp){message->u.reg->first, message->u.reg->next};
-    else if (message->protocol == PEER_PAXOS &&
-             (typed.protocol == PEER_PAXOS || room->type != MEMBER_GREETING))
-        typed.extra = form_0_5_extra(message->u.paxos);
+    if (message->protocol != PEER_PAXOS)
+        return typed;
+    if (form_0_5_member(message, room)) {
+        typed = (struct peer_message){.protocol = PEER_MEMBER, .u.member = room};
+        if (room->type == MEMBER_GREETING) /* Its fields hold `checked`. */
+            return typed;
+    }
+    typed.extra = form_0_5_extra(message->u.paxos);
     return typed;
 }
 
