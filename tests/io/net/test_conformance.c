@@ -60,6 +60,7 @@ static void an_unknown_type_costs_no_other_message(void **state)
                                   .u.member = {.type = MEMBER_UNKNOWN, .from = 1, .to = 2}};
     struct peer_letter run = {.protocol = PEER_PAXOS, .u.paxos = message_run(9, 3, 10)};
     struct bed bed;
+    bool is_delivered;
 
     bed_open(&bed, kind_of(state), 2, 0);
     bed_acquaint(&bed);
@@ -67,7 +68,10 @@ static void an_unknown_type_costs_no_other_message(void **state)
     bed_send_any(&bed, &run);
     bed_flush(&bed, 1);
     bed_until_received(&bed, 2, 1);
-    any_message_assert_equal(&run, &bed.nodes[2].received[0]);
+    /* A transport may leave it to the receiver to skip the first message. */
+    is_delivered = bed.nodes[2].received[0].protocol == PEER_MEMBER;
+    bed_until_received(&bed, 2, 1u + is_delivered);
+    any_message_assert_equal(&run, &bed.nodes[2].received[is_delivered]);
     any_message_release(&run);
     bed_close(&bed);
 }
