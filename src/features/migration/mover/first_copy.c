@@ -302,7 +302,8 @@ static bool on_download(void *argument, uint64_t bytes, uint64_t total_bytes)
     return mover_is_current(mover) && mover_note(mover, mover->progress.activity);
 }
 
-bool first_copy_download(struct mover *mover, struct bolt_file *ret_file)
+/* Downloads a snapshot of etcd. first_copy_drop_download() has to follow, also after a failure. */
+static bool first_copy_download(struct mover *mover, struct bolt_file *ret_file)
 {
     const struct link_port *link = &mover->remote.link;
     char reason[LINK_TEXT_BYTES] = "";
@@ -325,10 +326,19 @@ bool first_copy_download(struct mover *mover, struct bolt_file *ret_file)
     return false;
 }
 
-void first_copy_drop_download(struct mover *mover)
+static void first_copy_drop_download(struct mover *mover)
 {
     mover->remote.link.snapshot_close(mover->remote.link.context);
     mover->progress.done_bytes = mover->progress.total_bytes = 0;
+}
+
+bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash)
+{
+    struct bolt_file file;
+    bool is_done = first_copy_download(mover, &file) && snapshot_hash_file(mover, file, ret_hash);
+
+    first_copy_drop_download(mover);
+    return is_done;
 }
 
 /* Downloads a snapshot of etcd, and copies it into the store. It notes the version of etcd's

@@ -353,10 +353,6 @@ bool first_copy_leases(struct mover *mover, const struct lease_rows *rows);
 bool first_copy_run(struct mover *mover,
                     bool takes_keys); /* copies only the users unless takes_keys is set */
 
-/* Downloads a snapshot of etcd. first_copy_drop_download() has to follow, also after a failure. */
-bool first_copy_download(struct mover *mover, struct bolt_file *ret_file);
-void first_copy_drop_download(struct mover *mover);
-
 /* Computes the same hash as mover_hash_etcd(), but from a snapshot. A member of etcd takes no
  * writes while it computes the hash itself, but does while it sends a snapshot. */
 bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash);

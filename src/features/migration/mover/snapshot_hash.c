@@ -190,12 +190,3 @@ bool snapshot_hash_file(struct mover *mover, struct bolt_file file, struct store
     free(hashing.is_current);
     return is_done;
 }
-
-bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash)
-{
-    struct bolt_file file;
-    bool is_done = first_copy_download(mover, &file) && snapshot_hash_file(mover, file, ret_hash);
-
-    first_copy_drop_download(mover);
-    return is_done;
-}
