@@ -99,6 +99,8 @@ static void a_sound_machine_passes_in_memory(void **state)
 {
     (void)state;
     expect_pass((struct plan){.newest = 2, .seed = 1, .seeds = 24});
+    /* In run 68, a member that has agreed to the switch is started with the old program. */
+    expect_pass((struct plan){.newest = 2, .seed = 65, .seeds = 4});
 }
 
 static void a_sound_machine_passes_on_disk(void **state)
