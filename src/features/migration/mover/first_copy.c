@@ -334,7 +334,7 @@ static void first_copy_drop_download(struct mover *mover)
 
 bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash)
 {
-    struct bolt_file file;
+    struct bolt_file file = {0};
     bool is_done = first_copy_download(mover, &file) && snapshot_hash_file(mover, file, ret_hash);
 
     first_copy_drop_download(mover);
