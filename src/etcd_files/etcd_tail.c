@@ -256,7 +256,8 @@ struct comparison {
 
 static int order_of_values(const struct comparison *comparison, struct kv_bytes value)
 {
-    struct kv_bytes wanted = etcd_field_bytes(comparison->compare, TEST_OPERANDS + COMPARE_VALUE);
+    struct kv_bytes wanted = etcd_field_bytes(comparison->compare,
+                                              TEST_OPERANDS + (unsigned)COMPARE_VALUE);
 
     if (value.size == 0 || wanted.size == 0)
         return (value.size > wanted.size) - (value.size < wanted.size);
