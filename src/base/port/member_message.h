@@ -75,7 +75,7 @@ struct stamp {
 
 #define STAMP_RUN_MASK ((UINT64_C(1) << 28) - 1)
 
-/* What a member adds to a message of any protocol, because the cores do not know it. */
+/* A member adds these fields to a message of any protocol, because the cores do not know them. */
 struct peer_extra {
     struct stamp stamp;
     /* In a heartbeat: the sender has greetings, can load a checkpoint, and has a checkpoint too. */

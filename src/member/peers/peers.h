@@ -37,7 +37,8 @@ struct peer {
     bool is_member;
     uint64_t until_ns; /* A peer that is no member is forgotten at this time. */
     bool needs_answer;
-    bool has_types; /* as in its latest greeting, also one of a run that does not count */
+    /* The latest greeting under this id had has_types, even if it came from a claimant. */
+    bool has_types;
     /* The peer's last answer to a heartbeat said that it would not take the lead now. */
     bool declines_lead;
     /* An answer that the peer cannot vote holds until this time. It has to expire, because a peer

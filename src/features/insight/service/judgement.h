@@ -82,7 +82,7 @@ struct judgement {
 const Decree__V1__Diagnosis *judgement_best(Decree__V1__Diagnosis *const *diagnoses, size_t count);
 
 /* Returns true if diagnoses[at] comes from a second process of its member, which the peers ignore.
- * What that process sees says nothing about the member or its links. */
+ * The view of that process says nothing about the member or its links. */
 bool judgement_is_copy(Decree__V1__Diagnosis *const *diagnoses, size_t count, size_t at);
 
 /* Joins the diagnoses into a judgement. Those that are NULL, lack the field `quorum`, or come from
