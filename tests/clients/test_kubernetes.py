@@ -201,7 +201,7 @@ def test_a_control_plane_moves_to_decree_and_back(network):
         recipe.step("mv etcd.yaml", hosts=3)
         for host in kubernetes.hosts:
             host.sync()
-        recipe.edit("$IMAGE", hosts=3)
+        recipe.edit("image: ${IMAGE", hosts=3)
         writers.go_on("on decree, in etcd's folders")
         assert all("decree_voters 3" in host.pods["etcd"].get(2381, "/metrics", "127.0.0.1") for host in kubernetes.hosts)
         assert watch.has_told(writers) and writers.are_listed() and recipe.blocks == []
