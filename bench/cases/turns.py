@@ -20,6 +20,7 @@ from harness.messages import COMPACT, DELETE, field, numbered_key
 from harness.workspace import Failure, finish
 
 VALUE_BYTES = 100
+TXN_PUTS = 50  # With larger txns, the requests of one turn would hide what the growth of the index costs.
 CONNECTIONS = 10
 GRANTS_S = 0.2
 WHEEL_S = 9  # The timer wheel of leases visits all of them in this time.
@@ -50,9 +51,10 @@ def run_steps(cluster: Cluster, meter: mmap.mmap) -> None:
     with measured(cluster, meter, f"create {counted(count, 'watch')}"):
         holder = hold_watches(cluster, CONNECTIONS, max(count - count % CONNECTIONS, CONNECTIONS))
     with measured(cluster, meter, f"put {counted(keys, 'key')}"):
-        fill(cluster, keys, VALUE_BYTES)
-    with measured(cluster, meter, "delete a tenth of the keys, and compact"):
+        fill(cluster, keys, VALUE_BYTES, TXN_PUTS)
+    with measured(cluster, meter, "delete a tenth of the keys"):
         deleted = cluster.call(0, DELETE, field(1, numbered_key(0)) + field(2, numbered_key(keys // 10)), LONG_CALL_S)
+    with measured(cluster, meter, "compact"):
         cluster.call(0, COMPACT, field(1, deleted.header(3)) + field(2, 1), LONG_CALL_S)
     with measured(cluster, meter, "a backup"):
         generator.step("backup")

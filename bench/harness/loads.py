@@ -175,9 +175,9 @@ def count_keys(cluster: Cluster, member: int) -> int:
     return cluster.call(member, RANGE, field(1, numbered_key(0)) + field(2, b"l") + field(9, 1)).numbers.get(4, 0)
 
 
-def fill(cluster: Cluster, keys: int, value_bytes: int) -> None:
+def fill(cluster: Cluster, keys: int, value_bytes: int, txn_puts_max: int = TXN_OPS_MAX) -> None:
     """Puts each key once, in a scattered order, with txns of many puts. Returns when all members have them."""
-    puts = next(puts for puts in range(TXN_OPS_MAX, 0, -1) if keys % puts == 0)
+    puts = next(puts for puts in range(txn_puts_max, 0, -1) if keys % puts == 0)
     for first in range(0, keys, FILL_STEP_KEYS // puts * puts):
         cluster.bench.listener.step(f"loading {cluster.name}: {first:,} of {keys:,} keys")
         txns = min(FILL_STEP_KEYS, keys - first) // puts

@@ -58,6 +58,9 @@ static void memory_shrink_stacks(void)
  * thresholds are raised. Under a low limit they stay low, because free memory that the heap
  * keeps counts against the limit.
  *
+ * glibc keeps small freed blocks in "fast bins", and merges them all at the next large allocation.
+ * After a compaction of a million keys, that holds the loop for 25 ms. So there are no fast bins.
+ *
  * If memory or address space is tight, malloc() gets only one arena, because each further one
  * reserves 64 MiB of addresses.
  */
@@ -68,6 +71,7 @@ static void memory_tune_malloc(const struct memory_limit *limit)
 
     (void)mallopt(M_MMAP_THRESHOLD, (int)mapped_from);
     (void)mallopt(M_TRIM_THRESHOLD, (int)(4 * mapped_from));
+    (void)mallopt(M_MXFAST, 0);
     if (limit->bytes < LOW_LIMIT_BYTES || limit->address_bytes != UINT64_MAX)
         (void)mallopt(M_ARENA_MAX, 1);
 #else

@@ -253,18 +253,21 @@ static bool add_auth(struct snapshot_writer *writer, uint32_t *visits)
     return writer->auth_added < writer->auth.size;
 }
 
+/* Fills an empty chunk. All leases have one size, so measuring does not visit them. */
 static bool add_leases(struct snapshot_writer *writer)
 {
-    while (writer->lease_count > 0 && !chunk_is_full(writer)) {
-        uint8_t *room = add_entries(writer, 1, SNAPSHOT_LEASE_BYTES);
-        struct writer to;
+    size_t most = (SNAPSHOT_CHUNK_BYTES + SNAPSHOT_LEASE_BYTES - 1) / SNAPSHOT_LEASE_BYTES;
+    size_t count = writer->lease_count < most ? (size_t)writer->lease_count : most;
+    uint8_t *room = count > 0 ? add_entries(writer, (uint32_t)count, count * SNAPSHOT_LEASE_BYTES)
+                              : NULL;
+    struct writer to;
 
-        writer->lease_count--;
-        if (room == NULL)
-            continue;
-        writer_init(&to, room, SNAPSHOT_LEASE_BYTES);
-        snapshot_lease_write(&to, &writer->leases[writer->lease_count]);
+    if (room != NULL) {
+        writer_init(&to, room, count * SNAPSHOT_LEASE_BYTES);
+        for (size_t i = 1; i <= count; i++)
+            snapshot_lease_write(&to, &writer->leases[writer->lease_count - i]);
     }
+    writer->lease_count -= count;
     return writer->lease_count > 0;
 }
 
