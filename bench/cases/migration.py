@@ -7,6 +7,7 @@ waits from the first command to the last. The first step has no command, so it s
 import json
 import re
 import time
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from harness.bench import Bench, Figure
@@ -61,6 +62,14 @@ def migrate(bench: Bench, decree: Cluster, *words: str) -> Outcome:
     return Outcome(json.loads(finish(process)), lines)
 
 
+def save_snapshot(bench: Bench, etcd: Cluster, leader: int) -> None:
+    """The time that etcd takes to send its file is the yardstick of the move."""
+    path = Path(bench.workspace.new_folder(), "etcd.db")
+    bench.workspace.output(bench.built("decree"), "snapshot", "save", "--user", "root:secret", "--endpoints", etcd.endpoint(leader),
+                           path, timeout_s=TIMEOUT_S)
+    path.unlink()
+
+
 def estimate_figures(lines: list[tuple[float, str]]) -> list[Figure]:
     """Compares the first estimate with the time that the command has still taken."""
     for at_s, line in lines:
@@ -92,6 +101,9 @@ def move(bench: Bench, per_second_back: float | None) -> None:
         try:
             recorder.start(LEASES, LEASE_SECONDS)
             step("etcd alone")
+            mark = recorder.mark()
+            save_snapshot(bench, etcd, leader)
+            bench.record(f"{bench.group}, etcd's own snapshot", decree.name, recorder.since(mark))
             step("the copy", "--from", ",".join(map(etcd.url, etcd.members)))
             recorder.point_at(decree.endpoint(0))
             step("the cut-over", "--cut-over", "--quiet-time", "1s")

@@ -190,6 +190,51 @@ static void no_key_falls_between_two_pages(void **state)
     close_world();
 }
 
+/* Lets the voter 2 lead. A field that is appended to a protobuf message overrides the earlier one. */
+static void exchange_led_by_voter_2(void *context, struct link_call *const *calls, size_t count,
+                                    const struct link_terms *terms)
+{
+    move_voters_link(context).exchange(context, calls, count, terms);
+    if (strstr(calls[0]->path, "/Status") != NULL)
+        byte_buffer_append(&calls[0]->answer, "\x20\x02", 2);
+}
+
+/* Returns the member that gets the calls, if the operator has given the first `count` URLs. */
+static uint64_t preferred_voter(size_t count)
+{
+    char first[] = "http://voter1", second[] = "http://etcd:2379", third[] = "http://voter2";
+    char *urls[] = {first, second, third};
+    Decree__V1__MigrationSource source = DECREE__V1__MIGRATION_SOURCE__INIT;
+    struct move_actor actor = {.world = &world};
+    struct remote remote = {.link = move_voters_link(&actor)};
+    uint8_t bytes[256];
+    uint64_t id;
+
+    source.urls = urls;
+    source.n_urls = count;
+    remote.link.exchange = exchange_led_by_voter_2;
+    remote_set_source(&remote,
+                      decree__v1__migration_source__unpack(
+                          NULL, decree__v1__migration_source__pack(&source, bytes), bytes));
+    remote_free(remote_members(&remote));
+    remote_prefer_leader(&remote);
+    assert_true(remote_connect(&remote));
+    id = remote.member_id;
+    remote_set_source(&remote, NULL);
+    return id;
+}
+
+static void calls_go_to_a_leader_that_was_given_and_answers(void **state)
+{
+    (void)state;
+    open_voters(MOVE_VOTER_EQUAL, MOVE_VOTER_EQUAL);
+    assert_int_equal(preferred_voter(3), 2);
+    assert_int_equal(preferred_voter(2), 1);
+    world.voters[1] = MOVE_VOTER_DOWN;
+    assert_int_equal(preferred_voter(3), 1);
+    close_world();
+}
+
 int run_voters_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -199,6 +244,7 @@ int run_voters_tests(void)
         cmocka_unit_test(each_step_takes_one_snapshot_and_compares_all_values),
         cmocka_unit_test(a_write_that_is_missed_at_the_last_moment_is_found),
         cmocka_unit_test(decree_goes_on_serving_if_a_voter_misses_a_write_of_the_way_back),
+        cmocka_unit_test(calls_go_to_a_leader_that_was_given_and_answers),
         cmocka_unit_test(no_key_falls_between_two_pages)};
 
     return cmocka_run_group_tests_name("voters", tests, NULL, NULL);

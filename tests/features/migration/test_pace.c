@@ -77,6 +77,19 @@ static void slow_writers_stay_free(void **state)
     assert_int_equal(pace.gap_us, 0);
 }
 
+static void the_shown_limit_is_the_rate_that_writers_get(void **state)
+{
+    struct pace few = {0}, many = {0}, slow = {0};
+
+    (void)state;
+    (void)run(&few, 200, FREE_RATE, 600);
+    assert_in_range(pace_limit(&few), 290, 310);
+    (void)run(&many, 500, FREE_RATE, 600);
+    assert_int_equal(pace_limit(&many), 500);
+    (void)run(&slow, 10, 300, 600);
+    assert_int_equal(pace_limit(&slow), 0);
+}
+
 static void it_gives_up_early_if_no_limit_helps(void **state)
 {
     struct pace pace = {0};
@@ -102,7 +115,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(many_writers_are_limited_until_etcd_has_caught_up),
-        cmocka_unit_test(every_estimate_is_about_right), cmocka_unit_test(slow_writers_stay_free),
+        cmocka_unit_test(every_estimate_is_about_right),
+        cmocka_unit_test(slow_writers_stay_free),
+        cmocka_unit_test(the_shown_limit_is_the_rate_that_writers_get),
         cmocka_unit_test(the_last_delay_and_the_pause_stay_below_two_seconds),
         cmocka_unit_test(it_gives_up_early_if_no_limit_helps)};
 

@@ -198,8 +198,10 @@ static bool prepare(struct mover *mover)
     bool has_alarm, has_lock, is_foreign;
 
     if (!replay_limit_ahead(mover) ||
-        !mover_note(mover, mover->state.delay_ms > 0 ? WAITING " with writers limited" : WAITING) ||
-        !find_position(mover) || !check_keys(mover) ||
+        !mover_note(mover, mover->state.delay_ms > 0 ? WAITING " with writers limited" : WAITING))
+        return false;
+    remote_prefer_leader(&mover->remote);
+    if (!find_position(mover) || !check_keys(mover) ||
         !fence_refuse_foreign(mover, MOVER_GIVES_UP) || !fence_find_alarms(mover, &fences) ||
         !fence_find_lock(mover, &has_lock, &is_foreign))
         return false;

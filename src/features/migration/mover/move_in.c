@@ -7,6 +7,7 @@
  */
 #include <inttypes.h>
 
+#include "arithmetic.h"
 #include "mover_inside.h"
 #include "remote_users.h"
 
@@ -15,6 +16,8 @@
 #define CHORES_MS 500u
 /* A watch that is behind etcd counts as broken after this long without a message. */
 #define SILENCE_MS 5000u
+/* The voters are compared for so many times as long as following etcd takes in between. */
+#define COMPARING_TIMES 10u
 #define GAP_ROUNDS_MAX 16u
 /* The migration is given up after this many copies of etcd in a row whose hashes did not match
  * etcd's. */
@@ -334,11 +337,14 @@ static bool run_comparison(struct mover *mover)
     bool is_fine = mover_meet_voters(mover, &client);
 
     while (is_fine && !mover->comparison.is_over) {
-        /* Following etcd waits for a sync of decree's log, so it is not done for each page. */
-        if (mover_now_ms(mover) >= due_ms) {
+        uint64_t began_ms = mover_now_ms(mover);
+
+        /* Following etcd waits for several syncs of both logs, so it gets a small share of the time. */
+        if (began_ms >= due_ms) {
             if (!mover_note(mover, "comparing etcd's members") || !keep_up(mover, 1))
                 return false;
-            due_ms = mover_now_ms(mover) + CHORES_MS;
+            due_ms = mover_now_ms(mover) + CHORES_MS +
+                     min_u64(COMPARING_TIMES * (mover_now_ms(mover) - began_ms), SILENCE_MS);
         }
         if (!mover_is_current(mover))
             return false;

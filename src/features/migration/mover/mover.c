@@ -16,6 +16,7 @@
 #define TEND_MS 250u
 #define LIST_MS 500u
 #define FENCED_LIST_MS 5000u
+#define SEEK_LEADER_MS 10000u
 #define RENEW_MS 1000u /* the timeout of a call that renews leases */
 /* A member stops renewing etcd's leases after this long without a leader, because it may have
  * missed the end of the migration. */
@@ -285,6 +286,10 @@ static bool has_own_fence(struct mover *mover)
 
 static void keep_leases(struct mover *mover, bool needs_fence)
 {
+    if (mover->leases.count > REMOTE_BATCH && mover_now_ms(mover) >= mover->next_seek_ms) {
+        remote_prefer_leader(&mover->remote);
+        mover->next_seek_ms = mover_now_ms(mover) + SEEK_LEADER_MS;
+    }
     if (mover->listed_ms == 0 ||
         mover_now_ms(mover) >= mover->listed_ms + (needs_fence ? FENCED_LIST_MS : LIST_MS)) {
         if ((needs_fence && !has_own_fence(mover)) || !mover_relist_leases(mover)) {

@@ -204,6 +204,7 @@ struct mover {
      * leader, and first saw the present value of state.attempt, which rises with each change of
      * phase. */
     uint64_t listed_ms, led_ms, phase_ms;
+    uint64_t next_seek_ms; /* From then on, mover_tend() may look for etcd's leader again. */
 
     struct link_port second_link;
     struct etcd_comparison comparison;

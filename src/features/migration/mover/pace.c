@@ -33,15 +33,21 @@ static uint64_t next_gap_us(const struct pace *pace)
     return gap_us < GAP_US_MIN ? 0 : gap_us > GAP_US_MAX ? GAP_US_MAX : gap_us;
 }
 
-/* Estimates how long etcd needs to catch up; 0 means unknown. If the writers are limited, it
- * assumes that they write at no more than half of etcd's rate. That is the limit's target, which
- * the measured rate reaches only after some updates. If the gap between writes is already at its
- * maximum, it uses the measured rate. */
+uint64_t pace_limit(const struct pace *pace)
+{
+    uint64_t wanted = pace->sent / 2 + 1;
+
+    if (pace->gap_us == 0 || pace->sent == 0)
+        return 0;
+    return pace->gap_us == GAP_US_MAX && pace->written > wanted ? pace->written : wanted;
+}
+
+/* Estimates how long etcd needs to catch up; 0 means unknown. It counts on the limit, which the
+ * measured rate reaches only after some updates. */
 static uint64_t estimate_ms(const struct pace *pace, uint64_t lag)
 {
-    bool limit_works = pace->gap_us > 0 && pace->gap_us < GAP_US_MAX;
-    uint64_t written = limit_works && pace->written > pace->sent / 2 ? pace->sent / 2
-                                                                     : pace->written;
+    uint64_t limit = pace_limit(pace);
+    uint64_t written = limit > 0 && pace->written >= limit ? limit : pace->written;
 
     return pace->sent > written ? lag * 1000 / (pace->sent - written) : 0;
 }

@@ -34,6 +34,10 @@ struct pace {
  * gap_us. `position` is etcd's revision, and `revision` is decree's. */
 void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t revision);
 
+/* Returns the revisions per second to which the writers are limited, or 0 if they are free. That is
+ * half of etcd's rate, unless so many write that even the longest gap does not slow them enough. */
+uint64_t pace_limit(const struct pace *pace);
+
 /* Returns the delay that slowed writes should get just before clients are switched to etcd, which
  * pauses them for up to pause_ms. A write may have to wait for its delay and then for that pause.
  * The result keeps the sum below 2 s, the time in which a write should end. Returns 0 if the

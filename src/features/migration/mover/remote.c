@@ -10,6 +10,7 @@
 #define CONNECT_MS 2000u
 #define CALL_MS 3000u
 #define LOGIN_MS 10000u
+#define LEADER_MS 500u /* the time for a change to the leader, which holds up renewals */
 #define METRICS_MS 1000u
 /* If etcd refuses a call for lack of a login, the call is retried after each of at most three
  * logins. The first is as the same user. The second switches between the operator's user and the
@@ -428,6 +429,51 @@ bool remote_connect(struct remote *remote)
         memcpy(remote->text, refusal, sizeof(refusal));
     remote->status = status;
     return remote->is_connected;
+}
+
+/* Returns the index of a URL that the member advertises and the operator has given, or url_count. */
+static size_t find_given_url(const struct remote *remote, const Etcdserverpb__Member *member)
+{
+    for (size_t i = 0; i < remote->source->n_urls && i < remote->url_count; i++)
+        for (size_t k = 0; k < member->n_clienturls; k++)
+            if (strcmp(remote->urls[i], member->clienturls[k]) == 0)
+                return i;
+    return remote->url_count;
+}
+
+static size_t find_leader(struct remote *remote)
+{
+    Etcdserverpb__StatusRequest status_request = ETCDSERVERPB__STATUS_REQUEST__INIT;
+    Etcdserverpb__MemberListRequest list_request = ETCDSERVERPB__MEMBER_LIST_REQUEST__INIT;
+    Etcdserverpb__StatusResponse *status = remote_ask(remote, &status_request.base);
+    Etcdserverpb__MemberListResponse *list = NULL;
+    size_t index = remote->url_count;
+
+    if (status != NULL && status->leader != remote->member_id)
+        list = remote_ask(remote, &list_request.base);
+    for (size_t i = 0; list != NULL && i < list->n_members; i++)
+        if (list->members[i]->id == status->leader)
+            index = find_given_url(remote, list->members[i]);
+    remote_free(list);
+    remote_free(status);
+    return index;
+}
+
+void remote_prefer_leader(struct remote *remote)
+{
+    size_t former, leader;
+
+    assert(remote->deadline_ms == 0);
+    if (remote->url_count < 2 || !remote_connect(remote))
+        return;
+    former = remote->at;
+    leader = find_leader(remote);
+    if (leader == remote->url_count)
+        return;
+    remote->deadline_ms = remote_now_ms(remote) + LEADER_MS;
+    if (!remote_connect_to(remote, leader))
+        remote->at = former;
+    remote->deadline_ms = 0;
 }
 
 static bool exchange(struct remote *remote, struct remote_call *calls, size_t count, bool acts)

@@ -107,6 +107,11 @@ bool remote_connect(struct remote *remote);
 /* Connects to remote->urls[index], and tries no other URL. */
 bool remote_connect_to(struct remote *remote, size_t index);
 
+/* Changes to etcd's leader, if the operator has given the URL that it advertises. A follower passes
+ * each call about a lease on to the leader, which costs etcd several times as much. If the change
+ * fails, the next call goes to the former member. */
+void remote_prefer_leader(struct remote *remote);
+
 /* Returns the password of REMOTE_OWN_USER, which is the first of these that exists:
  *
  *  1. the operator's password for etcd, so that the operator can log in even if decree is lost

@@ -52,12 +52,15 @@
 /* A nested txn has at most this many ops. etcd adds up the ops of the nesting levels, and three
  * such levels stay below its limit of 128. */
 #define NESTED_OPS 32u
-#define CHAIN_REVISIONS 16u
+/* etcd decodes all txns of a chain, and checks their rights, for the one that it applies. With 16
+ * of them it spends half again as much on a revision. With fewer than 6, it gets too few calls at
+ * a time to share its syncs. */
+#define CHAIN_REVISIONS 6u
 /* A chain of several revisions has at most about this many bytes. */
 #define CHAIN_BYTES ((size_t)48 << 10)
 /* A revision with more bytes has a window of its own. */
 #define LONE_BYTES (REQUEST_BYTES / 4)
-#define WINDOW_CALLS_MIN CHAIN_REVISIONS
+#define WINDOW_CALLS_MIN 16u
 /* This bounds the search for passing keys, which takes quadratic time. */
 #define WINDOW_CHANGES_MAX 4096u
 /* A window is to take about this long, so that its calls end well within their timeout. */
@@ -800,7 +803,7 @@ static bool keep_pace(struct mover *mover)
                           pace->sent, pace->written, migration_longest_delay_ms(&mover->state));
     mover->work.limited_until_ms = mover_now_ms(mover) + LIMIT_KEPT_MS;
     mover->progress.left_ms = pace->left_ms;
-    mover->progress.limit_per_second = pace->gap_us > 0 && pace->sent > 0 ? pace->sent / 2 + 1 : 0;
+    mover->progress.limit_per_second = pace_limit(pace);
     if (pace->gap_us > 0)
         mover->progress.slowed_ms = migration_longest_delay_ms(&mover->state);
     return mover_propose(mover, MIGRATION_HOLD, (uint64_t)position + 1, delay_of(mover), 0,
