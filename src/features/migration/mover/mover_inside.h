@@ -159,6 +159,7 @@ struct mover_work {
     /* replay.c has about this many calls under way at once; see fit_window(). */
     uint64_t window_calls;
     bool has_wasted_calls;
+    bool has_quick_syncs; /* A window has been quick, so chains are short; see replay.c. */
     /* etcd has refused this revision as too large, so its txn is sent without the compares that
      * check etcd's revision. */
     int64_t bare_revision;

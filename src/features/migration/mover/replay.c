@@ -52,15 +52,18 @@
 /* A nested txn has at most this many ops. etcd adds up the ops of the nesting levels, and three
  * such levels stay below its limit of 128. */
 #define NESTED_OPS 32u
-/* etcd decodes all txns of a chain, and checks their rights, for the one that it applies. With 16
- * of them it spends half again as much on a revision. With fewer than 6, it gets too few calls at
- * a time to share its syncs. */
-#define CHAIN_REVISIONS 6u
+/* A long chain makes up for more disorder, so fewer windows end early and wait for a sync. But
+ * etcd decodes all txns of a chain, and checks their rights, for the one that it applies. With
+ * long chains it spends half again as much on a revision. So they are used only until a window
+ * takes less than QUICK_WINDOW_MS, which shows that etcd's syncs are quick. */
+#define LONG_CHAIN_REVISIONS 16u
+#define SHORT_CHAIN_REVISIONS 6u
+#define QUICK_WINDOW_MS 100u
 /* A chain of several revisions has at most about this many bytes. */
 #define CHAIN_BYTES ((size_t)48 << 10)
 /* A revision with more bytes has a window of its own. */
 #define LONE_BYTES (REQUEST_BYTES / 4)
-#define WINDOW_CALLS_MIN 16u
+#define WINDOW_CALLS_MIN LONG_CHAIN_REVISIONS
 /* This bounds the search for passing keys, which takes quadratic time. */
 #define WINDOW_CHANGES_MAX 4096u
 /* A window is to take about this long, so that its calls end well within their timeout. */
@@ -575,23 +578,24 @@ static struct load load_with(struct load load, const struct kv_change *changes, 
     return load;
 }
 
-/* Returns true if `times` such loads fit into a chain. etcd counts the ops of nested txns together
- * against its limit. */
-static bool load_fits(struct load load, size_t times)
-{
-    return times * load.revisions <= CHAIN_REVISIONS && times * load.ops <= FLAT_OPS_MAX &&
-           times * load.bytes <= CHAIN_BYTES;
-}
-
 struct window {
     struct revision_txn *txns;
     size_t count;
     /* Each revision has a call, and each chain but the first has a spare one. */
     size_t calls, calls_max;
     struct load chain; /* the load of the last chain */
+    size_t chain_revisions_max;
     bool has_passing_key;
     bool is_full; /* The window ends only because of calls_max. */
 };
+
+/* Returns true if `times` such loads fit into a chain. etcd counts the ops of nested txns together
+ * against its limit. */
+static bool load_fits(const struct window *window, struct load load, size_t times)
+{
+    return times * load.revisions <= window->chain_revisions_max &&
+           times * load.ops <= FLAT_OPS_MAX && times * load.bytes <= CHAIN_BYTES;
+}
 
 /* A revision with many changes or bytes is sent alone. make_txn() may have to ask etcd about it,
  * which needs an etcd at the previous revision. */
@@ -611,7 +615,7 @@ static void begin_chain(struct window *window, struct revision_txn *txn)
         const struct revision_txn *earlier = &window->txns[txn->chain_at - 1];
         struct load longer = load_with(window->chain, earlier->changes, earlier->count);
 
-        if (!load_fits(longer, 2))
+        if (!load_fits(window, longer, 2))
             break;
         window->chain = longer;
     }
@@ -625,7 +629,7 @@ static bool window_admit(struct window *window, struct revision_txn *txn)
 
     window->chain = load_with(window->chain, txn->changes, txn->count);
     txn->chain_at = txn[-1].chain_at;
-    if (!load_fits(window->chain, 1)) {
+    if (!load_fits(window, window->chain, 1)) {
         begin_chain(window, txn);
         calls++;
     }
@@ -711,6 +715,7 @@ static void fit_window(struct mover_work *work, const struct window *window, siz
 {
     uint64_t least_ms = work->has_wasted_calls ? WINDOW_MS / 8 * 7 : WINDOW_MS / 2;
 
+    work->has_quick_syncs |= made > 0 && took_ms < QUICK_WINDOW_MS;
     if (8 * made < 7 * window->count) {
         work->window_calls = max_u64(window->calls * made / window->count, window->calls / 2);
         work->has_wasted_calls = true;
@@ -724,7 +729,10 @@ static void fit_window(struct mover_work *work, const struct window *window, siz
 static bool send_window(struct mover *mover, struct portion *portion, size_t at)
 {
     struct arena *arena = &portion->arena;
-    struct window window = {.calls_max = window_calls_max(mover)};
+    struct window window = {.calls_max = window_calls_max(mover),
+                            .chain_revisions_max = mover->work.has_quick_syncs
+                                                       ? SHORT_CHAIN_REVISIONS
+                                                       : LONG_CHAIN_REVISIONS};
     struct remote_call *calls = arena_alloc(arena, window.calls_max * sizeof(*calls));
     int64_t *lasts = arena_alloc(arena, window.calls_max * sizeof(*lasts));
     int64_t position = mover->work.position;
