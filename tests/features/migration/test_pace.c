@@ -83,7 +83,10 @@ static void the_shown_limit_is_the_rate_that_writers_get(void **state)
 
     (void)state;
     (void)run(&few, 200, FREE_RATE, 600);
-    assert_in_range(pace_limit(&few), 290, 310);
+    assert_in_range(pace_limit(&few), 290, 350);
+    /* The gap shrinks when etcd has nearly caught up. */
+    pace_update(&few, few.at_ms + 1000, few.revision + 450, few.revision + 450);
+    assert_int_equal(pace_limit(&few), 450);
     (void)run(&many, 500, FREE_RATE, 600);
     assert_int_equal(pace_limit(&many), 500);
     (void)run(&slow, 10, 300, 600);

@@ -33,21 +33,15 @@ static uint64_t next_gap_us(const struct pace *pace)
     return gap_us < GAP_US_MIN ? 0 : gap_us > GAP_US_MAX ? GAP_US_MAX : gap_us;
 }
 
-uint64_t pace_limit(const struct pace *pace)
-{
-    uint64_t wanted = pace->sent / 2 + 1;
-
-    if (pace->gap_us == 0 || pace->sent == 0)
-        return 0;
-    return pace->gap_us == GAP_US_MAX && pace->written > wanted ? pace->written : wanted;
-}
-
-/* Estimates how long etcd needs to catch up; 0 means unknown. It counts on the limit, which the
- * measured rate reaches only after some updates. */
+/* Estimates how long etcd needs to catch up; 0 means unknown. If the writers are limited, it
+ * assumes that they write at no more than half of etcd's rate. That is the limit's target, which
+ * the measured rate reaches only after some updates. If the gap between writes is already at its
+ * maximum, it uses the measured rate. */
 static uint64_t estimate_ms(const struct pace *pace, uint64_t lag)
 {
-    uint64_t limit = pace_limit(pace);
-    uint64_t written = limit > 0 && pace->written >= limit ? limit : pace->written;
+    bool limit_works = pace->gap_us > 0 && pace->gap_us < GAP_US_MAX;
+    uint64_t written = limit_works && pace->written > pace->sent / 2 ? pace->sent / 2
+                                                                     : pace->written;
 
     return pace->sent > written ? lag * 1000 / (pace->sent - written) : 0;
 }
@@ -68,6 +62,8 @@ void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t r
     uint64_t passed_ms = now_ms - pace->at_ms;
     int64_t lag = revision - position;
 
+    if (pace->at_ms != 0 && passed_ms > 0)
+        pace->written = (uint64_t)(revision - pace->revision) * 1000 / passed_ms;
     if (pace->at_ms == 0 || passed_ms == 0 || passed_ms > BREAK_MS || position < pace->position ||
         lag <= SMALL_LAG) {
         pace->gap_us -= lag <= SMALL_LAG ? pace->gap_us / 8 : 0;
@@ -77,7 +73,6 @@ void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t r
         uint64_t sent = (uint64_t)(position - pace->position) * 1000 / passed_ms;
 
         pace->sent = pace->sent == 0 ? sent : (3 * pace->sent + sent) / 4;
-        pace->written = (uint64_t)(revision - pace->revision) * 1000 / passed_ms;
         pace->gap_us = next_gap_us(pace);
         pace->left_ms = estimate_ms(pace, (uint64_t)lag);
         judge_trial(pace, now_ms, lag);
@@ -85,6 +80,13 @@ void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t r
     pace->at_ms = now_ms;
     pace->position = position;
     pace->revision = revision;
+}
+
+uint64_t pace_limit(const struct pace *pace)
+{
+    if (pace->gap_us == 0 || pace->sent == 0)
+        return 0;
+    return pace->written > pace->sent / 2 ? pace->written : pace->sent / 2 + 1;
 }
 
 uint64_t pace_last_delay_ms(uint64_t pause_ms, uint64_t longest_delay_ms)

@@ -35,7 +35,7 @@ struct pace {
 void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t revision);
 
 /* Returns the revisions per second to which the writers are limited, or 0 if they are free. That is
- * half of etcd's rate, unless so many write that even the longest gap does not slow them enough. */
+ * half of etcd's rate, or their measured rate while the gap does not slow them that much. */
 uint64_t pace_limit(const struct pace *pace);
 
 /* Returns the delay that slowed writes should get just before clients are switched to etcd, which
