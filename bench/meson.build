@@ -2,9 +2,7 @@
 raw_http2 = files('raw_fields.c', 'raw_http2.c', 'raw_tls.c')
 math_dep = cc.find_library('m', required: false)
 benchmarks = [
-  executable('micro_core', 'micro_core.c', dependencies: paxos_dep, build_by_default: false),
   executable('load', 'load.c', dependencies: [uv_dep, nghttp2_dep], build_by_default: false),
-  executable('synod_bench', 'synod_bench.c', dependencies: [synod_host_dep, node_dep], build_by_default: false),
   executable('log_bench', 'log_bench.c', 'three.c', dependencies: node_dep, build_by_default: false),
   executable('image_load', 'image_load.c', dependencies: server_dep, build_by_default: false),
   executable('groups_bench', 'groups_bench.c', dependencies: node_dep, build_by_default: false),
@@ -12,7 +10,6 @@ benchmarks = [
   executable('floor', 'floor.c', 'floor_disk.c', dependencies: [base_dep, math_dep], build_by_default: false),
   executable('floor_bandwidth', 'floor_bandwidth.c', 'floor_disk.c', dependencies: dependency('threads'), build_by_default: false),
   executable('floor_rate', 'floor_rate.c', 'floor_disk.c', dependencies: dependency('threads'), build_by_default: false),
-  executable('log_lines', 'log_lines.c', build_by_default: false),
   executable('watch_load', 'watch_load.c', raw_http2, dependencies: ssl_dep, build_by_default: false),
   executable('kube_load', 'kube_load.c', 'kube_objects.c', 'kube_traffic.c', raw_http2, dependencies: [base_dep, ssl_dep, math_dep],
     build_by_default: false),

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from cases import (calls, ceiling, distance, failover, files, floods, groups, growth, keys, kubernetes, library,
+from cases import (calls, ceiling, distance, failover, files, groups, growth, keys, kubernetes, library,
                    migration, neighbours, ordinary, registers, release, size, turns, watches)
 from harness.bench import Bench, Options
 
@@ -54,11 +54,9 @@ CASES = {
     "etcd_files": Case(files.etcd_files, False, "status, restore and takeover of etcd's database of --file-bytes", 200),
     "migration": Case(migration.migration, False, "the longest write while --file-bytes move in and back", 200, lastings=2),
     "busy_return": Case(migration.busy_return, False, "the same, but 200 writers never rest on the way back", 240, lastings=2),
-    "floods": Case(floods.floods, False, "the longest put during floods of handshakes and logins", 0, 32),
     "ceiling": Case(ceiling.ceiling, False, "the CPU time of the leader's loop for each kind of call, with TLS", 20, 18),
     "turns": Case(turns.turns, False, "the longest turn of the loop in CPU time, while leases, watches and keys grow", 60,
                   per_million_keys_s=60, per_million_max_keys_s=15),
-    "log": Case(library.log, False, "the ordered log, by library and by lines, beside libraft", 3, 20),
+    "log": Case(library.log, False, "the ordered log beside libraft", 1, 2),
     "groups": Case(groups.groups, False, "1,000 idle groups in a process; 100 busy ones beside one", 80),
-    "register_gaps": Case(registers.register_gaps, False, "the gap in sets while other members fail in turn", 2, 46),
 }

@@ -65,8 +65,8 @@ def migrate(bench: Bench, decree: Cluster, *words: str) -> Outcome:
 def save_snapshot(bench: Bench, etcd: Cluster, leader: int) -> None:
     """The time that etcd takes to send its file is the yardstick of the move."""
     path = Path(bench.workspace.new_folder(), "etcd.db")
-    bench.workspace.output(bench.built("decree"), "snapshot", "save", "--user", "root:secret", "--endpoints", etcd.endpoint(leader),
-                           path, timeout_s=TIMEOUT_S)
+    bench.workspace.output(bench.built("decree"), "snapshot", "save", "--user", "root:secret",
+                           "--endpoints", etcd.endpoint(leader), path, timeout_s=TIMEOUT_S)
     path.unlink()
 
 

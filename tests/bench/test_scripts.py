@@ -97,8 +97,8 @@ class Scripts(unittest.TestCase):
 
     def test_the_list_shows_the_chosen_cases(self):
         self.assertIn("keepalive", self.finish(self.start("run", "--list"), 0))
-        lines = self.finish(self.start("run", "--list", "--only", "floods,txns"), 0).splitlines()
-        self.assertEqual([line.split()[0] for line in lines[1:]], ["txns", "floods"])
+        lines = self.finish(self.start("run", "--list", "--only", "turns,txns"), 0).splitlines()
+        self.assertEqual([line.split()[0] for line in lines[1:]], ["txns", "turns"])
 
     def test_a_run_without_problems_exits_with_0(self):
         for name, mean_us in (("node_bench", 250), ("node_bench_polling", 220), ("raft_bench", 500), ("floor", 200)):
