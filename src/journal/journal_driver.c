@@ -400,7 +400,6 @@ void driver_init(struct journal_driver *driver, const struct journal_executor *e
     struct schedule_start start;
 
     assert(options->sink.persisted != NULL);
-    assert(options->sink.fetched != NULL);
     memset(driver, 0, sizeof(*driver));
     driver->port.ops = &driver->ops;
     driver->ops = (struct journal_ops){.append = port_append,

@@ -16,6 +16,7 @@
 #include "name_lookup.h"
 #include "peer_network.h"
 #include "roster_fetch.h"
+#include "solo_transport.h"
 #include "user_transport.h"
 
 /* ---- a network that opens when its name has become an address of this machine ---- */
@@ -235,27 +236,6 @@ static void on_roster_query(void *context, const char *query, size_t size)
         host->members.on_query(host->members.context, query, size);
 }
 
-/* ---- a cluster of one without an address has nobody to talk to ---- */
-
-static void solo_send(struct transport *transport, const struct peer_message *message)
-{
-    (void)transport, (void)message;
-}
-
-static void solo_flush(struct transport *transport)
-{
-    (void)transport;
-}
-
-static void solo_close(struct transport *transport, void (*closed)(void *context), void *context)
-{
-    (void)transport;
-    closed(context);
-}
-
-static const struct transport_ops solo_ops = {
-    .send = solo_send, .flush = solo_flush, .close = solo_close};
-
 /* ---- opening ---- */
 
 /* Warns if the node listens on loopback although its peers are elsewhere. That happens easily,
@@ -355,7 +335,7 @@ static int open_transport(struct host *host, const struct host_start *start, cha
     } else if (start->contact.port != 0 && !options->is_offline) {
         error = open_network(host, start, &sink, sentence);
     } else {
-        host->solo.ops = &solo_ops;
+        host->solo = solo_transport();
         host->common.transport = &host->solo;
     }
     if (error == DECREE_INVALID && options->hub != NULL)

@@ -21,6 +21,7 @@
 #include "give_way.h"
 #include "sim_describe.h"
 #include "sim_mixed.h"
+#include "solo_transport.h"
 
 /* ---- showing messages of the log ---- */
 
@@ -296,15 +297,8 @@ static void transport_flush(struct transport *transport)
     sim_sendings_flush(node_of_transport(transport));
 }
 
-static void transport_close(struct transport *transport, void (*closed)(void *context),
-                            void *context)
-{
-    (void)transport;
-    closed(context);
-}
-
 const struct transport_ops sim_transport_ops = {
-    .send = transport_send, .flush = transport_flush, .close = transport_close};
+    .send = transport_send, .flush = transport_flush, .close = solo_close};
 
 static bool transport_deliver(struct sim_node *node, decree_node_id from, const uint8_t *bytes,
                               size_t size)

@@ -11,6 +11,7 @@
 #include "engine_rest.h"
 #include "give_way.h"
 #include "group_journal.h"
+#include "solo_transport.h"
 
 #define MAIL_KEPT_BYTES (64u << 10)
 /* A group that cannot wake for lack of memory tries again after this time. */
@@ -125,13 +126,6 @@ static void group_send(struct transport *transport, const struct peer_message *m
 static void group_flush(struct transport *transport)
 {
     group_drop_frame((struct group *)transport);
-}
-
-static void group_close_transport(struct transport *transport, void (*closed)(void *context),
-                                  void *context)
-{
-    (void)transport;
-    closed(context);
 }
 
 static void group_tell_all(struct group *group, enum section_kind kind, struct iovec body)
@@ -630,7 +624,7 @@ uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy)
 static int group_enter_as(struct group *group, decree_node_id self, uint64_t wire_id, uint64_t life)
 {
     static const struct transport_ops ops = {
-        .send = group_send, .flush = group_flush, .close = group_close_transport};
+        .send = group_send, .flush = group_flush, .close = solo_close};
     int error;
 
     assert(!group->has_entered);

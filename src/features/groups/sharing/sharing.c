@@ -36,13 +36,6 @@ static void sharing_on_persisted(void *context, decree_lsn lsn)
     sharing_unlock(sharing);
 }
 
-static void sharing_on_fetched(void *context, decree_node_id to,
-                               const struct decree_pvalue *pvalues, uint32_t count)
-{
-    /* This callback is unused, because peers fetch commands only from the groups' own journals. */
-    (void)context, (void)to, (void)pvalues, (void)count;
-}
-
 static void sharing_on_trouble(void *context, int system_errno, const char *what)
 {
     struct sharing *sharing = context;
@@ -70,7 +63,6 @@ struct journal_sink sharing_journal_sink(struct sharing *sharing)
 {
     return (struct journal_sink){.context = sharing,
                                  .persisted = sharing_on_persisted,
-                                 .fetched = sharing_on_fetched,
                                  .trouble = sharing_on_trouble,
                                  .checkpointed = sharing_on_checkpointed};
 }

@@ -16,6 +16,7 @@
 #include "os.h"
 #include "random_seed.h"
 #include "shared_replay.h"
+#include "solo_transport.h"
 #include "time_units.h"
 
 #define KIB (UINT64_C(1) << 10)
@@ -353,22 +354,6 @@ static void centre_close(void *context)
 
 /* ---- opening ---- */
 
-static void nobody_send(struct transport *transport, const struct peer_message *message)
-{
-    (void)transport, (void)message;
-}
-
-static void nobody_flush(struct transport *transport)
-{
-    (void)transport;
-}
-
-static void nobody_close(struct transport *transport, void (*closed)(void *context), void *context)
-{
-    (void)transport;
-    closed(context);
-}
-
 static struct decree_value *give_no_roster(void *context)
 {
     (void)context;
@@ -381,8 +366,6 @@ static struct decree_value *give_no_roster(void *context)
  * from that of a plain node, so that a plain node cannot connect by mistake. */
 static int host_open_transport(struct groups_host *host, char *sentence)
 {
-    static const struct transport_ops nobody_ops = {
-        .send = nobody_send, .flush = nobody_flush, .close = nobody_close};
     const struct groups_host_options *options = &host->options;
     struct transport_sink sink = sharing_transport_sink(&host->sharing);
     uint64_t cluster_id = checksum(options->token, strlen(options->token),
@@ -408,7 +391,7 @@ static int host_open_transport(struct groups_host *host, char *sentence)
     if (host_has_sockets(host))
         return peer_network_open(&host->transport, &host->loop, &network, &sink, sentence);
     if (options->hub == NULL) {
-        host->nobody.ops = &nobody_ops;
+        host->nobody = solo_transport();
         host->transport = &host->nobody;
         return 0;
     }

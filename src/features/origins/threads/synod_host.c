@@ -348,12 +348,6 @@ static int restore_record(void *context, const struct decree_record *record)
     return synod_journal_restore(&((struct synod_host *)context)->journal, record);
 }
 
-static void ignore_fetched(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
-                           uint32_t count)
-{
-    (void)context, (void)to, (void)pvalues, (void)count; /* a synod never fetches */
-}
-
 static int restore_core(struct synod_host *host, char *sentence)
 {
     const struct decree_synod_record *state = synod_journal_restored(&host->journal);
@@ -374,7 +368,7 @@ static int recover(struct synod_host *host, const struct synod_host_options *opt
                    char *sentence)
 {
     struct journal_thread_options thread = {
-        .sink = {.context = host, .persisted = synod_host_on_persisted, .fetched = ignore_fetched},
+        .sink = {.context = host, .persisted = synod_host_on_persisted},
         .fatal = options->journal_failed,
         .fatal_context = options->observe_context,
         .logger = host->logger};

@@ -139,16 +139,6 @@ static const char *read_uint32(const struct json_cursor *json, uint32_t *ret_num
     return wrong;
 }
 
-static const char *read_float(const struct json_cursor *json, float *ret_number)
-{
-    double number = 0;
-    const char *wrong = read_real(json, &number);
-
-    if (wrong == NULL)
-        *ret_number = (float)number;
-    return wrong;
-}
-
 const char *json_number_read(const struct json_cursor *json, ProtobufCType type, void *ret_number)
 {
     switch (type) {
@@ -166,10 +156,10 @@ const char *json_number_read(const struct json_cursor *json, ProtobufCType type,
     case PROTOBUF_C_TYPE_UINT64:
     case PROTOBUF_C_TYPE_FIXED64:
         return read_unsigned(json, UINT64_MAX, ret_number);
-    case PROTOBUF_C_TYPE_FLOAT:
-        return read_float(json, ret_number);
     case PROTOBUF_C_TYPE_DOUBLE:
         return read_real(json, ret_number);
+    case PROTOBUF_C_TYPE_FLOAT: /* no message has such a field */
+        return not_a_number;
     case PROTOBUF_C_TYPE_BOOL:
     case PROTOBUF_C_TYPE_ENUM:
     case PROTOBUF_C_TYPE_STRING:

@@ -6,7 +6,6 @@
  */
 #include <assert.h>
 #include <ctype.h>
-#include <math.h>
 #include <stdio.h>
 
 #include <decree/error.h>
@@ -15,7 +14,6 @@
 #include "protobuf_json.h"
 #include "utf8.h"
 
-#define REAL_BYTES 40u
 #define WHOLE_BYTES 24u /* The longest integer has 20 digits, a sign and two quotes. */
 #define PORTION_BYTES ((size_t)64 << 10)
 
@@ -57,22 +55,6 @@ static void put_whole(struct byte_buffer *out, bool is_negative, uint64_t magnit
 static void put_signed(struct byte_buffer *out, int64_t number, bool is_quoted)
 {
     put_whole(out, number < 0, number < 0 ? 0 - (uint64_t)number : (uint64_t)number, is_quoted);
-}
-
-/* Writes a float or a double. `digits` must be enough to tell all numbers of that type apart. */
-static void put_real(struct byte_buffer *out, double number, int digits)
-{
-    char text[REAL_BYTES];
-    int size;
-
-    if (isnan(number)) {
-        put_text(out, "\"NaN\"");
-    } else if (isinf(number)) {
-        put_text(out, number > 0 ? "\"Infinity\"" : "\"-Infinity\"");
-    } else {
-        size = snprintf(text, sizeof(text), "%.*g", digits, number);
-        byte_buffer_append(out, text, (size_t)size);
-    }
 }
 
 /* ---- text ---- */
@@ -190,10 +172,8 @@ static void put_value(const struct json_writer *writer, const ProtobufCFieldDesc
         put_whole(out, false, *(const uint64_t *)value, !writer->style->plain_numbers);
         break;
     case PROTOBUF_C_TYPE_FLOAT:
-        put_real(out, (double)*(const float *)value, 9);
-        break;
     case PROTOBUF_C_TYPE_DOUBLE:
-        put_real(out, *(const double *)value, 17);
+        assert(0 && "no message has a floating-point field");
         break;
     case PROTOBUF_C_TYPE_BOOL:
         put_text(out, *(const protobuf_c_boolean *)value ? "true" : "false");
