@@ -173,6 +173,14 @@ static int remove_entry(const char *path, const struct stat *status, int type, s
     return remove(path);
 }
 
+static int lowest_unused_descriptor(void)
+{
+    int file = dup(STDERR_FILENO);
+
+    assert_int_equal(close(file), 0);
+    return file;
+}
+
 static void test_a_directory_has_one_user_at_a_time(void **state)
 {
     char base[] = "/tmp/decree-store-XXXXXX", directory[64];
@@ -180,6 +188,7 @@ static void test_a_directory_has_one_user_at_a_time(void **state)
     struct disk_journal *journal, *other;
     struct store_error error;
     uint64_t restored = 0;
+    int unused;
 
     (void)state;
     assert_non_null(mkdtemp(base));
@@ -187,7 +196,9 @@ static void test_a_directory_has_one_user_at_a_time(void **state)
     options.directory = directory;
     options.first_segment_bytes = 65536;
     assert_int_equal(disk_journal_open(&journal, &options, &error), 0);
+    unused = lowest_unused_descriptor();
     assert_int_equal(disk_journal_open(&other, &options, &error), DECREE_LOCKED);
+    assert_int_equal(lowest_unused_descriptor(), unused);
     assert_non_null(strstr(error.text, directory));
     assert_int_equal(disk_journal_recover(journal, restore_count, &restored, &error), 0);
     for (decree_lsn lsn = 1; lsn <= 10; lsn++) {

@@ -542,6 +542,27 @@ static void test_a_power_failure_loses_nothing_that_was_synced_and_is_no_damage(
     }
 }
 
+static void test_a_batch_across_the_end_of_a_segment_is_appended_whole(void **state)
+{
+    const decree_lsn last = UINT64_C(4) * FIXTURE_BATCH_MAX;
+    struct decree_record records[FIXTURE_BATCH_MAX];
+    struct fixture fixture;
+
+    (void)state;
+    fixture_init(&fixture, 1, FIXTURE_VALUE_MAX);
+    assert_int_equal(fixture_open(&fixture), 0);
+    for (decree_lsn lsn = 1; lsn <= last; lsn += FIXTURE_BATCH_MAX) {
+        fixture_records(records, FIXTURE_BATCH_MAX, lsn, FIXTURE_VALUE_MAX);
+        assert_int_equal(
+            disk_journal_append(fixture.journal, records, FIXTURE_BATCH_MAX, &fixture.error), 0);
+        fixture_drop(records, FIXTURE_BATCH_MAX);
+    }
+    fixture_crash(&fixture);
+    assert_int_equal(fixture_open(&fixture), 0);
+    assert_int_equal(fixture.restored, last);
+    fixture_release(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -562,6 +583,7 @@ int main(void)
         cmocka_unit_test(test_another_version_is_said_to_be_one),
         cmocka_unit_test(test_random_bytes_behind_the_end_never_become_records),
         cmocka_unit_test(test_a_power_failure_loses_nothing_that_was_synced_and_is_no_damage),
+        cmocka_unit_test(test_a_batch_across_the_end_of_a_segment_is_appended_whole),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,6 +13,7 @@
 #include "bytes.h"
 #include "checksum.h"
 #include "engine.h"
+#include "loader.h"
 
 #define SECOND UINT64_C(1000000000)
 #define LOADED_SLOT 5u
@@ -450,6 +451,39 @@ static void test_a_machine_keeps_its_earlier_state_until_a_checkpoint_is_durable
     }
 }
 
+/* The sizes in a peer's piece must not lead the reader beyond its end. */
+static void test_a_cut_state_after_a_sum_has_no_slot(void **state)
+{
+    struct decree_value *value = peer_state();
+    size_t whole = LOADER_SUM_BYTES + value->size - 1; /* without the machine's byte */
+    uint8_t bytes[LOADER_SUM_BYTES + 4096] = {'D', 'S', 'U', 'M', LOADER_SUM_BYTES};
+    struct decree_paxos *paxos;
+
+    (void)state;
+    memcpy(bytes + LOADER_SUM_BYTES, value->data, value->size);
+    assert_int_equal(decree_paxos_open(&paxos, &core), 0);
+    assert_int_equal(loader_peek(paxos, bytes, whole), LOADED_SLOT);
+    assert_int_equal(loader_peek(paxos, bytes, whole - 1), 0);
+    decree_paxos_close(paxos);
+    decree_value_unref(value);
+}
+
+static void test_a_transfer_counts_once_it_is_durable(void **state)
+{
+    struct bed *bed = open_bed();
+    struct engine_counters counters;
+
+    (void)state;
+    send_state(bed, 2, 0);
+    report(bed, 0);
+    engine_counters(bed->engine, &counters);
+    assert_int_equal(counters.transfers, 0);
+    report(bed, 0);
+    engine_counters(bed->engine, &counters);
+    assert_int_equal(counters.transfers, 1);
+    close_bed(bed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -460,6 +494,8 @@ int main(void)
         cmocka_unit_test(test_a_machine_that_is_ahead_of_the_core_is_not_saved),
         cmocka_unit_test(test_the_owner_hears_only_of_a_durable_checkpoint),
         cmocka_unit_test(test_a_machine_keeps_its_earlier_state_until_a_checkpoint_is_durable),
+        cmocka_unit_test(test_a_cut_state_after_a_sum_has_no_slot),
+        cmocka_unit_test(test_a_transfer_counts_once_it_is_durable),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,6 +5,8 @@
 #include "engine_inside.h"
 #include "stream_bed.h"
 
+#define COPYS_LEAP 500u
+
 static struct node other;
 static uint16_t second_port; /* if not 0, the second run has another address */
 static uint64_t first_run, reported_run;
@@ -27,6 +29,7 @@ static void configure(struct engine_config *config, struct engine_members_config
         members->contact = &moved;
     config->registers = &registers;
     config->core.seed += other.engine != NULL ? 100 : 0;
+    members->numbers.ballots = other.engine != NULL ? COPYS_LEAP : 0;
     members->on_event = note_event;
 }
 
@@ -292,6 +295,25 @@ static void a_copy_is_repaired_only_after_the_original_has_ended(void **state)
 
 #define WITH_RECORDS(name) cmocka_unit_test_setup_teardown(name, start_cluster, stop_cluster)
 
+static void lose_letters_of_n2(struct letter *letter)
+{
+    letter->is_lost = letter->message.from == 2;
+}
+
+/* n2 may know that the original has used the next ballot since the copy was made. */
+static void a_copy_that_one_peer_has_not_checked_leaps_over_ballots(void **state)
+{
+    struct decree_status status;
+
+    (void)state;
+    on_letter = lose_letters_of_n2;
+    start_copy(false);
+    run(3 * SECOND_NS);
+    engine_campaign(n5->engine);
+    RUN_UNTIL((engine_status(n5->engine, &status), status.leading));
+    assert_true(status.promised.round > COPYS_LEAP);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -304,6 +326,7 @@ int main(void)
         WITH_RECORDS(a_restart_at_another_address_is_found),
         WITH_RECORDS(a_copy_ends_if_the_original_has_voted_since_the_comparison),
         WITH_RECORDS(a_copy_is_repaired_only_after_the_original_has_ended),
+        WITH_RECORDS(a_copy_that_one_peer_has_not_checked_leaps_over_ballots),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -45,6 +45,7 @@ struct bed_node {
     bool was_cut;
     struct register_members known; /* the configuration that it starts with; all zero: the first */
     uint64_t incarnation;          /* of its last run */
+    uint64_t skips;                /* numbers of marks and of requests, at its next start */
     struct decree_register_record *damaged; /* a journal, without the lost values; NULL: no doubt */
     uint64_t damaged_count;
     struct bed_answer answers[BED_ANSWERS_MAX];

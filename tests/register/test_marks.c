@@ -368,6 +368,34 @@ static void test_a_blank_is_no_kept_version(void **state)
     bed_release(&bed);
 }
 
+/* The journal no longer has the vote for the named version, but only the compaction that covers it. */
+static void test_a_compacted_version_counts_as_named_after_a_restart(void **state)
+{
+    struct bed *bed = *state;
+    const struct bed_link *answers = &bed->links[2][1];
+    struct decree_register_message question = {.type = DECREE_REGISTER_PREPARE,
+                                               .from = 1,
+                                               .to = 2,
+                                               .key = bed_key("k"),
+                                               .number = 1,
+                                               .ballot = {UINT64_C(1) << 50, 1}};
+    uint64_t compaction;
+
+    expect(bed, 1, bed_set(bed, 1, "k", "named", 6), 0);
+    compaction = bed->nodes[2].journal_count + 1;
+    expect(bed, 1, bed_set(bed, 1, "k", "next", 0), 0);
+    expect(bed, 1, bed_forget(bed, 1, "k", 7), 0);
+    bed_crash(bed, 2);
+    bed_cut(bed, 2, compaction);
+    assert_int_equal(bed_start(bed, 2), 0);
+    bed_drain(bed);
+    bed_send(bed, &question);
+    assert_int_equal(bed_deliver(bed, 1, 2, 0), 0);
+    assert_int_equal(bed_persist(bed, 2, 0), 0);
+    assert_int_equal(answers->count, 1);
+    assert_int_equal(answers->messages[0].next, 6);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -384,6 +412,7 @@ int main(void)
         TEST(test_a_refusal_alone_does_not_show_a_deleted_version),
         TEST(test_a_version_that_is_damaged_everywhere_gets_no_second_value),
         cmocka_unit_test(test_a_blank_is_no_kept_version),
+        TEST(test_a_compacted_version_counts_as_named_after_a_restart),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -135,6 +135,36 @@ static void test_a_damaged_node_starts_only_if_an_incarnation_is_left(void **sta
     assert_int_equal(bed_start(bed, 1), DECREE_INVALID);
 }
 
+/* After a crash, the node would use the ballots of this incarnation again. So it is not enough that
+ * the records of the start before are durable. */
+static void test_a_node_is_silent_until_its_incarnation_is_durable(void **state)
+{
+    struct bed *bed = *state;
+    uint64_t before = bed->nodes[1].synced, name;
+
+    bed_crash(bed, 1);
+    assert_int_equal(bed_start(bed, 1), 0);
+    assert_int_equal(bed_persist(bed, 1, before), 0);
+    name = bed_set(bed, 1, "k", "v", 0);
+    assert_int_equal(bed->links[1][2].count, 0);
+    assert_int_equal(bed_await(bed, 1, name)->error, 0);
+}
+
+/* Two starts from one copy of a journal have the same incarnation. */
+static void test_skipped_numbers_reach_requests_and_marks(void **state)
+{
+    struct bed *bed = *state;
+    struct decree_register_message request;
+
+    bed_crash(bed, 1);
+    bed->nodes[1].skips = 5000;
+    assert_int_equal(bed_start(bed, 1), 0);
+    assert_int_equal(bed_persist(bed, 1, 0), 0);
+    request = first_request(bed, "k");
+    assert_true(request.number % (UINT64_C(1) << NUMBER_SERIAL_BITS) > 5000);
+    assert_int_equal(bed->nodes[1].registers->sequence, 5001);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +176,10 @@ int main(void)
         cmocka_unit_test(test_an_outsider_cannot_use_up_the_versions),
         cmocka_unit_test_setup_teardown(test_a_damaged_node_starts_only_if_an_incarnation_is_left,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_node_is_silent_until_its_incarnation_is_durable,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(test_skipped_numbers_reach_requests_and_marks, setup,
+                                        teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
