@@ -8,6 +8,7 @@ import os
 import re
 import signal
 import subprocess
+import termios
 import time
 import types
 import urllib.request
@@ -507,3 +508,39 @@ def test_top_merges_and_sorts_the_reports_of_fixed_members(fixed):
     assert top("REVISIONS BEHIND", "watcher") == ["900|b:2|-|does not read|n2|(all keys)",
                                                   "7|a:1|ann|reads the history|n1|a .. b"]
     assert top("SLOWEST", "slowest") == ["250 ms|1.0 KiB|2.0 KiB|00:01:01|b:2|-|KV/Put: Canceled|n2|k"]
+
+
+@pytest.mark.parametrize("key", ["q", "\x03"], ids=["q", "ctrl-c"])
+def test_top_follows_the_size_of_its_terminal_and_restores_it(fixed, key):
+    flows = [dict(client=f"a:{i}", method="KV/Put", calls=100 - i) for i in range(50)]
+    for member in fixed:
+        member.answers["Load"] = insights.LoadReport(covered_ms=10000, total=dict(calls=1), flows=flows)
+    with Commands("--endpoints", fixed[0].endpoint).start("top", "--by", "flow", "--sort", "calls", "--interval", "1h") as top:
+        def next_screen():
+            top.expect("\x1b[H")
+            begin = top.seen
+            top.expect("\x1b[J")
+            return top.screen[begin:top.seen].removesuffix("\x1b[J").replace("\x1b[K", "").splitlines()
+
+        assert len(next_screen()) == 23 and not top.echoes()  # a terminal of unknown size counts as 24 rows
+        for rows, columns in (40, 120), (3, 20):
+            termios.tcsetwinsize(top.master, (rows, columns))
+            os.write(top.master, b" ")  # any other key draws the screen again
+            lines = next_screen()
+            assert len(lines) == rows - 1 and max(map(len, lines)) <= columns
+            assert rows == 3 or rows_below("CALLS/S", lines)[0].endswith("|a:0|-|KV/Put|-|n1,n2")
+        os.write(top.master, key.encode())
+        assert top.wait() == 0 and top.echoes()
+
+
+def test_events_sums_the_figures_of_each_minute(fixed):
+    fixed[0].answers["Events"] = insights.EventsReport(figures=[
+        dict(ended_at_ms=70000, ms=10000, reads=30, writes=10, sent_bytes=40960, failures=1, slow_requests=2, syncs=1,
+             sync_us=50000, round_trip_us=7000, leaderless_ms=100, store_bytes=4096),
+        dict(ended_at_ms=80000, ms=10000, reads=20, writes=10, failures=2, slow_requests=3, syncs=3, sync_us=10000,
+             round_trip_us=3000, leaderless_ms=200, store_bytes=2048),
+        dict(ended_at_ms=120000, ms=10000, store_bytes=1024)])
+    fixed[1].answers["Events"] = insights.EventsReport()
+    lines = Commands("--endpoints", fixed[0].endpoint)("events", "--figures").splitlines()
+    assert rows_below("MINUTE (UTC)", lines)[:3] == ["1970-01-01 00:01|n1|2.5|1.0|2.0 KiB|3|5|20 ms|7.0 ms|300 ms|2.0 KiB",
+                                                     "1970-01-01 00:02|n1|0.0|0.0|0 B|0|0|-|-|-|1.0 KiB", ""]

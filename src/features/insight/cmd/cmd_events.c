@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "arithmetic.h"
 #include "command_line.h"
 #include "insight_command_rows.h"
 #include "judgement_print.h"
@@ -232,11 +233,6 @@ static int timeline_print(const struct timeline *timeline, uint64_t now_ms)
 
 /* ---- figures ---- */
 
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* Adds the metrics of one more interval to the sum. sync_us is a mean in `more`, but a total in `sum`. */
 static void figures_add(Decree__V1__Figures *sum, const Decree__V1__Figures *more)
 {
@@ -248,7 +244,7 @@ static void figures_add(Decree__V1__Figures *sum, const Decree__V1__Figures *mor
     sum->sent_bytes += more->sent_bytes;
     sum->syncs += more->syncs;
     sum->sync_us += more->sync_us * more->syncs;
-    sum->round_trip_us = larger(sum->round_trip_us, more->round_trip_us);
+    sum->round_trip_us = max_u64(sum->round_trip_us, more->round_trip_us);
     sum->store_bytes = more->store_bytes;
     sum->leaderless_ms += more->leaderless_ms;
 }
@@ -256,7 +252,7 @@ static void figures_add(Decree__V1__Figures *sum, const Decree__V1__Figures *mor
 static void figures_add_row(struct table *table, const char *name, uint64_t minute,
                             const Decree__V1__Figures *sum)
 {
-    double seconds = (double)larger(sum->ms, 1) / 1000;
+    double seconds = (double)max_u64(sum->ms, 1) / 1000;
 
     table_add(table, "%.16s", shown_date(minute * MINUTE_MS).text);
     table_add(table, "%s", name);
