@@ -69,6 +69,19 @@ def test_authentication_is_switched_on_and_off(make_cluster):
     assert decree("get", "k") == "k\nv\n"
 
 
+def test_one_command_adds_root_and_may_be_repeated(make_cluster):
+    decree = Commands("--endpoints", make_cluster(1, ["--bcrypt-cost", "4"]).started().endpoints)
+    assert "needs --user root" in decree("auth", "enable", "--add-root", "--user", "ann:pw", expect=64)
+    for password in "first", "second":  # The second time, root exists and gets the new password.
+        root = ["--user", "root:" + password]
+        assert decree("auth", "enable", "--add-root", *root) == "Authentication Enabled\n"
+        status = decree("auth", "status", *root)
+        assert decree("auth", "enable", "--add-root", *root) == "Authentication Enabled\n"
+        assert decree("auth", "status", *root) == status and "Status: true" in status
+        assert "authentication failed" in decree("auth", "enable", "--add-root", "--user", "root:wrong", expect=1)
+        decree("auth", "disable", *root)
+
+
 def test_a_token_works_at_the_gateway(root, decree, endpoint):
     request = urllib.request.Request(f"http://{endpoint}/v3/auth/user/list", b"{}", {"Authorization": root("auth", "token")[:-1]})
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as answer:

@@ -185,6 +185,15 @@ def test_only_this_machine_may_arm(tmp_path, address):
     assert not (tmp_path / "data").exists()
 
 
+def test_a_busy_port_is_named(make_cluster):
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        address = "127.0.0.1:%d" % other.getsockname()[1]
+        cluster = make_cluster(1, ["--failpoints", address])
+        cluster.start()
+        assert cluster.nodes[0].wait() == 74
+    assert f"cannot listen for failpoints on {address}: address already in use" in cluster.nodes[0].text_of_log()
+
+
 def test_without_the_option_there_is_no_port(cluster):
     assert "failpoints" not in cluster.nodes[0].text_of_log()
 

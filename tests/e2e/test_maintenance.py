@@ -46,6 +46,22 @@ def test_hashes_are_equal(cluster):
     assert b"future revision" in decree("hash", "--rev", "99", expect=1, **at)
 
 
+def test_hash_and_status_as_fields(single):
+    def fields(*words):
+        text = decree(*words, "-w", "fields", endpoints=single.endpoints).decode()
+        return json.loads("{%s}" % ",".join(text.strip().splitlines()))
+
+    client = single.nodes[0].client
+    for value in b"1", b"2", b"3":
+        client.put(b"k", value)
+    decree("compact", "2", endpoints=single.endpoints)
+    number = int(hashes(single.endpoints, 3)[0][1])
+    assert fields("hash", "--rev", "3").items() >= dict(
+        Endpoint=single.endpoints, Revision=4, Hash=number, HashRevision=3, CompactRevision=2).items()
+    assert fields("status").items() >= dict(
+        Endpoint=single.endpoints, Revision=4, Leader=client.status().leader, Errors=[]).items()
+
+
 def test_compaction(single):
     at = dict(endpoints=single.endpoints)
     for i in range(10):
