@@ -164,7 +164,8 @@ static void give_up_connecting(struct peer_link *link, bool is_refused)
         return;
     links->counters.refused++;
     peer_links_find(links, link->peer)->has_types = false;
-    links->sink.on_unreachable(links->sink.context, link->peer);
+    if (links->sink.on_unreachable != NULL)
+        links->sink.on_unreachable(links->sink.context, link->peer);
 }
 
 static uint64_t next_check_ms(uint32_t timeout_ms)

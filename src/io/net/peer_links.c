@@ -80,7 +80,8 @@ void peer_links_deliver(struct peer_links *links, const struct peer_message *mes
                                     ? peer_links_find(links, peer_message_from(message))
                                     : NULL;
 
-    if (peer_links_is_probe(message) || peer_message_is(message, MEMBER_UNKNOWN))
+    if (links->sink.message == NULL || peer_links_is_probe(message) ||
+        peer_message_is(message, MEMBER_UNKNOWN))
         return;
     /* When a peer sends a greeting, connect to it without waiting for the back-off. The peer may
      * have just started, and be waiting for the answer. */
@@ -380,6 +381,7 @@ static void set_defaults(struct peer_links_config *config, const struct peer_wir
         config->queue_bytes_max = QUEUE_BYTES_DEFAULT;
 }
 
+/* Each callback of the sink may be NULL, if the owner has no use for it. */
 int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_loop_t *loop,
                     const struct loop_part_calls *calls, const struct peer_links_config *config,
                     const struct transport_sink *sink)
@@ -390,8 +392,6 @@ int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_l
 
     assert(config->self != 0);
     assert(config->more_listen_count < PEER_LISTENERS_MAX);
-    assert(sink->message != NULL);
-    assert(sink->on_unreachable != NULL);
     if (listen_host == NULL && config->listen_host != NULL)
         return DECREE_NOMEM;
     *links = (struct peer_links){

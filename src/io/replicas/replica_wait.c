@@ -165,22 +165,12 @@ static void waiting_on_query(void *context, const char *query, size_t size)
     replica_round_hear_query(waiting->round, query, size);
 }
 
-static void waiting_on_message(void *context, const struct peer_message *message)
-{
-    (void)context, (void)message;
-}
-
-static void waiting_on_unreachable(void *context, decree_node_id peer)
-{
-    (void)context, (void)peer;
-}
-
 /* Opens the peer port, and begins to ask the other replicas. The port is opened with cluster id
  * 0, which no cluster has. So it refuses the messages of all members. */
 static void waiting_listen(struct waiting *waiting, const char *host)
 {
     const struct replica_wait_options *options = waiting->options;
-    const struct transport_sink sink = {waiting, waiting_on_message, waiting_on_unreachable};
+    const struct transport_sink sink = {.message = NULL};
     struct peer_network_config config = {.network = options->network,
                                          .self = waiting->round->self + 1,
                                          .listen_host = host,

@@ -390,11 +390,6 @@ static int recover(struct synod_host *host, const struct synod_host_options *opt
 
 /* ---- the network ---- */
 
-static void ignore_unreachable(void *context, decree_node_id peer)
-{
-    (void)context, (void)peer; /* a synod asks again on its own schedule */
-}
-
 static struct decree_value *value_for_all(void *context)
 {
     return synod_host_value(context);
@@ -404,7 +399,8 @@ static int open_transport(struct synod_host *host, const struct synod_host_optio
                           char *sentence)
 {
     const struct synod_member *self = &host->spec.members[host->spec.self - 1];
-    struct transport_sink sink = {host, synod_host_on_message, ignore_unreachable};
+    /* An unreachable peer needs no callback, because a synod asks again on its own schedule. */
+    struct transport_sink sink = {host, synod_host_on_message, NULL};
     struct peer_network_config config = {
         .network = options->kind,
         .tls = options->tls,
