@@ -49,6 +49,7 @@ static char directory[32], *why;
 static const char *cluster;
 static struct decree_hub *hub;
 static atomic_uint completed;
+static atomic_bool a_save_fails;
 static pthread_mutex_t *shut_gate;
 
 /* ---- the machine ---- */
@@ -71,6 +72,13 @@ static int load_end(void *context, const struct decree_position *position)
 {
     ((struct place *)context)->loads += position != NULL;
     return ledger_machine.load_end(context, position);
+}
+
+static int save_next(void *context, uint8_t *data, size_t size, size_t *ret_size)
+{
+    return atomic_exchange(&a_save_fails, false)
+               ? DECREE_IO
+               : ledger_machine.save_next(context, data, size, ret_size);
 }
 
 static int sync_files(void *context)
@@ -106,6 +114,7 @@ static int open_with(int at, bool has_loop_thread)
     machine.context = place;
     machine.apply = apply;
     machine.load_end = load_end;
+    machine.save_next = save_next;
     machine.sync = sync_files;
     machine.explain = explain;
     extras.digest = place->digest;
@@ -582,6 +591,20 @@ static void files_ahead_of_their_log_leave_no_note(void **state)
         continue;
 }
 
+static void a_save_that_fails_is_not_taken_for_a_whole_state(void **state)
+{
+    (void)state;
+    open_three();
+    cut_journal(2);
+    close_node(2);
+    assert_int_equal(unlink(places[2].file), 0);
+    a_save_fails = true;
+    open_node(2);
+    assert_int_equal(read_ledger(2).sum, read_ledger(0).sum);
+    assert_false(a_save_fails);
+    assert_int_equal(places[2].loads, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -601,6 +624,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(lost_and_wrong_states_are_replaced, set_up, tear_down),
         cmocka_unit_test_setup_teardown(files_ahead_of_their_log_leave_no_note, set_up, tear_down),
         cmocka_unit_test_setup_teardown(files_ahead_of_their_log_replace_lost_ones, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_save_that_fails_is_not_taken_for_a_whole_state, set_up,
                                         tear_down),
     };
 

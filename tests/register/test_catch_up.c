@@ -215,6 +215,7 @@ static void test_a_node_is_behind_until_its_fetched_versions_are_durable(void **
     (void)run_ticks(bed);
     assert_int_equal(bed->nodes[3].sync_number, bed->nodes[3].journal_count);
     assert_int_equal(catch_up_progress(bed->nodes[1].registers, 3).behind, 3);
+    assert_int_equal(catch_up_progress(bed->nodes[3].registers, 3).behind, 3);
     bed->nodes[3].hangs = false;
     (void)run_ticks(bed);
     assert_caught_up(bed);

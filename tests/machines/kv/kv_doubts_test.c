@@ -516,6 +516,29 @@ static void a_put_whose_lease_a_loss_has_revived_is_named(void **state)
     slab_bed_release(&story.bed);
 }
 
+/* A gap may have shifted the compacted revision, and so decide whether such a txn fails. */
+static void a_put_beside_a_read_of_the_past_is_named_only_after_a_gap(void **state)
+{
+    static struct story story;
+    struct kv_doubts doubts = {.name = note_doubt, .context = &story};
+    struct command ops[] = {{.op = COMMAND_RANGE, .u.range = {.key = key_at(1), .revision = 1}},
+                            {.op = COMMAND_PUT, .u.put.key = key_at(0)}};
+    struct command txn = {.op = COMMAND_TXN, .u.txn = {NULL, ops, NULL, 0, 2, 0}};
+    struct kv *kv = kv_new(NULL);
+    struct kv_result result;
+    uint8_t data[128];
+
+    (void)state;
+    command_encode(&txn, data, command_size(&txn));
+    kv_doubts_apply(&doubts, kv, data, command_size(&txn), &result);
+    assert_false(story.is_named[0]);
+    kv_doubts_note_gap(&doubts, kv);
+    kv_doubts_apply(&doubts, kv, data, command_size(&txn), &result);
+    assert_true(story.is_named[0]);
+    kv_doubts_release(&doubts);
+    kv_free(kv);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -527,6 +550,7 @@ int main(void)
         cmocka_unit_test(the_keys_of_a_lease_that_a_lost_key_has_protected_are_named),
         cmocka_unit_test(a_damaged_offset_does_not_pass_one_key_off_as_another),
         cmocka_unit_test(a_put_whose_lease_a_loss_has_revived_is_named),
+        cmocka_unit_test(a_put_beside_a_read_of_the_past_is_named_only_after_a_gap),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

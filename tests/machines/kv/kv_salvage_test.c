@@ -11,6 +11,7 @@ struct report {
     bool is_named[KEYS];
     int64_t first_lost, last_lost;
     unsigned named_count;
+    bool lacks_list;
 };
 
 static struct kv_bytes key_of(unsigned number)
@@ -96,6 +97,7 @@ static unsigned salvage(struct member *member, struct kv_bytes saved, bool is_sn
     slab_bed_start(&member->bed, member->limits);
     kv = kv_salvage(&salvage, &options);
     assert_non_null(kv);
+    ret_report->lacks_list = salvage.lacks_list;
     for (unsigned i = 0; i < KEYS; i++) {
         struct record was, is;
         bool existed = find(member->plain, i, &was), exists = find(kv, i, &is);
@@ -263,10 +265,14 @@ static void a_damaged_image_loses_only_what_is_reported(void **state)
 static void a_damaged_snapshot_loses_only_what_is_reported(void **state)
 {
     struct member *member = member_without_files(false);
+    struct report report;
 
     (void)state;
     save_snapshot(member->plain, &member->durable);
     assert_int_not_equal(damage_each_byte(member, &member->durable, true), 0);
+    (void)salvage(member, (struct kv_bytes){member->durable.data, member->durable.size - 1}, true,
+                  &report);
+    assert_false(report.lacks_list); /* a snapshot needs no slab files */
     end(member);
 }
 
