@@ -25,6 +25,7 @@
 
 #define PROCESSES 3
 #define PATIENCE_MS 60000u
+#define LARGE_STATE_BYTES ((size_t)3 << 20)
 
 #define WAIT_UNTIL(condition)                            \
     for (uint64_t began_ns = uv_hrtime(); !(condition);) \
@@ -38,9 +39,11 @@ struct shard {
     uv_sem_t *gate; /* if it is set, apply waits for this semaphore */
     const char *token;
     bool is_copied; /* see copy_unfinished_group() */
+    atomic_bool has_loaded;
 };
 
 static char root[40], cluster[128];
+static unsigned ports[PROCESSES];
 static struct decree_groups *processes[PROCESSES];
 static struct shard as[PROCESSES], bs[PROCESSES];
 static atomic_bool syncs_fail;
@@ -765,10 +768,107 @@ static void test_an_order_that_meets_a_failed_sync_is_answered(void **state)
     syncs_fail = false;
 }
 
+/* A process has no list of members, because each of its groups has its own. */
+static void test_a_process_gives_out_no_roster(void **state)
+{
+    static const char question[] = "GET /roster HTTP/1.1\r\nHost: n1\r\n\r\n";
+    struct sockaddr_in address;
+    char answer[sizeof("HTTP/1.1 503")] = "";
+    int client = socket(AF_INET, SOCK_STREAM, 0);
+
+    (void)state;
+    open_everywhere(as, "a");
+    assert_int_equal(uv_ip4_addr("127.0.0.1", (int)ports[0], &address), 0);
+    assert_int_equal(connect(client, (struct sockaddr *)&address, sizeof(address)), 0);
+    assert_int_equal(write(client, question, strlen(question)), strlen(question));
+    assert_int_equal(recv(client, answer, sizeof(answer) - 1, MSG_WAITALL), sizeof(answer) - 1);
+    assert_string_equal(answer, "HTTP/1.1 503");
+    assert_int_equal(close(client), 0);
+    propose(&as[0]);
+}
+
+/* The messages for the new member are dropped, so it never becomes a voter. */
+static void test_a_process_without_a_network_goes_on_alone(void **state)
+{
+    struct decree_change change = {.kind = DECREE_CHANGE_ADD, .to = "n2"};
+    struct decree_member_list list;
+
+    (void)state;
+    close_process(0);
+    (void)snprintf(cluster, sizeof(cluster), "n1");
+    open_process(0);
+    assert_int_equal(try_open(0, &as[0], "a", "n1,n2", false), DECREE_INVALID);
+    assert_int_equal(try_open(0, &as[0], "a", NULL, false), 0);
+    assert_int_equal(decree_node_change_wait(as[0].node, &change, NULL, NULL), 0);
+    propose(&as[0]);
+    assert_int_equal(read_count(&as[0]), 1);
+    decree_node_members(as[0].node, &list);
+    assert_int_equal(list.count, 2);
+    assert_int_equal(list.members[1].role, DECREE_ROLE_JOINING);
+}
+
+/* The saved state is the count, followed by zeros. */
+static int save_large(void *context, void **ret_data, size_t *ret_size)
+{
+    uint64_t *data = calloc(1, LARGE_STATE_BYTES);
+
+    if (data == NULL)
+        return DECREE_NOMEM;
+    data[0] = ((struct shard *)context)->count;
+    *ret_data = data;
+    *ret_size = LARGE_STATE_BYTES;
+    return 0;
+}
+
+static int load_large(void *context, const void *data, size_t size)
+{
+    struct shard *shard = context;
+    uint64_t count;
+
+    if (size != LARGE_STATE_BYTES)
+        return DECREE_CORRUPT;
+    memcpy(&count, data, sizeof(count));
+    shard->count = count;
+    shard->has_loaded = true;
+    return 0;
+}
+
+DECREE_MACHINE(large_machine, apply, save_large, load_large)
+
+static void open_large(int at)
+{
+    struct decree_node_options options = {.machine = large_machine(&as[at])};
+
+    as[at].count = 0;
+    as[at].has_loaded = false;
+    assert_int_equal(decree_group_open(&as[at].node, processes[at], "a", &options, NULL, NULL), 0);
+}
+
+/* The commands fill the window of a link several times, and the state is more than a checkpoint
+ * leaves in the system's cache. */
+static void test_commands_and_states_may_be_large(void **state)
+{
+    static const char command[600000];
+
+    (void)state;
+    for (int i = 0; i < PROCESSES; i++)
+        open_large(i);
+    for (int i = 0; i < 6; i++)
+        assert_int_equal(
+            decree_node_propose_wait(as[0].node, command, sizeof(command), PATIENCE_MS, NULL, NULL),
+            0);
+    for (int i = 0; i < PROCESSES; i++)
+        assert_int_equal(read_count(&as[i]), 6);
+    assert_int_equal(decree_node_save_wait(as[0].node, PATIENCE_MS, NULL), 0);
+    close_process(0);
+    open_process(0);
+    open_large(0);
+    assert_int_equal(read_count(&as[0]), 6);
+    assert_true(as[0].has_loaded);
+}
+
 static int setup(void **state)
 {
-    unsigned ports[PROCESSES];
-
     (void)state;
     for (int i = 0; i < PROCESSES; i++)
         ports[i] = free_port();
@@ -822,6 +922,9 @@ int main(void)
         TEST(test_only_an_open_group_needs_its_folder),
         TEST(test_a_process_needs_its_notes),
         TEST(test_an_order_that_meets_a_failed_sync_is_answered),
+        TEST(test_a_process_gives_out_no_roster),
+        TEST(test_a_process_without_a_network_goes_on_alone),
+        TEST(test_commands_and_states_may_be_large),
     };
 
     if (uv_mutex_init(&lock) != 0 || uv_cond_init(&news) != 0)

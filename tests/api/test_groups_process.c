@@ -463,6 +463,32 @@ static void test_a_process_starts_on_a_full_disk_and_removes_a_group(void **stat
     assert_int_equal(read_count(0, 1), 0);
 }
 
+/* The closed group's own journal has no room for its last records, so it cannot finish closing. */
+static void test_a_group_that_waits_for_room_can_be_removed(void **state)
+{
+    (void)state;
+    for (int group = 0; group < 2; group++) {
+        assert_int_equal(try_open(0, group, "n1", false), 0);
+        propose(0, group);
+    }
+    disks_are_full = true;
+    for (int i = 0; i < 80; i++)
+        propose(0, i % 2);
+    decree_node_close(node(0, 1));
+    assert_int_equal(try_open(0, 1, "n1", false), DECREE_FULL);
+    assert_int_equal(decree_group_remove(processes[0].groups, "g1", NULL), 0);
+    disks_are_full = false;
+    assert_int_equal(try_open(0, 1, "n1", false), 0);
+    propose(0, 1);
+    close_process(0);
+
+    open_process(0);
+    for (int group = 0; group < 2; group++)
+        assert_int_equal(try_open(0, group, NULL, false), 0);
+    assert_int_equal(read_count(0, 0), 41);
+    assert_int_equal(read_count(0, 1), 1);
+}
+
 /* The process must retry a failed first write of the file groups/process. No peer runs, so no
  * message prompts it. */
 static void test_the_first_write_of_the_notes_is_repeated(void **state)
@@ -672,6 +698,7 @@ int main(void)
         TEST(test_processes_that_wait_for_founders_found_no_group_twice),
         TEST(test_a_process_exposes_a_disk_that_it_knows_from_another),
         TEST(test_a_process_starts_on_a_full_disk_and_removes_a_group),
+        TEST(test_a_group_that_waits_for_room_can_be_removed),
         TEST(test_the_first_write_of_the_notes_is_repeated),
         TEST(test_a_member_that_has_missed_all_moves_is_told),
         TEST(test_a_member_hears_that_its_peers_have_removed_the_group),

@@ -200,6 +200,33 @@ static void an_open_file_survives_its_name(void **state)
     power_disk_release(&medium);
 }
 
+/* The process ends while a deleted file is still open. */
+static void the_next_start_removes_a_file_without_a_name(void **state)
+{
+    struct decree_storage storage = power_disk_storage(&medium);
+    int file, before = 0, after = 0;
+    char why[2000];
+    uint64_t bytes;
+    struct fs *fs;
+
+    (void)state;
+    assert_int_equal(storage.create(&medium, "kept"), 0);
+    assert_int_equal(storage_fs_new(&fs, &storage, why), 0);
+    assert_int_equal(fs->ops->open(fs, "x/a", FS_OPEN_CREATE, &file), 0);
+    assert_int_equal(fs->ops->unlink(fs, "x/a"), 0);
+    storage_fs_free(fs);
+    assert_int_equal(storage.list(&medium, count_stored, &before), 0);
+    assert_int_equal(before, 2);
+
+    assert_int_equal(storage_fs_new(&fs, &storage, why), 0);
+    assert_int_equal(fs->ops->lock(fs, "x/lock", &file), 0);
+    assert_int_equal(storage.list(&medium, count_stored, &after), 0);
+    assert_int_equal(after, 1);
+    assert_int_equal(storage.size(&medium, "kept", &bytes), 0);
+    storage_fs_free(fs);
+    power_disk_release(&medium);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +234,7 @@ int main(void)
         cmocka_unit_test(a_storage_may_cut_its_own_power),
         cmocka_unit_test(a_test_without_cuts_or_on_data_is_refused),
         cmocka_unit_test(an_open_file_survives_its_name),
+        cmocka_unit_test(the_next_start_removes_a_file_without_a_name),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -387,6 +387,15 @@ def test_a_short_secret_stops_only_the_founding(replicas):
     replicas.voters(0, 1, 2)
 
 
+def test_a_waiting_replica_listens_on_a_name(replicas):
+    replicas.arguments = [*QUICK, f"--listen-peer-urls=http://localhost:{replicas.port}"]
+    replicas.run(1)
+    replicas.logs(1, "replica_waits")
+    with urllib.request.urlopen(f"http://localhost:{replicas.port}/roster", timeout=SECONDS) as answer:
+        assert answer.status == 200
+    assert replicas.nodes[1].terminate() == 0
+
+
 def test_a_replica_on_the_folder_of_etcd_admits_others(replicas):
     first = replicas.nodes[0]
     first.process = subprocess.Popen(

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_fetch.c -- reading decided slots back: what the slot accepted last, checked, without
  * gaps. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -207,6 +208,43 @@ static void test_a_damaged_size_costs_no_memory_and_marks_the_segment(void **sta
     check_damaged_size(1); /* A segment may be that large, but this one is not. */
 }
 
+/* A disk that fails as a whole may recover. A sector that stays unreadable is lost, so a checkpoint
+ * has to replace its segment. */
+static void test_only_a_lost_sector_marks_the_segment(void **state)
+{
+    struct decree_pvalue pvalue;
+    struct fixture fixture;
+    decree_slot slot = 1;
+    uint64_t position;
+    uint32_t count;
+
+    (void)state;
+    fixture_init(&fixture, 2, VALUE_MAX);
+    assert_int_equal(fixture_open(&fixture), 0);
+    assert_int_equal(fixture_append(&fixture, 20), 0);
+    while ((position = slot_index_get(&fixture.journal->index, slot)) == 0)
+        slot++;
+    fixture.disk->fail_all_after = true;
+    fixture.disk->fail_op = FAKE_READ;
+    fixture.disk->fail_at = fixture.disk->counts[FAKE_READ] + 1;
+    fixture.disk->fail_errno = EIO;
+    assert_int_equal(
+        disk_journal_fetch(fixture.journal, slot, slot, &pvalue, 1, &count, &fixture.error),
+        DECREE_IO);
+    assert_non_null(strstr(fixture.error.text, "cannot read " SEGMENT_1));
+    assert_int_equal(disk_journal_damaged_segment(fixture.journal), 0);
+    fake_disk_heal(fixture.disk);
+    check_all(&fixture);
+
+    fake_disk_file(fixture.disk, SEGMENT_1)->bad_at = position_offset(position);
+    assert_int_equal(
+        disk_journal_fetch(fixture.journal, slot, slot, &pvalue, 1, &count, &fixture.error),
+        DECREE_CORRUPT);
+    assert_non_null(strstr(fixture.error.text, "cannot read a part of " SEGMENT_1));
+    assert_int_equal(disk_journal_damaged_segment(fixture.journal), 1);
+    fixture_release(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +252,7 @@ int main(void)
         cmocka_unit_test(test_an_answer_is_bounded),
         cmocka_unit_test(test_a_record_that_rotted_since_is_not_given_out),
         cmocka_unit_test(test_a_damaged_size_costs_no_memory_and_marks_the_segment),
+        cmocka_unit_test(test_only_a_lost_sector_marks_the_segment),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "disk_journal.h"
 #include "fake_disk.h"
 #include "fs_trial.h"
 #include "fs_util.h"
@@ -126,11 +127,38 @@ static void test_a_lock_is_real_but_makes_no_file(void **state)
     fake_disk_free(real);
 }
 
+static void test_a_new_journal_gets_an_identity_only_in_the_trial(void **state)
+{
+    struct fake_disk *real = fake_disk_new(1);
+    struct disk_journal_options options = {.fs = fs_trial_new(&real->fs),
+                                           .directory = "/d",
+                                           .member_name = "n1",
+                                           .member_id = 1,
+                                           .segment_bytes = 20480,
+                                           .value_bytes_max = BYTES};
+    struct disk_journal *journal;
+    struct store_error error;
+    uint64_t ids[2];
+
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(disk_journal_open(&journal, &options, &error), 0);
+        ids[i] = disk_journal_folder_id(journal);
+        disk_journal_close(journal);
+    }
+    assert_int_not_equal(ids[0], 0);
+    assert_int_equal(ids[0], ids[1]);
+    assert_int_equal(real->file_count, 0);
+    fs_trial_free(options.fs);
+    fake_disk_free(real);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_random_changes_show_only_in_the_trial),
         cmocka_unit_test(test_a_lock_is_real_but_makes_no_file),
+        cmocka_unit_test(test_a_new_journal_gets_an_identity_only_in_the_trial),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

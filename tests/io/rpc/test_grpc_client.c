@@ -215,6 +215,41 @@ static void many_calls_on_one_connection(void **state)
     assert_int_equal(counters.accepted, 1);
 }
 
+static void shrink_send_buffer(uv_handle_t *handle, void *argument)
+{
+    int bytes = 4096;
+
+    (void)argument;
+    if (handle->type == UV_TCP)
+        (void)uv_send_buffer_size(handle, &bytes);
+}
+
+static void a_request_may_be_larger_than_the_socket_takes(void **state)
+{
+    static uint8_t body[GRPC_PREFIX_BYTES + 300000];
+    struct bed *bed = *state;
+    struct one one = {.call = {.path = "/test.Test/Say",
+                               .body = body,
+                               .body_size = sizeof(body),
+                               .done = on_done,
+                               .context = &one}};
+    const uint8_t *message;
+    size_t size;
+
+    for (size_t i = 0; i < sizeof(body); i++)
+        body[i] = (uint8_t)(i % 251);
+    grpc_prefix_write(body, sizeof(body) - GRPC_PREFIX_BYTES);
+    uv_walk(&bed->server.loop, shrink_send_buffer, NULL);
+    grpc_client_start(bed->client, &one.call);
+    while (one.done == 0)
+        uv_run(&bed->server.loop, UV_RUN_ONCE);
+    assert_int_equal(one.call.reply.code, GRPC_OK);
+    message = reply_message(&one.call.reply, &size);
+    assert_int_equal(size, sizeof(body) - GRPC_PREFIX_BYTES);
+    assert_memory_equal(message, body + GRPC_PREFIX_BYTES, size);
+    reply_release(&one.call.reply);
+}
+
 /* The header grpc-timeout has room for eight digits. */
 static void a_long_timeout_stays_long(void **state)
 {
@@ -374,6 +409,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_server_ends_it, set_up, tear_down),
         cmocka_unit_test_setup_teardown(given_up_in_the_middle, set_up, tear_down),
         cmocka_unit_test_setup_teardown(closed_in_the_middle, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_request_may_be_larger_than_the_socket_takes, set_up,
+                                        tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -415,6 +415,23 @@ static void what_cannot_be_is_refused(void **state)
     tear_down(&cluster);
 }
 
+/* The program proposes to the node by mistake. The command's first byte selects the part of the
+ * state that belongs to the program. */
+static void a_command_that_is_no_message_is_not_delivered(void **state)
+{
+    struct cluster cluster;
+
+    (void)state;
+    set_up(&cluster, false);
+    assert_int_equal(decree_node_propose_wait(decree_broadcast_node(cluster.members[0].broadcast),
+                                              "\1stray", 6, 60000, NULL, NULL),
+                     0);
+    send_and_wait(&cluster.members[0], "proper");
+    expect_all_equal(&cluster, 1);
+    assert_string_equal(cluster.members[2].delivered[0], "1:proper");
+    tear_down(&cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -426,6 +443,7 @@ int main(void)
         cmocka_unit_test(a_completion_may_use_the_broadcast_during_the_close),
         cmocka_unit_test(too_many_under_way_are_refused),
         cmocka_unit_test(what_cannot_be_is_refused),
+        cmocka_unit_test(a_command_that_is_no_message_is_not_delivered),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
