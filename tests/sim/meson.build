@@ -150,7 +150,7 @@ damaged_states = ['--etcd', '--terms', '0', '--old-forms', '0',
   '--partition', '1s', '--partition-time', '4s', '--election', '100ms', '--seconds', '20s', '--write-fails', '10%']
 # In the first run, a member took a state with a damaged value. In the second it refused one, because the write of its file failed.
 # In the third, the only good copy of the value was in a vote of the member that took the state.
-foreach seed : ['3', '181', '21']
+foreach seed : ['3', '14', '21']
   test('sim-etcd-damaged-state-seed-' + seed, simulate, suite: 'sim', timeout: 180, args: [damaged_states, '--seed', seed])
 endforeach
 # Only a damaged member knew the first decisions, and its journal no longer had them.
