@@ -7,8 +7,9 @@ import ssl
 import subprocess
 
 import pytest
+from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat, load_pem_private_key
 
 from etcd_files import program
 from nodes import DECREE, free_ports
@@ -25,7 +26,7 @@ KEYS = {"secp256k1": "EC -pkeyopt ec_paramgen_curve:secp256k1", "RSA": "RSA",
 
 # A form is a chain, from the trusted certificate to the leaf. Each has the lines of openssl's extensions, with ; between them
 # and ~ for openssl's own ;. Words of this test: subject=NAME, key=KIND (see KEYS), sign=OPTIONS (of openssl x509), old (it has
-# expired), and the kinds of second copies in issue().
+# expired), misprinted (see misprint()), and the kinds of second copies in issue().
 ACCEPTED = {
     "ordinary": [CA, CA, HOST],
     "no digitalSignature": [CA, HOST + ";keyUsage=keyEncipherment,dataEncipherment"],
@@ -40,6 +41,9 @@ ACCEPTED = {
     "constraints and a dot in the subject": [CONSTRAINED, HOST + ";subject=/CN=jane.doe"],
     "constraints on mail and one in the subject": [CA + ";nameConstraints=permitted~email:example.test",
                                                    HOST + ";subject=/CN=a/emailAddress=a@other.test"],
+    "a printable and a numeric string": [CA, HOST + ";subject=/C=DE/INN=123456789012/CN=a"],
+    "a mapped address beside an excluded network": [CA + ";nameConstraints=excluded~IP:10.0.0.0/255.0.0.0",
+                                                    HOST + ",IP:::ffff:11.1.2.3"],
     "the leaf itself is trusted": [HOST + ";nsCertType=objsign"],
     "the policy that is demanded": [CA, DEMANDING, f"{HOST};{POLICY}"],
     "a policy that nobody demands": [CA, f"{CA};{POLICY}", HOST + ";certificatePolicies=1.2.3.5"],
@@ -76,6 +80,7 @@ REFUSED = {
     "Ed448": ([CA + ";key=Ed448", HOST], "another kind of key"),
     "SHA-224": ([CA, HOST + ";sign=-sha224"], "is signed neither"),
     "a long salt": ([CA + ";key=RSA", f"{HOST};{PSS}max"], "salt"),
+    "an @ in a printable string": ([CA + ";key=Ed25519", HOST + ";subject=/C=DE/CN=a;misprinted"], "lacks one of its characters"),
     "an extension in BER": ([CA, HOST + ";2.5.29.14=DER:048101aa"], "malformed extension"),
     "an address of five bytes": ([CA, "2.5.29.17=DER:300787050102030405"], "malformed subject alternative name"),
     "a host outside of ASCII": ([CA, "2.5.29.17=DER:30038201e4"], "malformed subject alternative name"),
@@ -96,6 +101,8 @@ REFUSED_BY_NEW_GO = {
                                            "lacks a certificate policy"),
     "a mapping of any policy": ([CA, CA + ";policyMappings=2.5.29.32.0:1.2.3", HOST], "anyPolicy"),
     "a wildcard for an excluded host": ([CA + ";nameConstraints=excluded~DNS:n1.a.test", HOST + ",DNS:*.a.test"], "excluded"),
+    "a mapped address in an excluded network": ([CA + ";nameConstraints=excluded~IP:10.0.0.0/255.0.0.0",
+                                                 HOST + ",IP:::ffff:10.1.2.3"], "excluded"),
     "a negative serial number": ([CA, HOST + ";sign=-set_serial -5"], "negative serial"),
     "a large exponent": ([CA + ";key=large exponent", HOST], "exponent"),
     "a critical key id": ([CA, HOST + ";subjectKeyIdentifier=critical,hash"], "as critical"),
@@ -103,7 +110,7 @@ REFUSED_BY_NEW_GO = {
 CAUSES = {name: cause for name, (_, cause) in {**REFUSED, **REFUSED_BY_NEW_GO}.items()}
 FORMS = {**ACCEPTED, **{name: chain for name, (chain, _) in {**REFUSED, **REFUSED_BY_NEW_GO}.items()}}
 OWN_WORDS = {"capitals trusted", "copy trusted", "old", "rejected", "renewed", "untrusted", "other key trusted",
-             "old copy trusted", "old copy sent"}
+             "old copy trusted", "old copy sent", "misprinted"}
 
 
 def openssl(*words):
@@ -141,6 +148,15 @@ def sign(path, subject, lines, issuer, days):
     return path.with_suffix(".pem").read_text()
 
 
+def misprint(pem, issuer):
+    """Turns the country DE into D@, which openssl refuses to write, and signs again with the issuer's Ed25519 key."""
+    old = x509.load_pem_x509_certificate(pem.encode())
+    body = old.tbs_certificate_bytes.replace(b"\x13\x02DE", b"\x13\x02D@")
+    signature = load_pem_private_key(issuer.with_suffix(".key").read_bytes(), None).sign(body)
+    return ssl.DER_cert_to_PEM_cert(
+        old.public_bytes(Encoding.DER).replace(old.tbs_certificate_bytes, body).replace(old.signature, signature))
+
+
 def issue(folder, name, chain):
     """Writes NAME.pem with the leaf and the intermediates, and NAME.key. Returns the trusted certificates."""
     trusted, sent, issuer = "", "", None
@@ -157,6 +173,8 @@ def issue(folder, name, chain):
         if "capitals trusted" in words:
             renewed = sign(path, subject.upper(), lines, issuer, 9)
         certificate = sign(path, subject, lines, issuer, 0 if "old" in words else 9)
+        if "misprinted" in words:
+            certificate = misprint(certificate, issuer)
         if "other key trusted" in words:
             trusted += sign(folder / f"{name}-other", subject, lines, None, 9)
         elif "rejected" in words:
