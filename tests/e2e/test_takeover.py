@@ -157,6 +157,17 @@ def test_writes_that_only_the_log_has_are_counted(member, tmp_path):
     assert "dropped_writes=3" in one.text()
 
 
+def test_only_a_new_alarm_counts_as_a_write_that_the_database_lacks(member):
+    one = member().as_etcd().serves()
+    call(one.client, "Maintenance", "Alarm", "Alarm", action=1, memberID=5, alarm=1)
+    one.stop()
+    one.as_etcd(*NO_COMMITS).serves()
+    for member_id in 5, 5, 6:
+        call(one.client, "Maintenance", "Alarm", "Alarm", action=1, memberID=member_id, alarm=1)
+    one.kill()
+    assert "has 1 writes that" in one.refusal()
+
+
 def crash_without_a_trace(member):
     member.kill()
     for file in (member.data / "member/wal").glob("*.tmp"):
@@ -247,6 +258,8 @@ def test_damage_is_refused_with_its_place(member):
     assert 0 < whole.index(b"value/020") - place < 100
     whole, place = refusal(log, lambda data: data[:data.index(b"value/020")])
     assert 0 < whole.index(b"value/020") - place < 100
+    assert refusal(log, lambda data: data[:6] + b"\x7f" + data[7:])[1] == 0  # The first record gets an impossible size.
+    assert "the size of a record is impossible" in one.text()
     whole, place = refusal(file, lambda data: b"".join(
         bytes(PAGE) if b"value/020" in data[at:at + PAGE] else data[at:at + PAGE] for at in range(0, len(data), PAGE)))
     assert b"value/020" in whole[place:place + PAGE]
