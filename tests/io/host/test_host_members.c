@@ -469,6 +469,80 @@ static void a_damaged_member_repairs_itself(void **state)
     assert_int_equal(n2->commands, 6);
 }
 
+static bool is_troubled_by(const struct node *node, const char *words)
+{
+    return host_trouble(node->host) != NULL && strstr(host_trouble(node->host), words) != NULL;
+}
+
+static void a_repair_names_the_member_that_it_waits_for(void **state)
+{
+    (void)state;
+    found(3);
+    for (int i = 0; i < 4; i++)
+        propose(n2);
+    stop(n3);
+    stop(n2);
+    damage(n2);
+    start(n2);
+    UNTIL(is_troubled_by(n2, "its repair waits for n3"));
+    start(n3);
+    UNTIL(host_trouble(n2->host) == NULL);
+}
+
+/* Only n1 and n2 have voted for the last commands, and both lose the same vote. */
+static void a_repair_fails_if_no_member_has_a_command(void **state)
+{
+    (void)state;
+    found(3);
+    stop(n3);
+    for (int i = 0; i < 4; i++)
+        propose(n2);
+    stop(n1);
+    stop(n2);
+    damage(n1);
+    damage(n2);
+    for (uint32_t i = 0; i < NODES; i++)
+        start(&nodes[i]);
+    UNTIL(is_troubled_by(n2, "the repair fails, because no member has a copy of slot"));
+    assert_true(n2->commands < 5);
+}
+
+static bool refuses_to_save;
+static atomic_uint checkpoint_warnings;
+
+static void *state_begin_or_refuse(void *context)
+{
+    return refuses_to_save ? NULL : state_begin(context);
+}
+
+static void count_checkpoint_warning(void *context, enum decree_log_level level, const char *event,
+                                     const char *details)
+{
+    (void)context, (void)level;
+    checkpoint_warnings += strcmp(event, "checkpoint_waits") == 0 &&
+                           strstr(details, "cannot save its state") != NULL;
+}
+
+static void a_machine_that_cannot_save_for_a_minute_is_reported(void **state)
+{
+    static const struct logger logger = {NULL, DECREE_LOG_WARN, count_checkpoint_warning};
+    struct saver *saver;
+
+    (void)state;
+    refuses_to_save = true;
+    n1->options.machine.save_begin = state_begin_or_refuse;
+    n1->options.journal_bytes = 1;
+    n1->options.logger = &logger;
+    found(1);
+    saver = &host_engine(n1->host)->saver;
+    UNTIL(saver->refusals > 0);
+    assert_int_equal(checkpoint_warnings, 0);
+    saver->refusals = 59; /* The host tries once a second, and the test skips that minute. */
+    UNTIL(checkpoint_warnings == 1);
+    refuses_to_save = false;
+    UNTIL(has_checkpoint(n1));
+}
+
 static void a_damaged_sole_member_needs_a_recovery(void **state)
 {
     (void)state;
@@ -805,6 +879,9 @@ int main(void)
         OVER("tcp", a_removed_member_can_be_switched_off_at_once),
         OVER("grpc", an_emptied_member_is_refused_and_replaced),
         OVER("tcp", a_damaged_member_repairs_itself),
+        OVER("tcp", a_repair_names_the_member_that_it_waits_for),
+        OVER("tcp", a_repair_fails_if_no_member_has_a_command),
+        OVER("tcp", a_machine_that_cannot_save_for_a_minute_is_reported),
         OVER("tcp", a_damaged_sole_member_needs_a_recovery),
         OVER("tcp", recoveries_keep_the_damaged_files),
         OVER("tcp", a_founder_without_its_base_is_not_recovered),
