@@ -207,6 +207,11 @@ struct grpc_server *modelled_log_calls(unsigned member)
     return etcd_calls(shared.members[member].etcd);
 }
 
+struct backend *modelled_log_backend(unsigned member)
+{
+    return &shared.members[member].backend;
+}
+
 /* ---- the crowds ---- */
 
 static void note_wait(const struct seat *seat)

@@ -42,6 +42,9 @@ void modelled_log_close(void);
 /* Returns the server of a member, for a test that makes its own calls. */
 struct grpc_server *modelled_log_calls(unsigned member);
 
+/* Returns the backend of a member, for a test that replaces some of its functions. */
+struct backend *modelled_log_backend(unsigned member);
+
 /* Applies a command at once. No other may be under way. */
 void modelled_log_apply(const struct command *command);
 
