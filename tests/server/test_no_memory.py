@@ -86,3 +86,34 @@ def test_a_watch_without_memory_ends(start):
             assert watch_a_put(server.port) == ["response", "response"]
     assert 20 < number < 1000
     assert ("response", "8") in seen, "no watch ended when there was no memory for its event"
+
+
+def wait_for_a_lock(port):
+    """A watch (stream 1) sees the key of a holder (3) and that of a waiter (5), and then the holder leaves (7). Returns
+    whether the waiter had its key, and its status. Returns None if another call was lost."""
+    steps = [h2.request(3, path=h2.PUT, body=h2.message(b"\x0a\x03l/1")),
+             h2.request(5, path="/v3lockpb.Lock/Lock", body=h2.message(b"\x0a\x01l")),
+             h2.request(7, path="/etcdserverpb.KV/DeleteRange", body=h2.message(b"\x0a\x03l/1"))]
+    with Connection(port, greet=False) as connection:
+        connection.send(h2.PREFACE + h2.frame(h2.SETTINGS, 0, 0) + h2.frame(h2.SETTINGS, h2.ACK, 0) +
+                        h2.frame(HEADERS, END_HEADERS, 1, h2.request_fields(WATCH)) +
+                        h2.frame(DATA, 0, 1, h2.message(b"\x0a\x08\x0a\x02l/\x12\x02l0")))
+        while (got := connection.next_frame()) is not None and got[0] not in (h2.GOAWAY, h2.RST_STREAM):
+            if got[0] == DATA and got[2] == 1 and steps:
+                connection.send(steps.pop(0))
+            elif got[0] == HEADERS and got[1] & END_STREAM and got[2] == 5:
+                return not steps, got[3]["grpc-status"]
+            elif got[0] == HEADERS and got[1] & END_STREAM and got[3]["grpc-status"] != "0":
+                break
+    return None
+
+
+def test_a_waiter_for_a_lock_without_memory_gives_up(start):
+    """It gets the lock, or an error. It does not wait for ever if its own watch of the holder's key has failed."""
+    seen, number, well = set(), 0, 0
+    while well < HARMLESS:
+        number += 1
+        outcome = wait_for_a_lock(start(f"fail={number}").port)
+        seen.add(outcome)
+        well = well + 1 if outcome == (True, "0") else 0
+    assert (True, "8") in seen, seen

@@ -280,6 +280,26 @@ static void test_an_abandoned_crowd_goes_in_slices_and_gets_nothing(void **state
     assert_int_equal(responses, 0);
 }
 
+static void test_an_abandoned_crowd_hears_of_no_compaction(void **state)
+{
+    struct watch_stream *stream;
+    struct watch_stats stats;
+
+    (void)state;
+    while (kv_revision(backend.kv) < 4)
+        assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
+    stream = open_crowd(2);
+    watch_stream_abandon(stream);
+    assert_int_equal(
+        apply(backend.kv, &(struct command){.op = COMMAND_COMPACT, .u.compact = 4}).error, KV_OK);
+    for (unsigned turn = 0; count_in_place(stream, WATCHER_BLOCKED) == 0; turn++) {
+        assert_true(stream->ids.count > SLICE_MAX && turn < 100);
+        tasks_turn(&tasks);
+    }
+    watch_hub_stats(hub, &stats);
+    assert_int_equal(responses + stats.events, 0);
+}
+
 /* During the round, the watch that is next is cancelled, and then the stream that is next ends. */
 static void test_a_crowd_gets_progress_in_slices(void **state)
 {
@@ -341,6 +361,7 @@ int main(void)
         TEST(test_a_crowd_resumes_and_catches_up_in_slices),
         TEST(test_waiting_crowds_enter_their_group_in_slices),
         TEST(test_an_abandoned_crowd_goes_in_slices_and_gets_nothing),
+        TEST(test_an_abandoned_crowd_hears_of_no_compaction),
         TEST(test_a_crowd_gets_progress_in_slices),
     };
 

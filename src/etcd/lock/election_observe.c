@@ -72,11 +72,6 @@ static void observer_free(struct observer *observer)
     free(observer);
 }
 
-static void observer_drop(struct task *task)
-{
-    observer_free(list_owner(task, struct observer, task));
-}
-
 static void observer_fail(struct observer *observer, enum etcd_error error)
 {
     observer->ignores_watch = true;
@@ -427,7 +422,7 @@ static int observe_message(struct grpc_call *call, const uint8_t *message, size_
     observer->services = call_services(call);
     observer->call = call;
     observer->prefix = lock_prefix_write(observer->bytes, name);
-    task_init(&observer->task, observer_run, observer_drop);
+    task_init(&observer->task, observer_run, NULL); /* The end of the call frees the observer. */
     observer_schedule(observer, READING);
     return 0;
 }

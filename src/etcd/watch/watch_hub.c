@@ -293,16 +293,10 @@ static int send_nothing(struct watch_stream *stream, const uint8_t *response, si
     return DECREE_FULL;
 }
 
-static void fail_nobody(struct watch_stream *stream, enum etcd_error error)
-{
-    (void)stream;
-    (void)error;
-}
-
 /* An abandoned stream is full for ever, so its watchers get blocked when they have an event. */
 void watch_stream_abandon(struct watch_stream *stream)
 {
-    static const struct watch_sink NO_SINK = {.send = send_nothing, .fail = fail_nobody};
+    static const struct watch_sink NO_SINK = {.send = send_nothing};
     struct watch_hub *hub = stream->hub;
     size_t charged = stream->charge.bytes;
 

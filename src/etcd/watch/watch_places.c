@@ -84,7 +84,7 @@ void hub_enter_large(struct watch_hub *hub, struct watcher *watcher)
 void hub_fail_stream(struct watch_stream *stream, int error)
 {
     assert(error != DECREE_FULL);
-    if (error != DECREE_CLOSED)
+    if (error != DECREE_CLOSED && !stream->is_abandoned)
         stream->sink->fail(stream, ETCD_NO_MEMORY);
 }
 
