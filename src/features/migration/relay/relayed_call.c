@@ -847,11 +847,6 @@ static void relayed_run(struct task *task)
         relayed_go_home(relayed);
 }
 
-static void relayed_drop(struct task *task)
-{
-    relayed_fail(list_owner(task, struct relayed_call, task), ETCD_STOPPED);
-}
-
 /* ---- handlers ---- */
 
 static struct relayed_call *relayed_new(struct grpc_call *call)
@@ -876,7 +871,8 @@ static struct relayed_call *relayed_new(struct grpc_call *call)
         relayed->due_ms = relayed_draw_due_ms(relayed->relay, relayed->waiting_since_ms);
     list_init(&relayed->link);
     list_append(&relayed->relay->relayed_calls, &relayed->link);
-    task_init(&relayed->task, relayed_run, relayed_drop);
+    /* No task is ever dropped, because relayed_calls_end() runs before the tasks stop. */
+    task_init(&relayed->task, relayed_run, NULL);
     return relayed;
 }
 

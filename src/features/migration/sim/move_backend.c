@@ -53,12 +53,6 @@ static const struct kv *get_kv(struct backend *base)
     return own(base)->kv;
 }
 
-static const struct kv_result *query(struct backend *base, const struct decree_value *command)
-{
-    kv_query(own(base)->kv, command->data, command->size, &own(base)->result);
-    return &own(base)->result;
-}
-
 static uint64_t get_term(struct backend *base)
 {
     (void)base;
@@ -97,7 +91,6 @@ static bool has_room(struct backend *base, size_t size)
 static const struct backend_ops OPS = {.propose = propose,
                                        .read = begin_read,
                                        .kv = get_kv,
-                                       .query = query,
                                        .term = get_term,
                                        .status = get_status,
                                        .roster = get_roster,

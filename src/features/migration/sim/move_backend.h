@@ -21,7 +21,6 @@ struct move_backend {
     struct move_operation operations[MOVE_OPERATIONS_MAX];
     unsigned first, count;
     uint64_t applied;
-    struct kv_result result; /* The last query had this result. */
 };
 
 void move_backend_init(struct move_backend *backend);
