@@ -131,6 +131,27 @@ def test_checks_name_each_obstacle_and_change_nothing(sides):
     assert sides.state()["serves"] == "etcd"
 
 
+def test_an_etcd_in_place_of_decree_is_named(sides):
+    sides.start().start_etcd()
+    assert f"{sides.address} cannot migrate; --endpoints must name decree" in sides.etcd("migrate", "--status", status=1).stderr
+
+
+@pytest.mark.parametrize("form", ["text", "json"])
+def test_follow_shows_each_new_phase_until_a_signal(sides, form):
+    sides.start().start_etcd()
+    sides.migrate("--from", sides.url)
+    words = [DECREE, "migrate", "--status", "--follow", "--endpoints", sides.cluster.endpoints] + ["--json"] * (form == "json")
+    with subprocess.Popen([*WITH_PARENT, *words], stdout=subprocess.PIPE, text=True) as command:
+        try:
+            assert any("following" in line for line in command.stdout)
+            sides.migrate("--cancel")
+            line = next(line for line in command.stdout if "passing" in line)
+            assert form == "text" or json.loads(line)["phase"] == "passing"
+        finally:
+            command.terminate()
+        assert command.wait() == 0
+
+
 @contextlib.contextmanager
 def proxy_to_etcd(sides, breaks):
     """Yields a URL. A connection to it ends at the first bytes for which breaks() is true."""

@@ -200,6 +200,29 @@ class Tripwire(Delay):
         return False
 
 
+def test_a_role_that_reaches_etcd_after_the_cut_over_is_not_acknowledged(sides):
+    """etcd's lock does not stop root, so etcd accepts a role that decree lacks."""
+    admin = ("--user", "admin:fourth")
+    with_users(sides)
+    for line in ("user add admin:fourth", "user grant-role admin root"):
+        sides.etcd(*line.split(), *ROOT)
+    delay = Delay(sides.address)
+    with delay.listener, concurrent.futures.ThreadPoolExecutor() as pool:
+        sides.migrate("--from", delay.url, *admin)
+        token = call(sides.client, "Auth", "Authenticate", name="root", password="secret").token
+        adding = pool.submit(sides.client.channel.unary_unary("/etcdserverpb.Auth/RoleAdd"),
+                             messages.AuthRoleAddRequest(name="late").SerializeToString(), 120, [("token", token)])
+        wait_until(lambda: delay.held, 60, "the call is under way")
+        try:
+            sides.migrate("--cut-over", "--ignore-clients", *admin)
+        finally:
+            delay.release()
+        failure = adding.exception()
+    if "admin" not in sides.etcd("user", "list", *admin, status=None).stdout:  # A newer etcd gets an alarm instead of the lock.
+        assert failure.code().name == "UNKNOWN" and "has moved from etcd to decree meanwhile" in failure.details()
+    assert ("late" in sides.decree("role", "list", *ROOT).stdout) == (failure is None)
+
+
 def test_calls_of_root_that_pass_the_lock_take_effect_in_decree(sides):
     """Calls of root that reach etcd only after the cut-over must still take effect in decree.
 

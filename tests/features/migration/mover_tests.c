@@ -38,6 +38,17 @@ void close_world(void)
                  world.verdict.text);
 }
 
+bool has_words(struct kv_bytes bytes, const char *words)
+{
+    return bytes.size > 0 && memmem(bytes.data, bytes.size, words, strlen(words)) != NULL;
+}
+
+void step_until_noted(struct move_actor *actor, const char *words)
+{
+    for (unsigned steps = 0; !has_words(kv_migration(world.decree)->note, words); steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor->mover));
+}
+
 void write_to_decree(struct command command)
 {
     command.caller.kind = CALLER_SERVER;

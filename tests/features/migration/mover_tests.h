@@ -24,6 +24,10 @@ void open_world_serving(void);
 /* The test fails here if a checker of the world has failed. */
 void close_world(void);
 
+bool has_words(struct kv_bytes bytes, const char *words);
+/* Lets the mover work until the status of the migration has these words. */
+void step_until_noted(struct move_actor *actor, const char *words);
+
 void write_to_decree(struct command command);
 void write_to_model(struct command command);
 void grant_many_leases(uint64_t seconds);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_mover_back.c -- tests the way back to etcd: the order of its changes, a new access, its hash,
  * and the renewals that it owes. */
+#include "mover_inside.h"
 #include "mover_tests.h"
 
 static void renewals_that_are_owed_outlast_the_leader(void **state)
@@ -180,6 +181,104 @@ static void the_hash_of_a_snapshot_ignores_its_users(void **state)
     assert_int_not_equal(renamed_roots, 0);
 }
 
+/* Waits for the first replayed revision, and then writes to etcd as a stranger. */
+static void write_amid_the_replay(void *first_revision)
+{
+    if (kv_revision(world.backend.kv) == *(int64_t *)first_revision)
+        world.fault_at++;
+    else
+        write_to_model((struct command){.op = COMMAND_PUT, .u.put.key = TEXT("foreign")});
+}
+
+static void a_foreign_write_to_etcd_ends_the_way_back(void **state)
+{
+    struct move_actor actor;
+    int64_t first_revision;
+
+    (void)state;
+    open_world_serving();
+    first_revision = kv_revision(world.backend.kv);
+    for (unsigned i = 0; i < 3000; i++)
+        write_to_decree((struct command){.op = COMMAND_PUT, .u.put.key = TEXT("ours")});
+    world.fault = MOVE_FAULT_OF_TEST;
+    world.fault_at = world.calls + 1;
+    world.after_fault = write_amid_the_replay;
+    world.owner = &first_revision;
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_actor_init(&world, &actor);
+    for (unsigned steps = 0; move_phase(&world) != MIGRATION_SERVING; steps++)
+        assert_true(steps < MOVE_STEPS_MAX && mover_step(actor.mover));
+    move_actor_release(&actor);
+    assert_true(has_words(kv_migration(world.decree)->failure, "somebody has written to it"));
+    move_check_one_side_has_all(&world);
+    close_world();
+}
+
+/* etcd's leases have run out behind its fence, until it gets a new leader. Only the present leader
+ * accepts MoveLeader. The voter 0 is the one whose URL the operator has given. */
+static unsigned leading_voter;
+static bool leases_have_run_out;
+
+static void exchange_with_old_leases(void *context, struct link_call *const *calls, size_t count,
+                                     const struct link_terms *terms)
+{
+    struct move_actor *actor = context;
+    const char *path = calls[0]->path;
+
+    if (strstr(path, "/MoveLeader") != NULL) {
+        calls[0]->status = actor->voter == leading_voter ? GRPC_OK : GRPC_FAILED_PRECONDITION;
+        leases_have_run_out &= calls[0]->status != GRPC_OK;
+    } else if (strstr(path, "/Status") != NULL || strstr(path, "/MemberList") != NULL) {
+        move_voters_link(actor).exchange(actor, calls, count, terms);
+    } else {
+        move_actor_link(actor).exchange(actor, calls, count, terms);
+    }
+    for (size_t i = 0; leases_have_run_out && i < count; i++)
+        if (strstr(calls[i]->path, "/LeaseTimeToLive") != NULL)
+            byte_buffer_append(&calls[i]->answer, "\x18", 2); /* This overrides the TTL with 0. */
+}
+
+/* Goes back to such an etcd. Checks that the fence still stands when the status has the words. */
+static void go_back_to_old_leases(enum move_voter further, const char *words)
+{
+    struct move_actor actor;
+    size_t alarm_count;
+
+    open_world(MOVE_FAULT_NONE, 0);
+    world.is_quiet = leases_have_run_out = true;
+    world.voters[0] = world.voters[1] = further;
+    take_a_lock_in_etcd();
+    move_run_until(&world, true);
+    assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
+    move_actor_init(&world, &actor);
+    actor.mover->remote.link.connect = move_voters_link(&actor).connect;
+    actor.mover->remote.link.exchange = exchange_with_old_leases;
+    step_until_noted(&actor, words);
+    move_actor_release(&actor);
+    (void)kv_alarms(world.backend.kv, &alarm_count);
+    assert_int_not_equal(alarm_count, 0);
+}
+
+static void etcd_gets_a_new_leader_if_its_leases_have_run_out(void **state)
+{
+    (void)state;
+    for (leading_voter = 0; leading_voter <= MOVE_FURTHER_VOTERS; leading_voter++) {
+        go_back_to_old_leases(MOVE_VOTER_EQUAL, "so it has got a new leader");
+        assert_false(leases_have_run_out);
+        move_run_until(&world, false);
+        close_world();
+    }
+}
+
+static void a_sole_etcd_whose_leases_have_run_out_needs_a_restart(void **state)
+{
+    (void)state;
+    leading_voter = 0;
+    go_back_to_old_leases(MOVE_VOTER_NONE, "restart etcd, which renews them");
+    assert_true(leases_have_run_out);
+    close_world();
+}
+
 int run_back_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -190,6 +289,9 @@ int run_back_tests(void)
         cmocka_unit_test(calls_in_any_order_make_each_revision_once),
         cmocka_unit_test(a_new_access_remembers_that_etcd_was_changed),
         cmocka_unit_test(a_refusal_of_another_etcd_ends_no_recall),
+        cmocka_unit_test(a_foreign_write_to_etcd_ends_the_way_back),
+        cmocka_unit_test(etcd_gets_a_new_leader_if_its_leases_have_run_out),
+        cmocka_unit_test(a_sole_etcd_whose_leases_have_run_out_needs_a_restart),
         cmocka_unit_test(the_hash_of_a_snapshot_ignores_its_users)};
 
     return cmocka_run_group_tests_name("back", tests, NULL, NULL);

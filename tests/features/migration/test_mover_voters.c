@@ -3,11 +3,6 @@
 #include "mover_inside.h"
 #include "mover_tests.h"
 
-static bool has_words(struct kv_bytes bytes, const char *words)
-{
-    return bytes.size > 0 && memmem(bytes.data, bytes.size, words, strlen(words)) != NULL;
-}
-
 static void put_odd_key(struct kv_bytes key)
 {
     const struct command put = {.op = COMMAND_PUT, .u.put = {.key = key, .value = TEXT("v")}};
@@ -235,6 +230,31 @@ static void calls_go_to_a_leader_that_was_given_and_answers(void **state)
     close_world();
 }
 
+static bool connect_by_turns(void *context, const Decree__V1__MigrationSource *source,
+                             const char *url, uint64_t timeout_ms, char *reason)
+{
+    static unsigned turns;
+    bool is_connected = move_voters_link(context).connect(context, source, url, timeout_ms, reason);
+    struct move_actor *actor = context;
+
+    actor->voter = actor->voter == 0 ? 0 : 1 + turns++ / 3 % MOVE_FURTHER_VOTERS;
+    return is_connected;
+}
+
+static void a_load_balancer_before_the_voters_is_named(void **state)
+{
+    struct move_actor actor;
+
+    (void)state;
+    open_voters(MOVE_VOTER_EQUAL, MOVE_VOTER_EQUAL);
+    assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
+    move_actor_init(&world, &actor);
+    actor.mover->second_link.connect = connect_by_turns;
+    step_until_noted(&actor, "as a load balancer does");
+    move_actor_release(&actor);
+    close_world();
+}
+
 int run_voters_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -245,6 +265,7 @@ int run_voters_tests(void)
         cmocka_unit_test(a_write_that_is_missed_at_the_last_moment_is_found),
         cmocka_unit_test(decree_goes_on_serving_if_a_voter_misses_a_write_of_the_way_back),
         cmocka_unit_test(calls_go_to_a_leader_that_was_given_and_answers),
+        cmocka_unit_test(a_load_balancer_before_the_voters_is_named),
         cmocka_unit_test(no_key_falls_between_two_pages)};
 
     return cmocka_run_group_tests_name("voters", tests, NULL, NULL);
