@@ -2,6 +2,7 @@
 /* test_kv_stores.c -- one member loads the state that another has saved, while its old store has
  * readers: a hash, a snapshot, an image, watches. Each reader continues as if nothing had
  * happened, or ends with a reason. */
+#include <fcntl.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -259,6 +260,59 @@ static void a_file_that_is_cut_short_under_its_reader_is_damage(void **state)
     assert_int_equal(truncate(path, (off_t)file->values_at), 0);
     assert_int_equal(kv_hash(kv, 0, &hash), KV_OK);
     assert_true(kv_damaged_reads(kv) > spoiled);
+}
+
+static struct slab_event last_event;
+
+/* The real function ends the process if it hears of SLAB_TABLE_NEEDED. */
+static void keep_event(void *context, const struct slab_event *event)
+{
+    (void)context;
+    last_event = *event;
+}
+
+static void spoil_byte(struct member *member, uint64_t file_number, off_t at)
+{
+    char path[4096];
+    int file;
+
+    slab_files_path(member->store.files, file_number, path);
+    file = open(path, O_WRONLY);
+    assert_int_equal(pwrite(file, "?", 1, at), 1);
+    assert_int_equal(close(file), 0);
+}
+
+/* This member has no exchange, through which a peer could repair it. */
+static void a_command_that_needs_a_damaged_value_stops_a_member_that_cannot_wait(void **state)
+{
+    struct member *member = &((struct fixture *)*state)->ahead;
+    struct slab_folder *folder = &member->store.folder;
+    const struct kv_bytes key = {(const uint8_t *)"kept", 4};
+    const struct command keep = {.op = COMMAND_PUT, .u.put = {.key = key, .ignore_value = true}};
+    uint8_t data[400];
+    uint64_t spoiled = 0;
+
+    memset(data, 'k', sizeof(data));
+    folder->limits.held = folder->limits.most = 1;
+    apply(member, &(struct command){.op = COMMAND_PUT,
+                                    .u.put = {.key = key, .value = {data, sizeof(data)}}});
+    put_mib(member, 3);
+    for (struct list_link *at = folder->files.next; at != &folder->files; at = at->next) {
+        const struct slab_file *file = list_owner(at, struct slab_file, link);
+        const uint8_t *value = memmem(file->mapped, (size_t)file->size, data, sizeof(data));
+
+        if (value != NULL) {
+            spoil_byte(member, file->number, value - (const uint8_t *)file->mapped);
+            spoiled = file->number;
+        }
+    }
+    assert_int_not_equal(spoiled, 0);
+    folder->disk.report = keep_event;
+    command_encode(&keep, data, command_size(&keep));
+    (void)member->machine.apply(member->machine.context, ++member->slot, data,
+                                (uint32_t)command_size(&keep));
+    assert_int_equal(last_event.kind, SLAB_TABLE_NEEDED);
+    assert_int_equal(last_event.file, spoiled);
 }
 
 /* ---- readers of the old store ---- */
@@ -620,6 +674,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_file_that_is_cut_short_under_its_reader_is_damage, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(
+            a_command_that_needs_a_damaged_value_stops_a_member_that_cannot_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(a_hash_and_a_snapshot_go_on_with_the_old_store, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_state_that_is_being_saved_survives_a_load, setup,
