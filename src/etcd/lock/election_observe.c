@@ -297,7 +297,7 @@ static void observer_on_read(void *argument, int error, decree_slot slot, void *
     (void)slot;
     (void)result;
     observer->is_reading = false;
-    if (observer->call == NULL || observer->services->tasks->is_stopped)
+    if (observer->call == NULL)
         observer_free(observer);
     else if (error != 0)
         observer_fail(observer, etcd_error_of_backend(error));
