@@ -4,6 +4,7 @@ import contextlib
 import errno
 import json
 import os
+import pathlib
 import re
 import subprocess
 
@@ -221,3 +222,26 @@ def test_on_btrfs_space_is_freed_by_rewrites_and_not_by_holes(make_cluster, disk
     wait_until(lambda: slab_bytes(node.data) < 2 * 14_000_000 + (32 << 20), 60, "the files are within the manual's bound")
     assert node.terminate() == 0
     assert all(path.stat().st_blocks * 512 >= path.stat().st_size for path in slab_files(node.data))
+
+
+@pytest.mark.thorough
+def test_a_restore_without_enough_memory_says_so(make_cluster, tmp_path):
+    """Memory ends in the index, in the writing of a slab file or in its mapping, depending on the limit."""
+    if b"__asan_init" in pathlib.Path(DECREE).read_bytes():
+        pytest.skip("a sanitizer needs more memory than the limits")
+    node, saved, messages = make_cluster(1).started().nodes[0], tmp_path / "saved", rpc.messages
+    for batch in range(600):
+        puts = [dict(request_put=dict(key=b"%04d%04d" % (batch, number) * 125)) for number in range(128)]
+        node.client.call("/etcdserverpb.KV/Txn", messages.TxnRequest(success=puts), messages.TxnResponse, 60)
+    subprocess.run([DECREE, "snapshot", "save", saved, "--endpoints", node.endpoint], check=True, timeout=120)
+
+    def is_restored(mib, maps):
+        data = tmp_path / f"{maps}-{mib}"
+        done = subprocess.run(["prlimit", f"--data={mib << 20}", DECREE, "snapshot", "restore", saved, "--data", data],
+                              env=dict(os.environ, LD_PRELOAD=need_preload("FAILING_DISK"), DISK_MAPS=maps),
+                              capture_output=True, text=True, timeout=60)
+        assert done.returncode == 0 or (done.returncode == 75 and "memory" in done.stderr and not slab_files(data)), done.stderr
+        return done.returncode == 0
+
+    assert not is_restored(64, "nomem")
+    assert next(mib for mib in range(10, 64) if is_restored(mib, "private")) > 10

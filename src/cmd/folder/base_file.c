@@ -145,8 +145,8 @@ void base_file_remove(const char *folder)
 
 static int fail_on_disk(const struct base_file *file, const char *what, int error)
 {
-    return sentence_fail(file->sentence, DECREE_IO, "cannot %s in '%.300s': %s%s", what,
-                         file->folder, strerror(error),
+    return sentence_fail(file->sentence, error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
+                         "cannot %s in '%.300s': %s%s", what, file->folder, strerror(error),
                          store_errno_is_full(error) ? "; free some space, and try again" : "");
 }
 
@@ -175,7 +175,7 @@ static int fail_in_store(struct base_file *file)
 static void note_event(void *context, const struct slab_event *event)
 {
     if (event->kind == SLAB_WRITE_FAILED || event->kind == SLAB_WRITES_AGAIN)
-        unfinished->disk_error = event->error;
+        unfinished->disk_error = slab_files_errno(event->error);
     /* A slab file looks damaged. If its sync has failed, report that as the cause, because the
      * kernel discards the data that it could not write. */
     if (event->kind == SLAB_TABLE_NEEDED && finish_syncs(unfinished) != 0) {

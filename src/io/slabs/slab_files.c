@@ -514,7 +514,7 @@ static void end_if_unreadable(const struct slab_event *event, const char *path)
                strerror(event->error));
 }
 
-static int errno_of(int error)
+int slab_files_errno(int error)
 {
     return error == SLAB_NO_MEMORY ? ENOMEM : error == SLAB_MISSING ? ENOENT : error;
 }
@@ -531,7 +531,8 @@ static void files_report(void *context, const struct slab_event *event)
         log_warn(
             logger, "no_shelf",
             "path=%s errno=%d reason=\"%s\" effect=\"values stay in memory, and in the journal\"",
-            files->options.directory, errno_of(event->error), strerror(errno_of(event->error)));
+            files->options.directory, slab_files_errno(event->error),
+            strerror(slab_files_errno(event->error)));
         break;
     case SLAB_WRITES_AGAIN:
         log_info(logger, "slabs_written", "path=%s", files->options.directory);
@@ -541,7 +542,7 @@ static void files_report(void *context, const struct slab_event *event)
                  event->error == 0                     ? "its header is wrong"
                  : event->error == SLAB_SHORT          ? "it is too short"
                  : slab_files_miss(files, event->file) ? "it is missing, replaced or too short"
-                                                       : strerror(errno_of(event->error)));
+                                                       : strerror(slab_files_errno(event->error)));
         break;
     case SLAB_VALUE_DAMAGED:
         report_damage(files, event, path, "calls that need these values fail");

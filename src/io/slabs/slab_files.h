@@ -97,4 +97,7 @@ void slab_files_close(struct slab_files *files);
 /* Writes the path of a file into path[SLAB_FILES_PATH_BYTES]. */
 void slab_files_path(const struct slab_files *files, uint64_t number, char *path);
 
+/* Returns the errno that describes the error of a slab_event. */
+int slab_files_errno(int error);
+
 #endif
