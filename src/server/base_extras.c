@@ -101,8 +101,11 @@ static int extras_file_sum(const char *data_dir, enum extras_stream stream,
     *ret_size = 0;
     if (file.file == NULL)
         return error;
-    if (fseeko(file.file, -(off_t)STATE_SUM_BYTES, SEEK_END) != 0 ||
-        fread(ret_sum, 1, STATE_SUM_BYTES, file.file) != STATE_SUM_BYTES)
+    if (fseeko(file.file, -(off_t)STATE_SUM_BYTES, SEEK_END) != 0)
+        error = errno == EINVAL
+                    ? sentence_fail(sentence, DECREE_IO, "'%.500s' is incomplete", file.path)
+                    : extras_file_fail(&file, sentence);
+    else if (fread(ret_sum, 1, STATE_SUM_BYTES, file.file) != STATE_SUM_BYTES)
         error = extras_file_fail(&file, sentence);
     *ret_size = ftello(file.file);
     (void)fclose(file.file);

@@ -7,6 +7,8 @@
  *     FILES_FOLDER    the folder, whose own kind is "."
  *     FILES_LIST      a path; each operation appends its name to this file
  *     FILES_FAULT     a path; while a file there has the line "ERRNO NAME", that operation fails
+ *     FILES_SPARED    a number; so many of the operations that FILES_FAULT names succeed before the first one fails
+ *     FILES_SLOW      the name of an operation, which takes 0.6 s each time
  *     FILES_LOST      a path; reads of byte 100 of this file fail with EIO, under any of its names
  */
 #include <dirent.h>
@@ -14,7 +16,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,6 +31,7 @@
 
 #define NAME_BYTES 128
 #define LOST_BYTE 100
+#define SLOW_MS 600
 
 /* Calls libc's own version of the function. `symbol` is the function's name in libc. It may
  * differ from `function`, because with 64-bit file offsets the headers append "64" to some
@@ -86,6 +91,22 @@ static int error_of(const char *name)
     return *rest == ' ' && strcmp(rest + 1, name) == 0 ? number : 0;
 }
 
+static bool is_spared(void)
+{
+    static atomic_int count;
+    const char *spared = getenv("FILES_SPARED");
+
+    return spared != NULL && count++ < strtol(spared, NULL, 10);
+}
+
+static void delay_if_slow(const char *name)
+{
+    const char *slow = getenv("FILES_SLOW");
+
+    if (slow != NULL && strncmp(name, slow, strlen(slow)) == 0)
+        (void)poll(NULL, 0, SLOW_MS);
+}
+
 /* Returns true, and sets errno, if this call on the path has to fail. */
 static bool path_fails(const char *call, const char *path)
 {
@@ -96,8 +117,9 @@ static bool path_fails(const char *call, const char *path)
         return false;
     (void)snprintf(name, sizeof(name), "%s %s\n", call, kind);
     list_operation(name);
+    delay_if_slow(name);
     errno = error_of(name);
-    return errno != 0;
+    return errno != 0 && !is_spared();
 }
 
 static bool file_fails(const char *call, int file)

@@ -267,6 +267,14 @@ def test_help_tells_of_every_command():
     assert decree("help", "version") == decree("version", "--help")
 
 
+def test_the_simulator_takes_each_scenario_that_it_lists():
+    assert b"`decree sim --list` lists them" in decree("sim", "--scenario", "none-such", expect=64)
+    rows = [line.split(maxsplit=1) for line in decree("sim", "--list").decode().splitlines()]
+    assert len(dict(rows)) == len(rows) > 1
+    for name, _ in rows:
+        decree("sim", "--scenario", name, *(["--registers"] if name == "killed_in_turn" else []), "--list")
+
+
 def test_a_word_that_is_no_command():
     for word, meant in {"set": b"'put'", "rm": b"'del'", "ls": b"\"get '' --prefix\"", "gte": b"'get'"}.items():
         for words in ([word], ["help", word]):

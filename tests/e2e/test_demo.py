@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """test_demo.py -- decree demo, whole, interrupted, and kept."""
+import contextlib
 import json
 import os
 import re
@@ -83,6 +84,32 @@ def test_killed_demo_leaves_no_process(tmp_path):
         process.kill()
         process.wait(20)
     wait_until(lambda: processes_with(str(tmp_path)) == [], 60, "the nodes end with their parent")
+
+
+def test_demo_shows_the_log_of_a_node_that_ends(tmp_path):
+    with subprocess.Popen([DECREE, "demo"], env=demo_environment(tmp_path), stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                          text=True) as process:
+        name = next(found[1] for line in process.stdout if (found := re.search(r"kill -9 of the leader, (n\d)", line)))
+        other = "n2" if name == "n1" else "n1"
+        pid, = processes_with(f"{next(tmp_path.iterdir())}/{other}")
+        os.kill(pid, signal.SIGKILL)
+        said, log = process.communicate(timeout=120)
+    assert process.returncode == 1 and "FAILED: a node " in said
+    assert f"/{other}.log:\n" in log and f"node={other}" in log
+    assert processes_with(str(tmp_path)) == []
+
+
+def test_demo_fails_if_its_cluster_takes_no_writes(tmp_path):
+    with subprocess.Popen([DECREE, "demo"], env=demo_environment(tmp_path), stdout=subprocess.PIPE, text=True) as process:
+        next(line for line in process.stdout if "kill -9 of the leader" in line)
+        for pid in processes_with(str(tmp_path)):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGSTOP)
+        said = process.communicate(timeout=120)[0]
+    # The client may be reading when the nodes freeze, and a read has no time limit of its own.
+    assert process.returncode == 1
+    assert re.search("FAILED: (no write was acknowledged for 15 s|the other two nodes did not continue)", said)
+    assert processes_with(str(tmp_path)) == []
 
 
 def shell(line, folder, **options):

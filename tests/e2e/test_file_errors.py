@@ -6,8 +6,10 @@ By default each operation gets one of the errors, and reads get EIO too. With DE
 import errno
 import os
 import pathlib
+import re
 import resource
 import shutil
+import socket
 import subprocess
 import zlib
 
@@ -18,6 +20,8 @@ from etcd_files import database, put
 from needs import need_preload
 from nodes import DECREE
 from test_backup import follower  # noqa: F401
+from test_checkpoint import compact
+from test_snapshot import decree
 from wait import wait_until
 
 ERRORS = [errno.EIO, errno.EACCES, errno.ENOSPC, errno.ENOMEM, errno.EMFILE]
@@ -172,6 +176,82 @@ def test_a_restore_succeeds_only_after_the_sync_of_each_slab_file(tmp_path):
     assert before.count("sync .slabs") == before.count("create .slabs") > 1
     assert "sync ." in before[len(before) - before[::-1].index("create .slabs"):]
     assert operations.index("sync .slabs") > operations.index("mmap .slabs"), "the restore has waited for a sync"
+
+
+def run_with_fault(tmp_path, folder, words, operation=None, spared=0):
+    """Runs a command in which this operation fails with EIO. Returns the result, and all operations on the folder."""
+    fault, listed = tmp_path / "fault", tmp_path / "list"
+    fault.write_text(f"{errno.EIO} {operation}\n")
+    listed.write_text("")
+    environment = dict(os.environ, LD_PRELOAD=need_preload("FILE_ERRORS"), FILES_FOLDER=str(folder), FILES_LIST=str(listed),
+                       FILES_FAULT=str(fault), FILES_SPARED=str(spared))
+    done = subprocess.run([DECREE, *words], env=environment, capture_output=True, text=True, timeout=120)
+    return done, listed.read_text().splitlines()
+
+
+def assert_names_the_error(done, text=""):
+    assert done.returncode == 74 and os.strerror(errno.EIO) in done.stderr and text in done.stderr, done.stderr
+
+
+def test_a_restore_names_each_error_of_the_snapshot_and_of_the_registers(make_cluster, tmp_path):
+    node = make_cluster(1).started().nodes[0]
+    source, data = tmp_path / "saved/snapshot", tmp_path / "data"
+    source.parent.mkdir()
+    decree("register", "set", "colour", "red", "--endpoints", node.endpoint)
+    decree("snapshot", "save", source, "--endpoints", node.endpoint)
+
+    def restore(folder, *fault):
+        shutil.rmtree(data, ignore_errors=True)
+        done, operations = run_with_fault(tmp_path, folder, ["snapshot", "restore", source, "--data", data], *fault)
+        assert (data / "base.snapshot").exists() == (done.returncode == 0)
+        return done, operations
+
+    operations = restore(source.parent)[1]
+    for operation in "open snapshot", "pread snapshot":
+        assert operation in operations
+        for spared in range(operations.count(operation)):
+            assert_names_the_error(restore(source.parent, operation, spared)[0], f"'{source}'")
+    for call in "create", "pwrite", "sync":
+        assert_names_the_error(restore(data, call + " base.registers")[0], "cannot write base.registers")
+
+
+def test_a_salvage_takes_no_unreadable_slab_file_for_damage(make_cluster, tmp_path):
+    node = used_member(make_cluster(1), tmp_path).node
+    words = ["snapshot", "restore", node.data, "--accept-damaged-values", "--data", tmp_path / "new"]
+    assert_names_the_error(run_with_fault(tmp_path, node.data, words, "mmap .slabs")[0], "cannot read a slab file")
+    assert not (tmp_path / "new/base.snapshot").exists()
+    done, _ = run_with_fault(tmp_path, node.data, words)
+    assert done.returncode == 0 and "write_lost" not in done.stderr
+
+
+def test_a_rotation_that_cannot_list_its_folder_fails_but_keeps_the_new_snapshot(make_cluster, tmp_path):
+    node, folder = make_cluster(1).started().nodes[0], tmp_path / "saved"
+    folder.mkdir()
+    options = ["--rotate=db-*", "--keep=1", "--endpoints", node.endpoint]
+    decree("snapshot", "save", folder / "db-1", *options)
+    done, _ = run_with_fault(tmp_path, folder, ["snapshot", "save", folder / "db-2", *options], "opendir .")
+    assert_names_the_error(done, f"cannot list '{folder}/'")
+    assert sorted(os.listdir(folder)) == ["db-1", "db-2"]
+
+
+def test_a_member_on_a_slow_disk_tells_systemd_how_far_it_has_read(make_cluster, tmp_path):
+    cluster = make_cluster(1, FLAGS).started()
+    node, address = cluster.nodes[0], f"decree-slow-disk-{os.getpid()}"
+
+    def has_checkpoint():  # A checkpoint holds so small a store itself, and is read in pieces of 128 KiB.
+        compact(node, node.client.put(b"key", bytes(500_000)).header.revision)
+        return " checkpoint " in node.text_of_log()
+
+    wait_until(has_checkpoint, 60, "a checkpoint")
+    node.kill()
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind("\0" + address)
+        manager.settimeout(60)
+        node.serve(*FLAGS, LD_PRELOAD=need_preload("FILE_ERRORS"), FILES_FOLDER=node.data, FILES_SLOW="pread .checkpoint",
+                   NOTIFY_SOCKET="@" + address)
+        while not re.search(rb"STATUS=Reading the data: \d+ % of the checkpoint", state := manager.recv(1000)):
+            assert b"READY=1" not in state
+    assert state.startswith(b"EXTEND_TIMEOUT_USEC=")
 
 
 def test_a_backup_can_neither_write_nor_delete_its_new_file(make_cluster, follower, tmp_path):  # noqa: F811

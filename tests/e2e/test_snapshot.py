@@ -3,6 +3,7 @@
 work."""
 import bz2
 import ctypes
+import errno
 import gzip
 import hashlib
 import json
@@ -182,6 +183,25 @@ def test_the_base_stays_what_it_is(single, tmp_path, closing):
         file.write(b"?")
     again.start()
     assert node.wait() == 78 and "is damaged: a checksum is wrong, in the part that begins at byte" in node.text_of_log()
+
+
+def test_a_restored_member_does_not_start_without_its_registers(single, tmp_path, closing):
+    decree("register", "set", "colour", "red", "--endpoints", single.nodes[0].endpoint)
+    save(single.nodes[0], tmp_path / "file")
+    again = restored(tmp_path / "again", [tmp_path / "file"])
+    closing(again)
+    node, file = again.nodes[0], tmp_path / "again/n1/base.registers"
+    file.rename(tmp_path / "registers")
+    file.symlink_to(file)
+    again.start()
+    assert node.wait() == 74 and f"cannot read '{file}': {os.strerror(errno.ELOOP)}" in node.text_of_log()
+    file.unlink()
+    file.touch()
+    again.start()
+    assert node.wait() == 74 and f"'{file}' is incomplete" in node.text_of_log()
+    (tmp_path / "registers").rename(file)
+    again.started()
+    assert "red" in decree("register", "get", "colour", "--endpoints", node.endpoint)
 
 
 def test_damage_is_named_with_its_place(single, tmp_path):

@@ -15,6 +15,7 @@
  * cut_off: the member hears no other one. repairing,
  * joining: it has lost its records, or is new and has not applied its own entry (2: as a voter).
  *
+ * fail_start: like fail, but it counts the allocations while the front opens.
  * budget: bytes of incoming requests. pause: the milliseconds between two turns of the backend.
  *
  * SIGUSR2 switches memory_backend.lags, and prints its new value. SIGINT ends the server as SIGTERM
@@ -249,8 +250,10 @@ int main(int argc, char **argv)
     program->backend.is_disk_full = option(argv, "disk_full") != 0;
     program->backend.receiving = option(argv, "receiving") != 0;
     set_standing(&program->backend, argv);
+    allocations_until_failure = option(argv, "fail_start");
     if (etcd_front_open(&program->front, &program->loop, &options, error_text) != 0) {
         fprintf(stderr, "%s\n", error_text);
+        uv_run(&program->loop, UV_RUN_NOWAIT); /* completes the closing of the front's handles */
         return 1;
     }
     error = etcd_front_listen(program->front, "127.0.0.1", port, NULL, &port);

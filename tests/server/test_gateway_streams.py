@@ -9,6 +9,7 @@ import signal
 
 import pytest
 
+import h2
 from test_gateway import Web, text
 from test_metrics import read
 from wait import wait_until
@@ -168,3 +169,38 @@ def test_every_path_is_there(server, version):
                                   "/V3/kv/put", "/v3/kv/rangestream", "/v3/kv/put/"])
 def test_other_paths(server, path):
     assert Web(server).ask("POST", path, "{}")[0] == 404
+
+
+# ---- large answers that their clients do not read ----
+
+KEYS = [b"%02d" % number * 100_000 for number in range(60)]
+
+
+def ask_without_reading(server, path, body):
+    """Returns a connection of HTTP/2 on which the answer has filled the window and the server's buffer, and its frames."""
+    client = h2.Connection(server.port)
+    client.send(h2.get(1, path, method="POST", ends=False) + h2.frame(h2.DATA, h2.END_STREAM, 1, json.dumps(body).encode()))
+    frames = client.wait_for(lambda kind, *_: kind == h2.DATA)
+    for _ in range(20):  # Each ping takes a turn of the server's loop, and each turn writes a part of the answer.
+        client.send(h2.frame(h2.PING, 0, 0, bytes(8)))
+        frames += client.wait_for(lambda kind, *_: kind == h2.PING)
+    return client, frames
+
+
+def read_to_the_end(client):
+    client.send(b"".join(h2.frame(h2.WINDOW_UPDATE, 0, stream, (1 << 30).to_bytes(4, "big")) for stream in (0, 1)))
+    return client.wait_for(lambda kind, flags, *_: kind == h2.RST_STREAM or (kind == h2.DATA and flags & h2.END_STREAM))
+
+
+def test_a_large_answer_waits_for_a_slow_reader_and_ends_with_one_that_leaves(server):
+    """The server would not end after the test if it still had the answer of the client that has left."""
+    web = Web(server)
+    web.good("/v3/lease/grant", {"ID": 7, "TTL": 3600})
+    for key in KEYS:
+        web.good("/v3/kv/put", {"key": text(key), "lease": 7})
+    request = "/v3/lease/timetolive", {"ID": 7, "keys": True}
+    slow, frames = ask_without_reading(server, *request)
+    ask_without_reading(server, *request)[0].socket.close()
+    with slow:
+        answer = b"".join(payload for kind, _, _, payload in frames + read_to_the_end(slow) if kind == h2.DATA)
+    assert sorted(map(base64.b64decode, json.loads(answer)["keys"])) == KEYS

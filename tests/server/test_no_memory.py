@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: MIT
 """test_no_memory.py -- each allocation of the front fails in turn: one call is lost, the server and the other calls are not."""
+import itertools
+import os
+import subprocess
+
 import h2
 from h2 import Connection, DATA, END_HEADERS, END_STREAM, HEADERS
 
@@ -117,3 +121,15 @@ def test_a_waiter_for_a_lock_without_memory_gives_up(start):
         seen.add(outcome)
         well = well + 1 if outcome == (True, "0") else 0
     assert (True, "8") in seen, seen
+
+
+def test_each_allocation_of_the_start_fails_once():
+    for number in itertools.count(1):
+        with subprocess.Popen([os.environ["MEMORY_SERVER"], f"fail_start={number}"], stdout=subprocess.PIPE,
+                              stderr=subprocess.PIPE, text=True) as server:
+            has_started = server.stdout.readline().startswith("listening on ")
+            if has_started:
+                server.terminate()
+                break
+            assert server.wait(60) == 1 and "out of memory" in server.stderr.read()
+    assert number > 5
