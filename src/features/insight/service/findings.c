@@ -205,12 +205,14 @@ static void find_in_link(struct findings *findings, const struct monitored_peer 
     uint64_t low = self_id < peer_id ? self_id : peer_id, high = self_id ^ peer_id ^ low;
 
     if (breaks >= BREAKS_MANY)
-        findings_add(
-            findings,
-            &(struct finding){"link_flaps", CAUSE_UNKNOWN "Look at the network between the two.",
-                              SEVERITY_WARNING, low, high, .since_ms = peer->breaks.series_ms},
-            "The link between %s and %s flaps: it broke %s%u times within three minutes.",
-            findings->self.text, name, breaks == OCCASIONS_MAX ? "at least " : "", breaks);
+        findings_add(findings,
+                     &(struct finding){
+                         "link_flaps",
+                         CAUSE_UNKNOWN
+                         "Check whether one of the two stalls, and then the network between them.",
+                         SEVERITY_WARNING, low, high, .since_ms = peer->breaks.series_ms},
+                     "The link between %s and %s flaps: it broke %s%u times within three minutes.",
+                     findings->self.text, name, breaks == OCCASIONS_MAX ? "at least " : "", breaks);
     if (replacements >= REPLACEMENTS_MANY)
         findings_add(
             findings,
