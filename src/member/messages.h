@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* messages.h -- encodes the values of the messages in base/port/member_message.h, and builds these messages.
  *
- * The values of the NOTES consist of varints, and begin with a number for their kind:
+ * That file has the types and their fields. base/port/forms_0_5.h converts them for a peer of 0.5.0.
+ *
+ * GREETINGS, SAMPLES AND LISTS OF REGISTERS are called notes. Their values consist of varints. The first is a number for the
+ * kind, by which 0.5.0 tells them apart:
  *
  *     1 greeting    flags; the numbers of struct greeting in their order; the sender's contact; and, if the receiver
  *                   is behind, the sender's roster (roster.h)
