@@ -560,7 +560,7 @@ void start_node(struct node *node)
     open_engine(node);
     if (node->standing.doubt != 0) {
         forget_records(node, 0);
-        engine_salvage_end(node->engine, 0);
+        engine_salvage_end(node->engine, node->last_lost_slot);
     }
     for (decree_lsn i = 0; i < node->records; i++)
         assert_int_equal(engine_restore(node->engine, &node->kept_records[i]), 0);

@@ -482,6 +482,71 @@ static void test_who_finds_no_room_does_not_keep_the_engine_awake(void **state)
     world_free(world);
 }
 
+/* ---- a change of quorums ---- */
+
+static void add_registers(struct engine_config *config, struct engine_members_config *members)
+{
+    static const struct decree_registers_config registers = {.requests_max = 16};
+
+    (void)members;
+    config->registers = &registers;
+}
+
+static void lose_registers_of_n4_and_n5(struct letter *letter)
+{
+    letter->is_lost = letter->of_registers.type != DECREE_REGISTER_NONE &&
+                      (letter->message.from >= 4 || letter->message.to >= 4);
+}
+
+static void on_changed(void *argument, int error, const struct roster_outcome *outcome)
+{
+    (void)argument;
+    assert_int_equal(error, 0);
+    assert_int_equal(outcome->refusal, ROSTER_ACCEPTED);
+}
+
+static bool is_moving(void)
+{
+    return (engine_roster(nodes[0].engine)->flags & ROSTER_MOVING) != 0;
+}
+
+/* Until the change is complete, a member may still read from any two voters. Those two would miss a
+ * value that only three of the five have. */
+static void test_a_set_needs_the_old_vote_quorum_while_the_quorums_change(void **state)
+{
+    static struct roster_change change = {.kind = ROSTER_SET, .sets_quorums = true, .count = NODES};
+    static struct asked asked;
+    struct decree_register_request request = {.operation = DECREE_REGISTER_SET,
+                                              .key = {(const uint8_t *)"k", 1}};
+
+    (void)state;
+    found_cluster(NODES);
+    on_open = add_registers;
+    for (uint16_t i = 0; i < NODES; i++)
+        change.contacts[i] = (struct roster_contact){
+            {'n', (char)('1' + i)}, "a", (uint16_t)(i + 1), ""};
+    for (struct node *node = nodes; node < nodes + NODES; node++) {
+        roster_init(&node->standing.roster, NODES,
+                    (struct roster_quorums){.prepare = 2, .vote = 4});
+        for (uint32_t i = 0; i < NODES; i++)
+            node->standing.roster.members[i].contact = change.contacts[i];
+        start_node(node);
+    }
+    run(6 * SECOND_NS);
+    on_letter = lose_registers_of_n4_and_n5;
+    assert_int_equal(engine_change(nodes[0].engine, &change, 60 * SECOND_NS, on_changed, NULL), 0);
+    RUN_UNTIL(is_moving());
+    request.value = decree_value_copy("v", 1);
+    assert_int_equal(engine_register(nodes[0].engine, &request, set_done, &asked), 0);
+    decree_value_unref(request.value);
+    run(3 * SECOND_NS);
+    assert_false(asked.is_answered);
+    assert_true(is_moving());
+    on_letter = NULL;
+    RUN_UNTIL(asked.is_answered && !is_moving());
+    run(SECOND_NS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -492,6 +557,8 @@ int main(void)
         cmocka_unit_test(test_what_is_open_is_lost_when_the_engine_closes),
         cmocka_unit_test(test_a_disk_that_stands_still_is_back_pressure),
         cmocka_unit_test(test_who_finds_no_room_does_not_keep_the_engine_awake),
+        cmocka_unit_test_teardown(test_a_set_needs_the_old_vote_quorum_while_the_quorums_change,
+                                  stop_all),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

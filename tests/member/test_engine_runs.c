@@ -314,6 +314,22 @@ static void a_copy_that_one_peer_has_not_checked_leaps_over_ballots(void **state
     assert_true(status.promised.round > COPYS_LEAP);
 }
 
+/* After a loss of its journal, a member counts its incarnations from the stored bound. A long run uses
+ * up incarnations too, so the bound must rise long before a start reaches it. */
+static void a_running_member_keeps_the_bound_of_its_starts_far_ahead(void **state)
+{
+    struct decree_status status;
+
+    (void)state;
+    engine_status(n5->engine, &status);
+    crash_node(n5);
+    n5->commands = 0;
+    n5->standing.start_bound = n5->kept_standing.start_bound = status.incarnation + 10;
+    start_node(n5);
+    run(SECOND_NS);
+    assert_true(n5->kept_standing.start_bound > status.incarnation + STANDING_STARTS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -327,6 +343,7 @@ int main(void)
         WITH_RECORDS(a_copy_ends_if_the_original_has_voted_since_the_comparison),
         WITH_RECORDS(a_copy_is_repaired_only_after_the_original_has_ended),
         WITH_RECORDS(a_copy_that_one_peer_has_not_checked_leaps_over_ballots),
+        WITH_RECORDS(a_running_member_keeps_the_bound_of_its_starts_far_ahead),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
 /* test_engine_streams.c -- engines whose machines have local checkpoints pass their states, and parts of them, as streams. */
 #include "stream_bed.h"
 
+#include "engine_inside.h"
 #include "engine_rest.h"
 #include "engine_room.h"
 
@@ -697,6 +698,124 @@ static void a_member_that_has_lost_a_file_begins_no_ballot(void **state)
     assert_int_equal(node->records, records);
 }
 
+/* The owner sends its clients away while a file is lost, and learns of that only after a turn. */
+static void the_loss_of_a_file_and_its_end_each_bring_a_turn(void **state)
+{
+    const struct journal_sink *sink = engine_journal_sink(n5->engine);
+
+    (void)state;
+    while (engine_turn(n5->engine)) {}
+    sink->trouble(sink->context, JOURNAL_FILE_LOST, "a segment is gone");
+    assert_true(engine_turn(n5->engine));
+    assert_false(engine_turn(n5->engine));
+    sink->trouble(sink->context, 0, "");
+    assert_true(engine_turn(n5->engine));
+}
+
+/* Neither has met a peer. But the only member of a cluster needs none to vote. */
+static void a_founder_that_runs_alone_is_untouched_unless_it_is_a_quorum(void **state)
+{
+    (void)state;
+    for (uint32_t count = 1; count <= 3; count += 2) {
+        found_cluster(count);
+        start_node(&nodes[0]);
+        run(3 * SECOND_NS);
+        assert_int_equal(engine_is_untouched(nodes[0].engine), count == 3);
+        (void)stop_all(NULL);
+    }
+}
+
+/* Three members start without any record, but the first knows the last slot in which it has voted.
+ * Returns true if they end their doubt. */
+static bool repair_succeeds_after_a_vote_in(decree_slot slot)
+{
+    bool is_repaired;
+
+    found_cluster(3);
+    nodes[0].last_lost_slot = slot;
+    for (struct node *node = nodes; node < n4; node++) {
+        standing_doubt(&node->standing);
+        node->kept_standing = node->standing;
+        start_node(node);
+    }
+    run(10 * SECOND_NS);
+    is_repaired = nodes[0].kept_standing.doubt == 0;
+    (void)stop_all(NULL);
+    return is_repaired;
+}
+
+/* A member votes at most 8 slots ahead of the decided ones. So its vote in slot 9 proves that slot 1
+ * was decided, and nobody has that decision any more. */
+static void a_vote_beyond_the_window_proves_that_a_decision_is_lost(void **state)
+{
+    (void)state;
+    assert_true(repair_succeeds_after_a_vote_in(8));
+    assert_false(repair_succeeds_after_a_vote_in(9));
+}
+
+/* n5 writes no local checkpoints, so it has nothing to offer before it has saved its state. */
+static void a_member_saves_its_state_for_a_peer_that_lacks_the_base(void **state)
+{
+    (void)state;
+    n5->is_cut_off = false;
+    propose(1);
+    run(3 * SECOND_NS);
+    engine_offer_base(n5->engine, 1);
+    assert_int_equal(n5->checkpoint_bytes + n5->pieces_read, 0);
+    RUN_UNTIL(n5->checkpoint_bytes > 0);
+    run(SECOND_NS);
+    engine_offer_base(n5->engine, 1);
+    assert_int_equal(n5->piece_reader, 1);
+}
+
+/* n3, n4 and n5 each miss one slot, and n1 cannot give them that slot or its state. */
+static void a_damaged_member_warns_that_it_abstains_while_a_majority_is_stuck(void **state)
+{
+    (void)state;
+    engine_campaign(nodes[0].engine);
+    RUN_UNTIL(leader_of(n5) == 1);
+    on_letter = lose_decisions;
+    for (struct node *node = &nodes[2]; node < nodes + NODES; node++) {
+        node->is_cut_off = node->waits = true;
+        propose(1);
+        node->is_cut_off = false;
+    }
+    run(SECOND_NS);
+    nodes[0].has_rot = true;
+    for (decree_node_id id = 3; id <= NODES; id++)
+        engine_offer_checkpoint(nodes[0].engine, id);
+    run(SECOND_NS);
+    assert_int_equal(nodes[0].vote_pauses, 0);
+    run(5 * SECOND_NS);
+    assert_int_equal(nodes[0].vote_pauses, 1);
+}
+
+/* Cuts n5 off until another member leads. Returns how long n5 then has to wait for the lead. */
+static uint64_t wait_of_n5_after_a_failure_ns(void)
+{
+    uint64_t back_ns;
+
+    RUN_UNTIL(leader_of(n4) == 5);
+    run(SECOND_NS);
+    n5->is_cut_off = true;
+    run(5 * SECOND_NS);
+    assert_in_range(leader_of(n4), 1, 4);
+    n5->is_cut_off = false;
+    back_ns = now_ns;
+    RUN_UNTIL(leader_of(n4) == 5);
+    return now_ns - back_ns;
+}
+
+static void a_higher_rank_waits_longer_after_each_failure_until_it_is_forgiven(void **state)
+{
+    (void)state;
+    for (uint64_t seconds = 3; seconds <= 12; seconds *= 2)
+        assert_in_range(wait_of_n5_after_a_failure_ns(), seconds * SECOND_NS,
+                        (seconds + 2) * SECOND_NS);
+    run(301 * SECOND_NS);
+    assert_in_range(wait_of_n5_after_a_failure_ns(), 3 * SECOND_NS, 5 * SECOND_NS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -750,6 +869,16 @@ int main(void)
         CASE(a_removal_succeeds_and_is_complete_when_a_quorum_has_copied),
         CASE(removed_members_do_not_raise_the_quorum_for_giving_up),
         CASE(a_member_that_has_lost_a_file_begins_no_ballot),
+        CASE(the_loss_of_a_file_and_its_end_each_bring_a_turn),
+        cmocka_unit_test(a_founder_that_runs_alone_is_untouched_unless_it_is_a_quorum),
+        cmocka_unit_test(a_vote_beyond_the_window_proves_that_a_decision_is_lost),
+        cmocka_unit_test_prestate_setup_teardown(
+            a_member_saves_its_state_for_a_peer_that_lacks_the_base, start_all, stop_all,
+            &nodes[4].is_released),
+        CASE(a_damaged_member_warns_that_it_abstains_while_a_majority_is_stuck),
+        cmocka_unit_test_prestate_setup_teardown(
+            a_higher_rank_waits_longer_after_each_failure_until_it_is_forgiven, start_all, stop_all,
+            &nodes[4].leads_first),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -154,6 +154,27 @@ static void a_stored_standing_is_read_only_under_the_lock(void **state)
     assert_true(plan.standing.recovering && !plan.was_recovering && !plan.sets_aside);
 }
 
+/* A member of the old cluster may still run, and have a higher epoch than the recovered cluster. */
+static void a_recovered_cluster_counts_whichever_peer_answers_first(void **state)
+{
+    static struct roster recovered;
+    struct start_settings settings = settings_of(FOUNDERS, 2);
+
+    (void)state;
+    roster.identity = 11;
+    roster.epoch = 9;
+    roster_copy(&recovered, &roster);
+    recovered.former = roster.identity;
+    recovered.identity = 22;
+    recovered.epoch = 4;
+    for (int is_first = 0; is_first < 2; is_first++) {
+        facts = (struct start_facts){.peers.are_asked = true};
+        start_hear(&settings, is_first ? &recovered : &roster, &facts.peers);
+        start_hear(&settings, is_first ? &roster : &recovered, &facts.peers);
+        assert_int_equal(facts.peers.latest.identity, recovered.identity);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -162,6 +183,8 @@ int main(void)
         cmocka_unit_test_setup(a_replacement_starts_with_the_old_settings, three_founders),
         cmocka_unit_test_setup(settings_give_the_addresses_of_unchanged_founders, three_founders),
         cmocka_unit_test_setup(a_stored_standing_is_read_only_under_the_lock, three_founders),
+        cmocka_unit_test_setup(a_recovered_cluster_counts_whichever_peer_answers_first,
+                               three_founders),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
