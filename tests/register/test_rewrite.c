@@ -244,6 +244,45 @@ static void test_a_slice_waits_for_the_one_before(void **state)
     decree_value_unref(value);
 }
 
+/* Returns true if node 1 answers a query while the records of its rewrite are not durable. */
+static bool answers_during_rewrite(bool is_second)
+{
+    struct decree_value *value = decree_value_copy("v", 1);
+    struct bed *bed = open_bed(3, 1);
+    const struct bed_link *answers = &bed->links[1][2];
+    struct rewriting rewriting;
+    bool has_answered;
+
+    assert_int_equal(bed_start(bed, 1), 0);
+    for (uint64_t version = 1; version <= 3; version++) {
+        tell(bed, DECREE_REGISTER_ACCEPT, version, value);
+        tell(bed, DECREE_REGISTER_DECIDED, version, NULL);
+    }
+    if (is_second) {
+        begin_rewrite(bed, &rewriting);
+        end_rewrite(bed, &rewriting);
+    }
+    bed_persist(bed, 1, 0);
+    while (answers->count > 0)
+        bed_drop(bed, 1, 2, 0);
+    begin_rewrite(bed, &rewriting);
+    tell(bed, DECREE_REGISTER_QUERY, 0, NULL);
+    has_answered = answers->count > 0;
+    bed_persist(bed, 1, 0);
+    assert_int_equal(answers->count, 1);
+    close_bed(bed);
+    decree_value_unref(value);
+    return has_answered;
+}
+
+/* Versions that keep_versions has dropped have no record of that before the first rewrite. */
+static void test_an_answer_waits_for_the_rewrite_that_records_a_compaction(void **state)
+{
+    (void)state;
+    assert_false(answers_during_rewrite(false));
+    assert_true(answers_during_rewrite(true));
+}
+
 /* ---- random operations ---- */
 
 static void request(struct bed *bed, struct prng *prng)
@@ -436,6 +475,7 @@ int main(void)
         cmocka_unit_test(test_random_operations_between_the_slices),
         cmocka_unit_test(test_a_rewrite_ends_while_a_key_grows),
         cmocka_unit_test(test_a_rewrite_ends_while_a_key_drops_versions),
+        cmocka_unit_test(test_an_answer_waits_for_the_rewrite_that_records_a_compaction),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
