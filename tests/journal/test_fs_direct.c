@@ -143,12 +143,22 @@ static void test_a_small_write_to_reserved_space_fills_the_blocks_ahead(void **s
     check_file();
 }
 
+/* The next write repeats the block in which it begins, so the appender needs that block's bytes. */
+static void test_a_file_that_has_lost_its_last_block_is_refused(void **state)
+{
+    (void)state;
+    assert_int_equal(direct->attach(appender, path, FILE_BYTES + FIRST_OFFSET, 2 * FILE_BYTES),
+                     -EIO);
+    assert_int_equal(direct->attach(appender, path, end, FILE_BYTES), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_writes_of_any_size_change_only_their_own_bytes),
         cmocka_unit_test(test_a_write_that_was_begun_ends_with_an_event_or_can_be_repeated),
         cmocka_unit_test(test_a_small_write_to_reserved_space_fills_the_blocks_ahead),
+        cmocka_unit_test(test_a_file_that_has_lost_its_last_block_is_refused),
     };
     int status = EXIT_SKIPPED;
 

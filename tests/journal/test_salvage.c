@@ -357,6 +357,24 @@ static void test_without_the_end_mark_only_a_seal_reveals_a_lost_frame(void **st
     }
 }
 
+/* The old copy has an old seal too, so only the end mark shows the loss. Its first copy is torn. */
+static void test_an_old_copy_of_a_segment_is_damage_after_a_close_and_a_power_failure(void **state)
+{
+    static uint8_t old[FIXTURE_SEGMENT_BYTES];
+    struct bed bed;
+
+    (void)state;
+    bed_init(&bed, 2);
+    memcpy(old, bed_file(&bed, SEGMENT_1)->seen, sizeof(old));
+    bed_vote(&bed, old);
+    fixture_close(&bed.fixture);
+    fake_disk_crash(bed.fixture.disk);
+    bed_file(&bed, END_MARK)->seen[9] ^= 1;
+    memcpy(bed_file(&bed, SEGMENT_1)->seen, old, sizeof(old));
+    assert_int_equal(reopen(&bed.fixture), DECREE_CORRUPT);
+    fixture_release(&bed.fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -372,6 +390,7 @@ int main(void)
         cmocka_unit_test(test_setting_aside_survives_a_crash_anywhere),
         cmocka_unit_test(test_damaged_headers_and_a_damaged_record_cost_only_that_record),
         cmocka_unit_test(test_without_the_end_mark_only_a_seal_reveals_a_lost_frame),
+        cmocka_unit_test(test_an_old_copy_of_a_segment_is_damage_after_a_close_and_a_power_failure),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,14 +6,18 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 #include "checksum.h"
+#include "directory.h"
 #include "file_watch.h"
 #include "format.h"
 #include "fs_direct.h"
+#include "fs_util.h"
 #include "journal_fixture.h"
 #include "journal_jobs.h"
 
@@ -103,6 +107,18 @@ static void test_an_unreadable_checkpoint_is_damaged_unless_resources_are_lackin
     assert_true(run(send, FAKE_READ, EIO).is_damaged);
     assert_false(run(send, FAKE_OPEN, EMFILE).is_damaged);
     assert_false(run(send, FAKE_READ, ENOMEM).is_damaged);
+}
+
+static void test_a_checkpoint_with_a_wrong_header_is_damaged(void **state)
+{
+    struct job send = {.type = JOB_SEND, .u.send = {.to = 2, .reopens = true}};
+
+    (void)state;
+    assert_int_equal(fixture_checkpoint(&fixture, 100, 0), 0);
+    fake_disk_file(fixture.disk, FIXTURE_DIRECTORY "/0000000001.checkpoint")->seen[20] ^= 1;
+    jobs_run(&jobs, &send);
+    assert_int_equal(send.outcome.result, DECREE_CORRUPT);
+    assert_true(send.outcome.is_damaged);
 }
 
 static void test_a_new_segment_brings_a_warning_only_if_it_fails(void **state)
@@ -223,6 +239,34 @@ static void test_a_file_that_its_owner_deletes_during_a_check_is_not_lost(void *
     }
 }
 
+/* The data directory itself may be gone because its disk is not mounted, so it is not made again. */
+static void test_a_kept_file_comes_back_with_its_subfolder_but_not_with_its_directory(void **state)
+{
+    char top[] = "upkeep-XXXXXX", folder[FS_PATH_MAX], path[FS_PATH_MAX];
+    struct store_error error;
+    struct directory directory = {fs_system(), folder, &error};
+
+    (void)state;
+    assert_non_null(mkdtemp(top));
+    fs_path(folder, top, "sub");
+    fs_path(path, folder, "file");
+    for (int is_subfolder = 0; is_subfolder < 2; is_subfolder++) {
+        assert_int_equal(fs_system()->ops->make_directory(fs_system(), folder), 0);
+        assert_int_equal(directory_replace(&directory, "file", (const uint8_t *)"text", 4), 0);
+        file_watch_init(&watch, fs_system());
+        file_watch_add(&watch, is_subfolder ? top : folder, is_subfolder ? "sub/file" : "file",
+                       FILE_KEPT);
+        assert_int_equal(unlink(path), 0);
+        assert_int_equal(rmdir(folder), 0);
+        assert_int_equal(file_watch_check(&watch, 1, &error), 0);
+        assert_int_equal(file_watch_renew(&watch, FILE_KEPT, &error), is_subfolder ? 0 : DECREE_IO);
+        file_watch_release(&watch);
+    }
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(rmdir(folder), 0);
+    assert_int_equal(rmdir(top), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -240,6 +284,9 @@ int main(void)
                                         end),
         cmocka_unit_test_setup_teardown(
             test_a_file_that_its_owner_deletes_during_a_check_is_not_lost, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_checkpoint_with_a_wrong_header_is_damaged, begin,
+                                        end),
+        cmocka_unit_test(test_a_kept_file_comes_back_with_its_subfolder_but_not_with_its_directory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
