@@ -97,6 +97,20 @@ static void test_each_difference_changes_the_digest(void **state)
     }
 }
 
+/* Members of different releases compare their digests. If this one changes, KV_DIGEST_KIND must rise. */
+static void test_the_digest_of_a_known_store_stays_the_same(void **state)
+{
+    struct kv *kv = locked_store();
+
+    (void)state;
+    for (unsigned kind = 0; kind < 9; kind++)
+        differ(kv, kind, true);
+    OK(as_server(kv, (struct command){.op = COMMAND_LEASE_RENEW}));
+    assert_int_equal(KV_DIGEST_KIND, 2);
+    assert_int_equal(settled_digest(kv), UINT64_C(0x7f61ba2d2bd1e549));
+    kv_free(kv);
+}
+
 static void test_each_flipped_bit_of_a_slab_is_found_and_reaches_no_image(void **state)
 {
     struct kv *kv = kv_new(NULL);
@@ -164,6 +178,7 @@ int main(void)
         cmocka_unit_test(test_each_flipped_bit_of_a_slab_is_found_and_reaches_no_image),
         cmocka_unit_test(test_a_compaction_gives_rot_no_new_checksum),
         cmocka_unit_test(test_rot_in_the_index_is_found),
+        cmocka_unit_test(test_the_digest_of_a_known_store_stays_the_same),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -273,6 +273,36 @@ static void it_has_nothing_that_compaction_gave_up(void **state)
     kv_free(kv);
 }
 
+static unsigned slices_of_image(const struct kv *kv)
+{
+    struct image_writer *writer = not_null(image_writer_new(kv));
+    struct bytes bytes = {0};
+    unsigned slices = 0;
+
+    for (; !image_writer_is_done(writer); slices++)
+        read_some(writer, &bytes);
+    image_writer_free(writer);
+    free(bytes.data);
+    return slices;
+}
+
+/* The search for compacted records visits every key, so only an unfinished compaction needs it. */
+static void a_finished_compaction_does_not_slow_it_down(void **state)
+{
+    struct kv *kv = not_null(kv_new(NULL));
+    unsigned usual;
+
+    (void)state;
+    for (uint64_t i = 0; i < 20000; i++)
+        put_number(kv, i, 1);
+    usual = slices_of_image(kv);
+    compact(kv, kv_revision(kv));
+    assert_true(slices_of_image(kv) > 2 * usual);
+    while (kv_tidy(kv)) {}
+    assert_in_range(slices_of_image(kv), 1, usual + 2);
+    kv_free(kv);
+}
+
 static struct kv *large_store(void)
 {
     struct kv *kv = not_null(kv_new(NULL));
@@ -589,6 +619,7 @@ int main(void)
         cmocka_unit_test(memory_is_bounded_if_the_disk_is_slow),
         cmocka_unit_test(damage_is_called_by_name_and_place),
         cmocka_unit_test(contradictions_are_found_though_the_checksums_are_right),
+        cmocka_unit_test(a_finished_compaction_does_not_slow_it_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

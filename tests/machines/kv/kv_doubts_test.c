@@ -516,6 +516,31 @@ static void a_put_whose_lease_a_loss_has_revived_is_named(void **state)
     slab_bed_release(&story.bed);
 }
 
+/* The lease that comes back counts as granted at that moment. Only an expiry from then on ends it. */
+static void a_revived_lease_outlives_an_earlier_expiry(void **state)
+{
+    static struct story story;
+    struct command leased = {.op = COMMAND_PUT, .u.put = {.key = text("leased"), .lease = 1}};
+
+    (void)state;
+    story.kv = kv_new(&(struct kv_options){.folder = slab_bed_start(&story.bed, LIMITS)});
+    OK(as_server(story.kv, (struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {1, 60}}));
+    OK(as_server(story.kv, leased));
+    OK(as_server(story.kv, (struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 1}));
+    OK(as_server(story.kv, (struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {2, 60}}));
+    save_and_stop(&story);
+    harm_last(&story, text("leased"));
+    start(&story);
+    assert_int_equal(give_up_and_replay(&story), 1);
+    for (uint64_t stamp = 1; stamp <= 2; stamp++) {
+        (void)as_server(story.kv,
+                        (struct command){.op = COMMAND_LEASE_EXPIRE, .u.lease_expire = {1, stamp}});
+        assert_int_equal(pair_of(story.kv, text("leased")).lease, stamp == 1);
+    }
+    kv_free(story.kv);
+    slab_bed_release(&story.bed);
+}
+
 /* A gap may have shifted the compacted revision, and so decide whether such a txn fails. */
 static void a_put_beside_a_read_of_the_past_is_named_only_after_a_gap(void **state)
 {
@@ -551,6 +576,7 @@ int main(void)
         cmocka_unit_test(a_damaged_offset_does_not_pass_one_key_off_as_another),
         cmocka_unit_test(a_put_whose_lease_a_loss_has_revived_is_named),
         cmocka_unit_test(a_put_beside_a_read_of_the_past_is_named_only_after_a_gap),
+        cmocka_unit_test(a_revived_lease_outlives_an_earlier_expiry),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -627,6 +627,25 @@ static void a_damaged_value_is_compared_by_its_sum_and_forgotten_with_its_record
     member_free(member);
 }
 
+/* The record's sum decides a comparison for equality, but not one for order. */
+static void a_comparison_for_equality_meets_damage_only_if_the_caller_counts_it(void **state)
+{
+    struct member *member = member_with_a_file();
+    struct command_compare compare = {.target = COMPARE_VALUE, .key = text("key0000")};
+    struct command txn = {.op = COMMAND_TXN, .u.txn = {.compares = &compare, .compare_count = 1}};
+
+    (void)state;
+    cut_power(member);
+    only_file(member)->cache[only_file(member)->size - 1] ^= 1;
+    start(member);
+    for (compare.result = COMPARE_EQUAL; compare.result <= COMPARE_NOT_EQUAL; compare.result++) {
+        assert_true(kv_files_meets_damage(member->kv, &txn, true));
+        assert_int_equal(kv_files_meets_damage(member->kv, &txn, false),
+                         compare.result == COMPARE_LESS || compare.result == COMPARE_GREATER);
+    }
+    member_free(member);
+}
+
 static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void **state)
 {
     struct member *member = member_with_a_file(), *peer = member_with_a_file();
@@ -730,6 +749,7 @@ int main(void)
         cmocka_unit_test(a_missing_file_leaves_the_store_incomplete_until_it_is_mended),
         cmocka_unit_test(no_slab_is_mended_while_the_index_is_built),
         cmocka_unit_test(a_list_of_any_bytes_is_refused_or_loaded),
+        cmocka_unit_test(a_comparison_for_equality_meets_damage_only_if_the_caller_counts_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
