@@ -48,7 +48,7 @@ static struct place {
 static char directory[32], *why;
 static const char *cluster;
 static struct decree_hub *hub;
-static atomic_uint completed;
+static atomic_uint completed, save_warnings;
 static atomic_bool a_save_fails;
 static pthread_mutex_t *shut_gate;
 
@@ -97,6 +97,15 @@ static const char *explain(void *context)
 
 /* ---- the fixture ---- */
 
+/* Prints errors, and counts the warnings about a failed save. */
+static void on_line(void *context, enum decree_log_level level, const char *line)
+{
+    (void)context;
+    if (level == DECREE_LOG_ERROR)
+        (void)fprintf(stderr, "%s\n", line);
+    save_warnings += strstr(line, "machine_cannot_save") != NULL && strstr(line, "on fire") != NULL;
+}
+
 static int open_with(int at, bool has_loop_thread)
 {
     struct place *place = &places[at];
@@ -109,7 +118,7 @@ static int open_with(int at, bool has_loop_thread)
                                           .heartbeat_ms = 20,
                                           .election_ms = 200,
                                           .journal_bytes = 1u << 20,
-                                          .log_level = DECREE_LOG_ERROR};
+                                          .log = on_line};
 
     machine.context = place;
     machine.apply = apply;
@@ -174,7 +183,7 @@ static int set_up(void **state)
         pthread_mutex_init(&place->gate, NULL);
     }
     cluster = "n1";
-    completed = 0;
+    completed = save_warnings = 0;
     return 0;
 }
 
@@ -602,6 +611,7 @@ static void a_save_that_fails_is_not_taken_for_a_whole_state(void **state)
     open_node(2);
     assert_int_equal(read_ledger(2).sum, read_ledger(0).sum);
     assert_false(a_save_fails);
+    assert_int_equal(save_warnings, 1);
     assert_int_equal(places[2].loads, 1);
 }
 
