@@ -9,7 +9,7 @@
  *     GET  /later?N      answers after N milliseconds
  *     GET  /flood?N      a stream of N pieces of 10,000 bytes, as fast as they are read
  *     GET  /ticks        a stream with one piece for each POST /tick
- *     POST /tick         adds a piece to that stream; the body "end" ends it. If no such stream is
+ *     POST /tick         adds a piece to that stream; the body "end" ends it, and "break" breaks it. If no such stream is
  *                        open, a waiting stream of gRPC takes one message for each byte of the body
  *     GET  /counters     how many streams have ended, how often a stream had room again, and how
  *                        many streams of gRPC are open
@@ -189,6 +189,8 @@ static void tick(struct http_call *call)
     if (request->body_size == 3 && memcmp(request->body, "end", 3) == 0) {
         http_stream_end(server->ticker);
         server->ticker = NULL;
+    } else if (request->body_size == 5 && memcmp(request->body, "break", 5) == 0) {
+        http_stream_break(server->ticker);
     } else {
         http_stream_write(server->ticker, request->body, request->body_size);
     }

@@ -232,6 +232,16 @@ def test_a_fast_stream_waits_for_its_reader(server):
         assert int(connection.ask(request("/counters"))[1].split()[1]) > 0, "there was no waiting"
 
 
+def test_a_broken_stream_lacks_its_last_chunk(server):
+    with Connection(server.port) as reader, Connection(server.port) as writer:
+        reader.send(request("/ticks"))
+        assert reader.head()[0] == 200
+        assert writer.ask(post("/tick", b"break")) == (204, b"")
+        assert reader.is_closed()
+        while writer.ask(request("/counters"))[1].split()[0] != b"1":
+            pass
+
+
 def test_a_stream_whose_client_goes_away(server):
     with Connection(server.port) as watcher:
         for path in ("/ticks", "/flood?100000"):

@@ -8,6 +8,7 @@ import pytest
 import h2
 from h2 import DATA, END_HEADERS, END_STREAM, HEADERS, RST_STREAM, Connection, frame, get
 
+INTERNAL_ERROR = (2).to_bytes(4, "big")
 CANCEL = (8).to_bytes(4, "big")
 
 
@@ -101,6 +102,15 @@ def test_a_stream_follows_its_reader(server):
     command = ["curl", "-sS", "--noproxy", "*", "--http2-prior-knowledge", f"http://127.0.0.1:{server.port}/flood?1000"]
     assert len(subprocess.check_output(command, timeout=20)) == 10_000_000
     assert counters(server)[1] > 0
+
+
+def test_a_broken_stream_is_reset_and_its_connection_stays(server, client):
+    client.send(get(1, "/ticks"))
+    wait_for(client, HEADERS, 1)
+    client.send(get(3, "/tick", method="POST", ends=False) + frame(DATA, END_STREAM, 3, b"break"))
+    assert wait_for(client, RST_STREAM, 1) == INTERNAL_ERROR
+    assert ask(client, 5, "/hello") == (200, b"hello")
+    assert counters(server)[0] == 1
 
 
 def test_clients_reset_and_vanish(server, client):
