@@ -53,7 +53,6 @@ CASES = {
     "keys": Case(keys.keys, True, "10,000 to 10,000,000 keys: memory, restart, rates, a large deletion", 16, 0, 14, 35, 18),
     "etcd_files": Case(files.etcd_files, False, "status, restore and takeover of etcd's database of --file-bytes", 200),
     "migration": Case(migration.migration, False, "the longest write while --file-bytes move in and back", 200, lastings=2),
-    "busy_return": Case(migration.busy_return, False, "the same, but 200 writers never rest on the way back", 240, lastings=2),
     "ceiling": Case(ceiling.ceiling, False, "the CPU time of the leader's loop for each kind of call, with TLS", 20, 18),
     "turns": Case(turns.turns, False, "the longest turn of the loop in CPU time, while leases, watches and keys grow", 60,
                   per_million_keys_s=60, per_million_max_keys_s=15),

@@ -79,8 +79,7 @@ def estimate_figures(lines: list[tuple[float, str]]) -> list[Figure]:
     return []
 
 
-def move(bench: Bench, per_second_back: float | None) -> None:
-    """per_second_back is the rate of the writers after the cut-over. With None, they write as fast as they can."""
+def migration(bench: Bench) -> None:
     places = (Place(),) * bench.options.move_members
     with running(bench, [Etcd], places) as (etcd,):
         decree, leader = Decree(bench, places), etcd.leader()
@@ -107,18 +106,9 @@ def move(bench: Bench, per_second_back: float | None) -> None:
             step("the copy", "--from", ",".join(map(etcd.url, etcd.members)))
             recorder.point_at(decree.endpoint(0))
             step("the cut-over", "--cut-over", "--quiet-time", "1s")
-            recorder.limit(per_second_back)
             step("decree alone")
             step("the way back", "--back")
             recorder.check_leases()
         finally:
             recorder.close()
         decree.close()
-
-
-def migration(bench: Bench) -> None:
-    move(bench, WRITES_PER_SECOND)
-
-
-def busy_return(bench: Bench) -> None:
-    move(bench, None)

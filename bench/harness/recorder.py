@@ -107,9 +107,6 @@ class Recorder:
         self.channels.append(open_channel(endpoint))
         self.log_in(self.token)
 
-    def limit(self, per_second: float | None) -> None:
-        self.interval_s = len(self.began_s) / per_second if per_second else 0
-
     def mark(self) -> Mark:
         return Mark(len(self.waits), time.monotonic())
 
