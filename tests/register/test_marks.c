@@ -368,7 +368,7 @@ static void test_a_blank_is_no_kept_version(void **state)
     bed_release(&bed);
 }
 
-/* The journal no longer has the vote for the named version, but only the compaction that covers it. */
+/* After a compaction the journal lacks the vote for that version. A restart must remember the version anyway. */
 static void test_a_compacted_version_counts_as_named_after_a_restart(void **state)
 {
     struct bed *bed = *state;
