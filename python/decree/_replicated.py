@@ -14,7 +14,7 @@ from typing import Any, NoReturn
 
 from ._calls import Caller
 from ._code import survey_program
-from ._errors import Error, Fate, InvalidError, LockedError, MachineError, TimedOutError, VersionError
+from ._errors import Error, InvalidError, LockedError, MachineError, TimedOutError, VersionError
 from ._library import call_explained, library
 from ._node import Node
 from ._objects import CONTAINER_METHODS, Objects
@@ -23,7 +23,7 @@ from ._threads import pause
 from ._upgrades import CODE, VERSIONS, Upgrades
 from ._values import Codec
 from ._waiting import Deadline, Future
-from ._witness import KIND, KIND_0_4, KIND_0_5, Witness, Writer05
+from ._witness import KIND, KIND_0_5, Witness, Writer05
 
 # A member that is alone in its cluster checks its state at the start, with a read that has this timeout. That read takes long
 # only if the disk is full.
@@ -93,9 +93,6 @@ def container_class(base: type, names: tuple[str, ...]) -> type:
 def save_before_close(session: Session, machine: Upgrades) -> None:
     """Makes the node save its state. The next start then replays no call, so the class may change in between."""
     if session.ended is not None:
-        # The repair of a diverged member runs the calls again, with the same wrong result. This mark makes it ask for a state.
-        if session.ended.fate == Fate.DIVERGED:
-            machine.witness.write(KIND_0_4, b"")
         return
     deadline = Deadline(DRAIN_SECONDS)
     while session.has_requests and deadline.left() > 0:
@@ -127,7 +124,7 @@ def open_node(machine: Upgrades, compares: bool, options: dict[str, Any]) -> Nod
     if is_earlier:
         node.compare_states(Upgrades.digest, version=version)
     if is_missing:
-        witness.write(0, b"")
+        witness.create()
     return node
 
 

@@ -39,7 +39,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._code import Program, settings_of
-from ._errors import LostError, Rejected, Unknown, VersionError
+from ._errors import EndedError, Fate, LostError, Rejected, Unknown, VersionError
 from ._exact import MissingZone
 from ._machine import NotSaved
 from ._objects import Objects
@@ -192,6 +192,10 @@ class Upgrades:
         if found := re.match(rb"replay_unchecked .*commands=(\d+)", line):
             self._unchecked = int(found[1])
         return bool(found)
+
+    def decree_ended(self, error: EndedError) -> None:
+        if error.fate == Fate.DIVERGED:
+            self.witness.mark_diverged()
 
     def begin_serving(self, is_call: bool = False) -> None:
         """Call this when a request has succeeded. The member has then caught up, and no peer has contradicted it."""

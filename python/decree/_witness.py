@@ -97,6 +97,16 @@ class Witness:
             self.unchecked = 0
         return not any(self._digest)
 
+    def create(self) -> None:
+        """Keeps a note that the node has made meanwhile."""
+        with contextlib.suppress(OSError):
+            os.close(os.open(self.path, os.O_WRONLY | os.O_CREAT, 0o600))
+
+    def mark_diverged(self) -> None:
+        """The repair would run the calls again, with the same wrong result. This mark makes it ask for a state."""
+        self.write(KIND_0_4, b"")
+        self.close()
+
     def write(self, kind: int, digest: bytes) -> None:
         note = NOTE.pack(kind, self._last[0], zlib.crc32(self._last[1]), digest, 0)[:-4]
         # A failed write is harmless, because the earlier note is still true.

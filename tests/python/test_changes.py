@@ -161,7 +161,12 @@ def test_to_delete_the_note_accepts_new_results(tmp_path, monkeypatch, loses_not
         close_unsaved(bank)
 
 
-def test_a_refused_member_is_replaced(on_hub, tmp_path, monkeypatch):
+@pytest.mark.parametrize("ends_in_the_open", [False, True])
+def test_a_refused_member_is_replaced(on_hub, tmp_path, monkeypatch, ends_in_the_open):
+    def open_until_ended(*arguments, **options):
+        (node := decree.Node(*arguments, **options))._session.closed.wait()
+        return node
+
     monkeypatch.setenv("BANK_FEE", "1")
     a, b, c = (decree.Replicated(Bank(), name=name, data_dir=tmp_path / name, **on_hub) for name in NAMES)
     assert c.book() == a.balance == b.balance == 99
@@ -171,7 +176,9 @@ def test_a_refused_member_is_replaced(on_hub, tmp_path, monkeypatch):
         decree.Replicated(Bank(), name="c", data_dir=tmp_path / "c", **on_hub)
     added = a.node.change(decree.Change.replace("c"))
     options = dict(name="c", data_dir=tmp_path / "new", join_as=added, **on_hub)
-    with pytest.raises(decree.EndedError):
+    with pytest.raises(decree.EndedError), monkeypatch.context() as patch:
+        if ends_in_the_open:
+            patch.setattr("decree._replicated.Node", open_until_ended)
         decree.Replicated(Bank(), **options).node.wait_closed(WAIT)
     assert decree.Replicated(Bank(), **options).balance == 99
 
