@@ -248,16 +248,14 @@ static void stream_measure(struct snapshot_stream *stream)
         stream->time_ms = timeout_ms + stream_left(stream) * timeout_ms / BYTES_PER_TIMEOUT;
 }
 
-/* Does one slice of work on a snapshot, which takes less than 0.1 ms. A polite stream does not work
- * while its sum is computed, so the two together take one core at most. */
-static void stream_work(struct snapshot_stream *stream, bool is_polite)
+/* Does one slice of work on a snapshot, which takes less than 0.1 ms. */
+static void stream_work(struct snapshot_stream *stream)
 {
     if (!stream->measured) {
         stream_measure(stream);
     } else if (stream->is_sent && !snapshot_sum_is_busy(stream->sum)) {
         stream_send_sum(stream);
-    } else if (stream->is_sent || !snapshot_sum_make_room(stream->sum) ||
-               (is_polite && snapshot_sum_is_busy(stream->sum))) {
+    } else if (stream->is_sent || !snapshot_sum_make_room(stream->sum)) {
         stream_wait(stream);
     } else if (fill_blob(stream) && stream_send_blob(stream, stream_left(stream))) {
         snapshot_sum_grew(stream->sum, stream->blob_size);
@@ -296,12 +294,10 @@ static void pump_work(struct task *task)
     struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, work);
     uint64_t began_ns = tasks_now_ns(pump->tasks), rest_ms;
     uint32_t slices;
-    bool is_polite;
 
     if (list_alone(&pump->working))
         return;
     tasks_note_bulk(pump->tasks, (uint64_t)kv_revision(pump->backend->ops->kv(pump->backend)));
-    is_polite = pump->tasks->has_bulk && pump_growth(pump) <= pump->growth_max / 2;
     slices = tasks_bulk_slices(pump->tasks, SLICES_PER_TURN);
     for (bool has_room = true; has_room && !list_alone(&pump->working);
          has_room = tasks_spend(pump->tasks) && --slices > 0) {
@@ -309,12 +305,12 @@ static void pump_work(struct task *task)
 
         list_remove(link);
         list_append(&pump->working, link);
-        stream_work(list_owner(link, struct snapshot_stream, link), is_polite);
+        stream_work(list_owner(link, struct snapshot_stream, link));
     }
     if (list_alone(&pump->working))
         return;
     rest_ms = tasks_rest_ms(pump->tasks, began_ns);
-    if (rest_ms > 0 && is_polite)
+    if (rest_ms > 0 && pump_growth(pump) <= pump->growth_max / 2)
         tasks_add_in(pump->tasks, task, rest_ms);
     else
         tasks_add(pump->tasks, task);
