@@ -98,12 +98,12 @@ class Witness:
         return not any(self._digest)
 
     def create(self) -> None:
-        """Keeps a note that the node has made meanwhile."""
+        """Creates the file if it is missing. The node is already running, so a note that it has written must stay."""
         with contextlib.suppress(OSError):
             os.close(os.open(self.path, os.O_WRONLY | os.O_CREAT, 0o600))
 
     def mark_diverged(self) -> None:
-        """The repair would run the calls again, with the same wrong result. This mark makes it ask for a state."""
+        """Makes the next start ask a peer for the state. Running the calls again would give the same wrong result."""
         self.write(KIND_0_4, b"")
         self.close()
 

@@ -15,7 +15,7 @@ static inline void solo_flush(struct transport *transport)
     (void)transport;
 }
 
-/* Reports the end at once. Other transports that have nothing to release use this function too. */
+/* Calls closed() at once. Other transports that have nothing to release use this function too. */
 static inline void solo_close(struct transport *transport, void (*closed)(void *context),
                               void *context)
 {

@@ -3,7 +3,7 @@
  *
  * All snapshots together share the time budget of one turn (tasks.h). A snapshot whose client does
  * not read waits, and costs no work. While clients write, a snapshot takes a third of the loop's time at
- * most, and pauses while a thread computes its sum (snapshot_sum.h). Otherwise it would take two cores.
+ * most. Another thread computes its sum meanwhile (snapshot_sum.h).
  *
  * While a snapshot is under way, compaction frees no memory: overwritten records stay, and count for
  * the quota. So a snapshot ends with an error in these cases:
