@@ -89,13 +89,13 @@ def measure_rate(cluster: Cluster, size: int, name: str, method: str) -> None:
 def measure_size(cluster: Cluster, size: int) -> None:
     """Fills a cluster with `size` keys, and measures memory, a restart, gets and puts.
 
-    Mapped files become resident when they are read, so the leader's memory is measured again after the gets.
+    Mapped files become resident when gets or the background check read them, so resident memory is measured after the gets.
     """
     fill(cluster, size, VALUE_BYTES)
-    record_memory(cluster, size, {"resident memory": cluster.memory(), "anonymous memory": cluster.memory("RssAnon")}, "keys")
+    record_memory(cluster, size, {"anonymous memory": cluster.memory("RssAnon")})
     cold_restart(cluster, counted(size, "key"), size)
     measure_rate(cluster, size, "linearizable get", RANGE)
-    record_memory(cluster, size, {"resident at the leader after the gets": cluster.memory(members=[cluster.leader()])})
+    record_memory(cluster, size, {"resident memory": cluster.memory(members=[cluster.leader()])}, "keys")
     measure_rate(cluster, size, "put", PUT)
 
 
