@@ -102,7 +102,8 @@ STORIES = {
         "## Saving a snapshot", "decree del city", "## Restoring a cluster"],
     "losses": [
         *CLUSTER, "lose_disk 2; has city Paris", "## A lost disk", "eventually decree endpoint health",
-        "touch decree_1_all.deb", "## Upgrading member by member",
+        "touch decree_{0.1.0,$(decree --version | grep -om1 '[0-9][0-9.]*')}_amd64.deb",  # An earlier download is still there.
+        "## Upgrading member by member", "ssh root@10.0.0.1 test -f decree.deb",
         "lose_disk 2; lose_disk 3; ssh root@10.0.0.1 systemctl stop decree", "## A lost majority", "members_are n1 n2 n3"],
     "growing": [*WITH_SPARES, "## Growing and shrinking", "members_are n1 n2 n3 n4 n5"],
     "replacing": [*WITH_SPARES, "## Replacing a machine", "members_are n1 n2 n4", PRINTED_OPTIONS, "members_are n1 n4 n5"],
