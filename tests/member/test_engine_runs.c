@@ -138,6 +138,34 @@ static void a_copy_that_hears_nothing_is_named_and_disturbs_nobody(void **state)
     propose(1);
 }
 
+/* Delivers the kept greeting as either release would send it. Returns true if n1 then sends types. */
+static bool greet_as_run(uint64_t run_id, bool has_types)
+{
+    struct member_message message = kept_greeting;
+    struct greeting greeting;
+    struct roster roster;
+
+    assert_true(greeting_decode(message.value, &greeting, &roster));
+    greeting.mark.run = run_id;
+    greeting.recognises = run_id == first_run;
+    greeting.has_types = has_types;
+    message.value = greeting_encode(&greeting, roster.count > 0 ? &roster : NULL);
+    deliver_of_member(&message);
+    member_message_drop(&message);
+    assert_int_equal(counted_run(), first_run);
+    return peer_has_types(peers_find(&nodes[0].engine->peers, 5));
+}
+
+static void a_run_of_0_5_gets_no_types_whatever_the_other_run_reads(void **state)
+{
+    (void)state;
+    catch_greeting();
+    assert_false(greet_as_run(first_run, false));
+    assert_false(greet_as_run(first_run + 1, true));
+    assert_true(greet_as_run(first_run, true));
+    assert_false(greet_as_run(first_run + 1, false));
+}
+
 static void a_quick_restart_with_late_greetings_is_no_copy(void **state)
 {
     (void)state;
@@ -334,6 +362,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_RECORDS(a_copy_that_hears_nothing_is_named_and_disturbs_nobody),
+        WITH_RECORDS(a_run_of_0_5_gets_no_types_whatever_the_other_run_reads),
         WITH_RECORDS(a_quick_restart_with_late_greetings_is_no_copy),
         WITH_RECORDS(a_replaced_run_counts_in_no_quorum_and_then_ends),
         WITH_RECORDS(a_replaced_run_answers_no_read_of_a_register),

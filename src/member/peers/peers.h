@@ -126,10 +126,10 @@ static inline bool peer_disowns(const struct peer *peer, struct stamp stamp)
 }
 
 /* Returns false if the peer, which may be NULL, needs the forms of forms_0_5.h. A peer that has
- * stopped may come back with either release. */
+ * stopped may come back with either release, and two runs of it may have different ones. */
 static inline bool peer_has_types(const struct peer *peer)
 {
-    return peer != NULL && peer->has_types && peer->heard_ns != 0;
+    return peer != NULL && peer->has_types && peer->greeting.has_types && peer->heard_ns != 0;
 }
 
 /* ---- the table ---- */
