@@ -105,19 +105,19 @@ def test_a_store_of_etcd_moves_to_slab_files(member):  # noqa: F811
 
 
 def test_a_copy_without_holes_gets_them_again_and_a_linked_one_stays_whole(make_cluster, tmp_path):
+    """Half of the values stay. With fewer, the member would rewrite some files, and the rest might not be worth a checkpoint."""
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = cluster.nodes[0]
     count = 0
-    while count < 60 or slab_bytes(node.data) < 60 * MIB:
+    while count < 100 or slab_bytes(node.data) < 100 * MIB:
         node.client.put(b"%d" % count, bytes([count % 256]) * MIB)
         count += 1
     linked = tmp_path / "linked"
     os.link(slab_files(node.data)[0], linked)
     before = linked.read_bytes()
-    live = (count // 3 + 2) * MIB
-    for number in range(count):
-        if number % 3 != 0:
-            revision = node.client.delete(b"%d" % number).header.revision
+    live = (count // 2 + 2) * MIB
+    for number in range(1, count, 2):
+        revision = node.client.delete(b"%d" % number).header.revision
     compact(node, revision)
     wait_until(lambda: slab_bytes(node.data) < live + len(before), 60, "the other files have holes")
     wait_until(lambda: metric(node, "decree_slab_files_bytes") == slab_bytes(node.data), 60, "the metric shows this space")
@@ -125,10 +125,10 @@ def test_a_copy_without_holes_gets_them_again_and_a_linked_one_stays_whole(make_
     assert linked.read_bytes() == before
     subprocess.run(["cp", "-r", "--sparse=never", node.data, tmp_path / "copy"], check=True)
     node.data = str(tmp_path / "copy")
-    assert slab_bytes(node.data) > live + 16 * MIB
+    assert slab_bytes(node.data) > live + 32 * MIB
     cluster.started()
     wait_until(lambda: slab_bytes(node.data) < live, 60, "the copy has holes")
-    for number in range(0, count, 3):
+    for number in range(0, count, 2):
         assert node.client.range(b"%d" % number).kvs[0].value == bytes([number % 256]) * MIB
 
 
