@@ -161,11 +161,15 @@ void lease_keys_add(struct lease_keys *keys, struct allocator *allocator, struct
 
 bool lease_keys_remove(struct lease_keys *keys, struct allocator *allocator, struct kv_bytes key)
 {
-    uint32_t number = keys->count > 0 ? find_block(keys, key) : 0;
-    struct lease_block *block = &keys->blocks[number];
-    bool found = false;
-    uint32_t at = keys->count > 0 ? find_key(block, key, &found) : 0;
+    struct lease_block *block;
+    uint32_t number, at;
+    bool found;
 
+    if (keys->count == 0)
+        return false;
+    number = find_block(keys, key);
+    block = &keys->blocks[number];
+    at = find_key(block, key, &found);
     if (!found)
         return false;
     free_key(allocator, block->keys[at]);
