@@ -96,11 +96,14 @@ void command_line_surplus(const char *argument, const struct argp_state *state)
 
 static void command_line_parse_go(struct go_flags *flags, int argc, char **argv, void *input)
 {
+    /* The options that argp adds with its help could make an abbreviation ambiguous. */
+    unsigned how = flags->has_help ? 0 : ARGP_NO_HELP;
+
     if (!go_flags_rewrite(flags, argc, argv)) {
         command_line_report(argv[0], flags->problem, true);
         command_line_exit(flags->argp, argv[0], COMMAND_LINE_BAD_FLAG);
     }
-    if (argp_parse(flags->argp, flags->argc, flags->argv, 0, NULL, input) != 0)
+    if (argp_parse(flags->argp, flags->argc, flags->argv, how, NULL, input) != 0)
         command_line_exit(flags->argp, argv[0], ETCDCTL_EXIT_ARGUMENTS);
     go_flags_release(flags);
 }
