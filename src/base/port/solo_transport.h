@@ -15,7 +15,8 @@ static inline void solo_flush(struct transport *transport)
     (void)transport;
 }
 
-/* Calls closed() at once. Other transports that have nothing to release use this function too. */
+/* Closes a transport that has nothing to release, so the callback `closed` runs before this returns.
+ * Other such transports use this function too. */
 static inline void solo_close(struct transport *transport, void (*closed)(void *context),
                               void *context)
 {

@@ -96,7 +96,8 @@ void command_line_surplus(const char *argument, const struct argp_state *state)
 
 static void command_line_parse_go(struct go_flags *flags, int argc, char **argv, void *input)
 {
-    /* The options that argp adds with its help could make an abbreviation ambiguous. */
+    /* Together with --help, argp adds hidden options, such as --program-name. A script's line has no
+     * --help, so leave them out. Otherwise argp would refuse --p for --prev-kv as ambiguous. */
     unsigned how = flags->has_help ? 0 : ARGP_NO_HELP;
 
     if (!go_flags_rewrite(flags, argc, argv)) {
