@@ -48,7 +48,8 @@ struct disk_journal_options {
      * written, but stay in the page cache, as they do while the journal runs. */
     bool spares_syncs;
     /* If set, disk_journal_recover() calls this after it has read the last record, and before it
-     * changes any file. If it returns an error, the recovery fails with that error. */
+     * changes any file. If it returns an error, the recovery fails with that error. CORRUPT
+     * means that records are missing which the checkpoint needs. */
     int (*check)(void *context);
     void *check_context;
 };

@@ -642,9 +642,13 @@ static int recovery_run(struct recovery *recovery)
     if ((result = judge_end(recovery)) != 0 || (result = check_end_mark(recovery)) != 0)
         return result;
     if (recovery->next_lsn <= journal->needed_lsn && journal->needed_lsn > 1)
+        result = DECREE_CORRUPT;
+    else if (journal->check != NULL)
+        result = journal->check(journal->check_context);
+    if (result == DECREE_CORRUPT)
         return recovery_corrupt(recovery, recovery->end,
                                 "the records that the checkpoint needs are missing");
-    if (journal->check != NULL && (result = journal->check(journal->check_context)) != 0)
+    if (result != 0)
         return store_error_set(recovery->error, result, 0, "the commands in %s cannot be applied",
                                journal->directory);
     result = remove_leftovers(recovery);

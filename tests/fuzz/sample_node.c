@@ -389,7 +389,7 @@ static int node_replay(struct sample_node *node, bool is_in_doubt)
         error = engine_load_end(node->engine);
     for (size_t i = 0; error == 0 && i < folder->journal.count; i++)
         error = engine_restore(node->engine, &folder->journal.records[i]);
-    return error;
+    return error == 0 && engine_lacks_records(node->engine) ? DECREE_CORRUPT : error;
 }
 
 static void folder_set_aside(struct node_folder *folder, size_t lost)

@@ -369,7 +369,7 @@ static int host_check_replay(void *context)
 {
     const struct host_start *start = context;
 
-    return start->options.check_replay == NULL || start->host->engine == NULL
+    return start->options.check_replay == NULL
                ? 0
                : start->options.check_replay(start->options.loading_context, start->host->engine);
 }

@@ -148,6 +148,11 @@ int engine_load_end(struct engine *engine);
  * that follow from it. record is borrowed. Errors: CORRUPT. */
 int engine_restore(struct engine *engine, const struct decree_record *record);
 
+/* Call this after the last record. It returns true if the journal is cut, but has only records of
+ * the registers. Each checkpoint appends the log's promise again, so such a journal is damaged, and
+ * the engine must not start. */
+bool engine_lacks_records(const struct engine *engine);
+
 /* Begins to take part in the protocol, after all records are restored. Runs the first turn. journal
  * and transport are borrowed until engine_close(). */
 void engine_start(struct engine *engine, struct journal *journal, struct transport *transport);

@@ -286,6 +286,11 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
     return engine_machine_has_failed(engine) ? DECREE_CLOSED : error;
 }
 
+bool engine_lacks_records(const struct engine *engine)
+{
+    return engine->log.persisted == 0 && engine->lsns.appended > engine->lsns.registers_appended;
+}
+
 int engine_prepare(struct engine *engine, struct journal_members *ret_members)
 {
     assert(!engine->view.is_started);

@@ -24,6 +24,17 @@ static int refuse_for(struct start *start, enum refusal_kind kind, int cause)
     return start_refuse(&start->plan.refusal, kind);
 }
 
+static int check_records(void *context)
+{
+    const struct start *start = context;
+
+    if (*start->engine == NULL)
+        return 0;
+    if (engine_lacks_records(*start->engine))
+        return DECREE_CORRUPT;
+    return start->files.check == NULL ? 0 : start->files.check(start->files.check_context);
+}
+
 static int open_disk(struct start *start, const char *token, const char *name, decree_node_id id)
 {
     struct disk_journal_options options = start->files;
@@ -32,6 +43,8 @@ static int open_disk(struct start *start, const char *token, const char *name, d
     options.cluster_token = token;
     options.member_name = name;
     options.member_id = id;
+    options.check = check_records;
+    options.check_context = start;
     return disk_journal_open(start->disk, &options, &start->failure);
 }
 

@@ -188,19 +188,25 @@ void keep_standing(void)
     decree_value_unref(members.contents);
 }
 
-void add_checkpoint(void)
+void write_checkpoint(const char *contents, decree_lsn first_lsn)
 {
     struct checkpoint_writer writer;
     struct checkpoint_header header;
     struct checkpoint_place place;
 
-    start_well();
     memset(&writer, 0, sizeof(writer));
     assert_int_equal(disk_journal_permit_checkpoints(bed.journal, &failure), 0);
     disk_journal_checkpoint_place(bed.journal, &place);
     assert_int_equal(checkpoint_writer_open(&writer, &place, &failure), 0);
-    assert_int_equal(checkpoint_writer_add(&writer, (const uint8_t *)"state", 5, &failure), 0);
-    assert_int_equal(checkpoint_writer_finish(&writer, 1, &header, &failure), 0);
+    assert_int_equal(
+        checkpoint_writer_add(&writer, (const uint8_t *)contents, strlen(contents), &failure), 0);
+    assert_int_equal(checkpoint_writer_finish(&writer, first_lsn, &header, &failure), 0);
+}
+
+void add_checkpoint(void)
+{
+    start_well();
+    write_checkpoint("state", 1);
 }
 
 struct roster_member *run_founders(void)

@@ -59,6 +59,7 @@ void spoil(const char *name);
 void spoil_segment(void);
 void edit_identity(uint32_t version, uint64_t incarnation);
 void keep_standing(void);
+void write_checkpoint(const char *contents, decree_lsn first_lsn);
 void add_checkpoint(void);
 
 /* Makes the founders appear to run, while n1 has no data. Returns n1's entry in their list of

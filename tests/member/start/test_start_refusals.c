@@ -764,6 +764,37 @@ static void a_failing_disk_does_not_hide_that_a_folder_is_unused(void **state)
     assert_true(bed.run.plan.joins);
 }
 
+/* Leaves a journal whose checkpoint has replaced all records but one of the registers. */
+static void cut_before_a_record_of_registers(void)
+{
+    struct decree_record records[] = {{.lsn = 1, .type = DECREE_RECORD_BOOT},
+                                      {.lsn = 2, .type = DECREE_RECORD_FOREIGN}};
+
+    start_well();
+    records[1].pvalue.command.value = decree_value_copy("r", 1);
+    assert_int_equal(disk_journal_append(bed.journal, records, 2, &failure), 0);
+    decree_value_unref(records[1].pvalue.command.value);
+    write_checkpoint("", 2);
+}
+
+static void a_cut_journal_without_records_of_the_log_is_refused(void **state)
+{
+    (void)state;
+    bed.settings.can_change = false;
+    cut_before_a_record_of_registers();
+    assert_int_equal(start(), DECREE_CORRUPT);
+    assert_int_equal(refusal->kind, REFUSAL_DAMAGED);
+    assert_non_null(strstr(bed.run.failure.text, "records that the checkpoint needs are missing"));
+}
+
+static void with_peers_such_a_journal_is_repaired(void **state)
+{
+    (void)state;
+    cut_before_a_record_of_registers();
+    start_well();
+    assert_int_not_equal(bed.run.plan.standing.doubt, 0);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -775,6 +806,9 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup_teardown(long_data_are_cut, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_failing_disk_does_not_hide_that_a_folder_is_unused,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_cut_journal_without_records_of_the_log_is_refused, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(with_peers_such_a_journal_is_repaired, set_up, tear_down),
     };
     FILE *file = argc == 2 ? fopen(argv[1], "r") : NULL;
     size_t size;
