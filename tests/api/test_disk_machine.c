@@ -600,6 +600,32 @@ static void files_ahead_of_their_log_leave_no_note(void **state)
         continue;
 }
 
+/* The machine's thread hands over at most 1 MiB at a time. */
+static void a_state_of_several_pieces_arrives_whole(void **state)
+{
+    struct ledger right, copied;
+
+    (void)state;
+    open_three();
+    for (unsigned sent = 0; sent < 2 * FLOOD; sent++) {
+        WAIT_UNTIL(sent - completed < 1000);
+        assert_int_equal(decree_node_propose(places[0].node, &sent, sizeof(sent), count_done, NULL),
+                         0);
+    }
+    WAIT_UNTIL(completed == 2 * FLOOD);
+    right = read_ledger(0);
+    assert_true(right.end > 2 << 20);
+    WAIT_UNTIL(metrics(2).checkpoints > 0);
+    close_node(2);
+    assert_int_equal(unlink(places[2].file), 0);
+    places[2].loads = 0;
+    open_node(2);
+    copied = read_ledger(2);
+    assert_int_equal(places[2].loads, 1);
+    assert_int_equal(copied.count, right.count);
+    assert_int_equal(copied.sum, right.sum);
+}
+
 static void a_save_that_fails_is_not_taken_for_a_whole_state(void **state)
 {
     (void)state;
@@ -635,6 +661,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(files_ahead_of_their_log_leave_no_note, set_up, tear_down),
         cmocka_unit_test_setup_teardown(files_ahead_of_their_log_replace_lost_ones, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_state_of_several_pieces_arrives_whole, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_save_that_fails_is_not_taken_for_a_whole_state, set_up,
                                         tear_down),
     };

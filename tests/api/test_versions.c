@@ -292,6 +292,18 @@ static void a_recovered_cluster_keeps_its_version(void **state)
     expect_state(0);
 }
 
+static void the_highest_version_outlasts_a_restart(void **state)
+{
+    (void)state;
+    bed.cluster = "n1";
+    start(0, 1, DECREE_MACHINE_VERSION_MAX);
+    switch_to(0, DECREE_MACHINE_VERSION_MAX);
+    pay(0);
+    save(0);
+    start(0, DECREE_MACHINE_VERSION_MAX, DECREE_MACHINE_VERSION_MAX);
+    expect_state(0);
+}
+
 static void wrong_options_and_impossible_saves_are_refused(void **state)
 {
     struct decree_machine_versions versions = {.struct_size = sizeof(versions), .newest = 2};
@@ -334,6 +346,7 @@ int main(void)
         ALL(a_start_after_a_save_applies_nothing),
         ALL(a_failed_conversion_ends_the_node_and_is_repeated),
         NODES(a_recovered_cluster_keeps_its_version),
+        ALL(the_highest_version_outlasts_a_restart),
         WITH(wrong_options_and_impossible_saves_are_refused, memory),
     };
 

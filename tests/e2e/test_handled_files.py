@@ -65,6 +65,7 @@ def assert_restart_lacks_nothing(cluster):
     for node in cluster.nodes:
         with open(f"{node.data}/lock", "rb") as lock, pytest.raises(BlockingIOError):
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    assert len({pathlib.Path(node.data, "lock").stat().st_ino for node in cluster.nodes}) == len(cluster.nodes)
     cluster.close()
     leader = cluster.started().wait_for_leader()
     assert leader.client.delete(b"after").deleted == 1

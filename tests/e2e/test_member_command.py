@@ -220,6 +220,7 @@ def test_a_lost_disk_and_then_a_lost_majority(make_cluster, spawn, tmp_path):
     assert "Done: the voters are n1,n3,n2" in member(n1, "status --wait")
     decree(f"put city Paris --endpoints {n1.endpoint} --timeout 30s")
 
+    before = json.loads(decree(f"get city -w json --endpoints {n1.endpoint} --timeout 30s"))["header"]
     assert "stopped member" in decree(f"recover --data {n1.data}", expect=75)
     assert "none" in decree(f"recover --data {tmp_path}/none", expect=74) and not (tmp_path / "none").exists()
     for node in cluster.nodes:
@@ -229,7 +230,9 @@ def test_a_lost_disk_and_then_a_lost_majority(make_cluster, spawn, tmp_path):
     assert (recovered["name"], recovered["former_members"], recovered["missing"]) == ("n1", ["n3", "n2"], 0)
     read_until(spawn(f"{recovered['start_command']} --listen {n1.endpoint}"), "ready")
     assert decree(f"get city --endpoints {n1.endpoint} --timeout 30s") == "city\nParis\n"
-    assert recovered["revision"] == json.loads(decree(f"get city -w json --endpoints {n1.endpoint}"))["header"]["revision"] > 1
+    after = json.loads(decree(f"get city -w json --endpoints {n1.endpoint}"))["header"]
+    assert recovered["revision"] == after["revision"] > 1
+    assert after["member_id"] == before["member_id"] and after["cluster_id"] != before["cluster_id"]
     assert "the voters will be n1,n3,n2" in member(n1, recovered["grow_command"].split("decree member")[1] + " --no-wait")
 
 

@@ -13,7 +13,6 @@
 
 #include "checkpoint.h"
 #include "checkpoint_policy.h"
-#include "fs_split.h"
 #include "fs_util.h"
 #include "journal_fixture.h"
 #include "segment.h"
@@ -499,50 +498,6 @@ static void test_a_cut_without_descriptors_knows_of_its_checkpoint(void **state)
     lack_descriptors(FAKE_LIST);
 }
 
-static void test_a_segment_in_a_second_directory_is_deleted_without_descriptors(void **state)
-{
-    struct fake_disk *disk = fake_disk_new(1);
-    struct fs_split split;
-    struct fs *fs = fs_split_init(&split, &disk->fs, "data", "fast");
-    int file;
-
-    (void)state;
-    assert_int_equal(fs->ops->open(fs, "data/0000000001.journal", FS_OPEN_CREATE, &file), 0);
-    disk->fs.ops->close(&disk->fs, file);
-    assert_non_null(fake_disk_file(disk, "fast/0000000001.journal"));
-    fake_disk_heal(disk);
-    disk->fail_op = FAKE_OPEN;
-    disk->fail_at = 1;
-    disk->fail_errno = EMFILE;
-    assert_int_equal(fs->ops->unlink(fs, "data/0000000001.journal"), 0);
-    assert_null(fake_disk_file(disk, "fast/0000000001.journal"));
-    fake_disk_free(disk);
-}
-
-static const char *failing_directory;
-
-static int sync_unless_failing(struct fs *fs, const char *path)
-{
-    (void)fs;
-    return strcmp(path, failing_directory) == 0 ? -EIO : 0;
-}
-
-/* Otherwise a power failure could take the name of a segment, and its votes with it. */
-static void test_names_are_durable_only_if_both_directories_are_synced(void **state)
-{
-    static const char *const directories[] = {"data", "fast", "other"};
-    struct fs inner = {&(struct fs_ops){.sync_directory = sync_unless_failing}};
-    struct fs_split split;
-    struct fs *fs = fs_split_init(&split, &inner, "data", "fast");
-
-    (void)state;
-    for (size_t i = 0; i < 3; i++) {
-        failing_directory = directories[i];
-        assert_int_equal(fs->ops->sync_directory(fs, "data"), i < 2 ? -EIO : 0);
-        assert_int_equal(fs->ops->sync_directory(fs, "other"), i < 2 ? 0 : -EIO);
-    }
-}
-
 /* A process with many journals would otherwise sync their parent once for each at every start. */
 static void test_a_journal_that_spares_syncs_makes_its_directory_once(void **state)
 {
@@ -576,8 +531,6 @@ int main(void)
         cmocka_unit_test(test_a_segment_that_was_deleted_by_hand_stops_no_cut),
         cmocka_unit_test(test_a_directory_that_cannot_be_opened_is_no_failed_sync),
         cmocka_unit_test(test_a_cut_without_descriptors_knows_of_its_checkpoint),
-        cmocka_unit_test(test_a_segment_in_a_second_directory_is_deleted_without_descriptors),
-        cmocka_unit_test(test_names_are_durable_only_if_both_directories_are_synced),
         cmocka_unit_test(test_a_journal_that_spares_syncs_makes_its_directory_once),
     };
 

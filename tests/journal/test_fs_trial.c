@@ -67,6 +67,7 @@ static void assert_same(struct fs *one, struct fs *other)
 
     memset(views, 0, sizeof(views));
     for (size_t i = 0; i < 2; i++) {
+        memset(views[i].data, 0xee, sizeof(views[i].data)); /* A read must write a hole's zeros. */
         assert_int_equal(both[i]->ops->list(both[i], "/d", count_name, &views[i]), 0);
         for (size_t k = 0; k < NAMES; k++) {
             if ((views[i].sizes[k] = both[i]->ops->open(both[i], PATHS[k], FS_OPEN_READ, &file)) <

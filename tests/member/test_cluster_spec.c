@@ -116,6 +116,10 @@ static void bounds_members_and_lengths(void **state)
     text[253] = '\0';
     assert_int_equal(cluster_spec_parse(&spec, text, true, sentence), 0);
     assert_int_equal(spec.members[0].port, 0);
+    snprintf(text, sizeof(text), "%*s", (int)CLUSTER_ENTRY_BYTES, "n=h:1");
+    assert_int_equal(cluster_spec_parse(&spec, text + 1, false, sentence), 0);
+    assert_int_equal(cluster_spec_parse(&spec, text, false, sentence), DECREE_INVALID);
+    assert_non_null(strstr(sentence, "longer than 599 bytes"));
 }
 
 static void only_equal_clusters_have_equal_ids(void **state)

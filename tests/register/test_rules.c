@@ -197,6 +197,35 @@ static void test_open_requests_are_bounded(void **state)
     close_bed(bed);
 }
 
+static void test_records_that_wait_for_the_disk_are_bounded(void **state)
+{
+    static const uint8_t large[1 << 20];
+    struct bed *bed = open_bed(NULL);
+    struct decree_register_message accept = outsider(DECREE_REGISTER_ACCEPT, 1, "small");
+    uint64_t small_record;
+
+    (void)state;
+    bed_send(bed, &accept);
+    assert_int_equal(bed_deliver(bed, 0, 1, 0), 0);
+    small_record = bed->nodes[1].journal_count;
+    decree_value_unref(accept.value);
+    accept.value = decree_value_copy(large, sizeof(large));
+    for (uint64_t bytes = 0; bytes < REGISTER_OUTBOX_WAITING_BYTES_MAX; bytes += sizeof(large)) {
+        accept.version++;
+        bed_send(bed, &accept);
+        assert_int_equal(bed_deliver(bed, 0, 1, 0), 0);
+    }
+    assert_int_equal(bed_persist(bed, 1, small_record), 0);
+    accept.version++;
+    bed_send(bed, &accept);
+    assert_int_equal(bed_deliver(bed, 0, 1, 0), DECREE_FULL);
+    assert_int_equal(bed_get(bed, 1, "other", 0), 0);
+    assert_int_equal(bed_persist(bed, 1, 0), 0);
+    assert_int_not_equal(bed_get(bed, 1, "other", 0), 0);
+    decree_value_unref(accept.value);
+    close_bed(bed);
+}
+
 static void test_what_is_out_of_range_is_refused(void **state)
 {
     static const uint8_t long_key[DECREE_REGISTER_KEY_BYTES_MAX + 1];
@@ -430,6 +459,7 @@ int main(void)
         cmocka_unit_test(test_who_reads_an_old_version_does_not_disturb_who_sets_new_ones),
         cmocka_unit_test(test_gets_that_wait_share_a_round),
         cmocka_unit_test(test_open_requests_are_bounded),
+        cmocka_unit_test(test_records_that_wait_for_the_disk_are_bounded),
         cmocka_unit_test(test_what_is_out_of_range_is_refused),
         cmocka_unit_test(test_unsafe_quorums_are_refused),
         cmocka_unit_test(test_records_that_contradict_each_other_are_refused),

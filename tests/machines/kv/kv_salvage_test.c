@@ -201,6 +201,24 @@ static void a_damaged_file_without_its_list_loses_only_what_is_reported(void **s
     end(member);
 }
 
+static void a_file_whose_only_value_is_damaged_loses_its_key(void **state)
+{
+    struct member *member = member_new(1, LIMITS);
+    struct report report;
+    struct kv_bytes list;
+
+    (void)state;
+    put_number(member, 0, SLAB_NEAR_VALUE_BYTES_MAX + 1, 0);
+    checkpoint(member);
+    cut_power(member);
+    member->kv = NULL;
+    list = (struct kv_bytes){member->durable.data, member->durable.size};
+    only_file(member)->cache[only_file(member)->size - 1] ^= 1;
+    assert_int_equal(salvage(member, list, false, &report), 1);
+    assert_true(report.is_named[0]);
+    end(member);
+}
+
 static struct member *member_without_files(bool is_compacted)
 {
     struct member *member = member_new(1, LIMITS);
@@ -337,6 +355,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_damaged_list_loses_no_key_and_names_the_one_that_returns),
         cmocka_unit_test(a_damaged_file_without_its_list_loses_only_what_is_reported),
+        cmocka_unit_test(a_file_whose_only_value_is_damaged_loses_its_key),
         cmocka_unit_test(a_damaged_image_loses_only_what_is_reported),
         cmocka_unit_test(a_damaged_snapshot_loses_only_what_is_reported),
         cmocka_unit_test(a_damaged_record_is_reported_between_its_neighbours),
