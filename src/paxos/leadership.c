@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "ballot.h"
+#include "message.h"
 
 struct decree_ballot leadership_ballot(const struct decree_paxos *paxos)
 {
@@ -110,12 +111,24 @@ void leadership_check_preempted(struct decree_paxos *paxos, struct decree_ballot
     }
 }
 
+static uint64_t leadership_next_round(const struct decree_paxos *paxos)
+{
+    uint64_t round = paxos->acceptor.promised.round;
+
+    if (round < paxos->election.highest_round)
+        round = paxos->election.highest_round;
+    /* Loading a snapshot does not raise the promise, so configured_ballot may be higher. */
+    if (round < paxos->configured_ballot.round)
+        round = paxos->configured_ballot.round;
+    return round + 1 + paxos->numbers.ballot_leap;
+}
+
 /* Returns true if this node is a voter, enough members would answer, and the journal keeps up. */
 static bool leadership_can_scout(const struct decree_paxos *paxos)
 {
     const struct outbox *outbox = &paxos->outbox;
 
-    if (paxos->passive || paxos->absent)
+    if (paxos->passive || paxos->absent || leadership_next_round(paxos) > NUMBER_MAX)
         return false;
     return !paxos->scout.running && !outbox_is_stalled(outbox) && paxos->log.end == 0 &&
            membership_votes(&outbox->members) && election_can_lead(&paxos->election, outbox) &&
@@ -155,20 +168,13 @@ static void leadership_claim_ballot(struct decree_paxos *paxos)
 
 void leadership_scout(struct decree_paxos *paxos)
 {
-    struct decree_ballot ballot = {.round = paxos->acceptor.promised.round,
+    struct decree_ballot ballot = {.round = leadership_next_round(paxos),
                                    .node = paxos->config.self};
 
     assert(paxos->started && !paxos->passive);
     assert(!paxos->leader.active);
     assert(paxos->log.end == 0);
     assert(membership_votes(&paxos->outbox.members));
-    if (ballot.round < paxos->election.highest_round)
-        ballot.round = paxos->election.highest_round;
-    /* Loading a snapshot does not raise the promise, so configured_ballot may be higher. */
-    if (ballot.round < paxos->configured_ballot.round)
-        ballot.round = paxos->configured_ballot.round;
-    ballot.round++;
-    ballot.round += paxos->numbers.ballot_leap;
     paxos->numbers.ballot_leap = 0;
     election_scout(&paxos->election, &paxos->outbox);
     outbox_timer(&paxos->outbox, TIMER_SCOUT, UINT64_MAX);

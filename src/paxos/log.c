@@ -7,6 +7,7 @@
 
 #include "arithmetic.h"
 #include "configuration.h"
+#include "message.h"
 #include "value.h"
 
 /* The ring of slots starts with SMALL_RING_SLOTS after log_shrink(), and with RECENT_RING_SLOTS
@@ -64,7 +65,7 @@ bool log_fits(const struct log *log, decree_slot slot)
 {
     decree_slot base = log->recorded < log->delivered ? log->recorded : log->delivered;
 
-    return slot <= base + log->window;
+    return slot <= base + log->window && slot <= NUMBER_MAX;
 }
 
 static void log_forget_first(struct log *log)

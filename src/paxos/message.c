@@ -48,12 +48,12 @@ static bool message_run_is_sane(const struct decree_message *message, uint32_t w
 {
     decree_slot first = message->pvalue_count == 0 ? 0 : message->pvalues[0].slot;
 
-    if (message->pvalue_count > window || first < message->slot || first > NUMBER_MAX)
+    if (message->pvalue_count > window || first < message->slot)
         return message->pvalue_count == 0;
     for (uint32_t i = 0; i < message->pvalue_count; i++) {
         const struct decree_pvalue *pvalue = &message->pvalues[i];
 
-        if (pvalue->slot != first + i || pvalue->slot == 0 ||
+        if (pvalue->slot != first + i || pvalue->slot == 0 || pvalue->slot > NUMBER_MAX ||
             !message_command_is_sane(&pvalue->command))
             return false;
         if (with_ballots && (ballot_is_bottom(pvalue->ballot) || pvalue->ballot.round > NUMBER_MAX))

@@ -11,7 +11,8 @@
 #include "outbox.h"
 
 /* The limit for slots and rounds in messages. Both count up from one, so a correct peer never
- * reaches this limit. The sum of two numbers below it cannot overflow. */
+ * reaches this limit. The sum of two numbers below it cannot overflow. A node uses no higher slot
+ * or round itself, because its next start would refuse the record. */
 #define NUMBER_MAX (UINT64_MAX / 2)
 
 /* Returns true if the message may be given to the roles. `window` is the largest number of slots

@@ -2,6 +2,8 @@
 /* test_limits.c -- tries each limit of the core with the last value that it allows, and the first that it refuses. */
 #include "story.h"
 
+#include "bytes.h"
+#include "checksum.h"
 #include "configuration.h"
 #include "message.h"
 
@@ -21,6 +23,7 @@ static void test_each_number_of_a_message_may_reach_the_limit(void **state)
     (void)state;
     for (uint64_t n = NUMBER_MAX; n <= NUMBER_MAX + 1; n++) {
         struct decree_pvalue far = command_in(n), high = command_in(1);
+        struct decree_pvalue run[] = {command_in(n - 1), far};
 
         high.ballot.round = n;
         assert_int_equal(IS_SANE(HEARTBEAT, .ballot.round = n), n == NUMBER_MAX);
@@ -30,6 +33,8 @@ static void test_each_number_of_a_message_may_reach_the_limit(void **state)
         assert_int_equal(IS_SANE(READ, .round = n), n == NUMBER_MAX);
         assert_int_equal(IS_SANE(DECISION, .pvalues = &far, .pvalue_count = 1), n == NUMBER_MAX);
         assert_int_equal(IS_SANE(DECISION, .pvalues = &high, .pvalue_count = 1), n == NUMBER_MAX);
+        assert_int_equal(IS_SANE(P2A, .slot = n - 1, .pvalues = run, .pvalue_count = 2),
+                         n == NUMBER_MAX);
     }
 }
 
@@ -106,6 +111,61 @@ static void test_a_repair_may_adopt_the_highest_promise(void **state)
     assert_int_equal(TRY(ADOPT, .u.fetched = {0, 1, &promise}), DECREE_INVALID);
     promise.ballot.round--;
     STEP(ADOPT, .u.fetched = {0, 1, &promise});
+}
+
+/* Starts a new core from a saved state in which the slots up to this one are delivered. */
+static void boot_after(decree_slot slot)
+{
+    size_t size = decree_paxos_save_size(core), sum_at = size - sizeof(uint64_t);
+    uint8_t saved[512];
+    struct writer writer;
+
+    assert_true(size <= sizeof(saved));
+    decree_paxos_save(core, saved);
+    writer_init(&writer, saved + 2 * sizeof(uint32_t), sizeof(uint64_t));
+    write_u64(&writer, slot);
+    writer_init(&writer, saved + sum_at, sizeof(uint64_t));
+    write_u64(&writer, checksum(saved, sum_at, 0));
+    reopen(NULL);
+    STEP(LOAD, .u.load = {saved, size});
+    boot();
+}
+
+/* The next start would refuse the record of a higher slot. */
+static void test_a_leader_stops_at_the_last_slot(void **state)
+{
+    (void)state;
+    boot_after(NUMBER_MAX - 1);
+    campaign();
+    receive_promise(NUMBER_MAX - 1);
+    propose();
+    propose();
+    take();
+    assert_int_equal(core->log.last, NUMBER_MAX);
+}
+
+/* The next start would refuse the promise of a higher round, whichever way it is reached. */
+static void test_a_node_campaigns_only_up_to_the_last_round(void **state)
+{
+    (void)state;
+    for (int way = 0; way < 4; way++) {
+        for (uint64_t round = NUMBER_MAX - 1; round <= NUMBER_MAX; round++) {
+            reopen(NULL);
+            boot();
+            if (way == 0)
+                RECEIVE(2, P1A, .ballot = {round, 2}, .slot = 1);
+            else if (way == 1)
+                core->election.highest_round = round;
+            else if (way == 2)
+                core->configured_ballot.round = round;
+            else
+                paxos_leap_ballot(core, round);
+            persist();
+            campaign();
+            assert_int_equal(sent(DECREE_P1A), round < NUMBER_MAX ? 2 : 0);
+            assert_true(status().promised.round <= NUMBER_MAX);
+        }
+    }
 }
 
 static void test_the_defaults_are_those_of_the_header(void **state)
@@ -310,6 +370,8 @@ int main(void)
         STORY(test_the_number_behind_a_table_has_no_name),
         STORY(test_a_journal_may_reach_the_limits),
         STORY(test_a_repair_may_adopt_the_highest_promise),
+        STORY(test_a_leader_stops_at_the_last_slot),
+        STORY(test_a_node_campaigns_only_up_to_the_last_round),
         STORY(test_the_defaults_are_those_of_the_header),
         STORY(test_a_core_has_at_most_8192_proposals),
         STORY(test_proposals_may_fill_their_bytes),
