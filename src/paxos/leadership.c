@@ -111,19 +111,21 @@ void leadership_check_preempted(struct decree_paxos *paxos, struct decree_ballot
     }
 }
 
+/* Returns the round of this node's next ballot, which is above every round that it knows of. */
 static uint64_t leadership_next_round(const struct decree_paxos *paxos)
 {
     uint64_t round = paxos->acceptor.promised.round;
 
     if (round < paxos->election.highest_round)
         round = paxos->election.highest_round;
-    /* Loading a snapshot does not raise the promise, so configured_ballot may be higher. */
+    /* The ballot that chose the present members may have come in a snapshot, without a promise. */
     if (round < paxos->configured_ballot.round)
         round = paxos->configured_ballot.round;
     return round + 1 + paxos->numbers.ballot_leap;
 }
 
-/* Returns true if this node is a voter, enough members would answer, and the journal keeps up. */
+/* Returns true if this node is a voter and has a round left, enough members would answer, and the
+ * journal keeps up. */
 static bool leadership_can_scout(const struct decree_paxos *paxos)
 {
     const struct outbox *outbox = &paxos->outbox;

@@ -80,7 +80,7 @@ static inline bool log_has(const struct log *log, decree_slot slot)
     return slot >= log->first && slot <= log->last && !ballot_is_bottom(log_at(log, slot)->ballot);
 }
 
-/* Returns true if there is room to accept a pvalue for the slot. */
+/* Returns true if there is room to accept a pvalue for the slot. The log ends at NUMBER_MAX. */
 bool log_fits(const struct log *log, decree_slot slot);
 
 /* Replaces the pvalue of an undecided slot; takes a reference on the value. */
