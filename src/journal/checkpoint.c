@@ -97,8 +97,10 @@ static int checkpoint_header_read(struct checkpoint_reader *reader, const uint8_
     if (header.incarnation != place->incarnation)
         return store_error_set(error, DECREE_IDENTITY, 0, "%s belongs to another data directory",
                                reader->path);
-    if (header.number != number || header.first_lsn == 0)
+    if (header.number != number)
         return checkpoint_damaged(reader, 24, "its header contradicts its name", error);
+    if (header.first_lsn == 0 || header.first_lsn > CHECKPOINT_LSN_MAX)
+        return checkpoint_damaged(reader, 32, "it needs a record that cannot exist", error);
     reader->header = header;
     return 0;
 }
@@ -348,6 +350,8 @@ static int writer_complete(struct checkpoint_writer *writer, struct store_error 
 
     /* A checkpoint that was moved away may return, and must not count as the latest then. */
     writer->header.number = (found > writer->previous ? found : writer->previous) + 1;
+    if (writer->header.number > UINT32_MAX)
+        return writer_fail(writer, -EOVERFLOW, "find a number for", error);
     if (result == 0 && writer->filled > 0)
         result = writer_put_piece(writer, writer->piece, writer->filled, error);
     if (result != 0)

@@ -46,6 +46,9 @@
 #define CHECKPOINT_SUM_BYTES 8u
 #define CHECKPOINT_PIECES_AT (CHECKPOINT_HEADER_BYTES + CHECKPOINT_SUM_BYTES)
 #define CHECKPOINT_PIECE_BYTES (UINT32_C(128) << 10)
+/* A higher first lsn counts as damage. Lsns count up from one, so no journal reaches this limit, and
+ * the lsns that follow it do not overflow. */
+#define CHECKPOINT_LSN_MAX (UINT64_MAX / 2)
 
 struct checkpoint_header {
     uint64_t incarnation, number;

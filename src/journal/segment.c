@@ -141,6 +141,8 @@ static int segment_complete(struct segment_maker *maker, struct store_error *err
 
     assert(maker->is_open);
     assert(maker->filled == maker->bytes || maker->is_reserved || order->reuses);
+    if (order->number > SEGMENT_NUMBER_MAX)
+        return segment_fail(maker, -EOVERFLOW, "find a number for", error);
     segment_header_encode(&header, data);
     if ((result = fs_write_all(fs, maker->file, data, sizeof(data), 0)) != 0)
         return segment_fail(maker, result, "write", error);

@@ -24,6 +24,7 @@
 #define UNFINISHED DIRECTORY "/checkpoint.new"
 #define PIECE CHECKPOINT_PIECE_BYTES
 #define VERSION_AT 8u
+#define FIRST_LSN_AT 32u
 #define INCARNATION 99u
 
 struct bed {
@@ -213,6 +214,32 @@ static void test_a_file_from_elsewhere_is_refused(void **state)
     bed_release(&bed);
 }
 
+/* A journal begins again at this lsn after damage, so the records that follow need numbers. */
+static void test_an_impossible_first_lsn_is_damage(void **state)
+{
+    const decree_lsn impossible[] = {0, CHECKPOINT_LSN_MAX + 1, UINT64_MAX};
+    const size_t summed = CHECKPOINT_HEADER_BYTES - CHECKPOINT_SUM_BYTES;
+    struct writer writer;
+    uint8_t *header;
+    struct bed bed;
+
+    (void)state;
+    bed_init(&bed);
+    assert_int_equal(write_contents(&bed, 300, 1000), 0);
+    assert_int_equal(
+        checkpoint_writer_finish(&bed.writer, CHECKPOINT_LSN_MAX, &bed.header, &bed.error), 0);
+    assert_int_equal(read_checkpoint(&bed, 1, 300), 0);
+    header = fake_disk_file(bed.disk, FIRST)->seen;
+    for (size_t i = 0; i < sizeof(impossible) / sizeof(*impossible); i++) {
+        writer_init(&writer, header + FIRST_LSN_AT, sizeof(decree_lsn));
+        write_u64(&writer, impossible[i]);
+        writer_init(&writer, header + summed, CHECKPOINT_SUM_BYTES);
+        write_u64(&writer, checksum(header, summed, 0));
+        expect_damage(&bed, 300, FIRST_LSN_AT);
+    }
+    bed_release(&bed);
+}
+
 static void test_another_version_is_reported_as_one(void **state)
 {
     const size_t summed = CHECKPOINT_HEADER_BYTES - CHECKPOINT_SUM_BYTES;
@@ -270,6 +297,21 @@ static void test_the_latest_counts_and_older_ones_are_deleted(void **state)
     for (uint64_t i = 1; i <= 3; i++)
         assert_int_equal(read_checkpoint(&bed, i, 20 * i), DECREE_IO);
     assert_int_equal(read_checkpoint(&bed, 4, 80), 0);
+    bed_release(&bed);
+}
+
+static void test_no_checkpoint_follows_the_highest_number(void **state)
+{
+    struct bed bed;
+
+    (void)state;
+    bed_init(&bed);
+    assert_int_equal(write_contents(&bed, 20, 1000), 0);
+    bed.writer.previous = UINT32_MAX - 1;
+    assert_int_equal(checkpoint_writer_finish(&bed.writer, 7, &bed.header, &bed.error), 0);
+    assert_int_equal(write_checkpoint(&bed, 40, 1000), DECREE_IO);
+    assert_non_null(strstr(bed.error.text, "cannot find a number for " UNFINISHED));
+    assert_int_equal(read_checkpoint(&bed, UINT32_MAX, 20), 0);
     bed_release(&bed);
 }
 
@@ -425,9 +467,11 @@ int main(void)
         cmocka_unit_test(test_each_damaged_byte_is_found),
         cmocka_unit_test(test_a_file_that_became_shorter_is_damage),
         cmocka_unit_test(test_a_file_from_elsewhere_is_refused),
+        cmocka_unit_test(test_an_impossible_first_lsn_is_damage),
         cmocka_unit_test(test_another_version_is_reported_as_one),
         cmocka_unit_test(test_names),
         cmocka_unit_test(test_the_latest_counts_and_older_ones_are_deleted),
+        cmocka_unit_test(test_no_checkpoint_follows_the_highest_number),
         cmocka_unit_test(test_a_cancelled_checkpoint_leaves_nothing_or_a_whole_file),
         cmocka_unit_test(test_the_file_before_shrinks_in_steps_unless_it_is_read),
         cmocka_unit_test(test_a_hard_link_to_the_file_before_stays_whole),

@@ -167,6 +167,23 @@ static void test_a_halved_segment_keeps_nothing_of_a_failed_reservation(void **s
     assert_int_equal(rmdir(directory), 0);
 }
 
+static void test_no_segment_follows_the_highest_number(void **state)
+{
+    char directory[] = "segment-maker-XXXXXX";
+    const struct segment_order order = {.fs = fs_system(),
+                                        .directory = directory,
+                                        .incarnation = 1,
+                                        .number = (uint64_t)SEGMENT_NUMBER_MAX + 1,
+                                        .bytes = MIB};
+    struct store_error error;
+
+    (void)state;
+    assert_non_null(mkdtemp(directory));
+    assert_int_equal(segment_prepare(&order, &error), DECREE_IO);
+    assert_non_null(strstr(error.text, "cannot find a number for"));
+    assert_int_equal(rmdir(directory), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -174,6 +191,7 @@ int main(void)
         cmocka_unit_test(test_beside_a_busy_journal_the_rest_is_only_reserved),
         cmocka_unit_test(test_without_a_reservation_only_the_zeros_give_the_file_its_length),
         cmocka_unit_test(test_a_halved_segment_keeps_nothing_of_a_failed_reservation),
+        cmocka_unit_test(test_no_segment_follows_the_highest_number),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
