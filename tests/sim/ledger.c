@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "checksum.h"
+#include "open_in.h"
 
 struct record {
     struct decree_position position;
@@ -50,7 +51,7 @@ static struct record scan(struct ledger *ledger, int file)
 
 static int exchange_position(struct ledger *ledger, struct decree_position *position, bool writes)
 {
-    int file = openat(ledger->folder, "position", O_RDWR | O_CREAT, 0600);
+    int file = open_in(ledger->path, "position", O_RDWR | O_CREAT);
     ssize_t size = writes ? write(file, position, sizeof(*position))
                           : read(file, position, sizeof(*position));
 
@@ -62,7 +63,7 @@ static int ledger_open(void *context, struct decree_position *ret_position)
     struct ledger *ledger = context;
 
     ledger->folder = open(ledger->path, O_RDONLY);
-    ledger->file = openat(ledger->folder, "ledger", O_RDWR | O_CREAT | O_APPEND, 0600);
+    ledger->file = open_in(ledger->path, "ledger", O_RDWR | O_CREAT | O_APPEND);
     *ret_position = scan(ledger, ledger->file).position;
     if (ledger->flaw == LEDGER_POSITION_APART &&
         exchange_position(ledger, ret_position, false) != 0)
@@ -140,9 +141,9 @@ static int ledger_load_begin(void *context)
 {
     struct ledger *ledger = context;
 
-    ledger->incoming = openat(ledger->folder,
-                              ledger->flaw == LEDGER_LOADS_IN_PLACE ? "ledger" : "incoming",
-                              O_RDWR | O_CREAT | O_TRUNC | O_APPEND, 0600);
+    ledger->incoming = open_in(ledger->path,
+                               ledger->flaw == LEDGER_LOADS_IN_PLACE ? "ledger" : "incoming",
+                               O_RDWR | O_CREAT | O_TRUNC | O_APPEND);
     return io(ledger->incoming >= 0);
 }
 

@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "open_in.h"
+
 struct purse_file {
     struct decree_position position;
     uint64_t sum;
@@ -76,7 +78,7 @@ static int store(struct purse *purse, const struct decree_position *position)
 {
     struct purse_file contents = {*position, purse->sum};
     int folder = open(purse->folder, O_RDONLY),
-        file = openat(folder, "new", O_WRONLY | O_CREAT | O_TRUNC, 0600);
+        file = open_in(purse->folder, "new", O_WRONLY | O_CREAT | O_TRUNC);
     bool is_stored = write(file, &contents, sizeof(contents)) == sizeof(contents) &&
                      fsync(file) == 0 && renameat(folder, "new", folder, "purse") == 0 &&
                      fsync(folder) == 0;
@@ -163,13 +165,12 @@ static int disk_open(void *context, struct decree_position *ret_position)
 {
     struct purse *purse = context;
     struct purse_file contents = {.sum = 0};
-    int folder = open(purse->folder, O_RDONLY), file = openat(folder, "purse", O_RDONLY);
+    int file = open_in(purse->folder, "purse", O_RDONLY);
     bool is_read = file < 0 ? errno == ENOENT
                             : read(file, &contents, sizeof(contents)) == sizeof(contents);
 
     if (file >= 0)
         close(file);
-    close(folder);
     purse->sum = contents.sum;
     *ret_position = purse->position = contents.position;
     return is_read ? 0 : DECREE_IO;
