@@ -65,6 +65,11 @@ class ResultsTest(unittest.TestCase):
                          ["skipped: build: kv: no Go", "skipped: build: a (in part): fish is not installed (fish)",
                           "1 passed, 0 failed"])
 
+    def test_a_failure_names_the_finding_of_a_sanitizer(self):
+        finding = "ThreadSanitizer: data race purse.c:84 in store"
+        test = {**json.loads(log(("api", "replays", "FAIL", 1, "ok"))), "stderr": f"WARNING: a race\nSUMMARY: {finding}\n"}
+        self.assertEqual(self.run_script(testlog=json.dumps(test))[0], f"failed: build: replays: FAIL ({finding})")
+
     def test_no_log_is_a_failure(self):
         self.assertEqual(self.run_script(), ["failed: build: no test ran", "0 passed, 1 failed"])
 
