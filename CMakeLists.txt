@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
 # The library for projects that take decree with FetchContent or add_subdirectory(): docs/embedding/linking.md.
 # It is built from the folder that scripts/plain-sources writes. Meson builds everything else.
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(decree LANGUAGES C)
 
-if(CMAKE_SOURCE_DIR STREQUAL PROJECT_SOURCE_DIR)
+if(PROJECT_IS_TOP_LEVEL)
   message(STATUS "decree: CMake builds only the library. For the program and the tests, run make in ${PROJECT_SOURCE_DIR}.")
 endif()
 
@@ -68,7 +68,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${decree_original
 file(GLOB decree_sources "${decree_plain}/*.c")
 add_library(decree ${decree_sources})
 add_library(decree::decree ALIAS decree)
-set_target_properties(decree PROPERTIES C_STANDARD 11 POSITION_INDEPENDENT_CODE ON UNITY_BUILD OFF SOVERSION 0
+set_target_properties(decree PROPERTIES C_STANDARD 23 POSITION_INDEPENDENT_CODE ON UNITY_BUILD OFF SOVERSION 0
   C_VISIBILITY_PRESET default)
 # The parent's warnings are meant for the parent's code.
 target_compile_options(decree PRIVATE -w)
@@ -93,9 +93,8 @@ if(BUILD_SHARED_LIBS AND NOT APPLE)
   target_link_options(decree PRIVATE "LINKER:-z,nodelete" "LINKER:--version-script=${PROJECT_SOURCE_DIR}/decree.map")
   if(DECREE_ONLY)
     # decree.map also names the functions of the other parts, which lld refuses by default.
-    include(CheckCSourceCompiles)
-    set(CMAKE_REQUIRED_LINK_OPTIONS "LINKER:--undefined-version")
-    check_c_source_compiles("int main(void) { return 0; }" DECREE_HAS_UNDEFINED_VERSION)
+    include(CheckLinkerFlag)
+    check_linker_flag(C "LINKER:--undefined-version" DECREE_HAS_UNDEFINED_VERSION)
     if(DECREE_HAS_UNDEFINED_VERSION)
       target_link_options(decree PRIVATE "LINKER:--undefined-version")
     endif()

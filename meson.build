@@ -5,7 +5,8 @@ project('decree', 'c',
   version: '0.6.0', # include/decree/version.h has it too
   license: 'MIT',
   meson_version: '>=1.0',
-  default_options: ['c_std=c11', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
+  # c2x is C23, by the name that Debian 12's Meson and compilers know too.
+  default_options: ['c_std=c2x', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
 
 # ---- the parts that are built; see meson_options.txt ----
 
@@ -75,7 +76,7 @@ endif
 
 # For each layer of libdecree. The arguments of a target come last, so they outweigh those of a parent project.
 library_args = is_top ? section_args : ['-UNDEBUG', '-fvisibility=default', '-w']
-library_rules = {'pic': true, 'c_args': library_args, 'override_options': ['c_std=c11', 'unity=off']}
+library_rules = {'pic': true, 'c_args': library_args, 'override_options': ['c_std=c2x', 'unity=off']}
 
 # With a sanitizer, the optimiser takes half of a file's time. Code in which the tests spend little time goes without it.
 cold_args = []

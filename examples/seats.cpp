@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MIT
-// seats.cpp -- C++17: three members in one process sell seats, and never sell one twice.
+// seats.cpp -- C++23: three members in one process sell seats, and never sell one twice.
 //
-//     c++ -std=c++17 -o seats seats.cpp $(pkg-config --cflags --libs decree)
+//     c++ -std=c++23 -o seats seats.cpp $(pkg-config --cflags --libs decree)
 //
 // unique_ptr closes the nodes, and futures carry the results from a node's thread. The callbacks are
 // noexcept, because an exception must not pass through the library.
+#include <cstdio>
 #include <cstdlib>
 #include <future>
-#include <iostream>
 #include <map>
 #include <memory>
+#include <print>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -34,9 +35,9 @@ void check(int error)
 
 Owned<decree_hub> make_hub()
 {
-    decree_hub *hub = nullptr;
-    check(decree_hub_new(&hub));
-    return Owned<decree_hub>(hub);
+    Owned<decree_hub> hub;
+    check(decree_hub_new(std::out_ptr(hub)));
+    return hub;
 }
 
 class BoxOffice {
@@ -50,13 +51,10 @@ public:
         options.machine.context = this;
         options.machine.apply = apply;
 
-        decree_node *node = nullptr;
-        char *why = nullptr;
-        int error = decree_node_open(&node, &options, &why);
-        Owned<char> text(why);
+        Owned<char> why;
+        int error = decree_node_open(std::out_ptr(node_), &options, std::out_ptr(why));
         if (error != 0)
-            throw std::runtime_error(text ? text.get() : decree_error_text(error));
-        node_.reset(node);
+            throw std::runtime_error(why ? why.get() : decree_error_text(error));
     }
 
     // The node keeps this object's address.
@@ -108,11 +106,11 @@ int main()
         auto hub = make_hub();
         BoxOffice north("north", hub.get()), south("south", hub.get()), west("west", hub.get());
 
-        std::cout << "A1: " << north.reserve("A1", "order 1").get() << '\n';
-        std::cout << "A1: " << south.reserve("A1", "order 2").get() << '\n';
-        std::cout << "A2: " << west.reserve("A2", "order 3").get() << '\n';
+        std::println("A1: {}", north.reserve("A1", "order 1").get());
+        std::println("A1: {}", south.reserve("A1", "order 2").get());
+        std::println("A2: {}", west.reserve("A2", "order 3").get());
     } catch (const std::exception &error) {
-        std::cerr << "seats: " << error.what() << '\n';
+        std::println(stderr, "seats: {}", error.what());
         return 1;
     }
 }

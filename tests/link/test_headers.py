@@ -16,7 +16,7 @@ def user_of(header):
     return "\n".join(lines) + "\nreturn 0; }\n"
 
 
-@pytest.mark.parametrize("standard", ["c11", "c++17", "c++20"])
+@pytest.mark.parametrize("standard", ["c11", "c2x", "c++17", "c++20", "c++2b"])
 @pytest.mark.parametrize("compiler", ["gcc", "clang"])
 def test_each_header_compiles_alone(compiler, standard, tmp_path):
     if compiler == "clang" and shutil.which(compiler) is None:

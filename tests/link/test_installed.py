@@ -38,7 +38,7 @@ def test_all_headers_and_functions_are_installed(libdir):
 
 def test_the_example_in_cpp(libdir, tmp_path):
     flags = pkg_config(libdir, "--cflags", "--libs", "decree")
-    run("g++", "-std=c++17", *STRICT, SOURCE / "examples/seats.cpp", *flags, cwd=tmp_path)
+    run("g++", "-std=c++23", *STRICT, SOURCE / "examples/seats.cpp", *flags, cwd=tmp_path)
     assert run(tmp_path / "a.out", LD_LIBRARY_PATH=libdir) == "A1: order 1\nA1: order 1\nA2: order 3\n"
 
 
