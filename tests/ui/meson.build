@@ -6,12 +6,18 @@ ui_environment = e2e_environment + {'DECREE_UI': pages_folder, 'DECREE_WITHOUT_P
 if with_pages
   test('ui-serving', e2e_python, suite: ['ui', 'processes'], timeout: 180, depends: [decree_exe, decree_without_pages],
     env: ui_environment, args: [pytest, files('../e2e/test_pages.py')])
+endif
+
+if not with_pages
+  test('ui', find_program('sh'), suite: 'ui', args: ['-c', 'echo "SKIPPED: this build has no pages; make lab builds them"; exit 77'])
+elif not find_program('node', version: '>=20', required: false).found()
+  test('ui', find_program('sh'), suite: 'ui',
+    args: ['-c', 'echo "SKIPPED: Node.js 20 or later is missing, and the tests in a browser need it"; exit 77'])
+else
   # Meson would have glibc fill all memory of Node.js with a pattern. The tests ask for that only when they start decree.
   foreach name : ['lab', 'lab-long', 'console', 'console-long'] # the projects of web/ui/playwright.config.ts
     test('ui-' + name, find_program('env'), suite: ['ui', 'processes'] + (name.endswith('-long') ? ['thorough'] : []),
       timeout: 900, priority: 20, depends: decree_exe, env: ui_environment + {'MALLOC_PERTURB_': '0'},
       workdir: meson.project_source_root() / 'web/ui', args: ['node_modules/.bin/playwright', 'test', '--project', name])
   endforeach
-else
-  test('ui', find_program('sh'), suite: 'ui', args: ['-c', 'echo "SKIPPED: this build has no pages; make lab builds them"; exit 77'])
 endif

@@ -58,7 +58,7 @@ export function Findings() {
 export function useDiskProbe(): void {
   useTask("", async (signal) => {
     await pause(IDLE_MS / 5, signal);
-    for (let slot = monitor.view.peek()?.witness.metrics.slot; !signal.aborted; ) {
+    for (let slot = monitor.view.peek()?.witness.metrics.slot; !signal.aborted;) {
       const view = monitor.view.peek();
       const isIdle = view?.leader && view.witness.metrics.slot - (slot ?? 0) <= PROBES;
       slot = view?.witness.metrics.slot;

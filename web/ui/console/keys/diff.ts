@@ -36,7 +36,7 @@ function align(a: readonly Bytes[], b: readonly Bytes[]): Edit[] {
     for (let j = b.length - 1; j >= 0; j--)
       table[i * width + j] = a[i] === b[j] ? common(i + 1, j + 1) + 1 : Math.max(common(i + 1, j), common(i, j + 1));
   const result: Edit[] = [];
-  for (let i = 0, j = 0; i < a.length || j < b.length; ) {
+  for (let i = 0, j = 0; i < a.length || j < b.length;) {
     const removes = j === b.length || (i < a.length && common(i + 1, j) >= common(i, j + 1));
     const sign = a[i] === b[j] ? " " : removes ? "-" : "+";
     result.push({ sign, text: (sign === "+" ? b[j] : a[i]) ?? "" });

@@ -27,7 +27,7 @@ async function readPage(name: Bytes, last: bigint | undefined, signal: AbortSign
     const from = end < PAGE_VERSIONS ? 0n : end - BigInt(PAGE_VERSIONS - 1);
     const found: Version[] = [];
     // The size of an answer is limited, so large versions need several requests.
-    for (let next = from; next <= end; ) {
+    for (let next = from; next <= end;) {
       const request = { key, from: String(next), limit: Number(end - next) + 1 };
       const { versions = [] } = await api.read<{ versions?: Wire[] }>("/v3/register/history", request, { signal });
       if (versions.length === 0) break;

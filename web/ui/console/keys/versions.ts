@@ -40,7 +40,7 @@ export async function readVersions(
   const list: Version[] = [];
   let bytes = 0;
   try {
-    for (let at = from; ; ) {
+    for (let at = from; ;) {
       const withValue = bytes < PAGE_BYTES_MAX && list.length < PAGE_VERSIONS;
       const { pair, storeRevision } = await readKey(key, at, withValue, signal);
       const until = at || storeRevision;

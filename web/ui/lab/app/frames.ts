@@ -11,7 +11,7 @@ export function driveByFrames(player: Player): void {
   player.isRunning.subscribe(async () => {
     if (isDriving) return;
     isDriving = true;
-    for (let last = performance.now(); player.isRunning.peek() && player.run.peek(); ) {
+    for (let last = performance.now(); player.isRunning.peek() && player.run.peek();) {
       const now = await new Promise<number>(requestAnimationFrame);
       await player.advance(Math.max(1, Math.min(now - last, FRAME_MS_MAX)));
       last = now;

@@ -35,7 +35,7 @@ export async function serveFolder(folder: string): Promise<{ url: string; close(
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${BASE}`,
     close() {
-      server.close(); // on Node.js 18 this returns nothing
+      server.close();
       server.closeAllConnections();
     },
   };
