@@ -13,3 +13,5 @@ test('scripts-steps', import('python').find_installation(), suite: 'scripts', ti
   args: [files('test_steps.py'), files('../../.ci/steps.sh')])
 test('scripts-release', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 60,
   args: ['-B', files('../release/test_judge.py')])
+test('scripts-copy-manual', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 60,
+  args: ['-B', files('test_copy_manual.py'), meson.project_source_root()])
