@@ -39,6 +39,7 @@ service:
   externalTrafficPolicy: ""
 
 # The volume of each member. Kubernetes does not let an upgrade change these.
+# 10Gi are enough for 4 GB of data. The quota of 32 GiB does not follow this size; lower it with extraArgs.
 storage:
   size: 10Gi
   className: ""
