@@ -21,7 +21,7 @@ class CopyManualTest(unittest.TestCase):
         subprocess.run([ROOT / "scripts/copy-manual", self.manual], check=True)
 
     def test_every_page_is_there(self):
-        pages = files_of(ROOT, "docs/**/*.md") | {"README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"}
+        pages = files_of(ROOT, "docs/**/*.md") | files_of(ROOT, "*.md")
         self.assertEqual(pages - files_of(self.manual, "**/*.md"), set())
 
     def test_no_link_is_dead(self):
