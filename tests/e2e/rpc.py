@@ -9,6 +9,8 @@ import tempfile
 
 import grpc
 
+import warm_grpc  # noqa: F401, for its effect
+
 PROTO = os.path.join(os.environ["DECREE_SOURCE"], "src", "proto")
 
 

@@ -20,7 +20,7 @@ import threading
 
 SOURCES = pathlib.Path(__file__).resolve().parents[2]
 SHARED = ["tests/guest", "tests/e2e/nodes.py", "tests/e2e/proxies.py", "tests/e2e/rpc.py", "tests/e2e/wait.py", "tests/ports.py",
-          "src/proto", "tests/e2e/watch_crowd.py", "tests/io/rpc/h2.py"]
+          "src/proto", "tests/e2e/warm_grpc.py", "tests/e2e/watch_crowd.py", "tests/io/rpc/h2.py"]
 DISK_BYTES = 4 << 30
 FIRST_COMMAND = "tar -x -f /dev/ubdb -C / && exec /srv/decree/tests/guest/init"
 OWN_PROCESSES = ["setpriv", "--pdeathsig", "KILL", "unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]),

@@ -11,6 +11,7 @@ import pytest
 sys.path[:0] = [os.environ["E2E_FOLDER"], os.environ["RPC_TESTS"], os.path.dirname(os.environ["E2E_FOLDER"])]
 
 import plain_malloc  # noqa: F401, for its effect
+import warm_grpc  # noqa: F401, for its effect
 from missing_clients import skip_without_client
 from needs import forget_other_servers
 

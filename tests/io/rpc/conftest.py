@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 import plain_malloc  # noqa: F401, for its effect
+import warm_grpc  # noqa: F401, for its effect
 from needs import forget_other_servers
 
 forget_other_servers()
