@@ -23,4 +23,5 @@ if __name__ == "__main__":
     signal.signal(signal.SIGINT, signal.default_int_handler)
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     import pytest
-    sys.exit(pytest.main(["-q", "-rA", "--show-capture=stdout", "-p", "no:cacheprovider", *sys.argv[1:]], [LateCollector]))
+    # The report has no line for each passed case, because Meson shows only the last 100 lines of a failed test.
+    sys.exit(pytest.main(["-q", "-raP", "--show-capture=stdout", "-p", "no:cacheprovider", *sys.argv[1:]], [LateCollector]))
