@@ -15,11 +15,9 @@
 /* Makes room for `count` items in all. A new array gets room for at least room_min items. Returns
  * false, and changes nothing, if memory runs out or the capacity does not fit into the type of
  * `room`. */
-#define ARRAY_RESERVE(items, room, count, room_min) \
-    ((count) <= (room) ||                           \
-     _Generic((room), uint32_t                      \
-              : array_grow_u32, default             \
-              : array_grow)(&(items), &(room), count, room_min, sizeof(*(items))))
+#define ARRAY_RESERVE(items, room, count, room_min)                                        \
+    ((count) <= (room) || _Generic((room), uint32_t: array_grow_u32, default: array_grow)( \
+                              &(items), &(room), count, room_min, sizeof(*(items))))
 
 /* Works like ARRAY_RESERVE(), but asserts that memory is available, which suits the simulator. New
  * items are zero. room must be a size_t. */

@@ -18,7 +18,7 @@ struct __attribute__((may_alias)) list_link {
 };
 
 /* Returns the struct of this type in which `link` is the field `member`. */
-#define list_owner(link, type, member) ((type *)(void *)((char *)(link)-offsetof(type, member)))
+#define list_owner(link, type, member) ((type *)(void *)((char *)(link) - offsetof(type, member)))
 
 static inline void list_init(struct list_link *link)
 {

@@ -71,8 +71,8 @@ int grpc_counters_init(struct grpc_counters *counters, const struct grpc_methods
 {
     *counters = (struct grpc_counters){
         .version_count = 2,
-        .versions =
-            {[VERSION_UNKNOWN] = {.version = "unknown"}, [VERSION_OTHER] = {.version = "other"}},
+        .versions = {[VERSION_UNKNOWN] = {.version = "unknown"},
+                     [VERSION_OTHER] = {.version = "other"}},
     };
     counters->methods = calloc(methods->count > 0 ? methods->count : 1, sizeof(*counters->methods));
     if (counters->methods == NULL)

@@ -50,7 +50,7 @@ void crc32c_init(struct crc32c *crc)
 
 void crc32c_add(struct crc32c *crc, const uint8_t *data, size_t size)
 {
-    uint32_t(*tables)[256] = crc->tables;
+    uint32_t (*tables)[256] = crc->tables;
     uint32_t rest = ~crc->sum;
 
 #if defined(__x86_64__)

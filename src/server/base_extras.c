@@ -14,8 +14,8 @@
 #define EXTRAS_PATH_BYTES 4200u
 #define EXTRAS_PORTION_BYTES ((size_t)32 << 10)
 
-const char *const base_extras_names[EXTRAS_STREAMS] = {
-    [EXTRAS_LOG] = BASE_LOG_NAME, [EXTRAS_REGISTERS] = REGISTER_BACKUP_NAME};
+const char *const base_extras_names[EXTRAS_STREAMS] = {[EXTRAS_LOG] = BASE_LOG_NAME,
+                                                       [EXTRAS_REGISTERS] = REGISTER_BACKUP_NAME};
 
 /* ---- the streams ---- */
 

@@ -282,10 +282,7 @@ static inline int tear_down(void **state)
     return nftw(bed.directory, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
 }
 
-#define WITH(test, kind)                                   \
-    {                                                      \
-#test ": " #kind, test, set_up, tear_down, &(kind) \
-    }
+#define WITH(test, kind) {#test ": " #kind, test, set_up, tear_down, &(kind)}
 #define NODES(test) WITH(test, memory), WITH(test, disk)
 #define ALL(test) NODES(test), WITH(test, group), WITH(test, disk_group)
 

@@ -430,7 +430,7 @@ static void earlier_programs_have_shorter_options(void **state)
 
 #define ON(test, network, program)                                                         \
     {                                                                                      \
-#test " " #network " " #program, test, bed_setup, bed_teardown, &(struct bed_kind) \
+        #test " " #network " " #program, test, bed_setup, bed_teardown, &(struct bed_kind) \
         {                                                                                  \
             BED_##network, BED_##program                                                   \
         }                                                                                  \

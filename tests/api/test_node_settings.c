@@ -387,10 +387,7 @@ static void test_a_founder_that_comes_before_the_first_cut_needs_none(void **sta
     finish();
 }
 
-#define OVER(network, test)                                                    \
-    {                                                                          \
-#test " over " network, test, NULL, NULL, (void *)(uintptr_t)(network) \
-    }
+#define OVER(network, test) {#test " over " network, test, NULL, NULL, (void *)(uintptr_t)(network)}
 #define OVER_ALL(test) \
     OVER("own", test), OVER("hub", test), OVER("tcp", test), OVER("http", test), OVER("grpc", test)
 

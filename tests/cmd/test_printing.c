@@ -55,7 +55,7 @@ static void test_fields(void **state)
     Etcdserverpb__LeaseGrantResponse grant = ETCDSERVERPB__LEASE_GRANT_RESPONSE__INIT;
 
     (void)state;
-    pair.key = (ProtobufCBinaryData){1, (uint8_t *)(uintptr_t) "k"};
+    pair.key = (ProtobufCBinaryData){1, (uint8_t *)(uintptr_t)"k"};
     pair.lease = -1;
     event.type = MVCCPB__EVENT__EVENT_TYPE__DELETE;
     event.kv = &pair;
@@ -67,7 +67,7 @@ static void test_fields(void **state)
                               "\"Key\" : \"k\"\n\"CreateRevision\" : 0\n\"ModRevision\" : 0\n"
                               "\"Version\" : 0\n\"Value\" : \"\"\n\"Lease\" : -1\n");
     check_fields(&grant.base, "\"ID\" : 0\n\"TTL\" : 0\n");
-    grant.error = (char *)(uintptr_t) "no";
+    grant.error = (char *)(uintptr_t)"no";
     check_fields(&grant.base, "\"ID\" : 0\n\"TTL\" : 0\n\"Error\" : \"no\"\n");
 }
 

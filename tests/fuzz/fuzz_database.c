@@ -12,10 +12,7 @@
 #include "sample_store.h"
 
 #define PAGE_BYTES 1024u
-#define BYTES(text)                               \
-    {                                             \
-        (const uint8_t *)(text), sizeof(text) - 1 \
-    }
+#define BYTES(text) {(const uint8_t *)(text), sizeof(text) - 1}
 #define REVISION(main) "\0\0\0\0\0\0\0" main "_\0\0\0\0\0\0\0\0"
 
 static int read_file(void *context, uint64_t at, uint8_t *data, size_t size)

@@ -24,18 +24,17 @@ struct suite_file {
 void suite_add(struct suite_file *file);
 
 /* The word `int` before main() ends up in the first declaration, which has no other use. */
-#define main(...)                                                                       \
-    suite_file_begins(void);                                                            \
-    static int suite_file_main(__VA_ARGS__);                                            \
-    __attribute__((constructor)) static void suite_file_add(void)                       \
-    {                                                                                   \
-        static struct suite_file suite_entry = {                                        \
-            .path = __FILE__,                                                           \
-            .run = _Generic(&suite_file_main, int (*)(void)                             \
-                            : suite_file_main, default : 0),                            \
-            .run_with_arguments = _Generic(&suite_file_main, int (*)(void) : 0, default \
-                                           : suite_file_main)};                         \
-                                                                                        \
-        suite_add(&suite_entry);                                                        \
-    }                                                                                   \
+#define main(...)                                                                          \
+    suite_file_begins(void);                                                               \
+    static int suite_file_main(__VA_ARGS__);                                               \
+    __attribute__((constructor)) static void suite_file_add(void)                          \
+    {                                                                                      \
+        static struct suite_file suite_entry = {                                           \
+            .path = __FILE__,                                                              \
+            .run = _Generic(&suite_file_main, int (*)(void): suite_file_main, default: 0), \
+            .run_with_arguments =                                                          \
+                _Generic(&suite_file_main, int (*)(void): 0, default: suite_file_main)};   \
+                                                                                           \
+        suite_add(&suite_entry);                                                           \
+    }                                                                                      \
     static int suite_file_main(__VA_ARGS__)

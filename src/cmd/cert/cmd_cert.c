@@ -27,14 +27,10 @@
 
 enum cert_option_key { CERT_KEY_DIR = 0x100, CERT_KEY_DAYS, CERT_KEY_RENEW, CERT_KEY_NO_USER };
 
-#define CERT_OPTION_DIR                                                                           \
-    {                                                                                             \
-        "dir", CERT_KEY_DIR, "DIR", 0, "Folder of the CAs (default ./" CERT_FOLDER_DEFAULT ")", 0 \
-    }
-#define CERT_OPTION_DAYS                                                                     \
-    {                                                                                        \
-        "days", CERT_KEY_DAYS, "N", 0, "Days until the certificates expire (default 820)", 0 \
-    }
+#define CERT_OPTION_DIR \
+    {"dir", CERT_KEY_DIR, "DIR", 0, "Folder of the CAs (default ./" CERT_FOLDER_DEFAULT ")", 0}
+#define CERT_OPTION_DAYS \
+    {"days", CERT_KEY_DAYS, "N", 0, "Days until the certificates expire (default 820)", 0}
 
 struct cert_arguments {
     const char *folder;

@@ -14,21 +14,23 @@ enum {
     KEY_VOTE_QUORUM
 };
 
-#define OPTION_PEER_URLS                                                            \
-    {                                                                               \
-        "peer-urls", KEY_PEER_URLS, "URL,...", 0,                                   \
-            "The member's address for the other members, as http[s]://HOST:PORT", 1 \
-    }
-#define OPTION_NO_WAIT                                            \
-    {                                                             \
-        "no-wait", FIELD_KEY(member_arguments, no_wait), NULL, 0, \
-            "Return as soon as the cluster has the plan", 1       \
-    }
-#define OPTION_WAIT_TIMEOUT                                                             \
-    {                                                                                   \
-        "wait-timeout", KEY_WAIT_TIMEOUT, "TIME", 0,                                    \
-            "Stop waiting after this time; the change continues (default: no limit)", 1 \
-    }
+#define OPTION_PEER_URLS                                                   \
+    {"peer-urls",                                                          \
+     KEY_PEER_URLS,                                                        \
+     "URL,...",                                                            \
+     0,                                                                    \
+     "The member's address for the other members, as http[s]://HOST:PORT", \
+     1}
+#define OPTION_NO_WAIT                                              \
+    {"no-wait", FIELD_KEY(member_arguments, no_wait),         NULL, \
+     0,         "Return as soon as the cluster has the plan", 1}
+#define OPTION_WAIT_TIMEOUT                                                    \
+    {"wait-timeout",                                                           \
+     KEY_WAIT_TIMEOUT,                                                         \
+     "TIME",                                                                   \
+     0,                                                                        \
+     "Stop waiting after this time; the change continues (default: no limit)", \
+     1}
 #define PLAN_DOC                                                                               \
     "The cluster carries the change out, also after Ctrl-C. The same command again shows its " \
     "progress. With --json, each step is one line.\n\n"                                        \

@@ -101,7 +101,7 @@ static void tell_element(const struct walk *walk, const ProtobufCFieldDescriptor
     case PROTOBUF_C_TYPE_INT32:
     case PROTOBUF_C_TYPE_SINT32:
     case PROTOBUF_C_TYPE_SFIXED32:
-        tell_number(walk, name, "d", (uint64_t) * (const int32_t *)element);
+        tell_number(walk, name, "d", (uint64_t)*(const int32_t *)element);
         break;
     case PROTOBUF_C_TYPE_UINT32:
     case PROTOBUF_C_TYPE_FIXED32:
@@ -110,7 +110,7 @@ static void tell_element(const struct walk *walk, const ProtobufCFieldDescriptor
     case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_SINT64:
     case PROTOBUF_C_TYPE_SFIXED64:
-        tell_number(walk, name, "d", (uint64_t) * (const int64_t *)element);
+        tell_number(walk, name, "d", (uint64_t)*(const int64_t *)element);
         break;
     case PROTOBUF_C_TYPE_UINT64:
     case PROTOBUF_C_TYPE_FIXED64:

@@ -27,7 +27,7 @@ enum flag_name { FLAG_OWN, FLAG_ETCD, FLAG_OLDER, FLAG_NAMES };
  * unused. */
 #define FLAG_ROWS (SETTING_COUNT + 100u)
 #define FLAG_COUNT (FLAG_ROWS * FLAG_NAMES)
-#define FLAG(setting, name) ((unsigned)(setting)*FLAG_NAMES + (name))
+#define FLAG(setting, name) ((unsigned)(setting) * FLAG_NAMES + (name))
 
 enum flag_kind {
     KIND_TEXT = 1,

@@ -526,7 +526,7 @@ static void sim_arguments_parse(struct sim_arguments *ret_arguments, int argc, c
 
     *ret_arguments = (struct sim_arguments){.first = 1, .last = 1};
     build_options(options, names);
-    argv[0] = (char *)(uintptr_t) "decree sim"; /* argp takes the program's name from here */
+    argv[0] = (char *)(uintptr_t)"decree sim"; /* argp takes the program's name from here */
     argp_parse(&argp, argc, argv, 0, NULL, ret_arguments);
 }
 

@@ -59,7 +59,7 @@ static void answer_error(struct answer *answer, enum grpc_status status, char *t
 
 static void answer_not_found(struct answer *answer)
 {
-    answer_error(answer, GRPC_NOT_FOUND, (char *)(uintptr_t) "decree: not found");
+    answer_error(answer, GRPC_NOT_FOUND, (char *)(uintptr_t)"decree: not found");
 }
 
 static void add_file(struct answer *answer, unsigned index)

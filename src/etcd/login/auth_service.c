@@ -759,10 +759,7 @@ static enum deferred_state auth_list_role(struct auth_task *task)
  * count that copy. */
 #define AUTH_REQUEST_BYTES_MAX 32768u
 
-#define FIELD(kind, member)                         \
-    {                                               \
-        kind, offsetof(struct auth_request, member) \
-    }
+#define FIELD(kind, member) {kind, offsetof(struct auth_request, member)}
 #define BYTES(member) FIELD(WIRE_BYTES, member)
 
 static bool auth_request_read_part(struct auth_request *request, struct kv_bytes message,

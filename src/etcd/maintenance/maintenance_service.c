@@ -84,7 +84,7 @@ int maintenance_status_call(struct grpc_call *call, const uint8_t *message, size
     response.islearner = backend_role_is_learner(backend->role);
     fill_status(&response, &now);
     if (now.leader_id == 0)
-        errors[response.n_errors++] = (char *)(uintptr_t) "etcdserver: no leader";
+        errors[response.n_errors++] = (char *)(uintptr_t)"etcdserver: no leader";
     if (now.leaderless_reason != NULL)
         errors[response.n_errors++] = (char *)(uintptr_t)now.leaderless_reason;
     if (now.trouble != NULL)

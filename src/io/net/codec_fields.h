@@ -81,7 +81,7 @@ static inline uint64_t unzigzag(uint64_t number)
 /* ---- fields.c ---- */
 
 /* These are the largest encoded sizes of the fields of a message. */
-#define VARINTS_BYTES_MAX(count) ((count)*VARINT_BYTES_MAX)
+#define VARINTS_BYTES_MAX(count) ((count) * VARINT_BYTES_MAX)
 #define NUMBERS_MAX 8u /* in an extra, or in a member's message */
 #define NUMBERS_BYTES_MAX (1u + VARINTS_BYTES_MAX(NUMBERS_MAX))
 #define REGISTER_FIELDS_BYTES_MAX (1u + VARINTS_BYTES_MAX(12u) + DECREE_REGISTER_KEY_BYTES_MAX)

@@ -106,11 +106,9 @@ static int tls_auto_renew(const struct tls_rules *rules, int64_t now, char *erro
 
 /* ---- the check ---- */
 
-#define FILES_LIST(files)                                                                         \
-    {                                                                                             \
-        &(files)->cert, &(files)->key, &(files)->client_cert, &(files)->client_key, &(files)->ca, \
-            &(files)->crl                                                                         \
-    }
+#define FILES_LIST(files)                                        \
+    {&(files)->cert,       &(files)->key, &(files)->client_cert, \
+     &(files)->client_key, &(files)->ca,  &(files)->crl}
 
 bool tls_digest_equals(const struct tls_digest *digest, const struct tls_digest *other)
 {

@@ -59,7 +59,7 @@ struct register_history { /* What the clients have seen of one key. */
         /* The version that the delete has made. It is UINT64_MAX if that is unknown, and 0 if the
          * delete had no effect. */
         uint64_t version;
-    } * deletions;
+    } *deletions;
     size_t deletion_count, deletion_room;
 };
 

@@ -863,10 +863,8 @@ static void an_incomplete_first_start_is_harmless(void **state)
     assert_int_equal(access(path_of(n2, "identity"), F_OK), -1);
 }
 
-#define OVER(network, test)                                                       \
-    {                                                                             \
-        network ": " #test, test, set_up, tear_down, (void *)(uintptr_t)(network) \
-    }
+#define OVER(network, test) \
+    {network ": " #test, test, set_up, tear_down, (void *)(uintptr_t)(network)}
 
 int main(void)
 {

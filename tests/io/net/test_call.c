@@ -330,10 +330,8 @@ static void networks_have_names(void **state)
     assert_int_equal(peer_network_find(""), 0);
 }
 
-#define OF_KIND(name, index, test)                                          \
-    {                                                                       \
-        name ": " #test, test, NULL, NULL, (void *)(uintptr_t)&opens[index] \
-    }
+#define OF_KIND(name, index, test) \
+    {name ": " #test, test, NULL, NULL, (void *)(uintptr_t)&opens[index]}
 #define OF_BOTH(test) OF_KIND("http", 0, test), OF_KIND("grpc", 1, test)
 
 int main(void)

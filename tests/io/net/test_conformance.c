@@ -358,10 +358,7 @@ static void a_closed_transport_is_not_heard_of_again(void **state)
     bed_close(&bed);
 }
 
-#define OF_KIND(name, kind, test)                                   \
-    {                                                               \
-        name ": " #test, test, NULL, NULL, (void *)(uintptr_t)&kind \
-    }
+#define OF_KIND(name, kind, test) {name ": " #test, test, NULL, NULL, (void *)(uintptr_t)&kind}
 #define OF_EACH(test)                                                            \
     OF_KIND("memory", bed_memory, test), OF_KIND("tcp", bed_tcp, test),          \
         OF_KIND("http", bed_http, test), OF_KIND("grpc", bed_grpc, test),        \

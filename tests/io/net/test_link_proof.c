@@ -340,10 +340,7 @@ static int close_tls(void **state)
     return 0;
 }
 
-#define OVER(kind, test)                                     \
-    {                                                        \
-#kind ": " #test, test, open_all, close_all, &(kind) \
-    }
+#define OVER(kind, test) {#kind ": " #test, test, open_all, close_all, &(kind)}
 
 int main(void)
 {

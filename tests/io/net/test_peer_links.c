@@ -407,10 +407,8 @@ static void a_fetch_does_not_wait_for_silent_peers_or_name_servers(void **state)
     loop_end(&loop);
 }
 
-#define OF_KIND(name, index, test)                                          \
-    {                                                                       \
-        name ": " #test, test, NULL, NULL, (void *)(uintptr_t)&opens[index] \
-    }
+#define OF_KIND(name, index, test) \
+    {name ": " #test, test, NULL, NULL, (void *)(uintptr_t)&opens[index]}
 #define OF_EACH(test) OF_KIND("tcp", 0, test), OF_KIND("http", 1, test), OF_KIND("grpc", 2, test)
 
 int main(void)

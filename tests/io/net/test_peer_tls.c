@@ -180,10 +180,8 @@ static void disagreements_make_no_link_and_are_logged_once(void **state)
     }
 }
 
-#define OF_KIND(name, index, test)                                          \
-    {                                                                       \
-        name ": " #test, test, NULL, NULL, (void *)(uintptr_t)&opens[index] \
-    }
+#define OF_KIND(name, index, test) \
+    {name ": " #test, test, NULL, NULL, (void *)(uintptr_t)&opens[index]}
 #define OF_EACH(test) OF_KIND("tcp", 0, test), OF_KIND("http", 1, test), OF_KIND("grpc", 2, test)
 
 int main(void)

@@ -201,7 +201,7 @@ static void text_is_escaped(void **state)
     Etcdserverpb__Member member = ETCDSERVERPB__MEMBER__INIT;
 
     (void)state;
-    member.name = (char *)(uintptr_t) "a\"b\\c\n\x01\xc3\xa9\xff\xed\xa0\x80\xe2\x82";
+    member.name = (char *)(uintptr_t)"a\"b\\c\n\x01\xc3\xa9\xff\xed\xa0\x80\xe2\x82";
     assert_written(&member, "{\"name\":\"a\\\"b\\\\c\\n\\u0001\xc3\xa9\\ufffd\\ufffd\\ufffd\\ufffd"
                             "\\ufffd\\ufffd\"}");
     assert_becomes(&etcdserverpb__member__descriptor, "{\"name\":\"\\u00e9\\ud83d\\ude00\"}",
@@ -273,9 +273,9 @@ static void each_part_of_a_style_changes_one_thing(void **state)
     assert_styled(&none, &alarm.base,
                   "{\"memberID\":\"18446744073709551615\",\"alarm\":\"NOSPACE\"}");
     assert_styled(&numbers, &alarm.base, "{\"memberID\":18446744073709551615,\"alarm\":1}");
-    member.name = (char *)(uintptr_t) "\"\\\n\t\x01\xc3\xa9\xff";
+    member.name = (char *)(uintptr_t)"\"\\\n\t\x01\xc3\xa9\xff";
     assert_styled(&none, &member.base, "{\"name\":\"\\\"\\\\\\n\\t\\u0001\xc3\xa9\\ufffd\"}");
-    member.name = (char *)(uintptr_t) "<&>\xe2\x80\xa9";
+    member.name = (char *)(uintptr_t)"<&>\xe2\x80\xa9";
     assert_styled(&none, &member.base, "{\"name\":\"<&>\xe2\x80\xa9\"}");
     assert_styled(&text, &member.base, "{\"name\":\"\\u003c\\u0026\\u003e\\u2029\"}");
     op.response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE;

@@ -15,10 +15,7 @@
 #define SINGLE KEY_COUNT
 /* As the end of a range, this means that it has no end. */
 #define OPEN 0u
-#define KEY(string)                                   \
-    {                                                 \
-        (const uint8_t *)(string), sizeof(string) - 1 \
-    }
+#define KEY(string) {(const uint8_t *)(string), sizeof(string) - 1}
 
 static const struct kv_bytes KEYS[KEY_COUNT + 1] = {
     KEY("\0"), KEY("\0\0"), KEY("a"),    KEY("a\0"),    KEY("ab"), KEY("ab\0"),

@@ -173,7 +173,7 @@ static void change_odd_key(struct member *member)
     uint8_t key[608] = {0};
 
     for (uint64_t more = 1 + prng_below(prng, 4); more > 0; more--)
-        key[size++] = (uint8_t) "\0\1\377"[prng_below(prng, 3)];
+        key[size++] = (uint8_t)"\0\1\377"[prng_below(prng, 3)];
     if (what == 0)
         apply_both(member, &(struct command){.op = COMMAND_DELETE_RANGE,
                                              .u.delete_range.key = {key, size}});

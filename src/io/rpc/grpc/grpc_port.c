@@ -637,7 +637,7 @@ static void grpc_on_late(struct http2_stream *stream, uint32_t limit_ms)
  * more later. */
 static void answer_now(struct grpc_call *call)
 {
-    void (*answer)(struct grpc_call * call) = call->answer;
+    void (*answer)(struct grpc_call *call) = call->answer;
 
     call->answer = NULL;
     answer(call);

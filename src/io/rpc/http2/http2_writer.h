@@ -20,10 +20,7 @@ struct http2_field {
     size_t name_size, value_size;
 };
 
-#define HTTP2_FIELD(name, value)                             \
-    {                                                        \
-        (name), (value), sizeof(name) - 1, sizeof(value) - 1 \
-    }
+#define HTTP2_FIELD(name, value) {(name), (value), sizeof(name) - 1, sizeof(value) - 1}
 
 struct http2_setting {
     uint16_t id;
