@@ -6,7 +6,6 @@
 #define DECREE_BENCH_FLOOR_DISK_H
 
 #include <linux/aio_abi.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct floor_disk {

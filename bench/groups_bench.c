@@ -86,9 +86,8 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     return NULL;
 }
 
-static int save(void *context, void **ret_data, size_t *ret_size)
+static int save(void *, void **ret_data, size_t *ret_size)
 {
-    (void)context;
     *ret_size = 1;
     *ret_data = calloc(1, 1);
     return *ret_data != NULL ? 0 : DECREE_NOMEM;

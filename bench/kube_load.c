@@ -204,9 +204,8 @@ static void end_step(bool prints_total)
 
 /* ---- steps ---- */
 
-static void step_stop(double unused)
+static void step_stop(double)
 {
-    (void)unused;
     pace.factor = 0;
     await_calls();
     while (!pace.has_given_up && !kube_watches_are_current())
@@ -310,16 +309,14 @@ static void await_chores(void)
         turn(UINT64_MAX);
 }
 
-static void step_list(double unused)
+static void step_list(double)
 {
-    (void)unused;
     kube_begin_lists(true);
     await_chores();
 }
 
-static void step_backup(double unused)
+static void step_backup(double)
 {
-    (void)unused;
     kube_begin_backup();
     await_chores();
 }

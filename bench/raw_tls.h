@@ -5,7 +5,6 @@
 #ifndef DECREE_BENCH_RAW_TLS_H
 #define DECREE_BENCH_RAW_TLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

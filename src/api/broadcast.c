@@ -256,11 +256,10 @@ static void add_machines(struct decree_broadcast *broadcast,
 /* The completion of a message's proposal. It does nothing, because a decided message may still
  * have to wait for earlier messages of its sender. The program's completion is called at
  * delivery instead. */
-static void decided(void *argument, int error, decree_slot slot, void *result)
+static void decided(void *, int error, decree_slot slot, void *result)
 {
     assert(error != 0 || slot > 0);
     assert(result == NULL);
-    (void)argument;
 }
 
 static void broadcast_on_read(void *argument, int error, decree_slot slot, void *result)

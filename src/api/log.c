@@ -389,12 +389,11 @@ static void proposed(void *argument, int error, decree_slot slot, void *result)
         proposal.done(proposal.argument, error, 0);
 }
 
-static void has_read(void *argument, int error, decree_slot slot, void *result)
+static void has_read(void *argument, int error, decree_slot, void *result)
 {
     struct proposal proposal = *(struct proposal *)argument;
 
     assert(result == NULL);
-    (void)slot;
     free(argument);
     if (proposal.log->lacks_item)
         error = DECREE_LOST;
@@ -690,11 +689,10 @@ void decree_log_close(struct decree_log *log)
     release(log);
 }
 
-static void limited(void *argument, int error, decree_slot slot, void *result)
+static void limited(void *argument, int error, decree_slot, void *result)
 {
     assert(argument == NULL);
     assert(error != 0 || result != NULL);
-    (void)slot;
 }
 
 /* Proposes the log's limits, keep_items and keep_bytes, if the options set any. It does so even if

@@ -179,9 +179,8 @@ static void before_requests(void *context)
     node_members_pass_checks(&((struct decree_node *)context)->members);
 }
 
-static uint64_t digest_clock_ns(void *context)
+static uint64_t digest_clock_ns(void *)
 {
-    (void)context;
     return uv_hrtime();
 }
 

@@ -101,9 +101,8 @@ static void waiter_finish(struct waiter *waiter, int error, bool takes, void *re
         waiter_free(waiter);
 }
 
-static void waiter_complete(void *argument, int error, decree_slot slot, void *result)
+static void waiter_complete(void *argument, int error, decree_slot, void *result)
 {
-    (void)slot;
     waiter_finish(argument, error, error == 0, result);
 }
 

@@ -8,7 +8,6 @@
 #ifndef DECREE_BASE_ARRAY_H
 #define DECREE_BASE_ARRAY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

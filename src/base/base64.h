@@ -7,7 +7,6 @@
 #ifndef DECREE_BASE_BASE64_H
 #define DECREE_BASE_BASE64_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -22,12 +22,11 @@ void *decree_buffer_save(void *context, decree_save *save)
     return NULL;
 }
 
-static int buffer_save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
+static int buffer_save_next(void *, void *save, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct saved_buffer *saved = save;
     size_t left = saved->size - saved->given;
 
-    (void)context;
     *ret_size = left < size ? left : size;
     if (left > 0)
         memcpy(data, (const uint8_t *)saved->data + saved->given, *ret_size);
@@ -35,11 +34,10 @@ static int buffer_save_next(void *context, void *save, uint8_t *data, size_t siz
     return saved->given < saved->size;
 }
 
-static void buffer_save_end(void *context, void *save)
+static void buffer_save_end(void *, void *save)
 {
     struct saved_buffer *saved = save;
 
-    (void)context;
     free(saved->data);
     free(saved);
 }
@@ -57,17 +55,15 @@ uint64_t decree_buffer_digest(void *context, decree_save *save)
     return digest;
 }
 
-static void *buffer_load_begin(void *context)
+static void *buffer_load_begin(void *)
 {
-    (void)context;
     return calloc(1, sizeof(struct byte_buffer));
 }
 
-static int buffer_load_next(void *context, void *load, const uint8_t *data, size_t size)
+static int buffer_load_next(void *, void *load, const uint8_t *data, size_t size)
 {
     struct byte_buffer *bytes = load;
 
-    (void)context;
     byte_buffer_append(bytes, data, size);
     return bytes->failed ? DECREE_NOMEM : 0;
 }

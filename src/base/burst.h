@@ -4,7 +4,6 @@
 #define DECREE_BASE_BURST_H
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define BURST_CHECK_NS UINT64_C(200000000)

@@ -4,8 +4,6 @@
 #ifndef DECREE_BASE_CHANNEL_PEER_H
 #define DECREE_BASE_CHANNEL_PEER_H
 
-#include <stdbool.h>
-
 #define CHANNEL_ADDRESS_BYTES 56u
 #define CHANNEL_NAME_BYTES 257u /* A certificate's common name has up to 64 characters of UTF-8. */
 

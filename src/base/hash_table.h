@@ -11,7 +11,6 @@
 #ifndef DECREE_BASE_HASH_TABLE_H
 #define DECREE_BASE_HASH_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,7 +15,6 @@
 #ifndef DECREE_BASE_ID_TABLE_H
 #define DECREE_BASE_ID_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

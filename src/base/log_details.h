@@ -5,7 +5,6 @@
 #ifndef DECREE_BASE_LOG_DETAILS_H
 #define DECREE_BASE_LOG_DETAILS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* This is one key=value pair. Its pointers point into the string that log_detail_next() was

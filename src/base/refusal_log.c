@@ -3,7 +3,6 @@
 #include "refusal_log.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -3,7 +3,6 @@
 #include "sized.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include <decree/error.h>

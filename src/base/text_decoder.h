@@ -14,7 +14,6 @@
 #ifndef DECREE_BASE_TEXT_DECODER_H
 #define DECREE_BASE_TEXT_DECODER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

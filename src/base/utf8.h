@@ -3,7 +3,6 @@
 #ifndef DECREE_BASE_UTF8_H
 #define DECREE_BASE_UTF8_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,8 +8,6 @@
 #ifndef DECREE_CALLS_ARENA_H
 #define DECREE_CALLS_ARENA_H
 
-#include <stdbool.h>
-
 #include <protobuf-c/protobuf-c.h>
 
 struct arena_block;

@@ -9,7 +9,6 @@
 #ifndef DECREE_CALLS_GRPC_COUNTERS_H
 #define DECREE_CALLS_GRPC_COUNTERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "grpc_status.h"

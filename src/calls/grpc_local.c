@@ -93,9 +93,8 @@ static const struct channel_peer *local_peer(const struct grpc_call *call)
     return &local_of(call)->peer;
 }
 
-static size_t local_answer_room(const struct grpc_call *call)
+static size_t local_answer_room(const struct grpc_call *)
 {
-    (void)call;
     return SIZE_MAX;
 }
 

@@ -17,7 +17,6 @@
 #ifndef DECREE_CLIENT_CLIENT_H
 #define DECREE_CLIENT_CLIENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>

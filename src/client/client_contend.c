@@ -81,9 +81,8 @@ static enum grpc_status contend_enter(struct contention *contention)
                                 : contend_fail(contention->client, GRPC_INTERNAL, MALFORMED);
 }
 
-static bool contend_has_no_event(void *context, const Etcdserverpb__WatchResponse *response)
+static bool contend_has_no_event(void *, const Etcdserverpb__WatchResponse *response)
 {
-    (void)context;
     return response->n_events == 0;
 }
 

@@ -12,7 +12,6 @@
 #define DECREE_CLIENT_CLIENT_LOGIN_H
 
 #include <pthread.h>
-#include <stdbool.h>
 
 #define CLIENT_TOKEN_BYTES 8192u
 /* When its token is refused, a call logs in again at most this many times. */

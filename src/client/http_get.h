@@ -4,7 +4,6 @@
 #ifndef DECREE_CLIENT_HTTP_GET_H
 #define DECREE_CLIENT_HTTP_GET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

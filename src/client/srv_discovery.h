@@ -7,8 +7,6 @@
 #ifndef DECREE_CLIENT_SRV_DISCOVERY_H
 #define DECREE_CLIENT_SRV_DISCOVERY_H
 
-#include <stdbool.h>
-
 #include "endpoints.h"
 #include "sentence.h"
 

@@ -4,8 +4,6 @@
 #ifndef DECREE_CMD_COMMANDS_H
 #define DECREE_CMD_COMMANDS_H
 
-#include <stdbool.h>
-
 #include "exit_status.h"
 
 enum command_group {

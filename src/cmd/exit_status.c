@@ -4,7 +4,6 @@
 
 #include <signal.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sysexits.h>
@@ -103,9 +102,8 @@ int command_fail(int status, const char *format, ...)
     return status;
 }
 
-static void end_with_success(int number)
+static void end_with_success(int)
 {
-    (void)number;
     _Exit(EXIT_OK);
 }
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* main.c -- the decree program: finds the command, and runs it. */
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -174,10 +173,7 @@ static int main_run_words(int argc, char **argv)
     return subcommand_move_forward(argc, argv) ? run_command(argc, argv) : reject_word(argv[first]);
 }
 
-static void skip_signal(int number)
-{
-    (void)number;
-}
+static void skip_signal(int) {}
 
 /* Catches SIGXFSZ, so that a write beyond `ulimit -f` fails with EFBIG instead of ending the
  * process. It uses a handler, because SIG_IGN would be inherited by the programs that decree

@@ -76,12 +76,10 @@ bool kept_call_follows_store(struct grpc_call *call)
     return true;
 }
 
-static void kept_call_on_read(void *argument, int error, decree_slot slot, void *result)
+static void kept_call_on_read(void *argument, int error, decree_slot, void *)
 {
     struct grpc_call *call = argument;
 
-    (void)slot;
-    (void)result;
     if (kept_call_resume(call, error) && !kept_call_follows_store(call))
         call->then.read(call);
 }

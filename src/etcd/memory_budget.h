@@ -11,7 +11,6 @@
 #ifndef DECREE_ETCD_MEMORY_BUDGET_H
 #define DECREE_ETCD_MEMORY_BUDGET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "allocator.h"

@@ -13,7 +13,6 @@
 #ifndef DECREE_ETCD_METHOD_TABLE_H
 #define DECREE_ETCD_METHOD_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

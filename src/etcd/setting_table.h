@@ -15,7 +15,6 @@
 #ifndef DECREE_ETCD_SETTING_TABLE_H
 #define DECREE_ETCD_SETTING_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

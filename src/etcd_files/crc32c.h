@@ -4,7 +4,6 @@
 #ifndef DECREE_ETCD_CRC32C_H
 #define DECREE_ETCD_CRC32C_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

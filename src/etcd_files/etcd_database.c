@@ -252,11 +252,10 @@ static int take_lease(struct database_reader *reading, struct kv_bytes key, stru
     return 0;
 }
 
-static int take_alarm(struct database_reader *reading, struct kv_bytes key, struct kv_bytes value)
+static int take_alarm(struct database_reader *reading, struct kv_bytes key, struct kv_bytes)
 {
     struct two_numbers alarm = {0};
 
-    (void)value;
     if (!read_two_numbers(key, &alarm) || ++reading->database->alarm_count > ALARMS_MAX)
         return malformed(reading, "an alarm makes no sense");
     if (reading->kv != NULL && (alarm.second == ALARM_NOSPACE || alarm.second == ALARM_CORRUPT))
@@ -481,18 +480,16 @@ static int visit_contents(void *context, struct kv_bytes key, struct kv_bytes va
 
 /* ---- a third walk, which finds the page of a change that the store has refused ---- */
 
-static bool enters_changes(void *context, struct kv_bytes bucket)
+static bool enters_changes(void *, struct kv_bytes bucket)
 {
-    (void)context;
     return is_text(bucket, "key");
 }
 
-static int stop_at_contradiction(void *context, struct kv_bytes key, struct kv_bytes value)
+static int stop_at_contradiction(void *context, struct kv_bytes key, struct kv_bytes)
 {
     const struct database_reader *reading = context;
     struct kv_change change = {0};
 
-    (void)value;
     return read_revision(key, &change) && change.pair.mod_revision < reading->contradicted
                ? 0
                : DECREE_CORRUPT;

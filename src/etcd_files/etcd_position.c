@@ -21,9 +21,8 @@ static bool is_exactly(struct kv_bytes bytes, const char *name)
     return bytes.size == strlen(name) && begins_with(bytes, name);
 }
 
-static bool enters_marks(void *context, struct kv_bytes bucket)
+static bool enters_marks(void *, struct kv_bytes bucket)
 {
-    (void)context;
     return is_exactly(bucket, "meta") || is_exactly(bucket, "cluster");
 }
 
@@ -45,9 +44,8 @@ static int visit_mark(void *context, struct kv_bytes key, struct kv_bytes value)
     return 0;
 }
 
-static bool enters_data(void *context, struct kv_bytes bucket)
+static bool enters_data(void *, struct kv_bytes bucket)
 {
-    (void)context;
     return is_exactly(bucket, "key") || is_exactly(bucket, "lease") ||
            is_exactly(bucket, "authUsers");
 }

@@ -186,9 +186,8 @@ static enum outcome try_grant(const struct trial *trial, struct kv_bytes grant)
                : OUTCOME_NOTHING;
 }
 
-static void note_key(void *context, struct kv_bytes key)
+static void note_key(void *context, struct kv_bytes)
 {
-    (void)key;
     *(bool *)context = true;
 }
 

@@ -96,17 +96,15 @@ static int visit_own(void *context, struct kv_bytes key, struct kv_bytes value)
     return error;
 }
 
-static bool enters_meta(void *context, struct kv_bytes bucket)
+static bool enters_meta(void *, struct kv_bytes bucket)
 {
-    (void)context;
     return is_named(bucket, "meta");
 }
 
-static int visit_meta(void *context, struct kv_bytes key, struct kv_bytes value)
+static int visit_meta(void *context, struct kv_bytes key, struct kv_bytes)
 {
     struct extras_walk *walk = context;
 
-    (void)value;
     walk->reader->has_run_in_etcd |= is_named(key, "consistent_index");
     return 0;
 }

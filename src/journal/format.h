@@ -124,7 +124,6 @@
 #ifndef DECREE_STORE_FORMAT_H
 #define DECREE_STORE_FORMAT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

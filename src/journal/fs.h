@@ -18,7 +18,6 @@
 #ifndef DECREE_STORE_FS_H
 #define DECREE_STORE_FS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -26,9 +26,8 @@ struct system_appender {
     struct os_direct_queue queue;
 };
 
-static bool direct_is_durable(struct fs *fs, const char *directory, char *ret_kind)
+static bool direct_is_durable(struct fs *, const char *directory, char *ret_kind)
 {
-    (void)fs;
     return os_direct_is_durable(directory, ret_kind, FS_KIND_BYTES);
 }
 

@@ -24,8 +24,6 @@
 #ifndef DECREE_JOURNAL_FS_DIRECT_H
 #define DECREE_JOURNAL_FS_DIRECT_H
 
-#include <stdbool.h>
-
 #include "fs.h"
 
 #define FS_BLOCK_BYTES 4096u

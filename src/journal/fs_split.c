@@ -145,11 +145,10 @@ static struct split_appender *appender_of(struct fs_appender *appender)
     return (struct split_appender *)(void *)appender;
 }
 
-static bool split_is_durable(struct fs *fs, const char *directory, char *ret_kind)
+static bool split_is_durable(struct fs *fs, const char *, char *ret_kind)
 {
     const struct fs_split *split = split_of(fs);
 
-    (void)directory;
     return split->inner->ops->direct->is_durable(split->inner, split->segments, ret_kind);
 }
 

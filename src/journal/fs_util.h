@@ -4,8 +4,6 @@
 #ifndef DECREE_STORE_FS_UTIL_H
 #define DECREE_STORE_FS_UTIL_H
 
-#include <stdbool.h>
-
 #include "fs.h"
 #include "store_error.h"
 

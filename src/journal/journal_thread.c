@@ -42,9 +42,8 @@ static void thread_unlock(struct journal_driver *driver)
     pthread_mutex_unlock(&((struct journal_thread *)driver)->mutex);
 }
 
-static uint64_t thread_clock(struct journal_driver *driver)
+static uint64_t thread_clock(struct journal_driver *)
 {
-    (void)driver;
     return thread_now_ns();
 }
 

@@ -39,12 +39,8 @@ static int set_segments_aside(const struct directory *directory)
     return result != 0 ? result : aside_add(directory, END_MARK_NAME);
 }
 
-static int ignore_contents(void *context, const uint8_t *data, size_t size, uint64_t bytes)
+static int ignore_contents(void *, const uint8_t *, size_t, uint64_t)
 {
-    (void)context;
-    (void)data;
-    (void)size;
-    (void)bytes;
     return 0;
 }
 

@@ -4,8 +4,6 @@
 #ifndef DECREE_STORE_SEGMENT_H
 #define DECREE_STORE_SEGMENT_H
 
-#include <stdbool.h>
-
 #include "fs.h"
 #include "store_error.h"
 

@@ -4,8 +4,6 @@
 #ifndef DECREE_STORE_ERROR_H
 #define DECREE_STORE_ERROR_H
 
-#include <stdbool.h>
-
 struct store_error {
     int code;         /* decree_error: IO, CORRUPT, LOCKED, IDENTITY, VERSION, INVALID, NOMEM */
     int system_errno; /* the positive errno of the file operation that failed, or 0 */

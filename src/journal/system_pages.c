@@ -2,7 +2,6 @@
 /* system_pages.c -- implements pages.h with the operating system's memory. */
 #include "system_pages.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/mman.h>

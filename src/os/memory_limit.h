@@ -5,7 +5,6 @@
 #ifndef DECREE_OS_MEMORY_LIMIT_H
 #define DECREE_OS_MEMORY_LIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum memory_source {

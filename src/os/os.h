@@ -15,7 +15,6 @@
 #define DECREE_OS_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

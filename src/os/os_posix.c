@@ -116,36 +116,31 @@ int os_write_back(int file)
     return sync_with(fsync, file);
 }
 
-int os_open_unnamed(const char *directory)
+int os_open_unnamed(const char *)
 {
-    (void)directory;
     return -EOPNOTSUPP;
 }
 
 /* ---- no direct writes ---- */
 
-bool os_direct_is_durable(const char *directory, char *ret_kind, size_t kind_bytes)
+bool os_direct_is_durable(const char *, char *ret_kind, size_t kind_bytes)
 {
-    (void)directory;
     (void)snprintf(ret_kind, kind_bytes, "unknown");
     return false;
 }
 
-int os_direct_open(const char *path)
+int os_direct_open(const char *)
 {
-    (void)path;
     return -EINVAL;
 }
 
-bool os_direct_takes_sectors(int file)
+bool os_direct_takes_sectors(int)
 {
-    (void)file;
     return false;
 }
 
-int os_direct_set(int file, bool is_direct)
+int os_direct_set(int, bool is_direct)
 {
-    (void)file;
     return is_direct ? -EINVAL : 0;
 }
 
@@ -168,10 +163,7 @@ ssize_t os_direct_end(struct os_direct_queue *queue, bool wait)
     return -EINVAL;
 }
 
-void os_direct_release(struct os_direct_queue *queue)
-{
-    (void)queue;
-}
+void os_direct_release(struct os_direct_queue *) {}
 
 /* ---- memory ---- */
 
@@ -234,15 +226,13 @@ int os_socket(int family, int type, bool blocks)
     return -1;
 }
 
-void os_tcp_packets(int socket, uint32_t *ret_sent, uint32_t *ret_lost)
+void os_tcp_packets(int, uint32_t *ret_sent, uint32_t *ret_lost)
 {
-    (void)socket;
     *ret_sent = *ret_lost = 0;
 }
 
-uint64_t os_tcp_acked(int socket)
+uint64_t os_tcp_acked(int)
 {
-    (void)socket;
     return 0;
 }
 

@@ -4,7 +4,6 @@
 #define DECREE_OS_THREAD_UTIL_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Returns the time of the monotonic clock. */

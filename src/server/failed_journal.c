@@ -6,8 +6,7 @@
 
 #include "sudden_end.h"
 
-void failed_journal_exit(void *context, const char *text)
+void failed_journal_exit(void *, const char *text)
 {
-    (void)context;
     sudden_end(EX_IOERR, "%s; the last writes may be lost, so the process ends", text);
 }

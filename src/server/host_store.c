@@ -182,9 +182,8 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
 
 /* Flips a bit in the value of a change, for a failpoint. That is possible because the newest
  * records are in memory, and not in a read-only mapping. */
-static bool flip_value(void *context, const struct kv_change *change)
+static bool flip_value(void *, const struct kv_change *change)
 {
-    (void)context;
     if (change->pair.value.size > 0)
         *(uint8_t *)(uintptr_t)change->pair.value.data ^= 1;
     return false;

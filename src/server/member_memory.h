@@ -11,7 +11,6 @@
 #ifndef DECREE_SERVER_MEMBER_MEMORY_H
 #define DECREE_SERVER_MEMBER_MEMORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "kv.h"

@@ -9,7 +9,6 @@
 #ifndef DECREE_SERVER_SPACE_METER_H
 #define DECREE_SERVER_SPACE_METER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum space_meter_pace {

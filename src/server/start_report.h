@@ -7,7 +7,6 @@
 #ifndef DECREE_SERVER_START_REPORT_H
 #define DECREE_SERVER_START_REPORT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 

@@ -52,13 +52,10 @@ struct engine_checks store_checks_init(struct store_checks *checks, struct host_
 
 /* Is called when the alarm's command has completed. If it was lost, the next turn raises the alarm
  * again. */
-static void checks_on_raised(void *argument, int error, decree_slot slot, void *result)
+static void checks_on_raised(void *argument, int, decree_slot, void *)
 {
     struct store_checks *checks = argument;
 
-    (void)error;
-    (void)slot;
-    (void)result;
     assert(checks->is_raising);
     checks->is_raising = false;
 }

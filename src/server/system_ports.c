@@ -83,15 +83,13 @@ static void password_work_run(void *argument)
 const struct etcd_crypto system_crypto = {sha256_new,  sha256_add, sha256_end,
                                           sha256_free, system_mac, password_work_run};
 
-static uint64_t system_wall_ms(void *context)
+static uint64_t system_wall_ms(void *)
 {
-    (void)context;
     return (uint64_t)os_wall_ms();
 }
 
-static bool system_random(void *context, void *bytes, size_t size)
+static bool system_random(void *, void *bytes, size_t size)
 {
-    (void)context;
     return uv_random(NULL, NULL, bytes, size, 0, NULL) == 0;
 }
 

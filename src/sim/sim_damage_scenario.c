@@ -57,10 +57,8 @@ static bool trial_wait(const struct trial *trial)
     return true;
 }
 
-static void trial_on_done(void *argument, int error, decree_slot slot, void *result)
+static void trial_on_done(void *argument, int error, decree_slot, void *)
 {
-    (void)slot;
-    (void)result;
     ((struct trial *)argument)->open -= error == 0;
 }
 

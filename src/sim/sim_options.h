@@ -9,7 +9,6 @@
 #ifndef DECREE_SIM_OPTIONS_H
 #define DECREE_SIM_OPTIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -86,11 +86,10 @@ static void sum_save_end(void *context, void *save)
     free(save);
 }
 
-static int sum_load_next(void *context, void *load, const uint8_t *data, size_t size)
+static int sum_load_next(void *, void *load, const uint8_t *data, size_t size)
 {
     struct saved *saved = load;
 
-    (void)context;
     if (size > sizeof(saved->numbers) - saved->size)
         return DECREE_CORRUPT;
     memcpy((uint8_t *)saved->numbers + saved->size, data, size);
@@ -129,9 +128,8 @@ static void bed_on_ended(void *context, enum decree_fate fate, const char *text)
     bed_notify();
 }
 
-static void bed_send(void *context, decree_node_id to, const uint8_t *frame, size_t size)
+static void bed_send(void *, decree_node_id to, const uint8_t *frame, size_t size)
 {
-    (void)context;
     for (int at = 0; at < PLACES; at++)
         if (decree_transport_address(bed.places[at].transport) == to)
             decree_transport_deliver(bed.places[at].transport, frame, size);
@@ -371,9 +369,8 @@ int bed_setup(void **state)
     return 0;
 }
 
-int bed_teardown(void **state)
+int bed_teardown(void **)
 {
-    (void)state;
     for (int at = 0; at < PLACES; at++)
         bed_erase(at);
     for (int at = 0; at < PLACES; at++)

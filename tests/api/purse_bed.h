@@ -272,9 +272,8 @@ static inline int remove_entry(const char *path, const struct stat *status, int 
     return remove(path);
 }
 
-static inline int tear_down(void **state)
+static inline int tear_down(void **)
 {
-    (void)state;
     for (int at = 0; at < PLACES; at++)
         stop(at);
     decree_hub_free(bed.hub);

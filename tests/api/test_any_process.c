@@ -184,21 +184,18 @@ static void with_few_threads(int variant)
     use_and_close(101);
 }
 
-static void closed_descriptors(void **state)
+static void closed_descriptors(void **)
 {
-    (void)state;
     run_trials(with_closed_descriptors, 4);
 }
 
-static void an_unread_log(void **state)
+static void an_unread_log(void **)
 {
-    (void)state;
     run_trials(with_unread_log, 2);
 }
 
-static void few_threads(void **state)
+static void few_threads(void **)
 {
-    (void)state;
     run_trials(with_few_threads, 2);
 }
 

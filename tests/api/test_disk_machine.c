@@ -89,18 +89,16 @@ static int sync_files(void *context)
     return ++place->syncs == place->failing_sync ? DECREE_IO : error;
 }
 
-static const char *explain(void *context)
+static const char *explain(void *)
 {
-    (void)context;
     return "the disk is\non fire";
 }
 
 /* ---- the fixture ---- */
 
 /* Prints errors, and counts the warnings about a failed save. */
-static void on_line(void *context, enum decree_log_level level, const char *line)
+static void on_line(void *, enum decree_log_level level, const char *line)
 {
-    (void)context;
     if (level == DECREE_LOG_ERROR)
         (void)fprintf(stderr, "%s\n", line);
     save_warnings += strstr(line, "machine_cannot_save") != NULL && strstr(line, "on fire") != NULL;
@@ -164,9 +162,8 @@ static void run(const char *program, const char *option, const char *first, cons
     assert_int_equal(status, 0);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     snprintf(directory, sizeof(directory), "/tmp/decree-disk-XXXXXX");
     assert_non_null(mkdtemp(directory));
     assert_int_equal(decree_hub_new(&hub), 0);
@@ -194,9 +191,8 @@ static void open_gate(void)
     shut_gate = NULL;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     open_gate(); /* a failed test may have left apply blocked */
     for (int at = 0; at < PLACES; at++)
         close_node(at);
@@ -273,11 +269,10 @@ static const char *await_fate(int at, enum decree_fate fate)
 
 /* ---- one member ---- */
 
-static void a_restart_brings_only_later_commands(void **state)
+static void a_restart_brings_only_later_commands(void **)
 {
     uint64_t count;
 
-    (void)state;
     open_node(0);
     cut_journal(0);
     count = propose(0, 1);
@@ -298,11 +293,10 @@ static void a_restart_brings_only_later_commands(void **state)
     assert_int_equal(read_ledger(0).count, count + 1);
 }
 
-static void a_failure_ends_the_node_with_its_reason(void **state)
+static void a_failure_ends_the_node_with_its_reason(void **)
 {
     int system_errno;
 
-    (void)state;
     open_node(0);
     assert_int_equal(propose(0, 1), 1);
     places[0].fails = true;
@@ -320,9 +314,8 @@ static void a_failure_ends_the_node_with_its_reason(void **state)
     assert_int_equal(read_ledger(0).count, 2);
 }
 
-static void files_of_another_history_are_refused(void **state)
+static void files_of_another_history_are_refused(void **)
 {
-    (void)state;
     open_node(0);
     assert_int_equal(propose(0, 1), 1);
     close_node(0);
@@ -359,9 +352,8 @@ static void *apply_nothing(void *context, decree_slot slot, const uint8_t *data,
     return context;
 }
 
-static int save_a_word(void *context, void **ret_data, size_t *ret_size)
+static int save_a_word(void *, void **ret_data, size_t *ret_size)
 {
-    (void)context;
     *ret_data = strdup("word");
     *ret_size = 4;
     return 0;
@@ -384,9 +376,8 @@ static int open_in_memory(int at)
     return decree_node_open(&places[at].node, &options, &why);
 }
 
-static void the_checkpoint_of_another_kind_of_machine_is_refused(void **state)
+static void the_checkpoint_of_another_kind_of_machine_is_refused(void **)
 {
-    (void)state;
     open_node(0);
     cut_journal(0);
     close_node(0);
@@ -407,14 +398,13 @@ static void the_checkpoint_of_another_kind_of_machine_is_refused(void **state)
 /* In a forked child, the library closes the descriptor of its lock file. After the node is
  * closed, the program may open the same file and get the same descriptor. The library must leave
  * that one open. */
-static void a_child_keeps_the_programs_own_files(void **state)
+static void a_child_keeps_the_programs_own_files(void **)
 {
     int files[32], status;
     struct stat found;
     char path[96];
     pid_t child;
 
-    (void)state;
     open_node(0);
     close_node(0);
     snprintf(path, sizeof(path), "%s/lock", places[0].data_dir);
@@ -432,16 +422,15 @@ static void a_child_keeps_the_programs_own_files(void **state)
         close(files[i]);
 }
 
-static void a_member_without_threads_applies_on_its_loop(void **state)
+static void a_member_without_threads_applies_on_its_loop(void **)
 {
-    (void)state;
     assert_int_equal(open_with(0, false), 0);
     assert_int_equal(decree_node_propose(places[0].node, "x", 1, count_done, NULL), 0);
     WAIT_UNTIL(decree_member_run(places[0].node) >= 0 && completed == 1);
     assert_true(pthread_equal(places[0].thread, pthread_self()));
 }
 
-static void a_group_may_have_a_machine_on_disk(void **state)
+static void a_group_may_have_a_machine_on_disk(void **)
 {
     struct decree_disk_machine machine = ledger_machine;
     struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
@@ -453,7 +442,6 @@ static void a_group_may_have_a_machine_on_disk(void **state)
                                             .hub = hub};
     struct decree_groups *groups;
 
-    (void)state;
     machine.context = &places[0];
     for (uint64_t start = 0; start < 2; start++) {
         assert_int_equal(decree_groups_open(&groups, &process, NULL), 0);
@@ -470,12 +458,11 @@ static void a_group_may_have_a_machine_on_disk(void **state)
 
 /* ---- three members ---- */
 
-static void a_stuck_machine_holds_up_only_its_own_requests(void **state)
+static void a_stuck_machine_holds_up_only_its_own_requests(void **)
 {
     uint64_t messages;
     int stuck, other;
 
-    (void)state;
     open_three();
     assert_int_equal(propose(0, 1), 1);
     WAIT_UNTIL((stuck = (int)metrics(0).leader - 1) >= 0);
@@ -503,11 +490,10 @@ static void a_stuck_machine_holds_up_only_its_own_requests(void **state)
     assert_int_equal(read_ledger(stuck).count, FLOOD + 2);
 }
 
-static void lost_and_wrong_states_are_replaced(void **state)
+static void lost_and_wrong_states_are_replaced(void **)
 {
     struct ledger right;
 
-    (void)state;
     open_three();
     cut_journal(2);
     close_node(2);
@@ -528,9 +514,8 @@ static void lost_and_wrong_states_are_replaced(void **state)
     assert_int_equal(propose(2, 1), right.count + 1);
 }
 
-static void foreign_files_are_exchanged_or_moved_away(void **state)
+static void foreign_files_are_exchanged_or_moved_away(void **)
 {
-    (void)state;
     open_three();
     cut_journal(2);
     (void)read_ledger(1);
@@ -570,11 +555,10 @@ static struct ledger leave_files_ahead_of_log(void)
 }
 
 /* Only n3 has the state, and only n1 has the log. */
-static void files_ahead_of_their_log_replace_lost_ones(void **state)
+static void files_ahead_of_their_log_replace_lost_ones(void **)
 {
     struct ledger right = leave_files_ahead_of_log();
 
-    (void)state;
     assert_int_equal(unlink(places[0].file), 0);
     open_node(0);
     open_node(2);
@@ -586,11 +570,10 @@ static void files_ahead_of_their_log_replace_lost_ones(void **state)
 }
 
 /* A recovered cluster decides other commands in the slots that the log has lacked. */
-static void files_ahead_of_their_log_leave_no_note(void **state)
+static void files_ahead_of_their_log_leave_no_note(void **)
 {
     struct ledger lost;
 
-    (void)state;
     places[2].digest = ledger_digest;
     lost = leave_files_ahead_of_log();
     assert_int_equal(unlink(places[2].file), 0);
@@ -601,11 +584,10 @@ static void files_ahead_of_their_log_leave_no_note(void **state)
 }
 
 /* The machine's thread hands over at most 1 MiB at a time. */
-static void a_state_of_several_pieces_arrives_whole(void **state)
+static void a_state_of_several_pieces_arrives_whole(void **)
 {
     struct ledger right, copied;
 
-    (void)state;
     open_three();
     for (unsigned sent = 0; sent < 2 * FLOOD; sent++) {
         WAIT_UNTIL(sent - completed < 1000);
@@ -626,9 +608,8 @@ static void a_state_of_several_pieces_arrives_whole(void **state)
     assert_int_equal(copied.sum, right.sum);
 }
 
-static void a_save_that_fails_is_not_taken_for_a_whole_state(void **state)
+static void a_save_that_fails_is_not_taken_for_a_whole_state(void **)
 {
-    (void)state;
     open_three();
     cut_journal(2);
     close_node(2);

@@ -55,9 +55,8 @@ int __wrap_fdatasync(int file)
     return errno != 0 ? -1 : __real_fdatasync(file);
 }
 
-int __wrap_statfs(const char *path, struct statfs *status)
+int __wrap_statfs(const char *, struct statfs *status)
 {
-    (void)path;
     *status = (struct statfs){.f_type = FUSE_MAGIC};
     return 0;
 }
@@ -117,15 +116,13 @@ static void on_ended(void *context, enum decree_fate fate, const char *text)
     uv_sem_post(&program.ended);
 }
 
-static void on_line(void *context, enum decree_log_level level, const char *line)
+static void on_line(void *, enum decree_log_level level, const char *line)
 {
-    (void)context;
     program.errors_logged += level == DECREE_LOG_ERROR && strstr(line, "node_failed") == line;
 }
 
-static void on_delivered(void *argument, int error)
+static void on_delivered(void *, int error)
 {
-    (void)argument;
     program.error = error;
     uv_sem_post(&program.done);
 }
@@ -141,9 +138,8 @@ static void ignore_done(void *argument, int error, decree_slot slot, void *resul
     (void)argument, (void)error, (void)slot, (void)result;
 }
 
-static void on_entered(void *argument, int error, uint64_t index)
+static void on_entered(void *argument, int error, uint64_t)
 {
-    (void)index;
     on_delivered(argument, error);
 }
 
@@ -178,9 +174,8 @@ static void check_failure(struct decree_node *node, int wanted_errno, const char
     assert_int_equal(decree_node_read(node, on_done, NULL), DECREE_CLOSED);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     memset(&program, 0, sizeof(program));
     sync_errno = 0;
     memcpy(program.folder, "failures-XXXXXX", sizeof("failures-XXXXXX"));
@@ -201,19 +196,17 @@ static int remove_entry(const char *path, const struct stat *status, int kind, s
     return remove(path);
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     uv_sem_destroy(&program.done);
     uv_sem_destroy(&program.ended);
     return nftw(program.folder, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
 }
 
-static void test_a_node_ends_when_its_folder_is_emptied(void **state)
+static void test_a_node_ends_when_its_folder_is_emptied(void **)
 {
     struct decree_node *node;
 
-    (void)state;
     assert_int_equal(decree_node_open(&node, &program.options, NULL), 0);
     assert_int_equal(outcome_of(decree_node_read(node, on_done, NULL)), 0);
     while (nftw(program.folder, remove_entry, 4, FTW_DEPTH | FTW_PHYS) != 0)
@@ -223,11 +216,10 @@ static void test_a_node_ends_when_its_folder_is_emptied(void **state)
     decree_node_close(node);
 }
 
-static void test_a_node_renews_its_files_after_the_program_has_left_its_directory(void **state)
+static void test_a_node_renews_its_files_after_the_program_has_left_its_directory(void **)
 {
     struct decree_node *node;
 
-    (void)state;
     assert_int_equal(decree_node_open(&node, &program.options, NULL), 0);
     assert_int_equal(chdir(program.folder), 0);
     assert_int_equal(unlink("lock"), 0);
@@ -240,11 +232,10 @@ static void test_a_node_renews_its_files_after_the_program_has_left_its_director
 
 /* ---- a failed sync ---- */
 
-static void test_a_node_ends_and_can_be_opened_again(void **state)
+static void test_a_node_ends_and_can_be_opened_again(void **)
 {
     struct decree_node *node;
 
-    (void)state;
     assert_int_equal(decree_node_open(&node, &program.options, NULL), 0);
     for (unsigned i = 0; i < 10; i++) {
         unsigned before = syncs;
@@ -268,12 +259,11 @@ static void test_a_node_ends_and_can_be_opened_again(void **state)
     decree_node_close(node);
 }
 
-static void test_a_log_ends_its_waits(void **state)
+static void test_a_log_ends_its_waits(void **)
 {
     struct decree_log_options options = {.node = program.options};
     struct decree_log *log;
 
-    (void)state;
     assert_int_equal(decree_log_open(&log, &options, NULL), 0);
     assert_int_equal(outcome_of(decree_log_propose(log, 1, "a", 1, on_entered, NULL)), 0);
     sync_errno = EIO;
@@ -284,12 +274,11 @@ static void test_a_log_ends_its_waits(void **state)
     decree_log_close(log);
 }
 
-static void test_a_broadcast_loses_its_message(void **state)
+static void test_a_broadcast_loses_its_message(void **)
 {
     struct decree_broadcast_options options = {.node = program.options, .deliver = deliver};
     struct decree_broadcast *broadcast;
 
-    (void)state;
     assert_int_equal(decree_broadcast_open(&broadcast, &options, NULL), 0);
     assert_int_equal(outcome_of(decree_broadcast_send(broadcast, "a", 1, on_delivered, NULL)), 0);
     sync_errno = EIO;
@@ -312,11 +301,10 @@ static void flood_without_memory(void *argument, int error, decree_slot slot, vo
         assert_int_equal(decree_node_propose(argument, "a", 1, ignore_done, NULL), 0);
 }
 
-static void test_a_journal_without_memory_ends_the_node(void **state)
+static void test_a_journal_without_memory_ends_the_node(void **)
 {
     struct decree_node *node;
 
-    (void)state;
     assert_int_equal(decree_node_open(&node, &program.options, NULL), 0);
     assert_int_equal(decree_node_read(node, flood_without_memory, node), 0);
     check_failure(node, ENOMEM, "the journal is out of memory");
@@ -324,14 +312,13 @@ static void test_a_journal_without_memory_ends_the_node(void **state)
     assert_int_equal(program.applied, 0);
 }
 
-static void test_a_log_without_memory_ends_and_skips_no_item(void **state)
+static void test_a_log_without_memory_ends_and_skips_no_item(void **)
 {
     static const uint8_t large[LARGE_BYTES];
     struct decree_log_options options = {.node = program.options};
     size_t bytes = LARGE_BYTES;
     struct decree_log *log;
 
-    (void)state;
     assert_int_equal(decree_log_open(&log, &options, NULL), 0);
     assert_int_equal(outcome_of(decree_log_propose(log, 1, "a", 1, on_entered, NULL)), 0);
     assert_int_equal(outcome_of(decree_node_read(decree_log_node(log), take_large_blocks, &bytes)),
@@ -351,7 +338,7 @@ static void test_a_log_without_memory_ends_and_skips_no_item(void **state)
 
 /* A large message of another member arrives before that member's earlier messages. The broadcast
  * must keep a copy of it, and the allocation for that copy fails. */
-static void test_a_broadcast_without_memory_ends(void **state)
+static void test_a_broadcast_without_memory_ends(void **)
 {
     static uint8_t command[ENVELOPE_BYTES_MAX + LARGE_BYTES];
     struct decree_broadcast_options options = {.node = program.options, .deliver = deliver};
@@ -360,7 +347,6 @@ static void test_a_broadcast_without_memory_ends(void **state)
     struct decree_broadcast *broadcast;
     struct decree_node *node;
 
-    (void)state;
     assert_int_equal(decree_broadcast_open(&broadcast, &options, NULL), 0);
     node = decree_broadcast_node(broadcast);
     assert_int_equal(outcome_of(decree_broadcast_read(broadcast, take_large_blocks, &bytes)), 0);
@@ -373,7 +359,7 @@ static void test_a_broadcast_without_memory_ends(void **state)
 }
 
 /* A member that lacked the early message would never deliver it, nor any later one of its origin. */
-static void test_a_broadcast_without_memory_loads_no_partial_state(void **state)
+static void test_a_broadcast_without_memory_loads_no_partial_state(void **)
 {
     struct envelope early = {.origin = 2, .incarnation = 1, .sequence = 2};
     struct holdback_load *load = holdback_load_new();
@@ -383,7 +369,6 @@ static void test_a_broadcast_without_memory_loads_no_partial_state(void **state)
     size_t size;
     int error;
 
-    (void)state;
     holdback_init(&holdback);
     assert_true(holdback_take_in(&holdback, data, envelope_write(&early, data)));
     save = holdback_save_new(&holdback);

@@ -69,9 +69,8 @@ int __wrap_node_watch_order(void *watch, uint32_t version, uint64_t timeout_ms,
 }
 
 /* Syncs are skipped, because no test here loses power. They fail while syncs_fail is set. */
-int __wrap_fdatasync(int file)
+int __wrap_fdatasync(int)
 {
-    (void)file;
     errno = EIO;
     return syncs_fail ? -1 : 0;
 }
@@ -192,11 +191,10 @@ static void expect_names(int at, const char *expected)
     assert_string_equal(names, expected);
 }
 
-static void test_groups_are_apart_and_survive_a_restart(void **state)
+static void test_groups_are_apart_and_survive_a_restart(void **)
 {
     struct shard again = {.node = NULL};
 
-    (void)state;
     open_everywhere(as, "a");
     open_everywhere(bs, "../B");
     assert_int_equal(try_open(0, &again, "a", NULL, false), DECREE_CONFLICT);
@@ -215,9 +213,8 @@ static void test_groups_are_apart_and_survive_a_restart(void **state)
     assert_int_equal(read_count(&bs[0]), 1);
 }
 
-static void test_a_group_that_is_made_again_is_empty(void **state)
+static void test_a_group_that_is_made_again_is_empty(void **)
 {
-    (void)state;
     open_everywhere(as, "a");
     propose(&as[0]);
     assert_int_equal(decree_group_remove(processes[0], "a", NULL), DECREE_CONFLICT);
@@ -259,11 +256,10 @@ static void make_second_life(void)
 }
 
 /* A removal must record which life has ended. Otherwise an empty member could vote in it again. */
-static void test_a_group_of_unknown_life_is_not_removed(void **state)
+static void test_a_group_of_unknown_life_is_not_removed(void **)
 {
     static const char *const files[] = {"a.group/life", "a.removed"};
 
-    (void)state;
     make_second_life();
     for (size_t i = 0; i < 2; i++) {
         struct stat whole;
@@ -307,25 +303,22 @@ static void check_half_removed(const char *file)
     assert_true(removed.st_size > 0); /* An empty file stands for the first life. */
 }
 
-static void test_a_half_removed_group_waits_for_its_life(void **state)
+static void test_a_half_removed_group_waits_for_its_life(void **)
 {
-    (void)state;
     check_half_removed("a.group/life");
 }
 
-static void test_a_half_removed_group_waits_for_its_former_life(void **state)
+static void test_a_half_removed_group_waits_for_its_former_life(void **)
 {
-    (void)state;
     check_half_removed("a.removed");
 }
 
 /* An open completes a removal that has failed. The new group takes nothing from the old one. */
-static void test_a_half_removed_group_leaves_no_settings(void **state)
+static void test_a_half_removed_group_leaves_no_settings(void **)
 {
     struct decree_member_list list;
     FILE *mark;
 
-    (void)state;
     as[0].token = "old";
     open_alone_and_close();
     mark = fopen(path_of("a.group/removing"), "w");
@@ -338,9 +331,8 @@ static void test_a_half_removed_group_leaves_no_settings(void **state)
     assert_int_equal(list.count, PROCESSES);
 }
 
-static void test_a_failed_removal_holds_up_no_other_group(void **state)
+static void test_a_failed_removal_holds_up_no_other_group(void **)
 {
-    (void)state;
     open_alone_and_close();
     assert_int_equal(mkdir(path_of("a.group/copy"), 0700), 0);
     assert_int_equal(decree_group_remove(processes[0], "a", NULL), DECREE_IO);
@@ -361,13 +353,12 @@ static int fail_to_list(struct fs *fs, const char *path,
     return -EIO;
 }
 
-static void test_an_unreadable_group_does_not_count_as_removed(void **state)
+static void test_an_unreadable_group_does_not_count_as_removed(void **)
 {
     struct fs_ops ops = *fs_system()->ops;
     struct fs fs = {&ops};
     struct store_error error;
 
-    (void)state;
     open_alone_and_close();
     ops.list = fail_to_list;
     assert_int_equal(
@@ -377,9 +368,8 @@ static void test_an_unreadable_group_does_not_count_as_removed(void **state)
 }
 
 /* The peers have never seen n3 run, so only n3 knows that it may have voted. */
-static void test_a_founder_cannot_join_the_group_that_it_has_removed(void **state)
+static void test_a_founder_cannot_join_the_group_that_it_has_removed(void **)
 {
-    (void)state;
     assert_int_equal(try_open(2, &as[2], "a", NULL, false), 0);
     decree_node_close(as[2].node);
     assert_int_equal(decree_group_remove(processes[2], "a", NULL), 0);
@@ -406,9 +396,8 @@ static void make_again(int at, const char *token)
 /* Three groups get the name "a", one after the other. n2 ends up in the second, and n3 in the
  * third. Both processes have removed exactly one group of that name, so only the token shows
  * that their groups differ. */
-static void test_a_token_tells_groups_of_one_name_apart(void **state)
+static void test_a_token_tells_groups_of_one_name_apart(void **)
 {
-    (void)state;
     open_everywhere(as, "a");
     propose(&as[2]);
     make_again(0, "second");
@@ -483,14 +472,10 @@ static int stored_save_next(void *context, uint8_t *data, size_t size, size_t *r
 }
 /* NOLINTEND(readability-non-const-parameter) */
 
-static void stored_save_end(void *context)
-{
-    (void)context;
-}
+static void stored_save_end(void *) {}
 
-static int stored_load_begin(void *context)
+static int stored_load_begin(void *)
 {
-    (void)context;
     return DECREE_IO;
 }
 
@@ -527,12 +512,11 @@ static void open_stored(int at, struct shard *shard, const char *name)
 
 /* A half-created group does not know its members yet. If it were listed, a program that opens
  * all listed groups would fail. */
-static void test_a_crash_in_the_first_open_leaves_no_group(void **state)
+static void test_a_crash_in_the_first_open_leaves_no_group(void **)
 {
     struct shard first = {.is_copied = true};
     char path[96];
 
-    (void)state;
     open_stored(0, &first, "a");
     decree_node_close(first.node);
     assert_int_equal(decree_group_remove(processes[0], "a", NULL), 0);
@@ -547,11 +531,10 @@ static void test_a_crash_in_the_first_open_leaves_no_group(void **state)
     propose(&bs[0]);
 }
 
-static void test_machines_on_disk_share_threads_and_sleep(void **state)
+static void test_machines_on_disk_share_threads_and_sleep(void **)
 {
     uv_sem_t gate;
 
-    (void)state;
     assert_int_equal(uv_sem_init(&gate, 0), 0);
     bs[0].gate = &gate;
     for (int i = 0; i < PROCESSES; i++) {
@@ -573,11 +556,10 @@ static void test_machines_on_disk_share_threads_and_sleep(void **state)
     assert_int_equal(read_count(&as[0]), 2);
 }
 
-static void test_a_sleeping_group_replaces_its_leader(void **state)
+static void test_a_sleeping_group_replaces_its_leader(void **)
 {
     int leader = 0;
 
-    (void)state;
     open_everywhere(as, "a");
     propose(&as[0]);
     WAIT_UNTIL(awake(0) + awake(1) + awake(2) == 0);
@@ -591,9 +573,8 @@ static void test_a_sleeping_group_replaces_its_leader(void **state)
 
 /* The member reaches nobody, so it cannot lead. The first timeout is long enough for an idle group
  * to fall asleep. */
-static void test_a_hand_over_can_be_repeated_after_its_timeout(void **state)
+static void test_a_hand_over_can_be_repeated_after_its_timeout(void **)
 {
-    (void)state;
     assert_int_equal(try_open(0, &as[0], "a", NULL, false), 0);
     for (int i = 0; i < 5; i++)
         assert_int_equal(decree_node_hand_over_wait(as[0].node, 1, i == 0 ? 1000 : 5), DECREE_LOST);
@@ -604,11 +585,10 @@ static void ignore_outcome(void *argument, int error, decree_slot slot, void *re
     (void)argument, (void)error, (void)slot, (void)result;
 }
 
-static void test_a_blocked_machine_holds_up_no_other_group(void **state)
+static void test_a_blocked_machine_holds_up_no_other_group(void **)
 {
     uv_sem_t gate;
 
-    (void)state;
     assert_int_equal(uv_sem_init(&gate, 0), 0);
     as[0].gate = &gate;
     open_everywhere(as, "a");
@@ -622,9 +602,8 @@ static void test_a_blocked_machine_holds_up_no_other_group(void **state)
     uv_sem_destroy(&gate);
 }
 
-static void on_changed(void *argument, int error, decree_node_id added, const char *text)
+static void on_changed(void *argument, int error, decree_node_id, const char *text)
 {
-    (void)added;
     if (error != 0)
         print_message("%s\n", text);
     *(atomic_int *)argument = error == 0 ? 1 : strstr(text, "no member 'n9'") != NULL ? 2 : 3;
@@ -638,7 +617,7 @@ static bool is_changing(const struct shard *shard)
     return list.changing;
 }
 
-static void test_a_group_has_its_own_members(void **state)
+static void test_a_group_has_its_own_members(void **)
 {
     struct decree_change add = {.kind = DECREE_CHANGE_ADD, .to = "n3"};
     struct decree_change unknown = {.kind = DECREE_CHANGE_ADD, .to = "n9"};
@@ -646,7 +625,6 @@ static void test_a_group_has_its_own_members(void **state)
     atomic_int outcome = 0;
     const char *text;
 
-    (void)state;
     for (int i = 0; i < 2; i++)
         assert_int_equal(try_open(i, &as[i], "a", "n1,n2", false), 0);
     propose(&as[0]);
@@ -681,9 +659,8 @@ static void test_a_group_has_its_own_members(void **state)
 
 /* The test closes a group to cause a sync, because ordinary writes may be direct ones, which
  * need none. */
-static void test_a_failed_sync_ends_all_groups(void **state)
+static void test_a_failed_sync_ends_all_groups(void **)
 {
-    (void)state;
     open_everywhere(as, "a");
     assert_int_equal(try_open(0, &bs[0], "b", "n1", false), 0);
     propose(&as[0]);
@@ -700,12 +677,11 @@ static void test_a_failed_sync_ends_all_groups(void **state)
     assert_int_equal(read_count(&bs[0]), 1);
 }
 
-static void test_only_an_open_group_needs_its_folder(void **state)
+static void test_only_an_open_group_needs_its_folder(void **)
 {
     char away[512];
     const char *text;
 
-    (void)state;
     assert_int_equal(try_open(0, &bs[0], "b", "n1", false), 0);
     assert_int_equal(try_open(0, &as[0], "a", "n1", false), 0);
     propose(&as[0]);
@@ -717,11 +693,10 @@ static void test_only_an_open_group_needs_its_folder(void **state)
     assert_non_null(strstr(text, "/a.group"));
 }
 
-static void test_a_process_needs_its_notes(void **state)
+static void test_a_process_needs_its_notes(void **)
 {
     const char *text = "";
 
-    (void)state;
     assert_int_equal(try_open(0, &as[0], "a", "n1", false), 0);
     propose(&as[0]);
     /* The process may be writing a new file just now, so each one is deleted. */
@@ -742,17 +717,15 @@ static void fail_group_a(void)
     (void)decree_node_metrics(as[0].node, &metrics);
 }
 
-static void note_outcome(void *argument, int error, const char *text)
+static void note_outcome(void *argument, int error, const char *)
 {
-    (void)text;
     *(atomic_int *)argument = error;
 }
 
-static void test_an_order_that_meets_a_failed_sync_is_answered(void **state)
+static void test_an_order_that_meets_a_failed_sync_is_answered(void **)
 {
     static atomic_int outcome;
 
-    (void)state;
     assert_int_equal(try_open(0, &as[0], "a", "n1", false), 0);
     assert_int_equal(try_open(0, &bs[0], "b", "n1", false), 0);
     propose(&as[0]);
@@ -769,14 +742,13 @@ static void test_an_order_that_meets_a_failed_sync_is_answered(void **state)
 }
 
 /* A process has no list of members, because each of its groups has its own. */
-static void test_a_process_gives_out_no_roster(void **state)
+static void test_a_process_gives_out_no_roster(void **)
 {
     static const char question[] = "GET /roster HTTP/1.1\r\nHost: n1\r\n\r\n";
     struct sockaddr_in address;
     char answer[sizeof("HTTP/1.1 503")] = "";
     int client = socket(AF_INET, SOCK_STREAM, 0);
 
-    (void)state;
     open_everywhere(as, "a");
     assert_int_equal(uv_ip4_addr("127.0.0.1", (int)ports[0], &address), 0);
     assert_int_equal(connect(client, (struct sockaddr *)&address, sizeof(address)), 0);
@@ -788,12 +760,11 @@ static void test_a_process_gives_out_no_roster(void **state)
 }
 
 /* The messages for the new member are dropped, so it never becomes a voter. */
-static void test_a_process_without_a_network_goes_on_alone(void **state)
+static void test_a_process_without_a_network_goes_on_alone(void **)
 {
     struct decree_change change = {.kind = DECREE_CHANGE_ADD, .to = "n2"};
     struct decree_member_list list;
 
-    (void)state;
     close_process(0);
     (void)snprintf(cluster, sizeof(cluster), "n1");
     open_process(0);
@@ -846,11 +817,10 @@ static void open_large(int at)
 
 /* The commands fill the window of a link several times, and the state is more than a checkpoint
  * leaves in the system's cache. */
-static void test_commands_and_states_may_be_large(void **state)
+static void test_commands_and_states_may_be_large(void **)
 {
     static const char command[600000];
 
-    (void)state;
     for (int i = 0; i < PROCESSES; i++)
         open_large(i);
     for (int i = 0; i < 6; i++)
@@ -867,9 +837,8 @@ static void test_commands_and_states_may_be_large(void **state)
     assert_true(as[0].has_loaded);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-    (void)state;
     for (int i = 0; i < PROCESSES; i++)
         ports[i] = free_port();
     (void)snprintf(root, sizeof(root), "/tmp/decree-groups-XXXXXX");
@@ -889,9 +858,8 @@ static int remove_entry(const char *path, const struct stat *status, int kind, s
     return remove(path);
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-    (void)state;
     for (int i = 0; i < PROCESSES; i++)
         close_process(i);
     return nftw(root, remove_entry, 8, FTW_DEPTH | FTW_PHYS);

@@ -59,9 +59,8 @@ int __wrap_os_reserve(int file, uint64_t bytes);
 int __real_os_reserve(int file, uint64_t bytes);
 
 /* Syncs are skipped, because no test here loses power. */
-int __wrap_fdatasync(int file)
+int __wrap_fdatasync(int)
 {
-    (void)file;
     return 0;
 }
 
@@ -103,12 +102,11 @@ static void wait_a_little(uint64_t began_ns)
     uv_mutex_unlock(&lock);
 }
 
-static void keep_line(void *context, enum decree_log_level level, const char *line)
+static void keep_line(void *context, enum decree_log_level, const char *line)
 {
     struct process *process = context;
     size_t used;
 
-    (void)level;
     uv_mutex_lock(&lock);
     used = strlen(process->log);
     (void)snprintf(process->log + used, sizeof(process->log) - used, "%s\n", line);
@@ -278,21 +276,18 @@ static void lose_a_disk_that_has_one_of_two_copies(bool is_holder_running)
     assert_int_equal(read_count(2, 1), 2);
 }
 
-static void test_a_wiped_process_founds_no_group_that_a_peer_has_closed(void **state)
+static void test_a_wiped_process_founds_no_group_that_a_peer_has_closed(void **)
 {
-    (void)state;
     lose_a_disk_that_has_one_of_two_copies(true);
 }
 
-static void test_a_wiped_process_founds_no_group_that_a_silent_peer_may_have(void **state)
+static void test_a_wiped_process_founds_no_group_that_a_silent_peer_may_have(void **)
 {
-    (void)state;
     lose_a_disk_that_has_one_of_two_copies(false);
 }
 
-static void test_closed_groups_expose_a_wiped_process_and_new_groups_work(void **state)
+static void test_closed_groups_expose_a_wiped_process_and_new_groups_work(void **)
 {
-    (void)state;
     /* Under a sanitizer, a busy machine cannot serve the quick timers of so many groups, and their elections never end. */
     heartbeat_ms = 100;
     for (int at = 0; at < 3; at++) {
@@ -340,9 +335,8 @@ static void open_the_group_at_a_wiped_n2_and_at_n3(void)
     }
 }
 
-static void test_a_group_that_is_founded_twice_keeps_both_histories(void **state)
+static void test_a_group_that_is_founded_twice_keeps_both_histories(void **)
 {
-    (void)state;
     begin_with_two_processes();
     open_the_group_at_a_wiped_n2_and_at_n3();
     propose(2, 0);
@@ -370,14 +364,13 @@ static void on_written(void *argument, const struct decree_register_answer *answ
 
 /* A group writes a register before it has decided any command. That is possible because a
  * register needs no leader, and without n1 the first election comes late. */
-static void test_a_group_that_has_only_written_a_register_is_told_from_a_second_one(void **state)
+static void test_a_group_that_has_only_written_a_register_is_told_from_a_second_one(void **)
 {
     static atomic_int outcome;
     struct decree_register_request request = {.operation = DECREE_REGISTER_SET,
                                               .key = {(const uint8_t *)"k", 1},
                                               .value = decree_value_copy("v", 1)};
 
-    (void)state;
     for (int at = 0; at < PROCESSES; at++)
         wipe(at);
     for (int at = 1; at < 3; at++) {
@@ -411,17 +404,15 @@ static void expect_no_second_founding(void)
     assert_int_equal(read_count(2, 0), 1);
 }
 
-static void test_processes_that_wait_for_founders_found_no_group_twice(void **state)
+static void test_processes_that_wait_for_founders_found_no_group_twice(void **)
 {
-    (void)state;
     begin_with_two_processes();
     waits_for_founders = true;
     expect_no_second_founding();
 }
 
-static void test_a_process_exposes_a_disk_that_it_knows_from_another(void **state)
+static void test_a_process_exposes_a_disk_that_it_knows_from_another(void **)
 {
-    (void)state;
     begin_with_two_processes();
     close_process(1);
     open_process(2);
@@ -434,9 +425,8 @@ static void test_a_process_exposes_a_disk_that_it_knows_from_another(void **stat
 
 /* ---- a full disk ---- */
 
-static void test_a_process_starts_on_a_full_disk_and_removes_a_group(void **state)
+static void test_a_process_starts_on_a_full_disk_and_removes_a_group(void **)
 {
-    (void)state;
     for (int group = 0; group < 2; group++)
         assert_int_equal(try_open(0, group, "n1", false), 0);
     /* Remove g1 and create it again, so that its later removal on the full disk is the second
@@ -464,9 +454,8 @@ static void test_a_process_starts_on_a_full_disk_and_removes_a_group(void **stat
 }
 
 /* The closed group's own journal has no room for its last records, so it cannot finish closing. */
-static void test_a_group_that_waits_for_room_can_be_removed(void **state)
+static void test_a_group_that_waits_for_room_can_be_removed(void **)
 {
-    (void)state;
     for (int group = 0; group < 2; group++) {
         assert_int_equal(try_open(0, group, "n1", false), 0);
         propose(0, group);
@@ -491,11 +480,10 @@ static void test_a_group_that_waits_for_room_can_be_removed(void **state)
 
 /* The process must retry a failed first write of the file groups/process. No peer runs, so no
  * message prompts it. */
-static void test_the_first_write_of_the_notes_is_repeated(void **state)
+static void test_the_first_write_of_the_notes_is_repeated(void **)
 {
     char path[96];
 
-    (void)state;
     for (int at = 0; at < PROCESSES; at++)
         close_process(at);
     (void)snprintf(path, sizeof(path), "%s/groups/process", processes[0].folder);
@@ -521,9 +509,8 @@ static void change(int at, struct decree_change wish)
 
 /* While n1 is down, the group moves to n4 alone. n1 has never heard of n4, and must still learn
  * that it was removed. */
-static void test_a_member_that_has_missed_all_moves_is_told(void **state)
+static void test_a_member_that_has_missed_all_moves_is_told(void **)
 {
-    (void)state;
     make_groups(1);
     close_process(0);
     change(1, (struct decree_change){.kind = DECREE_CHANGE_ADD, .to = "n4"});
@@ -543,9 +530,8 @@ static void test_a_member_that_has_missed_all_moves_is_told(void **state)
     WAIT_UNTIL(fate(0, 0) == DECREE_FATE_REMOVED);
 }
 
-static void test_a_member_hears_that_its_peers_have_removed_the_group(void **state)
+static void test_a_member_hears_that_its_peers_have_removed_the_group(void **)
 {
-    (void)state;
     make_groups(1);
     for (int at = 1; at < 3; at++) {
         decree_node_close(node(at, 0));
@@ -567,7 +553,7 @@ static uint64_t count_proposals(void)
     return metrics.proposals;
 }
 
-static void test_waits_can_be_ended_and_a_refused_change_says_why(void **state)
+static void test_waits_can_be_ended_and_a_refused_change_says_why(void **)
 {
     struct decree_change unknown = {.kind = DECREE_CHANGE_ADD, .to = "n9"};
     uv_thread_t thread;
@@ -575,7 +561,6 @@ static void test_waits_can_be_ended_and_a_refused_change_says_why(void **state)
     int outcome = 0;
     char *why;
 
-    (void)state;
     make_groups(1);
     assert_int_equal(decree_node_change_wait(node(0, 0), &unknown, NULL, &why), DECREE_REFUSED);
     assert_non_null(strstr(why, "no member 'n9'"));
@@ -660,11 +645,10 @@ static void test_the_log_has_no_line_for_each_group(void **state)
     }
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
     size_t used = 0;
 
-    (void)state;
     (void)snprintf(root, sizeof(root), "/tmp/decree-groups-XXXXXX");
     assert_non_null(mkdtemp(root));
     for (int at = 0; at < PROCESSES; at++)
@@ -677,9 +661,8 @@ static int setup(void **state)
     return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-    (void)state;
     for (int at = 0; at < PROCESSES; at++)
         close_process(at);
     return nftw(root, remove_entry, 8, FTW_DEPTH | FTW_PHYS);

@@ -89,9 +89,8 @@ static void proxy_pass(unsigned at)
         (void)send(proxy.sockets[at ^ 1].fd, data, (size_t)size, MSG_NOSIGNAL);
 }
 
-static void proxy_run(void *context)
+static void proxy_run(void *)
 {
-    (void)context;
     while (!proxy.ends) {
         if (poll(proxy.sockets, proxy.count, 20) <= 0)
             continue;
@@ -178,9 +177,8 @@ static int remove_entry(const char *path, const struct stat *status, int kind, s
 }
 
 /* All clusters run at once, because each waits some seconds for its links to time out. */
-static void commands_are_decided_again_after_all_connections_are_forgotten(void **state)
+static void commands_are_decided_again_after_all_connections_are_forgotten(void **)
 {
-    (void)state;
     assert_non_null(mkdtemp(root));
     proxy_start();
     for (unsigned at = 0; at < PLACES; at++)

@@ -252,7 +252,7 @@ static void send_letters(struct decree_broadcast *broadcast, struct program *pro
         assert_int_equal(decree_broadcast_send(broadcast, &letter, 1, completed, program), 0);
 }
 
-static void test_broadcast_goes_on_from_a_state(void **state)
+static void test_broadcast_goes_on_from_a_state(void **)
 {
     static uint8_t data[STATE_BYTES_MAX];
     struct program program = {0}, other = {0};
@@ -260,7 +260,6 @@ static void test_broadcast_goes_on_from_a_state(void **state)
     struct decree_node *node = newest;
     size_t size;
 
-    (void)state;
     send_letters(broadcast, &program, 'a', 'z');
     turn(node, 10);
     size = save(node, data);
@@ -283,12 +282,11 @@ static void test_broadcast_goes_on_from_a_state(void **state)
     decree_broadcast_close(broadcast);
 }
 
-static void test_without_the_programs_state_nothing_is_saved(void **state)
+static void test_without_the_programs_state_nothing_is_saved(void **)
 {
     struct program program = {0};
     struct decree_broadcast *broadcast = open_broadcast(&program, false);
 
-    (void)state;
     assert_null(newest->machine.save_begin);
     assert_null(newest->machine.load_begin);
     decree_broadcast_close(broadcast);
@@ -319,7 +317,7 @@ static int follow(void *argument, const struct decree_log_item *item)
     return 0;
 }
 
-static void test_the_log_goes_on_from_a_state(void **state)
+static void test_the_log_goes_on_from_a_state(void **)
 {
     static uint8_t data[STATE_BYTES_MAX];
     struct decree_log_options options = {.keep_items = 100};
@@ -330,7 +328,6 @@ static void test_the_log_goes_on_from_a_state(void **state)
     struct decree_node *node;
     size_t size;
 
-    (void)state;
     assert_int_equal(sem_init(&follower.reached, 0, 0), 0);
     assert_int_equal(decree_log_open(&log, &options, NULL), 0);
     node = newest;
@@ -381,7 +378,7 @@ static int follow_slowly(void *argument, const struct decree_log_item *item)
 }
 
 /* The member has the items up to 200, and loads a state with those from 301 to 400. */
-static void test_a_loaded_state_takes_no_item_from_a_subscription(void **state)
+static void test_a_loaded_state_takes_no_item_from_a_subscription(void **)
 {
     static uint8_t data[STATE_BYTES_MAX];
     struct decree_log_options options = {.keep_items = 100};
@@ -390,7 +387,6 @@ static void test_a_loaded_state_takes_no_item_from_a_subscription(void **state)
     struct decree_log *log;
     size_t size;
 
-    (void)state;
     assert_int_equal(sem_init(&follower.gate, 0, 0), 0);
     assert_int_equal(sem_init(&follower.reached, 0, 0), 0);
     assert_int_equal(decree_log_open(&log, &options, NULL), 0);

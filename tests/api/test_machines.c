@@ -29,13 +29,12 @@ static void *see(void *context, decree_slot slot, const uint8_t *data, uint32_t 
     return seen;
 }
 
-static void test_the_first_byte_names_the_machine(void **state)
+static void test_the_first_byte_names_the_machine(void **)
 {
     static struct machines machines;
     struct seen store = {0}, log = {0};
     struct decree_machine all;
 
-    (void)state;
     machines_init(&machines);
     machines_add(&machines, 0x4b, &(struct decree_machine){.context = &store, .apply = see});
     machines_add(&machines, 0x4c, &(struct decree_machine){.context = &log, .apply = see});
@@ -49,13 +48,12 @@ static void test_the_first_byte_names_the_machine(void **state)
     assert_int_equal(machines.unknown, 0);
 }
 
-static void test_what_names_no_machine_is_counted(void **state)
+static void test_what_names_no_machine_is_counted(void **)
 {
     static struct machines machines;
     struct seen store = {0};
     struct decree_machine all;
 
-    (void)state;
     machines_init(&machines);
     machines_add(&machines, 0x4b, &(struct decree_machine){.context = &store, .apply = see});
     all = machines_all(&machines);
@@ -194,11 +192,10 @@ static int load_all(const struct decree_machine *all, const uint8_t *data, size_
     return error != 0 ? error : end_error;
 }
 
-static void test_states_are_saved_as_one(void **state)
+static void test_states_are_saved_as_one(void **)
 {
     static struct machines machines, others;
 
-    (void)state;
     for (size_t slice = 1; slice < 100; slice += 7) {
         struct text a = {0}, b = {0}, c = {0}, d = {.size = 3};
         struct decree_machine all, other;
@@ -232,13 +229,12 @@ static void test_states_are_saved_as_one(void **state)
     }
 }
 
-static void test_when_no_state_can_be_saved(void **state)
+static void test_when_no_state_can_be_saved(void **)
 {
     static struct machines machines;
     struct text a = {0}, b = {0};
     struct decree_machine all, c = text_machine(&a);
 
-    (void)state;
     init_two(&machines, &a, &b);
     all = machines_all(&machines);
     all.apply(all.context, 1, (const uint8_t *)"C", 1); /* no machine has the letter C yet */

@@ -147,9 +147,8 @@ static void on_done(void *argument, int error, decree_slot slot, void *result)
     acknowledged += error == 0 && result != NULL;
 }
 
-static void on_outcome(void *argument, int error, decree_node_id id, const char *text)
+static void on_outcome(void *, int error, decree_node_id id, const char *text)
 {
-    (void)argument;
     snprintf(outcome_text, sizeof(outcome_text), "%s", text);
     open_requests--;
     outcome = error;
@@ -184,9 +183,8 @@ static struct decree_metrics metrics_of(int at)
     return metrics;
 }
 
-static int clean_up(void **state)
+static int clean_up(void **)
 {
-    (void)state;
     for (int i = 0; i < PLACES; i++) {
         decree_node_close(places[i].node);
         power_disk_release(&places[i].disk);
@@ -218,12 +216,11 @@ static void hand_over_twice(void)
 }
 
 /* Of two followers that have come equally far, the leader prefers the later one in the list. */
-static void a_hand_over_passes_a_member_that_declines(void **state)
+static void a_hand_over_passes_a_member_that_declines(void **)
 {
     struct host *host;
     decree_node_id first, full;
 
-    (void)state;
     assert_int_equal(decree_hub_new(&hub), 0);
     for (int i = 0; i < 3; i++)
         open_member(i, "a,b,c", 0);
@@ -254,9 +251,8 @@ static enum decree_progress progress_of_first(void)
     return list.members[0].progress;
 }
 
-static void a_member_without_a_leader_is_not_current(void **state)
+static void a_member_without_a_leader_is_not_current(void **)
 {
-    (void)state;
     assert_int_equal(decree_hub_new(&hub), 0);
     for (int i = 0; i < 2; i++)
         open_member(i, "a,b", 0);
@@ -267,12 +263,11 @@ static void a_member_without_a_leader_is_not_current(void **state)
     assert_int_equal(places[0].leader, 0);
 }
 
-static void a_cluster_lives_on_one_thread(void **state)
+static void a_cluster_lives_on_one_thread(void **)
 {
     struct decree_change add = {.kind = DECREE_CHANGE_ADD, .to = "d"};
     struct decree_metrics metrics;
 
-    (void)state;
     assert_int_equal(decree_hub_new(&hub), 0);
     for (int i = 0; i < 3; i++)
         open_member(i, "a,b,c", 0);
@@ -304,11 +299,10 @@ static void a_cluster_lives_on_one_thread(void **state)
     assert_int_equal(count_at(3), acknowledged);
 }
 
-static void no_acknowledged_command_is_lost_to_a_power_cut(void **state)
+static void no_acknowledged_command_is_lost_to_a_power_cut(void **)
 {
     struct decree_storage storage = power_disk_storage(&places[0].disk);
 
-    (void)state;
     for (uint32_t fuse = 1; fuse < 12; fuse++) {
         open_member(0, "a", 0);
         assert_in_range(count_at(0), acknowledged, acknowledged + 1);
@@ -326,13 +320,12 @@ static void no_acknowledged_command_is_lost_to_a_power_cut(void **state)
     assert_in_range(count_at(0), acknowledged, acknowledged + 1);
 }
 
-static void members_wait_for_their_names(void **state)
+static void members_wait_for_their_names(void **)
 {
     struct address_list addresses = {0};
     unsigned first = free_port(), second = free_port();
     char cluster[80];
 
-    (void)state;
     fake_resolver_set(&addresses);
     (void)snprintf(cluster, sizeof(cluster), "a=pod:%u,b=127.0.0.1:%u", first, second);
     open_member(0, cluster, 0);
@@ -354,7 +347,7 @@ static void take_count(void *count, void *place)
     *(uint64_t *)count = ((struct place *)place)->count;
 }
 
-static void a_blocking_call_leaves_nothing_behind(void **state)
+static void a_blocking_call_leaves_nothing_behind(void **)
 {
     struct decree_node_options options = {.cluster = "a,b",
                                           .machine = counting(&places[0]),
@@ -363,7 +356,6 @@ static void a_blocking_call_leaves_nothing_behind(void **state)
                                           .log = on_line};
     uint64_t late = 0, count = 0;
 
-    (void)state;
     assert_int_equal(decree_hub_new(&hub), 0);
     options.hub = hub;
     assert_int_equal(decree_node_open(&places[0].node, &options, NULL), 0);

@@ -45,13 +45,12 @@ static bool work_at(int at, int64_t *versions)
     return bed.places[at].listed == 3;
 }
 
-static void replaces_all_members(void **state)
+static void replaces_all_members(void **)
 {
     decree_node_id ids[PLACES];
     int64_t versions = 0;
     char to[128];
 
-    (void)state;
     for (int at = 0; at < FOUNDERS && bed.kind.program == BED_SAVING; at++)
         WAIT_UNTIL((bed_propose(at, 4, 65536), bed.places[at].saves > 0));
     (void)snprintf(to, sizeof(to), "%s,%s,%s", bed.places[3].entry, bed.places[4].entry,
@@ -89,11 +88,10 @@ static decree_node_id reuse_seat(void)
     return (decree_node_id)id;
 }
 
-static void a_reused_seat_loses_no_command(void **state)
+static void a_reused_seat_loses_no_command(void **)
 {
     decree_node_id id;
 
-    (void)state;
     bed_close(2);
     /* The restart gives n3 a higher incarnation than the member that will replace it. */
     bed_open(2);
@@ -106,12 +104,11 @@ static void a_reused_seat_loses_no_command(void **state)
         assert_int_equal(bed.places[0].origin, id);
 }
 
-static void a_reused_seat_has_its_own_request_ids(void **state)
+static void a_reused_seat_has_its_own_request_ids(void **)
 {
     struct decree_log_batch *batch;
     decree_node_id id;
 
-    (void)state;
     assert_int_equal(decree_log_propose(bed.places[2].log, 7, "a", 1, NULL, NULL), 0);
     assert_int_equal(decree_log_wait(bed.places[0].log, 1, 40000), 0);
     id = reuse_seat();
@@ -152,11 +149,10 @@ static void note_error(void *argument, int error)
     *(_Atomic int *)argument = error;
 }
 
-static void a_removed_member_completes_its_messages(void **state)
+static void a_removed_member_completes_its_messages(void **)
 {
     static _Atomic int error;
 
-    (void)state;
     bed_close(2);
     assert_int_equal(CHANGE(0, REMOVE, .member = 3), 0);
     bed_wait_stable(0, 2);
@@ -171,9 +167,8 @@ static void a_removed_member_completes_its_messages(void **state)
     assert_int_equal(error, DECREE_LOST);
 }
 
-static void an_emptied_member_is_replaced(void **state)
+static void an_emptied_member_is_replaced(void **)
 {
-    (void)state;
     bed_propose(2, 10, 8);
     bed_erase(2);
     expect_emptied(2);
@@ -193,9 +188,8 @@ static void begin_without_directories(int running)
         bed_open(at);
 }
 
-static void a_member_without_a_directory_cannot_return(void **state)
+static void a_member_without_a_directory_cannot_return(void **)
 {
-    (void)state;
     begin_without_directories(FOUNDERS);
     bed_propose(2, 10, 8);
     for (int at = 0; at < FOUNDERS; at++)
@@ -213,13 +207,12 @@ static void a_member_without_a_directory_cannot_return(void **state)
 /* A member returns without its data. The only running peer has never met it, and cannot expose
  * the loss. The member must notice it by itself: the log has an old message of its own with the
  * same id as its new message. */
-static void its_own_commands_expose_a_returned_member(void **state)
+static void its_own_commands_expose_a_returned_member(void **)
 {
     static _Atomic int error;
     uint64_t number = 2;
     int refusal;
 
-    (void)state;
     begin_without_directories(2);
     bed_propose(0, 1, 64);
     bed_close(0);
@@ -279,14 +272,13 @@ static void note_outcome(void *argument, int error, decree_slot slot, void *resu
     note_error(argument, error);
 }
 
-static void an_old_copy_is_exposed_after_all_have_restarted(void **state)
+static void an_old_copy_is_exposed_after_all_have_restarted(void **)
 {
     static _Atomic int error;
     struct place *place = &bed.places[2];
     uint64_t nothing = 0;
     char copy[80];
 
-    (void)state;
     (void)snprintf(copy, sizeof(copy), "%s.copy", place->data_dir);
     bed_close(2);
     copy_folder(place->data_dir, copy);
@@ -316,9 +308,8 @@ static void an_old_copy_is_exposed_after_all_have_restarted(void **state)
 
 /* The damage is late in the journal, so the machine has already applied the earlier commands
  * when the start finds it. */
-static void a_damaged_member_applies_each_command_once(void **state)
+static void a_damaged_member_applies_each_command_once(void **)
 {
-    (void)state;
     for (int i = 0; i < 20; i++)
         bed_propose(2, 300, 64);
     bed_close(2);
@@ -333,12 +324,11 @@ static void a_damaged_member_applies_each_command_once(void **state)
     bed_expect_all(0);
 }
 
-static void recovers_from_a_lost_majority(void **state)
+static void recovers_from_a_lost_majority(void **)
 {
     struct decree_recovery recovery;
     char *text;
 
-    (void)state;
     bed_propose(1, 10, 8);
     assert_int_equal(decree_node_recover(bed.places[1].data_dir, NULL, &text), DECREE_LOCKED);
     free(text);
@@ -355,14 +345,13 @@ static void recovers_from_a_lost_majority(void **state)
     WAIT_UNTIL(bed.places[0].fate == DECREE_FATE_SUPERSEDED);
 }
 
-static void changes_roles_addresses_and_quorums(void **state)
+static void changes_roles_addresses_and_quorums(void **)
 {
     const char *address = strchr(bed.places[3].entry, '=') + 1;
     struct decree_member_list list;
     decree_node_id id;
     char elsewhere[64];
 
-    (void)state;
     (void)snprintf(elsewhere, sizeof(elsewhere), "n4%.32s", bed.places[4].entry + 2);
     id = (decree_node_id)CHANGE(1, ADD_LEARNER, .to = elsewhere);
     assert_int_equal(CHANGE(0, UPDATE, .member = id, .to = address), 0);
@@ -388,13 +377,12 @@ static void count_lost(void *argument, int error, decree_node_id added, const ch
     *(int *)argument += error == DECREE_LOST && added == 0 && text[0] != '\0';
 }
 
-static void explains_failed_changes(void **state)
+static void explains_failed_changes(void **)
 {
     struct decree_change change = {.kind = DECREE_CHANGE_ADD, .to = "n4", .force = true};
     struct decree_node_options options = bed_options(3);
     int asked = 0, lost = 0;
 
-    (void)state;
     options.members.join_as = 64;
     assert_int_equal(decree_node_open(&bed.places[3].node, &options, NULL), DECREE_INVALID);
     assert_int_equal(bed_change(0, (struct decree_change){0}), DECREE_INVALID);
@@ -416,11 +404,10 @@ static void explains_failed_changes(void **state)
 int open_v2(struct decree_node **ret_node, const void *options, char **ret_error_text)
     DECREE_SYMBOL("decree_node_open_v2");
 
-static void earlier_programs_have_shorter_options(void **state)
+static void earlier_programs_have_shorter_options(void **)
 {
     struct decree_node_options options = bed_options(0);
 
-    (void)state;
     bed_close(0);
     memset(&options.members, 0xff, sizeof(options.members));
     assert_int_equal(open_v2(&bed.places[0].node, &options, NULL), 0);

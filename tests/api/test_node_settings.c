@@ -46,12 +46,11 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     return context;
 }
 
-static void log_line(void *context, enum decree_log_level level, const char *line)
+static void log_line(void *context, enum decree_log_level, const char *line)
 {
     struct member *member = context;
     size_t used;
 
-    (void)level;
     uv_mutex_lock(&bed.lock);
     used = strlen(member->log);
     (void)snprintf(member->log + used, sizeof(member->log) - used, "%s\n", line);
@@ -75,9 +74,8 @@ static void await_line(uint32_t id, const char *text)
     (void)has_logged(id, text, true);
 }
 
-static void send_frame(void *context, decree_node_id to, const uint8_t *frame, size_t size)
+static void send_frame(void *, decree_node_id to, const uint8_t *frame, size_t size)
 {
-    (void)context;
     decree_transport_deliver(bed.members[to].transport, frame, size);
 }
 
@@ -268,9 +266,8 @@ static void test_other_quorums_are_refused_by_name(void **state)
     finish();
 }
 
-static void test_a_cut_frame_is_logged(void **state)
+static void test_a_cut_frame_is_logged(void **)
 {
-    (void)state;
     prepare("own");
     start(1, 1);
     decree_transport_deliver(bed.members[1].transport, zeros, 100);
@@ -278,9 +275,8 @@ static void test_a_cut_frame_is_logged(void **state)
     finish();
 }
 
-static void test_registers_need_a_quorum_that_has_them(void **state)
+static void test_registers_need_a_quorum_that_has_them(void **)
 {
-    (void)state;
     prepare("hub");
     bed.members[3].options.without_registers = true;
     start(1, NODES);
@@ -297,9 +293,8 @@ static void test_registers_need_a_quorum_that_has_them(void **state)
 
 /* ---- machines with and without save and load; their state is empty ---- */
 
-static void *begin(void *context)
+static void *begin(void *)
 {
-    (void)context;
     return &bed;
 }
 
@@ -348,9 +343,8 @@ static bool has_first_segment(uint32_t id)
     return access(path, F_OK) == 0;
 }
 
-static void test_a_late_founder_needs_load_functions(void **state)
+static void test_a_late_founder_needs_load_functions(void **)
 {
-    (void)state;
     prepare("hub");
     let_save(1);
     let_save(2);
@@ -370,9 +364,8 @@ static void test_a_late_founder_needs_load_functions(void **state)
     finish();
 }
 
-static void test_a_founder_that_comes_before_the_first_cut_needs_none(void **state)
+static void test_a_founder_that_comes_before_the_first_cut_needs_none(void **)
 {
-    (void)state;
     prepare("hub");
     let_save(1);
     let_save(2);

@@ -6,9 +6,8 @@
 
 #include "member_bed.h"
 
-static void members_take_a_new_ca_without_a_signal(void **state)
+static void members_take_a_new_ca_without_a_signal(void **)
 {
-    (void)state;
     bed_close(2);
     bed_certify();
     bed_propose(0, 3, 8);
@@ -29,12 +28,11 @@ static void expect_refusal(struct decree_node_options options, struct decree_tls
     free(text);
 }
 
-static void wrong_options_are_explained(void **state)
+static void wrong_options_are_explained(void **)
 {
     struct decree_node_options options = bed_options(2);
     struct decree_tls_options none = {0}, without_ca = bed.tls, lost_crl = bed.tls;
 
-    (void)state;
     bed_erase(2);
     without_ca.ca_file = "";
     lost_crl.crl_file = "/nonexistent/list.crl";
@@ -67,13 +65,12 @@ static void count_delivery(void *context, decree_node_id origin, const uint8_t *
     bed_notify();
 }
 
-static void earlier_programs_have_other_fields_there(void **state)
+static void earlier_programs_have_other_fields_there(void **)
 {
     struct decree_node_options node = bed_options(2);
     struct place *place = &bed.places[2];
     struct v3_broadcast_options options = {.deliver = count_delivery, .context = place};
 
-    (void)state;
     bed_close(2);
     place->listed = 0;
     memcpy(options.node, &node, sizeof(options.node));

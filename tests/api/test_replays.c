@@ -25,9 +25,8 @@ static void expect_contradiction(int at)
     expect_words(bed.why, CONTRADICTION);
 }
 
-static void a_changed_apply_is_refused_at_all_members(void **state)
+static void a_changed_apply_is_refused_at_all_members(void **)
 {
-    (void)state;
     start_all(0, 0);
     pay(0);
     expect_all();
@@ -43,11 +42,10 @@ static void a_changed_apply_is_refused_at_all_members(void **state)
     expect_all();
 }
 
-static void a_changed_apply_is_noticed_by_a_digest_after_the_open(void **state)
+static void a_changed_apply_is_noticed_by_a_digest_after_the_open(void **)
 {
     const char *text;
 
-    (void)state;
     bed.cluster = "n1";
     bed.digest = NULL;
     start_comparing(0, 0, 0);
@@ -63,9 +61,8 @@ static void a_changed_apply_is_noticed_by_a_digest_after_the_open(void **state)
     expect_state(0);
 }
 
-static void a_changed_apply_is_accepted_with_another_version_of_the_digest(void **state)
+static void a_changed_apply_is_accepted_with_another_version_of_the_digest(void **)
 {
-    (void)state;
     bed.cluster = "n1";
     start(0, 0, 0);
     pay(0);
@@ -78,9 +75,8 @@ static void a_changed_apply_is_accepted_with_another_version_of_the_digest(void 
     expect_state(0);
 }
 
-static void a_changed_apply_ends_a_member_that_catches_up(void **state)
+static void a_changed_apply_ends_a_member_that_catches_up(void **)
 {
-    (void)state;
     start_all(0, 0);
     expect_all();
     stop(2);
@@ -93,9 +89,8 @@ static void a_changed_apply_ends_a_member_that_catches_up(void **state)
     expect_all();
 }
 
-static void a_changed_apply_serves_nobody_beside_one_peer(void **state)
+static void a_changed_apply_serves_nobody_beside_one_peer(void **)
 {
-    (void)state;
     start_all(0, 0);
     expect_all();
     stop(2);
@@ -129,11 +124,10 @@ static uint64_t slow_digest(void *context)
            (purse->flaw == PURSE_CANNOT_CONVERT && purse->sum == bed.sum);
 }
 
-static void a_changed_last_state_is_refused_with_a_slow_digest(void **state)
+static void a_changed_last_state_is_refused_with_a_slow_digest(void **)
 {
     uint64_t began_ns = uv_hrtime();
 
-    (void)state;
     bed.cluster = "n1";
     bed.digest = slow_digest;
     start(0, 0, 0);
@@ -155,11 +149,10 @@ static void keep_paying(void *node, int error, decree_slot slot, void *result)
 }
 
 /* The peers have used up their budget, so they have no digest of the missed slots at hand. */
-static void a_member_that_has_lagged_waits_for_the_digests_of_busy_peers(void **state)
+static void a_member_that_has_lagged_waits_for_the_digests_of_busy_peers(void **)
 {
     int error;
 
-    (void)state;
     bed.digest = slow_digest;
     start_all(0, 0);
     expect_all();
@@ -176,13 +169,12 @@ static void a_member_that_has_lagged_waits_for_the_digests_of_busy_peers(void **
     assert_int_equal(decree_node_read_wait(places[2].node, TIMEOUT_MS, NULL, NULL), 0);
 }
 
-static uint64_t no_digest(void *context)
+static uint64_t no_digest(void *)
 {
-    (void)context;
     return 0;
 }
 
-static void a_member_that_has_lagged_serves_if_nothing_can_be_compared(void **state)
+static void a_member_that_has_lagged_serves_if_nothing_can_be_compared(void **)
 {
     static const struct {
         decree_digest *peers, *own;
@@ -192,7 +184,6 @@ static void a_member_that_has_lagged_serves_if_nothing_can_be_compared(void **st
                  {digest_with_version, no_digest, 0},
                  {digest_with_version, digest_with_version, 1}};
 
-    (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         bed.digest = cases[i].peers;
         start_all(0, 0);
@@ -207,9 +198,8 @@ static void a_member_that_has_lagged_serves_if_nothing_can_be_compared(void **st
     }
 }
 
-static void a_changed_load_is_refused_or_named(void **state)
+static void a_changed_load_is_refused_or_named(void **)
 {
-    (void)state;
     bed.cluster = "n1";
     start(0, 1, 2);
     pay(0);
@@ -234,9 +224,8 @@ static void expect_unchecked(int at, uint64_t count)
     assert_int_equal(places[at].unchecked, count);
 }
 
-static void a_start_says_how_many_commands_it_could_not_check(void **state)
+static void a_start_says_how_many_commands_it_could_not_check(void **)
 {
-    (void)state;
     bed.cluster = "n1";
     start(0, 0, 0);
     pay(0);
@@ -260,12 +249,11 @@ static void crash(void *argument, void *result)
 }
 
 /* The record of the command's decision has not been written when the process ends. */
-static void a_start_counts_a_command_that_was_answered_just_before_a_crash(void **state)
+static void a_start_counts_a_command_that_was_answered_just_before_a_crash(void **)
 {
     pid_t child;
     int status;
 
-    (void)state;
     bed.cluster = "n1";
     if ((child = fork()) == 0) {
         if (try_open(0, 0, 0) == 0)
@@ -316,9 +304,8 @@ static uint64_t digest_with_order(void *context)
     return digest_with_version(context) + ((struct purse *)context)->loads;
 }
 
-static void the_remedy_for_one_refused_member_is_to_replace_it(void **state)
+static void the_remedy_for_one_refused_member_is_to_replace_it(void **)
 {
-    (void)state;
     bed.digest = digest_with_order;
     start_all(0, 0);
     pay(0);
@@ -331,9 +318,8 @@ static void the_remedy_for_one_refused_member_is_to_replace_it(void **state)
     expect_all();
 }
 
-static void the_remedy_for_a_digest_that_depends_on_order_is_a_new_digest(void **state)
+static void the_remedy_for_a_digest_that_depends_on_order_is_a_new_digest(void **)
 {
-    (void)state;
     bed.digest = digest_with_order;
     start_all(0, 0);
     pay(0);
@@ -361,9 +347,8 @@ static void copy_file(const char *from, const char *to)
 }
 
 /* The journal has lost its beginning, and there is no peer. So nothing but a copy helps. */
-static void the_remedy_for_wrong_files_is_a_copy(void **state)
+static void the_remedy_for_wrong_files_is_a_copy(void **)
 {
-    (void)state;
     bed.cluster = "n1";
     start(0, 0, 0);
     pay(0);
@@ -401,9 +386,8 @@ static void pay_while_all_differ(void)
 }
 
 /* The saved states or the files differ, so a fixed program does not suffice. */
-static void the_remedy_for_a_command_that_has_read_a_clock_is_a_recovery(void **state)
+static void the_remedy_for_a_command_that_has_read_a_clock_is_a_recovery(void **)
 {
-    (void)state;
     bed.flaw = PURSE_READS_A_CLOCK;
     start_all(0, 0);
     expect_all();

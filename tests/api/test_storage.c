@@ -96,10 +96,9 @@ static int flawed_rename(void *context, const char *from, const char *to)
     return below.remove(context, from);
 }
 
-static int open_flawed(void *context, const struct decree_storage *disk,
+static int open_flawed(void *, const struct decree_storage *disk,
                        struct decree_storage *ret_storage)
 {
-    (void)context;
     *ret_storage = below = uses_medium ? power_disk_storage(&medium) : *disk;
     ret_storage->create = flawed_create;
     ret_storage->size = flawed_size;
@@ -115,9 +114,8 @@ static void close_flawed(void *context, struct decree_storage *storage)
     (void)context, (void)storage;
 }
 
-static void cut_medium(void *context, uint64_t random)
+static void cut_medium(void *, uint64_t random)
 {
-    (void)context;
     power_disk_cut(&medium, &(struct prng){random});
 }
 
@@ -136,27 +134,24 @@ static void expect(struct decree_storage_trial trial, int error, const char *wor
     power_disk_release(&medium);
 }
 
-static void each_flaw_is_found(void **state)
+static void each_flaw_is_found(void **)
 {
-    (void)state;
     uses_medium = false;
     for (flaw = NO_FLAW; flaw < FLAWS; flaw++)
         expect((struct decree_storage_trial){0}, flaw == NO_FLAW ? 0 : DECREE_CONFLICT,
                "the last calls");
 }
 
-static void a_storage_may_cut_its_own_power(void **state)
+static void a_storage_may_cut_its_own_power(void **)
 {
-    (void)state;
     uses_medium = true;
     for (flaw = NO_FLAW; flaw <= REMOVES_BEFORE_RENAME; flaw++)
         expect((struct decree_storage_trial){.seed = 1, .cut_power = cut_medium},
                flaw == NO_FLAW ? 0 : DECREE_CONFLICT, "rule");
 }
 
-static void a_test_without_cuts_or_on_data_is_refused(void **state)
+static void a_test_without_cuts_or_on_data_is_refused(void **)
 {
-    (void)state;
     uses_medium = true;
     flaw = NO_FLAW;
     expect((struct decree_storage_trial){.rounds = 1}, DECREE_INVALID, "cannot cut its power");
@@ -165,9 +160,8 @@ static void a_test_without_cuts_or_on_data_is_refused(void **state)
            "has the file identity");
 }
 
-static int count_name(void *count, const char *name)
+static int count_name(void *count, const char *)
 {
-    (void)name;
     ++*(int *)count;
     return 0;
 }
@@ -177,14 +171,13 @@ static void count_stored(void *count, const char *name)
     (void)count_name(count, name);
 }
 
-static void an_open_file_survives_its_name(void **state)
+static void an_open_file_survives_its_name(void **)
 {
     struct decree_storage storage = power_disk_storage(&medium);
     char why[2000], text[] = "ab", bytes[8];
     int file, listed = 0, stored = 0;
     struct fs *fs;
 
-    (void)state;
     assert_int_equal(storage_fs_new(&fs, &storage, why), 0);
     assert_int_equal(fs->ops->open(fs, "x/a", FS_OPEN_CREATE, &file), 0);
     assert_int_equal(fs->ops->write(fs, file, &(struct iovec){text, 2}, 1, 3), 2);
@@ -201,7 +194,7 @@ static void an_open_file_survives_its_name(void **state)
 }
 
 /* The process ends while a deleted file is still open. */
-static void the_next_start_removes_a_file_without_a_name(void **state)
+static void the_next_start_removes_a_file_without_a_name(void **)
 {
     struct decree_storage storage = power_disk_storage(&medium);
     int file, before = 0, after = 0;
@@ -209,7 +202,6 @@ static void the_next_start_removes_a_file_without_a_name(void **state)
     uint64_t bytes;
     struct fs *fs;
 
-    (void)state;
     assert_int_equal(storage.create(&medium, "kept"), 0);
     assert_int_equal(storage_fs_new(&fs, &storage, why), 0);
     assert_int_equal(fs->ops->open(fs, "x/a", FS_OPEN_CREATE, &file), 0);

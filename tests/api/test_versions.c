@@ -3,9 +3,8 @@
  * disk, in nodes and in groups. */
 #include "purse_bed.h"
 
-static void a_cluster_is_upgraded_rolled_back_and_switched(void **state)
+static void a_cluster_is_upgraded_rolled_back_and_switched(void **)
 {
-    (void)state;
     start_all(0, 0);
     pay(0);
     start(0, 1, 3);
@@ -40,9 +39,8 @@ static void a_cluster_is_upgraded_rolled_back_and_switched(void **state)
     expect_all();
 }
 
-static void a_cluster_switches_by_itself_when_the_last_member_can(void **state)
+static void a_cluster_switches_by_itself_when_the_last_member_can(void **)
 {
-    (void)state;
     bed.switches_by_itself = true;
     start_all(1, 1);
     pay(0);
@@ -67,11 +65,10 @@ static void propose_until_switched(void *argument, int error, decree_slot slot, 
         (void)decree_node_propose(places[0].node, "x", 1, propose_until_switched, argument);
 }
 
-static void a_completion_sees_the_version_of_its_command(void **state)
+static void a_completion_sees_the_version_of_its_command(void **)
 {
     static _Atomic uint32_t reported;
 
-    (void)state;
     bed.cluster = "n1";
     start(0, 1, 2);
     assert_int_equal(decree_node_propose(places[0].node, "x", 1, propose_until_switched, &reported),
@@ -81,9 +78,8 @@ static void a_completion_sees_the_version_of_its_command(void **state)
     assert_int_equal(reported, 2);
 }
 
-static void a_version_is_dropped_after_a_switch_and_a_save(void **state)
+static void a_version_is_dropped_after_a_switch_and_a_save(void **)
 {
-    (void)state;
     start_all(1, 2);
     pay(0);
     save(0);
@@ -98,11 +94,10 @@ static void a_version_is_dropped_after_a_switch_and_a_save(void **state)
     expect_all();
 }
 
-static void a_member_that_joins_needs_only_the_version_in_force(void **state)
+static void a_member_that_joins_needs_only_the_version_in_force(void **)
 {
     const char *text;
 
-    (void)state;
     start_all(1, 2);
     pay(0);
     switch_to(0, 2);
@@ -118,11 +113,10 @@ static void a_member_that_joins_needs_only_the_version_in_force(void **state)
     expect_all();
 }
 
-static void a_member_that_has_dropped_the_version_in_force_cannot_join(void **state)
+static void a_member_that_has_dropped_the_version_in_force_cannot_join(void **)
 {
     const char *text;
 
-    (void)state;
     start_all(1, 2);
     pay(0);
     add_fourth();
@@ -134,9 +128,8 @@ static void a_member_that_has_dropped_the_version_in_force_cannot_join(void **st
     expect_all();
 }
 
-static void a_new_cluster_begins_with_the_oldest_version_without_its_last_founder(void **state)
+static void a_new_cluster_begins_with_the_oldest_version_without_its_last_founder(void **)
 {
-    (void)state;
     bed.version = 3;
     start(0, 3, 4);
     start(1, 3, 4);
@@ -148,9 +141,8 @@ static void a_new_cluster_begins_with_the_oldest_version_without_its_last_founde
     expect_all();
 }
 
-static void a_new_cluster_begins_with_a_version_that_a_quorum_can_run(void **state)
+static void a_new_cluster_begins_with_a_version_that_a_quorum_can_run(void **)
 {
-    (void)state;
     bed.version = 2;
     start(0, 1, 2);
     start(1, 2, 2);
@@ -171,11 +163,10 @@ static bool has_decided(int at)
 /* At first n3 runs a program that lacks version 2, so the switch to that version cannot happen
  * yet. Meanwhile the members compare their states for several rounds, and the two that await
  * version 2 must not make n3 end. */
-static void founders_that_await_their_version_outvote_nobody(void **state)
+static void founders_that_await_their_version_outvote_nobody(void **)
 {
     uint32_t enough;
 
-    (void)state;
     start_comparing(2, 1, 1);
     start_comparing(0, 2, 2);
     WAIT_UNTIL(has_decided(2));
@@ -200,11 +191,10 @@ static void note_outcome(void *argument, int error, decree_slot slot, void *resu
 /* At first n1 runs a program that lacks version 2, so the switch to that version cannot happen
  * yet. The members are then restarted, at a point where the cluster has decided a roster but is
  * still at version 1. */
-static void a_founder_that_restarts_before_the_first_switch_waits_for_it(void **state)
+static void a_founder_that_restarts_before_the_first_switch_waits_for_it(void **)
 {
     static atomic_int outcome;
 
-    (void)state;
     outcome = 1;
     start(0, 1, 1);
     start(1, 2, 2);
@@ -223,17 +213,15 @@ static void a_founder_that_restarts_before_the_first_switch_waits_for_it(void **
     expect_all();
 }
 
-static void founders_without_a_common_version_say_so(void **state)
+static void founders_without_a_common_version_say_so(void **)
 {
-    (void)state;
     start(0, 1, 1);
     start(1, 2, 3);
     WAIT_UNTIL(places[0].has_named_stranger && places[1].has_named_stranger);
 }
 
-static void two_of_three_founders_begin_with_their_oldest_version(void **state)
+static void two_of_three_founders_begin_with_their_oldest_version(void **)
 {
-    (void)state;
     bed.version = 2;
     start(0, 2, 2);
     start(1, 2, 2);
@@ -241,9 +229,8 @@ static void two_of_three_founders_begin_with_their_oldest_version(void **state)
     expect_all();
 }
 
-static void a_start_after_a_save_applies_nothing(void **state)
+static void a_start_after_a_save_applies_nothing(void **)
 {
-    (void)state;
     bed.cluster = "n1";
     start(0, 0, 0);
     save(0);
@@ -257,11 +244,10 @@ static void a_start_after_a_save_applies_nothing(void **state)
     }
 }
 
-static void a_failed_conversion_ends_the_node_and_is_repeated(void **state)
+static void a_failed_conversion_ends_the_node_and_is_repeated(void **)
 {
     const char *text;
 
-    (void)state;
     bed.cluster = "n1";
     bed.flaw = PURSE_CANNOT_CONVERT;
     start(0, 1, 2);
@@ -276,9 +262,8 @@ static void a_failed_conversion_ends_the_node_and_is_repeated(void **state)
     expect_state(0);
 }
 
-static void a_recovered_cluster_keeps_its_version(void **state)
+static void a_recovered_cluster_keeps_its_version(void **)
 {
-    (void)state;
     start_all(1, 2);
     pay(0);
     switch_to(0, 2);
@@ -292,9 +277,8 @@ static void a_recovered_cluster_keeps_its_version(void **state)
     expect_state(0);
 }
 
-static void the_highest_version_outlasts_a_restart(void **state)
+static void the_highest_version_outlasts_a_restart(void **)
 {
-    (void)state;
     bed.cluster = "n1";
     start(0, 1, DECREE_MACHINE_VERSION_MAX);
     switch_to(0, DECREE_MACHINE_VERSION_MAX);
@@ -304,13 +288,12 @@ static void the_highest_version_outlasts_a_restart(void **state)
     expect_state(0);
 }
 
-static void wrong_options_and_impossible_saves_are_refused(void **state)
+static void wrong_options_and_impossible_saves_are_refused(void **)
 {
     struct decree_machine_versions versions = {.struct_size = sizeof(versions), .newest = 2};
     struct decree_node_extras extras = {.struct_size = sizeof(extras), .versions = &versions};
     struct decree_node_options options = {.machine = purse_in_memory(&places[0].purse)};
 
-    (void)state;
     assert_int_equal(try_open(0, 3, 2), DECREE_INVALID);
     assert_int_equal(try_open(0, 1, DECREE_MACHINE_VERSION_MAX + 1), DECREE_INVALID);
     expect_words(bed.why, "invalid versions 1 to 65536");

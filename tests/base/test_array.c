@@ -12,12 +12,11 @@
 #include "array.h"
 #include "value.h"
 
-static void test_room_doubles_and_items_stay(void **state)
+static void test_room_doubles_and_items_stay(void **)
 {
     uint64_t *items = NULL;
     uint32_t room = 0;
 
-    (void)state;
     for (uint32_t count = 0; count < 100; count++) {
         assert_true(ARRAY_RESERVE(items, room, count + 1, 25));
         assert_int_equal(room, count < 25 ? 25 : count < 50 ? 50 : 100);
@@ -31,14 +30,13 @@ static void test_room_doubles_and_items_stay(void **state)
     free(items);
 }
 
-static void test_overflow_changes_nothing(void **state)
+static void test_overflow_changes_nothing(void **)
 {
     uint64_t *items = NULL, *before;
     uint8_t *bytes = NULL;
     size_t room = 0, half = SIZE_MAX / 2 + 1;
     uint32_t narrow_half = UINT32_MAX / 2 + 1;
 
-    (void)state;
     assert_true(ARRAY_RESERVE(items, room, 1, 4));
     before = items;
     assert_false(ARRAY_RESERVE(items, room, SIZE_MAX / 8 + 2,
@@ -52,12 +50,11 @@ static void test_overflow_changes_nothing(void **state)
     free(items);
 }
 
-static void test_extension_is_zero(void **state)
+static void test_extension_is_zero(void **)
 {
     uint64_t *items = malloc(1000 * sizeof(*items));
     size_t room = 3; /* the block is larger, so realloc() finds bytes that are not zero */
 
-    (void)state;
     memset(items, 0xff, 1000 * sizeof(*items));
     ARRAY_EXTEND(items, room, 1000);
     assert_int_equal(room, 1000);
@@ -66,12 +63,11 @@ static void test_extension_is_zero(void **state)
     free(items);
 }
 
-static void test_arithmetic(void **state)
+static void test_arithmetic(void **)
 {
     static const uint64_t waits_ns[] = {5, 10, 20, 20, 20};
     uint32_t doublings = 0;
 
-    (void)state;
     for (size_t i = 0; i < sizeof(waits_ns) / sizeof(waits_ns[0]); i++)
         assert_int_equal(backoff_next_ns(5, &doublings, 2), waits_ns[i]);
     assert_int_equal(min_u64(UINT64_MAX, 1), 1);
@@ -80,11 +76,10 @@ static void test_arithmetic(void **state)
     assert_int_equal(max_u64(1, UINT64_MAX), UINT64_MAX);
 }
 
-static void test_new_value(void **state)
+static void test_new_value(void **)
 {
     struct decree_value *value = value_new(3);
 
-    (void)state;
     memcpy(value_room(value), "abc", 3);
     assert_int_equal(value->refs,
                      1); /* NOLINT(clang-analyzer-core.NullDereference): the test has memory */

@@ -16,9 +16,8 @@
 
 static struct id_link links[COUNT];
 
-static void *resize(void *context, void *memory, size_t size)
+static void *resize(void *, void *memory, size_t size)
 {
-    (void)context;
     if (size > 0)
         return realloc(memory, size);
     free(memory);
@@ -45,13 +44,12 @@ static void check_moves(const struct id_table *table, size_t split, size_t bucke
     assert_int_equal(found, table->count);
 }
 
-static void test_an_addition_splits_one_bucket(void **state)
+static void test_an_addition_splits_one_bucket(void **)
 {
     static size_t buckets[COUNT];
     struct allocator allocator = {.resize = resize};
     struct id_table table = {.seed = 5};
 
-    (void)state;
     for (size_t i = 0; i < COUNT; i++) {
         size_t split = i > 0 ? id_table_next_split(&table) : 0;
 

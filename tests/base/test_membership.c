@@ -10,13 +10,12 @@
 
 #include "membership.h"
 
-static void test_members_are_checked(void **state)
+static void test_members_are_checked(void **)
 {
     static const decree_node_id good[] = {7, 3, 9}, twice[] = {7, 3, 7}, zero[] = {7, 0, 9};
     decree_node_id many[DECREE_MEMBERS_MAX + 1];
     struct membership members;
 
-    (void)state;
     for (uint32_t i = 0; i <= DECREE_MEMBERS_MAX; i++)
         many[i] = i + 1;
     assert_true(membership_init(&members, many, DECREE_MEMBERS_MAX, 31));
@@ -33,12 +32,11 @@ static void test_members_are_checked(void **state)
     assert_false(membership_has(&members, 8));
 }
 
-static void test_sets_of_members(void **state)
+static void test_sets_of_members(void **)
 {
     decree_node_id ids[DECREE_MEMBERS_MAX];
     struct membership members;
 
-    (void)state;
     for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)
         ids[i] = i + 1;
     assert_true(membership_init(&members, ids, 3, 2));
@@ -49,12 +47,11 @@ static void test_sets_of_members(void **state)
     assert_int_equal(membership_others(&members), 0x3fffffff);
 }
 
-static void test_a_majority_is_the_default(void **state)
+static void test_a_majority_is_the_default(void **)
 {
     static const decree_node_id ids[] = {1, 2, 3, 4, 5};
     struct membership members;
 
-    (void)state;
     for (uint32_t count = 1; count <= 5; count++) {
         assert_true(membership_init(&members, ids, count, 1));
         assert_true(membership_set_quorums(&members, 0, 0));
@@ -65,12 +62,11 @@ static void test_a_majority_is_the_default(void **state)
 
 /* Every two sets of up to five members, for all sizes that are allowed: a prepare quorum shares a
  * member with each vote quorum and with each read quorum. */
-static void test_quorums_share_a_member(void **state)
+static void test_quorums_share_a_member(void **)
 {
     static const decree_node_id ids[] = {1, 2, 3, 4, 5};
     struct membership members;
 
-    (void)state;
     for (uint32_t count = 1; count <= 5; count++) {
         for (uint32_t sizes = 0; sizes < count * count; sizes++) {
             assert_true(membership_init(&members, ids, count, 1));
@@ -91,12 +87,11 @@ static void test_quorums_share_a_member(void **state)
     }
 }
 
-static void test_sizes_that_need_not_meet_are_refused(void **state)
+static void test_sizes_that_need_not_meet_are_refused(void **)
 {
     static const decree_node_id ids[] = {1, 2, 3, 4, 5};
     struct membership members;
 
-    (void)state;
     assert_true(membership_init(&members, ids, 5, 1));
     assert_true(membership_set_quorums(&members, 4, 2));
     assert_false(membership_set_quorums(&members, 3, 2));

@@ -10,12 +10,8 @@
 
 #include "refusal_log.h"
 
-static void count_line(void *context, enum decree_log_level level, const char *event,
-                       const char *details)
+static void count_line(void *context, enum decree_log_level, const char *, const char *)
 {
-    (void)level;
-    (void)event;
-    (void)details;
     (*(unsigned *)context)++;
 }
 
@@ -37,11 +33,10 @@ static unsigned flood(struct refusal_log *log, uint64_t now_ms, unsigned first, 
     return lines;
 }
 
-static void floods_leave_room_for_new_hosts_and_reasons(void **state)
+static void floods_leave_room_for_new_hosts_and_reasons(void **)
 {
     struct refusal_log log = {0};
 
-    (void)state;
     assert_int_equal(flood(&log, 0, 1000, 1000, 1), REFUSAL_LOG_SIMILAR_LINES_MAX);
     assert_int_equal(flood(&log, 0, 2000, 1, 1000), REFUSAL_LOG_SIMILAR_LINES_MAX);
     assert_int_equal(flood(&log, 0, 0, 1, 1), 1);

@@ -21,25 +21,23 @@ struct later {
     size_t struct_size, a, b;
 };
 
-static void missing_fields_are_zero(void **state)
+static void missing_fields_are_zero(void **)
 {
     struct earlier given = {sizeof(given), 7};
     struct later own = {1, 2, 3};
 
-    (void)state;
     assert_int_equal(sized_copy_in(&own, sizeof(own), &given, "x", NULL), 0);
     assert_true(own.struct_size == sizeof(own) && own.a == 7 && own.b == 0);
     assert_int_equal(sized_copy_in(&own, sizeof(own), NULL, "x", NULL), 0);
     assert_true(own.struct_size == sizeof(own) && own.a == 0);
 }
 
-static void unknown_fields_must_be_zero(void **state)
+static void unknown_fields_must_be_zero(void **)
 {
     struct later given = {sizeof(given), 7, 0};
     char sentence[SENTENCE_BYTES];
     struct earlier own;
 
-    (void)state;
     assert_int_equal(sized_copy_in(&own, sizeof(own), &given, "x", sentence), 0);
     assert_int_equal(own.a, 7);
     given.b = 1;
@@ -50,11 +48,10 @@ static void unknown_fields_must_be_zero(void **state)
     assert_non_null(strstr(sentence, "sizeof(struct x)"));
 }
 
-static void results_fill_exactly_the_given_size(void **state)
+static void results_fill_exactly_the_given_size(void **)
 {
     struct later given = {sizeof(struct earlier), 1, 2}, own = {0, 7, 8};
 
-    (void)state;
     assert_int_equal(sized_copy_out(&given, &own, sizeof(own)), 0);
     assert_true(given.struct_size == sizeof(struct earlier) && given.a == 7 && given.b == 2);
     given.struct_size = sizeof(given);

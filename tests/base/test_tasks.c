@@ -86,9 +86,8 @@ static const char *turn(void)
     return world.trace;
 }
 
-static void test_a_round_runs_each_task_once_in_order(void **state)
+static void test_a_round_runs_each_task_once_in_order(void **)
 {
-    (void)state;
     open_world(0);
     world.workers[1].runs_left = 2;
     tasks_add(&world.tasks, task_of('b'));
@@ -101,9 +100,8 @@ static void test_a_round_runs_each_task_once_in_order(void **state)
     assert_true(tasks_next_ms(&world.tasks) == TASKS_NEVER);
 }
 
-static void test_the_budget_ends_a_turn_and_starves_nobody(void **state)
+static void test_the_budget_ends_a_turn_and_starves_nobody(void **)
 {
-    (void)state;
     for (uint32_t steps_max = 0; steps_max <= 2; steps_max += 2) {
         open_world(steps_max);
         for (size_t i = 0; i < 3; i++) {
@@ -118,9 +116,8 @@ static void test_the_budget_ends_a_turn_and_starves_nobody(void **state)
     }
 }
 
-static void test_waiting_tasks_cause_no_early_turn(void **state)
+static void test_waiting_tasks_cause_no_early_turn(void **)
 {
-    (void)state;
     open_world(0);
     tasks_add_in(&world.tasks, task_of('a'), 50);
     tasks_add_in(&world.tasks, task_of('b'), 30);
@@ -148,9 +145,8 @@ static void begin_long_round(void)
     assert_string_equal(turn(), "a");
 }
 
-static void test_timers_do_not_wait_for_the_round(void **state)
+static void test_timers_do_not_wait_for_the_round(void **)
 {
-    (void)state;
     begin_long_round();
     tasks_add_in(&world.tasks, task_of('d'), 5);
     tasks_add_in(&world.tasks, task_of('e'), 4);
@@ -159,11 +155,10 @@ static void test_timers_do_not_wait_for_the_round(void **state)
     assert_string_equal(turn(), "c");
 }
 
-static void test_tasks_that_try_again_share_the_turns_with_the_round(void **state)
+static void test_tasks_that_try_again_share_the_turns_with_the_round(void **)
 {
     char order[9] = "";
 
-    (void)state;
     begin_long_round();
     tasks_poll(&world.tasks, task_of('e'));
     world.now_ns += TASKS_POLL_MS * MS_NS;
@@ -175,9 +170,8 @@ static void test_tasks_that_try_again_share_the_turns_with_the_round(void **stat
     assert_string_equal(order, "ebdcdadb");
 }
 
-static void test_a_stop_drops_all_that_do_not_outlast_it(void **state)
+static void test_a_stop_drops_all_that_do_not_outlast_it(void **)
 {
-    (void)state;
     open_world(0);
     task_of('c')->outlasts_stop = true;
     tasks_add(&world.tasks, task_of('a'));
@@ -200,9 +194,8 @@ static unsigned pauses_in(unsigned turns)
     return pauses;
 }
 
-static void test_bulk_work_pauses_only_while_clients_write(void **state)
+static void test_bulk_work_pauses_only_while_clients_write(void **)
 {
-    (void)state;
     open_world(0);
     world.workers[0].runs_left = 1000;
     world.workers[0].cost_ns = MS_NS / 10;
@@ -224,9 +217,8 @@ static unsigned slices_after(uint64_t other_work_ns)
     return world.slices;
 }
 
-static void test_bulk_work_is_brief_beside_few_writes_and_keeps_up_with_many(void **state)
+static void test_bulk_work_is_brief_beside_few_writes_and_keeps_up_with_many(void **)
 {
-    (void)state;
     open_world(0);
     world.workers[0].runs_left = 1000;
     world.workers[0].cost_ns = MS_NS / 2;
@@ -256,9 +248,8 @@ static uint64_t rests_ms(uint64_t writes, uint64_t other_work_ns)
     return sum_ms;
 }
 
-static void test_patient_work_has_a_third_of_the_time_while_clients_write(void **state)
+static void test_patient_work_has_a_third_of_the_time_while_clients_write(void **)
 {
-    (void)state;
     open_world(0);
     world.workers[0].runs_left = 10000;
     world.workers[0].cost_ns = MS_NS / 10;
@@ -273,9 +264,8 @@ static void test_patient_work_has_a_third_of_the_time_while_clients_write(void *
     assert_int_equal(world.rest_ms, 10);
 }
 
-static void test_many_bulk_tasks_delay_a_write_no_more_than_one(void **state)
+static void test_many_bulk_tasks_delay_a_write_no_more_than_one(void **)
 {
-    (void)state;
     open_world(0);
     for (size_t i = 0; i < 5; i++) {
         world.workers[i].runs_left = 100;
@@ -293,9 +283,8 @@ static void test_many_bulk_tasks_delay_a_write_no_more_than_one(void **state)
     assert_string_equal(turn(), "cde");
 }
 
-static void test_timed_tasks_share_a_wake_up(void **state)
+static void test_timed_tasks_share_a_wake_up(void **)
 {
-    (void)state;
     open_world(0);
     tasks_add_in(&world.tasks, task_of('a'), 1000);
     assert_int_equal(tasks_latest_ms(&world.tasks), 2025);

@@ -47,9 +47,8 @@ static void expect_in_all_encodings(const char *text, const char *expected)
     }
 }
 
-static void test_encodings_and_marks(void **state)
+static void test_encodings_and_marks(void **)
 {
-    (void)state;
     expect_in_all_encodings("", "");
     expect_in_all_encodings("a", "a");
     expect_in_all_encodings("\uFEFF", "");
@@ -61,18 +60,16 @@ static void test_encodings_and_marks(void **state)
     expect_text(BYTES("\xef\xbb caf\xe9\n\xef"), "\xef\xbb caf\xe9\n\xef");
 }
 
-static void test_line_ends(void **state)
+static void test_line_ends(void **)
 {
-    (void)state;
     expect_in_all_encodings("\n\na\n\nb\n\n", "\n\na\n\nb\n\n");
     expect_in_all_encodings("\r\ra\r\r\rb\r\r", "\n\na\n\n\nb\n\n");
     expect_in_all_encodings("\r\n\r\na\r\n\r\nb", "\n\na\n\nb");
     expect_in_all_encodings("\r\r\na\r\r\n\r\r\nb", "\na\n\nb");
 }
 
-static void test_damage_is_named(void **state)
+static void test_damage_is_named(void **)
 {
-    (void)state;
     expect_problem(BYTES("abc\nd\0e\0"), "zero byte");
     expect_problem(BYTES("a\0b"), "as UTF-16");
     expect_problem(BYTES("a\0\n\0b: 12\n"), "as UTF-16");
@@ -81,22 +78,20 @@ static void test_damage_is_named(void **state)
     expect_problem(BYTES("a\0\0\0\0\0\x11\0"), "as UTF-32");
 }
 
-static void test_an_empty_first_line_does_not_wait_for_the_second(void **state)
+static void test_an_empty_first_line_does_not_wait_for_the_second(void **)
 {
     struct text_decoder decoder = {0};
 
-    (void)state;
     text_decoder_push(&decoder, '\n');
     assert_int_equal(decoder.output_size, 1);
 }
 
-static void test_all_short_inputs_stay_in_bounds(void **state)
+static void test_all_short_inputs_stay_in_bounds(void **)
 {
     static const uint8_t special[] = {0, '\r', '\n', 0x1a, 0xef, 0xbb, 0xfe, 0xff};
     uint8_t bytes[5];
     char text[TEXT_DECODED_BYTES(sizeof(bytes))];
 
-    (void)state;
     for (size_t size = 0; size <= sizeof(bytes); size++)
         for (size_t choice = 0; choice < (size_t)1 << (3 * size); choice++) {
             for (size_t i = 0; i < sizeof(bytes); i++)

@@ -40,9 +40,8 @@ static const struct channel_peer *peer_of(size_t account)
     return &PEERS[account];
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     client_budget_init(&budget, (struct budget_limits){.request_bytes = 16 * UNIT});
     for (size_t i = 0; i < ACCOUNTS; i++) {
         budget_account_init(&accounts[i], &budget, peer_of(i));
@@ -52,9 +51,8 @@ static int set_up(void **state)
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     for (size_t i = 0; i < ACCOUNTS; i++)
         for (size_t j = 0; j < CLAIMS; j++)
             budget_claim_release(&claims[i][j]);
@@ -64,9 +62,8 @@ static int tear_down(void **state)
                                                                                               : -1;
 }
 
-static void accounts_take_turns_within_their_shares(void **state)
+static void accounts_take_turns_within_their_shares(void **)
 {
-    (void)state;
     for (size_t i = 0; i < ACCOUNTS; i++)
         for (size_t j = 0; j < CLAIMS; j++)
             budget_claim_await_grant(&claims[i][j], UNIT, note_ready);
@@ -79,11 +76,10 @@ static void accounts_take_turns_within_their_shares(void **state)
     assert_string_equal(turn(), "b");
 }
 
-static void small_claims_pass_a_large_one_only_until_they_have_had_as_much(void **state)
+static void small_claims_pass_a_large_one_only_until_they_have_had_as_much(void **)
 {
     size_t passed = 0;
 
-    (void)state;
     budget_claim_await_grant(&claims[1][0], 20 * UNIT, note_ready);
     do {
         budget_claim_release(&claims[0][passed % 2]);
@@ -94,9 +90,8 @@ static void small_claims_pass_a_large_one_only_until_they_have_had_as_much(void 
     assert_string_equal(turn(), "b");
 }
 
-static void the_connections_of_a_user_leave_room_for_others(void **state)
+static void the_connections_of_a_user_leave_room_for_others(void **)
 {
-    (void)state;
     for (size_t i = 0; i < 2; i++) {
         for (size_t j = 0; j < CLAIMS; j++)
             budget_claim_await_grant(&claims[i][j], UNIT, note_ready);
@@ -107,9 +102,8 @@ static void the_connections_of_a_user_leave_room_for_others(void **state)
     assert_string_equal(turn(), "c");
 }
 
-static void parked_accounts_do_not_block_each_other(void **state)
+static void parked_accounts_do_not_block_each_other(void **)
 {
-    (void)state;
     for (size_t i = 0; i < ACCOUNTS; i++) {
         budget_claim_set(&claims[i][0], BUDGET_LOOSE, 2 * UNIT);
         assert_false(budget_claim_admit(&claims[i][0], 0));
@@ -122,9 +116,8 @@ static void parked_accounts_do_not_block_each_other(void **state)
     assert_string_equal(turn(), "c");
 }
 
-static void a_parked_connection_with_streams_goes_first(void **state)
+static void a_parked_connection_with_streams_goes_first(void **)
 {
-    (void)state;
     accounts[2].has_streams = true;
     for (size_t i = 0; i < ACCOUNTS; i++) {
         budget_claim_set(&claims[i][0], BUDGET_LOOSE, 2 * UNIT);
@@ -134,12 +127,11 @@ static void a_parked_connection_with_streams_goes_first(void **state)
     assert_string_equal(turn(), "c");
 }
 
-static void the_spare_room_of_a_body_is_counted(void **state)
+static void the_spare_room_of_a_body_is_counted(void **)
 {
     static const uint8_t PIECE[1000];
     struct byte_buffer body = {0};
 
-    (void)state;
     assert_true(budget_claim_append(&claims[0][0], &body, PIECE, 100, 100000));
     assert_int_equal(client_budget_used(&budget), 0);
     while (body.size < 99000) {
@@ -150,9 +142,8 @@ static void the_spare_room_of_a_body_is_counted(void **state)
     byte_buffer_release(&body);
 }
 
-static void inflated_bodies_and_headers_have_pools(void **state)
+static void inflated_bodies_and_headers_have_pools(void **)
 {
-    (void)state;
     budget_claim_set(&claims[0][0], BUDGET_INFLATED, 3 * UNIT);
     assert_false(budget_claim_may_inflate(&claims[1][0], note_ready));
     assert_string_equal(turn(), "");
@@ -167,9 +158,8 @@ static void inflated_bodies_and_headers_have_pools(void **state)
     assert_true(budget_claim_take_head(&claims[2][0], BUDGET_FREE_BYTES));
 }
 
-static void a_client_stalls_only_while_others_wait(void **state)
+static void a_client_stalls_only_while_others_wait(void **)
 {
-    (void)state;
     for (int i = 0; i < 10; i++)
         assert_false(budget_account_check_stall(&accounts[0], true));
     budget_claim_await_grant(&claims[1][0], UNIT, note_ready);

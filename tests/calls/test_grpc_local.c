@@ -39,10 +39,8 @@ static bool admit(struct grpc_call *call)
     return !world.holds_back;
 }
 
-static int hold(struct grpc_call *call, const uint8_t *message, size_t size)
+static int hold(struct grpc_call *call, const uint8_t *, size_t)
 {
-    (void)message;
-    (void)size;
     if (world.is_full)
         return DECREE_FULL;
     grpc_keep(call);
@@ -64,7 +62,7 @@ static void echo_gone(struct grpc_call *call)
     world.is_gone = !grpc_is_awaited(call);
 }
 
-static int open_world(void **state)
+static int open_world(void **)
 {
     static const struct grpc_stream_handler ECHO = {.open = echo_open,
                                                     .message = grpc_stream_send,
@@ -81,15 +79,13 @@ static int open_world(void **state)
                                          .request_timeout_ms = 1000,
                                          .stream_unsent_bytes_max = 8};
 
-    (void)state;
     world = (struct world){.now_ms = 5000};
     tasks_init(&world.tasks, &(struct task_clock){&world, read_ms, read_ns, NULL}, 0);
     return grpc_server_new(&world.server, &world.tasks, &options);
 }
 
-static int close_world(void **state)
+static int close_world(void **)
 {
-    (void)state;
     grpc_server_free(world.server);
     return 0;
 }
@@ -107,26 +103,21 @@ static void pass(uint64_t ms)
     world.now_ms = end_ms;
 }
 
-static void on_ended(void *context, enum grpc_status status, const char *text)
+static void on_ended(void *, enum grpc_status status, const char *)
 {
-    (void)context;
-    (void)text;
     assert_false(world.has_ended);
     world.has_ended = true;
     world.status = status;
 }
 
-static void on_done(void *context, enum grpc_status status, const char *text,
-                    const uint8_t *message, size_t size)
+static void on_done(void *context, enum grpc_status status, const char *text, const uint8_t *,
+                    size_t)
 {
-    (void)message;
-    (void)size;
     on_ended(context, status, text);
 }
 
-static int on_message(void *context, const uint8_t *message, size_t size)
+static int on_message(void *, const uint8_t *message, size_t size)
 {
-    (void)context;
     if (world.is_deaf)
         return DECREE_FULL;
     memcpy(world.heard + strlen(world.heard), message, size);
@@ -154,9 +145,8 @@ static void assert_ends_after(uint64_t ms, enum grpc_status status)
     assert_false(grpc_resume(world.call));
 }
 
-static void test_the_earlier_deadline_ends_a_call(void **state)
+static void test_the_earlier_deadline_ends_a_call(void **)
 {
-    (void)state;
     (void)begin_put(300);
     assert_ends_after(300, GRPC_DEADLINE_EXCEEDED);
     (void)begin_put(3000);
@@ -166,12 +156,11 @@ static void test_the_earlier_deadline_ends_a_call(void **state)
     assert_ends_after(3000, GRPC_DEADLINE_EXCEEDED);
 }
 
-static void test_only_the_earliest_deadline_wakes_the_server(void **state)
+static void test_only_the_earliest_deadline_wakes_the_server(void **)
 {
     struct grpc_call *patient;
     uint64_t began_ms = world.now_ms;
 
-    (void)state;
     (void)begin_put(0);
     pass(0);
     patient = world.call;
@@ -184,12 +173,11 @@ static void test_only_the_earliest_deadline_wakes_the_server(void **state)
     assert_ends_after(599, GRPC_UNAVAILABLE);
 }
 
-static void test_the_time_in_a_moving_queue_does_not_count(void **state)
+static void test_the_time_in_a_moving_queue_does_not_count(void **)
 {
     static struct fair_queue queue;
     struct fair_ticket *ticket;
 
-    (void)state;
     fair_queue_init(&queue, 1);
     world.holds_back = true;
     (void)begin_put(0);
@@ -208,9 +196,8 @@ static void test_the_time_in_a_moving_queue_does_not_count(void **state)
     fair_queue_release(&queue);
 }
 
-static void test_a_call_that_never_gets_room_times_out(void **state)
+static void test_a_call_that_never_gets_room_times_out(void **)
 {
-    (void)state;
     world.is_full = true;
     (void)begin_put(0);
     pass(999);
@@ -220,9 +207,8 @@ static void test_a_call_that_never_gets_room_times_out(void **state)
     assert_int_equal(world.status, GRPC_UNAVAILABLE);
 }
 
-static void test_a_cancelled_call_lives_while_it_is_kept(void **state)
+static void test_a_cancelled_call_lives_while_it_is_kept(void **)
 {
-    (void)state;
     grpc_local_cancel(begin_put(0));
     pass(2000);
     assert_false(world.has_ended);
@@ -243,11 +229,10 @@ static struct grpc_local *begin_deaf_stream(void)
     return local;
 }
 
-static void test_a_stream_that_is_held_back_loses_nothing(void **state)
+static void test_a_stream_that_is_held_back_loses_nothing(void **)
 {
     struct grpc_local *local = begin_deaf_stream();
 
-    (void)state;
     grpc_local_half_close(local);
     pass(2000);
     assert_true(grpc_is_awaited(world.call));
@@ -259,9 +244,8 @@ static void test_a_stream_that_is_held_back_loses_nothing(void **state)
     assert_int_equal(world.status, GRPC_OK);
 }
 
-static void test_a_stop_ends_a_stream_that_nobody_reads(void **state)
+static void test_a_stop_ends_a_stream_that_nobody_reads(void **)
 {
-    (void)state;
     (void)begin_deaf_stream();
     pass(0);
     grpc_end_streams(world.server);
@@ -272,9 +256,8 @@ static void test_a_stop_ends_a_stream_that_nobody_reads(void **state)
     assert_int_equal(world.status, GRPC_UNAVAILABLE);
 }
 
-static void test_a_change_without_memory_for_its_reply_is_not_refused(void **state)
+static void test_a_change_without_memory_for_its_reply_is_not_refused(void **)
 {
-    (void)state;
     for (int has_proposed = 0; has_proposed <= 1; has_proposed++) {
         (void)begin_put(0);
         pass(0);

@@ -10,7 +10,7 @@
 
 #include "check_tally.h"
 
-static void test_each_limit_fails_the_check(void **state)
+static void test_each_limit_fails_the_check(void **)
 {
     static const struct {
         double first_s, second_s, elapsed_s;
@@ -26,7 +26,6 @@ static void test_each_limit_fails_the_check(void **state)
         {0.1, 0.2, 1, 40, "FAIL: ERROR(o) -> 2\nFAIL: ERROR(other errors) -> 10\n"},
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct check_tally tally = {.elapsed_s = rows[i].elapsed_s};
         char text[1024] = "";

@@ -40,9 +40,8 @@ static void assert_file_refused(const char *text, const char *words)
         fail_msg("'%.200s' gives '%s', not '%s'", text, sentence, words);
 }
 
-static void a_file_has_the_flags(void **state)
+static void a_file_has_the_flags(void **)
 {
-    (void)state;
     command_line.values[named("max-txn-ops")] = "5";
     if (parse_file("# This is the configuration file.\r\n"
                    "---\n"
@@ -80,7 +79,7 @@ static void a_file_has_the_flags(void **state)
     assert_int_equal(parse_file(""), 0);
 }
 
-static void every_form_gives_the_value(void **state)
+static void every_form_gives_the_value(void **)
 {
     static const struct {
         const char *text;
@@ -105,7 +104,6 @@ static void every_form_gives_the_value(void **state)
         {"trusted-ca-file: ca\n" CLIENT "\n  trusted-ca-file:", "trusted-ca-file", "ca"},
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
         if (parse_file(good[i].text) != 0 || flags.values[named(good[i].flag)] == NULL)
             fail_msg("'%s' gives no value: %s", good[i].text, sentence);
@@ -113,9 +111,8 @@ static void every_form_gives_the_value(void **state)
     }
 }
 
-static void unknown_keys_are_warnings_unless_they_concern_tls(void **state)
+static void unknown_keys_are_warnings_unless_they_concern_tls(void **)
 {
-    (void)state;
     assert_int_equal(parse_file("name: a\n\"na\\nme\": b\nsocket-options: {reuse-port: true}\n" PEER
                                 " {new: false}"),
                      0);
@@ -136,9 +133,8 @@ static void unknown_keys_are_warnings_unless_they_concern_tls(void **state)
     assert_file_refused("peers:\n  trusted_ca_file: a", "'peers' is unknown");
 }
 
-static void a_file_drops_no_protection_of_the_command_line(void **state)
+static void a_file_drops_no_protection_of_the_command_line(void **)
 {
-    (void)state;
     command_line.values[named("client-crl-file")] = "crl";
     assert_file_refused("name: a", "--client-crl-file has no effect beside etcd.yml");
     command_line.values[named("client-cert-auth")] = "true";
@@ -149,9 +145,8 @@ static void a_file_drops_no_protection_of_the_command_line(void **state)
     assert_int_equal(parse_file(CLIENT " {cert-file: b}"), 0);
 }
 
-static void mistakes_name_their_line(void **state)
+static void mistakes_name_their_line(void **)
 {
-    (void)state;
     assert_file_refused("name:a", "etcd.yml, line 1: expected 'flag: value'");
     assert_file_refused("name: a\n\tdata-dir: d", "line 2: invalid YAML");
     assert_file_refused(PEER "\n\tauto-tls: true", "not tabs");
@@ -178,11 +173,10 @@ static void mistakes_name_their_line(void **state)
         sentence, "cannot read /dev/zero: it is too long; a configuration has less than 1 MiB");
 }
 
-static void anchors_and_levels_are_bounded(void **state)
+static void anchors_and_levels_are_bounded(void **)
 {
     static char text[100000];
 
-    (void)state;
     assert_file_refused("&a {<<: *a}", "merged too often");
     assert_file_refused("name: &a [*a]", "must be a text");
     (void)snprintf(text, sizeof(text), "name: [&a %090000d, *a, *a]", 0);

@@ -13,7 +13,7 @@
 #include "text_lines.h"
 #include "text_number.h"
 
-static void variables_lose_the_syntax_of_their_file(void **state)
+static void variables_lose_the_syntax_of_their_file(void **)
 {
     static const char *const cases[][2] = {
         {" a b \r", "a b"},  {"\"a\"\r", "a"},       {"'a # b' #c", "a # b"},
@@ -22,7 +22,6 @@ static void variables_lose_the_syntax_of_their_file(void **state)
         {"\"\"\r", "unset"}, {" # c", "unset"},      {"\r", "unset"},
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         const char *value;
 
@@ -34,26 +33,24 @@ static void variables_lose_the_syntax_of_their_file(void **state)
     assert_string_equal(environment_literal("DECREE_SAMPLE"), "'a' ");
 }
 
-static void numbers_are_exact_or_refused(void **state)
+static void numbers_are_exact_or_refused(void **)
 {
     static const char *const good[] = {"1000", "01000", "+1_000", "1000.0", "1e+03", "1.000E3"};
     static const char *const bad[] = {"",   "-",      "1.000", "1,000", "1.5",
                                       "1e", "1e-999", "1e16",  "nan",   "9223372036854775808"};
     int64_t number = 0;
 
-    (void)state;
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
         assert_true(text_number_parse(good[i], &number) && number == 1000);
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
         assert_false(text_number_parse(bad[i], &number));
 }
 
-static void lines_arrive_while_the_pipe_is_open(void **state)
+static void lines_arrive_while_the_pipe_is_open(void **)
 {
     struct text_lines lines = {.line_bytes_max = 2};
     int ends[2];
 
-    (void)state;
     assert_int_equal(pipe(ends), 0);
     lines.descriptor = ends[0];
     assert_int_equal(write(ends[1], "ab\r", 3), 3);

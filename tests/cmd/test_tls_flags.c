@@ -44,7 +44,7 @@ static const struct serve_options *options_of(const char *line)
     return &settings.options;
 }
 
-static void no_rule_is_dropped_in_silence(void **state)
+static void no_rule_is_dropped_in_silence(void **)
 {
     static const struct {
         const char *line, *words;
@@ -74,7 +74,6 @@ static void no_rule_is_dropped_in_silence(void **state)
         {"--auto-tls --self-signed-cert-validity=0", "must be a number from 1"},
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
         if (read_line(bad[i].line) != DECREE_INVALID || strstr(sentence, bad[i].words) == NULL)
             fail_msg("'%s' does not give '%s'", bad[i].line, bad[i].words);
@@ -88,9 +87,8 @@ static void assert_client_urls(const char *line, const char *expected)
     assert_string_equal(urls, expected);
 }
 
-static void a_certificate_gives_tls_to_addresses_without_a_scheme(void **state)
+static void a_certificate_gives_tls_to_addresses_without_a_scheme(void **)
 {
-    (void)state;
     assert_client_urls("--listen=a:1", "http://a:1");
     assert_client_urls(PAIR "--listen=a:1,http://a:2", "https://a:1,http://a:2");
     assert_client_urls(PAIR "--listen=a:1 --client-allow-plaintext", "https://a:1,http://a:1");
@@ -100,9 +98,8 @@ static void a_certificate_gives_tls_to_addresses_without_a_scheme(void **state)
     assert_int_equal(settings.options.clients.count, 1);
 }
 
-static void defaults_of_etcd_do_not_weaken_certs(void **state)
+static void defaults_of_etcd_do_not_weaken_certs(void **)
 {
-    (void)state;
     options_of("--certs=/");
     flags.as_etcd = true;
     assert_int_equal(serve_settings_read(&settings, &flags, sentence), 0);
@@ -117,9 +114,8 @@ static void defaults_of_etcd_do_not_weaken_certs(void **state)
     assert_non_null(strstr(sentence, "ETCD_CLIENT_CERT_AUTH"));
 }
 
-static void members_allow_plaintext_only_on_request(void **state)
+static void members_allow_plaintext_only_on_request(void **)
 {
-    (void)state;
     assert_false(options_of(PEER_PAIR)->tls.peers_allow_plain);
     assert_false(options_of(PEER_PAIR "--listen-peer-urls=https://a:1")->tls.peers_allow_plain);
     assert_true(options_of(PEER_PAIR "--listen-peer-urls=http://a:1")->tls.peers_allow_plain);
@@ -132,11 +128,10 @@ static void members_allow_plaintext_only_on_request(void **state)
     assert_false(settings.options.tls.peers_allow_plain);
 }
 
-static void flags_for_users_reach_the_options(void **state)
+static void flags_for_users_reach_the_options(void **)
 {
     const struct settings *auth = &settings.options.settings;
 
-    (void)state;
     options_of(PAIR "--trusted-ca-file=a --auth-token=jwt --auth-token-ttl=7 --bcrypt-cost=4 "
                     "--audit-log=audit --reset-root-password=secret --max-user-requests=9");
     assert_string_equal(auth->auth_token, "jwt");
@@ -151,11 +146,10 @@ static void flags_for_users_reach_the_options(void **state)
     assert_int_equal(auth->bcrypt_cost, 10);
 }
 
-static void a_new_member_gets_the_same_rules(void **state)
+static void a_new_member_gets_the_same_rules(void **)
 {
     char text[SHARED_FLAGS_BYTES];
 
-    (void)state;
     options_of(PEER_PAIR "--peer-client-cert-auth --peer-cert-allowed-hostname=*.a "
                          "--peer-allow-plaintext --reset-root-password=secret");
     settings.options.settings.certs = "my certs/n1/";
@@ -177,11 +171,10 @@ static void a_new_member_gets_the_same_rules(void **state)
         " --transport http --election-ms 500 --max-request-bytes 33554432 --public-member-list --console=false");
 }
 
-static void a_new_member_gets_the_times_of_a_file_with_a_unit(void **state)
+static void a_new_member_gets_the_times_of_a_file_with_a_unit(void **)
 {
     char text[SHARED_FLAGS_BYTES];
 
-    (void)state;
     options_of("");
     assert_int_equal(etcd_config_file_parse(&flags, "etcd.yml",
                                             "grpc-keepalive-interval: 30000000000\n"

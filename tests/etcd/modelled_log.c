@@ -102,21 +102,18 @@ static const struct kv *get_kv(struct backend *backend)
     return ((struct shared_member *)backend)->kv;
 }
 
-static uint64_t get_term(struct backend *backend)
+static uint64_t get_term(struct backend *)
 {
-    (void)backend;
     return 1;
 }
 
-static void get_status(struct backend *backend, struct backend_status *ret_status)
+static void get_status(struct backend *, struct backend_status *ret_status)
 {
-    (void)backend;
     *ret_status = (struct backend_status){.leader_id = SHARED_MEMBERS + 1, .expects_leader = true};
 }
 
-static const struct roster *get_roster(struct backend *backend)
+static const struct roster *get_roster(struct backend *)
 {
-    (void)backend;
     return &shared.roster;
 }
 
@@ -132,21 +129,18 @@ static bool has_room(struct backend *backend, size_t size)
     return true;
 }
 
-static uint64_t now_ms(void *context)
+static uint64_t now_ms(void *)
 {
-    (void)context;
     return shared.now_us / US_PER_MS;
 }
 
-static uint64_t now_ns(void *context)
+static uint64_t now_ns(void *)
 {
-    (void)context;
     return shared.now_us * 1000;
 }
 
-static bool draw_bytes(void *context, void *bytes, size_t size)
+static bool draw_bytes(void *, void *bytes, size_t size)
 {
-    (void)context;
     memset(bytes, 7, size);
     return true;
 }

@@ -40,29 +40,26 @@ static uint64_t percent_of_a_second(struct paced_loop *loop, int64_t revision,
     return worked_ns * 100 / SECOND_NS;
 }
 
-static void it_rests_only_while_clients_write(void **state)
+static void it_rests_only_while_clients_write(void **)
 {
     struct paced_loop loop = {.now_ns = SECOND_NS};
 
-    (void)state;
     assert_int_equal(percent_of_a_second(&loop, 7, 0), 100);
     assert_in_range(percent_of_a_second(&loop, 7, 1000000), 16, 18);
     assert_in_range(percent_of_a_second(&loop, 7, 0), 98, 100);
 }
 
-static void it_keeps_up_with_a_bulk_load(void **state)
+static void it_keeps_up_with_a_bulk_load(void **)
 {
     struct paced_loop loop = {.now_ns = SECOND_NS};
 
-    (void)state;
     assert_in_range(percent_of_a_second(&loop, 7, 100000000), 33, 40);
 }
 
-static void it_hurries_when_later_compactions_overtake_it(void **state)
+static void it_hurries_when_later_compactions_overtake_it(void **)
 {
     struct paced_loop loop = {.now_ns = SECOND_NS};
 
-    (void)state;
     assert_in_range(percent_of_a_second(&loop, 7, 1000000), 16, 18);
     assert_in_range(percent_of_a_second(&loop, 8, 1000000), 32, 35);
     assert_in_range(percent_of_a_second(&loop, 9, 1000000), 49, 52);

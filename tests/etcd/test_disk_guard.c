@@ -61,9 +61,8 @@ static void take_step(struct model *model, uint64_t offered)
     model->unfiled += min_u64(offered, orders.undecided_bytes);
 }
 
-static void a_load_of_any_speed_leaves_the_room_to_free_room(void **state)
+static void a_load_of_any_speed_leaves_the_room_to_free_room(void **)
 {
-    (void)state;
     for (uint64_t disk = 32 * MIB; disk < 4000 * MIB; disk += disk / 7) {
         for (uint64_t offered = MIB / 4; offered <= 256 * MIB; offered *= 4) {
             struct model model = {.disk = disk,
@@ -81,13 +80,12 @@ static void a_load_of_any_speed_leaves_the_room_to_free_room(void **state)
     }
 }
 
-static void writes_wait_before_they_are_refused(void **state)
+static void writes_wait_before_they_are_refused(void **)
 {
     struct disk_facts facts = {.room = UINT64_MAX, .journal_room = 16 * MIB, .segment = 16 * MIB};
     struct disk_guard guard = {0};
     struct disk_orders orders = disk_guard_judge(&guard, &facts, 5);
 
-    (void)state;
     assert_true(orders.undecided_bytes == 0 && orders.trims_journal && !guard.is_low);
     /* A checkpoint would free nothing, so the idle member must not write one. */
     assert_false(orders.wants_checkpoint);
@@ -98,7 +96,7 @@ static void writes_wait_before_they_are_refused(void **state)
     assert_false(guard.is_low || orders.is_tight || orders.trims_journal);
 }
 
-static void peers_pause_only_for_a_checkpoint_that_can_help(void **state)
+static void peers_pause_only_for_a_checkpoint_that_can_help(void **)
 {
     const struct disk_facts scarce = {.room = 60 * MIB,
                                       .journal_room = 60 * MIB,
@@ -108,7 +106,6 @@ static void peers_pause_only_for_a_checkpoint_that_can_help(void **state)
     struct disk_facts facts = scarce;
     struct disk_guard guard = {0};
 
-    (void)state;
     assert_true(disk_guard_judge(&guard, &facts, 1).refuses_peers);
     assert_false(disk_guard_judge(&guard, &facts, 1 + DISK_GUARD_PAUSE_NS).refuses_peers);
     facts.grown = 0;
@@ -134,11 +131,10 @@ static bool wants_spare_file(struct disk_facts facts)
     return disk_guard_judge(&guard, &facts, 1 + DISK_GUARD_WAIT_NS).wants_spare_file;
 }
 
-static void the_spare_file_goes_only_for_a_checkpoint_that_fits_and_frees_space(void **state)
+static void the_spare_file_goes_only_for_a_checkpoint_that_fits_and_frees_space(void **)
 {
     struct disk_facts facts = {.room = 64 * MIB, .unfiled = 4 * MIB};
 
-    (void)state;
     assert_false(wants_spare_file(facts)); /* There is nothing to free yet. */
     facts.largest_file = 4 * MIB;
     assert_true(wants_spare_file(facts));
@@ -160,9 +156,8 @@ static void the_spare_file_goes_only_for_a_checkpoint_that_fits_and_frees_space(
 }
 
 static void peers_leave_the_room_for_a_checkpoint_and_a_state_fits_in_the_place_of_the_files(
-    void **state)
+    void **)
 {
-    (void)state;
     for (uint64_t room = 0; room < 64 * MIB; room += MIB / 2) {
         struct disk_facts facts = {.room = room,
                                    .journal_room = room,
@@ -190,9 +185,8 @@ static void peers_leave_the_room_for_a_checkpoint_and_a_state_fits_in_the_place_
 
 /* The member's slab files and the free space add up to 16 MiB in each case. The largest whole
  * state that it accepts from a peer must be the same, however those 16 MiB are divided. */
-static void the_same_whole_state_fits_wherever_the_member_holds_its_own(void **state)
+static void the_same_whole_state_fits_wherever_the_member_holds_its_own(void **)
 {
-    (void)state;
     for (uint64_t filed = 0; filed <= 16 * MIB; filed += MIB) {
         for (uint64_t unfiled = 0; unfiled <= 8 * MIB; unfiled += MIB) {
             const struct disk_facts facts = {.room = 16 * MIB - filed,

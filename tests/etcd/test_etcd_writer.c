@@ -82,33 +82,30 @@ static struct bolt_findings check_tree(uint32_t count, size_t key_bytes, size_t 
 
 /* Each entry fills a leaf, and 13 children fill a branch. The test varies the number of entries,
  * so that the last branch of a level is left with each possible number of children. */
-static void test_no_branch_has_a_single_child(void **state)
+static void test_no_branch_has_a_single_child(void **)
 {
     size_t size;
 
-    (void)state;
     for (uint32_t count = 0; count < 240; count += count < 45 || count > 180 ? 1 : 9)
         (void)check_tree(count, 256, 3800, &size);
     assert_int_equal(check_tree(3000, 256, 3800, &size).depth, 5);
     assert_int_equal(check_tree(65536, 2, 0, &size).depth, 3);
 }
 
-static void test_entries_that_end_near_the_end_of_a_page(void **state)
+static void test_entries_that_end_near_the_end_of_a_page(void **)
 {
     static const size_t ends[] = {2056, 4096, 8192, BOLT_LEAF_BYTES, 69632, 131072, 135168};
     size_t size;
 
-    (void)state;
     for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
         for (size_t bytes = ends[i] - 52; bytes <= ends[i] - 46; bytes++)
             (void)check_tree(3, 17, bytes, &size);
 }
 
-static void test_little_of_a_file_is_unused(void **state)
+static void test_little_of_a_file_is_unused(void **)
 {
     size_t size;
 
-    (void)state;
     for (size_t bytes = 700; bytes < 80000; bytes += bytes / 8) {
         (void)check_tree(100, 17, bytes, &size);
         assert_in_range(size, 100 * bytes, 100 * (bytes + 33) * 8 / 7 + 6 * BOLT_PAGE_BYTES);
@@ -265,9 +262,8 @@ static void assert_same_store(const struct kv *kv, const struct kv *copy)
                     other_role.permission_count == role.permission_count);
 }
 
-static void test_random_stores_come_back_as_they_were_at_one_moment(void **state)
+static void test_random_stores_come_back_as_they_were_at_one_moment(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 30; seed++) {
         struct slab_bed bed = {0};
         struct slab_folder *folder = slab_bed_start(
@@ -312,14 +308,13 @@ static void damage_value(const struct kv *kv, int64_t revision)
 
 /* The store counts each read of a damaged value. The test damages two values, so that this count
  * shows which values were read, and how often. */
-static void test_files_and_hashes_read_each_value_once_and_only_if_they_have_it(void **state)
+static void test_files_and_hashes_read_each_value_once_and_only_if_they_have_it(void **)
 {
     struct slab_bed bed = {0};
     struct kv *kv = kv_new(&(struct kv_options){
         .folder = slab_bed_start(&bed, (struct slab_limits){.most = 1, .file = 1, .block = 64})});
     struct byte_buffer file;
 
-    (void)state;
     for (int i = 0; i < 12; i++) {
         char key[] = {i < 2 ? 'a' : (char)('a' + i), '\0'};
 
@@ -362,12 +357,11 @@ static struct kv *through_native_snapshot(const struct kv *kv, bool stays_releas
 }
 
 /* The expected hashes are those that etcd computes. */
-static void test_the_hash_covers_the_keyless_change_in_both_formats(void **state)
+static void test_the_hash_covers_the_keyless_change_in_both_formats(void **)
 {
     struct kv *kv = kv_new(NULL), *copies[3];
     struct byte_buffer file;
 
-    (void)state;
     assert_int_equal(etcd_hash_of(kv, NULL), 1084519789);
     apply(kv, (struct command){.op = COMMAND_PUT, .u.put = {.key = text("a"), .value = text("1")}});
     assert_int_equal(etcd_hash_of(kv, NULL), 2587454935);
@@ -397,10 +391,7 @@ static void *streams_open(void *context)
     return context;
 }
 
-static void streams_close(void *opened)
-{
-    (void)opened;
-}
+static void streams_close(void *) {}
 
 static int streams_read(void *opened, enum extras_stream stream, uint8_t *data, size_t size,
                         size_t *ret_size)
@@ -428,12 +419,11 @@ static int streams_take(void *context, enum extras_stream stream, struct kv_byte
     return 0;
 }
 
-static void test_the_extras_comes_back(void **state)
+static void test_the_extras_comes_back(void **)
 {
     static const size_t sizes[] = {0, 1, 65495, 65496, 65497, 130992, 600000, 0};
     struct kv *kv = kv_new(NULL);
 
-    (void)state;
     assert_true(kv_build_lease(kv, -5, 100) && kv_build_lease(kv, 6, 100));
     assert_true(kv_build_alarm(kv, &(struct kv_alarm){77, ALARM_CORRUPT}));
     kv_build_remaining(kv, -5, 40);

@@ -25,9 +25,8 @@ static engine_changed *change_done;
 static void *change_argument;
 static char answer[256];
 
-static const struct roster *own_roster(struct backend *backend)
+static const struct roster *own_roster(struct backend *)
 {
-    (void)backend;
     return &roster;
 }
 
@@ -40,9 +39,8 @@ static int keep_change(struct backend *backend, struct roster_change *change, ui
     return 0;
 }
 
-static struct engine_progress hear_only_self(struct backend *backend, decree_node_id member)
+static struct engine_progress hear_only_self(struct backend *, decree_node_id member)
 {
-    (void)backend;
     return (struct engine_progress){.heard = member == roster.members[0].id};
 }
 
@@ -79,24 +77,21 @@ static const char *lose_removal(uint8_t target, uint8_t survivor)
     return answer;
 }
 
-static void a_member_that_finds_itself_removed_reports_success(void **state)
+static void a_member_that_finds_itself_removed_reports_success(void **)
 {
-    (void)state;
     assert_string_equal(lose_removal(1, 0), "etcdserver: request timed out");
     assert_string_equal(lose_removal(1, 2), "OK");
 }
 
-static void the_lost_removal_of_another_member_has_timed_out(void **state)
+static void the_lost_removal_of_another_member_has_timed_out(void **)
 {
-    (void)state;
     assert_string_equal(lose_removal(2, 1), "etcdserver: request timed out");
 }
 
-static void a_change_without_a_quorum_is_refused_in_the_words_of_its_service(void **state)
+static void a_change_without_a_quorum_is_refused_in_the_words_of_its_service(void **)
 {
     static const uint8_t SECOND[] = {0x08, 2};
 
-    (void)state;
     ops.progress = hear_only_self;
     options->is_stalled = true;
     begin_call(REMOVE, SECOND, sizeof(SECOND));
@@ -109,11 +104,10 @@ static void a_change_without_a_quorum_is_refused_in_the_words_of_its_service(voi
     assert_null(change_done);
 }
 
-static int open_members(void **state)
+static int open_members(void **)
 {
     struct backend *backend;
 
-    (void)state;
     options = modelled_log_open(1000, 1, 0);
     backend = modelled_log_backend(0);
     roster = *backend->ops->roster(backend);
@@ -124,9 +118,8 @@ static int open_members(void **state)
     return 0;
 }
 
-static int close_members(void **state)
+static int close_members(void **)
 {
-    (void)state;
     modelled_log_close();
     return 0;
 }

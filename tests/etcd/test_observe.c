@@ -81,15 +81,13 @@ static void expect_after_compaction(uint64_t revision, const char *letters)
     assert_string_equal(client.letters, letters);
 }
 
-static void a_compaction_of_sent_values_costs_no_later_one(void **state)
+static void a_compaction_of_sent_values_costs_no_later_one(void **)
 {
-    (void)state;
     expect_after_compaction(5, "abcdef");
 }
 
-static void a_compaction_of_an_unsent_value_leads_to_the_present_one(void **state)
+static void a_compaction_of_an_unsent_value_leads_to_the_present_one(void **)
 {
-    (void)state;
     expect_after_compaction(6, "abcf");
 }
 

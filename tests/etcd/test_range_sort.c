@@ -3,7 +3,6 @@
  * store. */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -37,9 +36,8 @@ static void put(const char *key, const char *value)
 
 /* Key a is created at revision 2 and modified at 5. b is created at 3. c is created at 4, and
  * modified at 6 and 7. d is created at 8. */
-static int setup(void **state)
+static int setup(void **)
 {
-    (void)state;
     kv = kv_new(NULL);
     put("a", "3");
     put("b", "9");
@@ -51,16 +49,14 @@ static int setup(void **state)
     return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-    (void)state;
     kv_free(kv);
     return 0;
 }
 
-static void show(void *context, const struct kv_pair *pair)
+static void show(void *, const struct kv_pair *pair)
 {
-    (void)context;
     assert_int_equal(pair->key.size, 1);
     shown[strlen(shown) + 1] = 0;
     shown[strlen(shown)] = (char)pair->key.data[0];
@@ -84,9 +80,8 @@ static struct kv_range_result run(struct range_request request, const char *keys
     return result;
 }
 
-static void test_orders(void **state)
+static void test_orders(void **)
 {
-    (void)state;
     run((struct range_request){.sort_order = SORT_DESCEND}, "dcba");
     run((struct range_request){.sort_order = SORT_ASCEND, .sort_target = SORT_VERSION}, "bdac");
     run((struct range_request){.sort_order = SORT_DESCEND, .sort_target = SORT_CREATE}, "dcba");
@@ -97,23 +92,21 @@ static void test_orders(void **state)
         "bacd"); /* a sort target without an order sorts in ascending order */
 }
 
-static void test_bounds(void **state)
+static void test_bounds(void **)
 {
-    (void)state;
     run((struct range_request){.min_mod_revision = 5}, "acd");
     run((struct range_request){.max_mod_revision = 5}, "ab");
     run((struct range_request){.min_create_revision = 3, .max_create_revision = 4}, "bc");
     run((struct range_request){.min_mod_revision = 99}, "");
 }
 
-static void test_limit_comes_last(void **state)
+static void test_limit_comes_last(void **)
 {
     struct range_request two = {.sort_order = SORT_DESCEND, .limit = 2};
     struct range_request four = {.sort_order = SORT_DESCEND, .limit = 4};
     struct range_request no_order = {.sort_target = SORT_VALUE, .limit = 2};
     struct range_request bounded = {.min_mod_revision = 5, .limit = 3};
 
-    (void)state;
     assert_true(run(two, "dc").more);
     assert_false(run(four, "dcba").more);
     assert_false(run(bounded, "acd").more);
@@ -121,22 +114,20 @@ static void test_limit_comes_last(void **state)
     assert_true(run(no_order, "ac").more);
 }
 
-static void test_plain_ranges_are_not_sorted(void **state)
+static void test_plain_ranges_are_not_sorted(void **)
 {
     struct range_request plain = {.limit = 3}, ascending = {.sort_order = SORT_ASCEND};
 
-    (void)state;
     assert_false(range_is_sorted(&plain));
     assert_false(range_is_sorted(&ascending));
 }
 
-static void test_future_revision(void **state)
+static void test_future_revision(void **)
 {
     struct range_request request = {
         .revision = 9, .sort_order = SORT_DESCEND, .key = bytes_of("a")};
     struct range_reader reader;
 
-    (void)state;
     assert_int_equal(range_reader_init(&reader, kv, &request, 0), KV_FUTURE_REVISION);
 }
 
@@ -202,9 +193,8 @@ static void check_many(int64_t limit, uint32_t steps_min, uint32_t visits)
     range_reader_release(&reader);
 }
 
-static void test_many_pairs_are_sorted_a_bit_at_a_time(void **state)
+static void test_many_pairs_are_sorted_a_bit_at_a_time(void **)
 {
-    (void)state;
     put_many();
     check_many(0, 60, MANY);
     check_many(5000, 60, 5000);
@@ -295,12 +285,11 @@ static size_t read_at_once(const struct range_request *request, bool is_whole)
     return bytes >> 10;
 }
 
-static void test_only_a_short_range_is_read_at_once(void **state)
+static void test_only_a_short_range_is_read_at_once(void **)
 {
     struct range_request request = {.key = bytes_of("p"), .range_end = bytes_of("q")};
     static char value[4096 - 4 + 1];
 
-    (void)state;
     memset(value, 'v', sizeof(value) - 1);
     for (int i = 0; i < 600; i++) {
         char key[16];

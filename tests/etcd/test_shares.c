@@ -43,12 +43,10 @@ static uint64_t meet(struct crowd *one, struct crowd *other)
     return modelled_log_run(1000);
 }
 
-static void greedy_clients_among_themselves_get_the_whole_log_and_never_ask_to_throttle(
-    void **state)
+static void greedy_clients_among_themselves_get_the_whole_log_and_never_ask_to_throttle(void **)
 {
     struct crowd one = greedy_at("a", 4), other = greedy_at("b", 100);
 
-    (void)state;
     modelled_log_open(SPEED, 1, LIGHT);
     modelled_log_join(&one);
     modelled_log_join(&other);
@@ -57,9 +55,8 @@ static void greedy_clients_among_themselves_get_the_whole_log_and_never_ask_to_t
     modelled_log_close();
 }
 
-static void a_modest_client_does_not_wait_behind_a_greedy_one_wherever_it_is(void **state)
+static void a_modest_client_does_not_wait_behind_a_greedy_one_wherever_it_is(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 8; i++) {
         struct crowd greedy = greedy_at("a", i & 1 ? 100 : 1);
         struct crowd modest = modest_at("a", i & 2 ? 1 : 0, i & 4 ? 100 : 0);
@@ -72,12 +69,11 @@ static void a_modest_client_does_not_wait_behind_a_greedy_one_wherever_it_is(voi
     }
 }
 
-static void huge_writes_rest_when_the_disk_slows_down_beside_a_neighbour(void **state)
+static void huge_writes_rest_when_the_disk_slows_down_beside_a_neighbour(void **)
 {
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 1, 100);
     struct modelled_log_options *log = modelled_log_open(VAST, 1, LIGHT);
 
-    (void)state;
     greedy.value_bytes = VAST;
     (void)meet(&greedy, &modest);
     log->bytes_per_ms = VAST / 5; /* That is enough for 200 writes a second. */
@@ -90,13 +86,12 @@ static void huge_writes_rest_when_the_disk_slows_down_beside_a_neighbour(void **
     modelled_log_close();
 }
 
-static void a_larger_write_is_followed_by_a_longer_rest(void **state)
+static void a_larger_write_is_followed_by_a_longer_rest(void **)
 {
     const uint32_t size = 1u << 20;
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 1, 100);
     struct modelled_log_options *log = modelled_log_open(size / 10, 1, LIGHT);
 
-    (void)state;
     greedy.value_bytes = size;
     greedy.calls = 4;
     modelled_log_join(&modest);
@@ -108,11 +103,10 @@ static void a_larger_write_is_followed_by_a_longer_rest(void **state)
     modelled_log_close();
 }
 
-static void rests_do_not_keep_huge_writes_from_filling_a_far_link(void **state)
+static void rests_do_not_keep_huge_writes_from_filling_a_far_link(void **)
 {
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 1, 100);
 
-    (void)state;
     greedy.value_bytes = VAST;
     modelled_log_open(VAST / 5, 100, LIGHT);
     (void)meet(&greedy, &modest);
@@ -121,11 +115,10 @@ static void rests_do_not_keep_huge_writes_from_filling_a_far_link(void **state)
     modelled_log_close();
 }
 
-static void a_flood_begins_with_a_narrow_window(void **state)
+static void a_flood_begins_with_a_narrow_window(void **)
 {
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 1, 100);
 
-    (void)state;
     modelled_log_open(SPEED, 1, LIGHT);
     modelled_log_join(&modest);
     (void)modelled_log_run(1000);
@@ -135,11 +128,10 @@ static void a_flood_begins_with_a_narrow_window(void **state)
     modelled_log_close();
 }
 
-static void a_client_whose_calls_pile_up_behind_a_flood_stays_light(void **state)
+static void a_client_whose_calls_pile_up_behind_a_flood_stays_light(void **)
 {
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 1, 100);
 
-    (void)state;
     modelled_log_open(SPEED / 8, 1, LIGHT);
     modelled_log_join(&greedy);
     (void)modelled_log_run(2000);
@@ -152,11 +144,10 @@ static void a_client_whose_calls_pile_up_behind_a_flood_stays_light(void **state
     modelled_log_close();
 }
 
-static void a_neighbour_that_calls_rarely_but_regularly_finds_a_narrow_window(void **state)
+static void a_neighbour_that_calls_rarely_but_regularly_finds_a_narrow_window(void **)
 {
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 1, 100);
 
-    (void)state;
     modelled_log_open(SPEED, 1, LIGHT);
     modest.pause_ms = 1000;
     meet(&greedy, &modest);
@@ -165,35 +156,32 @@ static void a_neighbour_that_calls_rarely_but_regularly_finds_a_narrow_window(vo
     modelled_log_close();
 }
 
-static void many_light_connections_of_one_client_are_heavy_together(void **state)
+static void many_light_connections_of_one_client_are_heavy_together(void **)
 {
     struct crowd swarm = {.host = "a", .connections = 400, .calls = 400, .value_bytes = 2000};
     struct crowd modest = modest_at("b", 0, 100);
 
-    (void)state;
     modelled_log_open(SPEED, 1, LIGHT);
     meet(&swarm, &modest);
     assert_in_range(modest.longest_ms, 1, 10);
     modelled_log_close();
 }
 
-static void shares_go_by_cost_and_not_by_calls_or_connections(void **state)
+static void shares_go_by_cost_and_not_by_calls_or_connections(void **)
 {
     struct crowd large = greedy_at("a", 100);
     struct crowd small = {.host = "b", .connections = 1, .calls = 400, .value_bytes = 1600};
 
-    (void)state;
     modelled_log_open(SPEED, 1, LIGHT);
     meet(&large, &small);
     assert_in_range(10 * small.answers / large.answers, 38, 42);
     modelled_log_close();
 }
 
-static void the_window_grows_until_it_fills_a_long_link(void **state)
+static void the_window_grows_until_it_fills_a_long_link(void **)
 {
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 0, 100);
 
-    (void)state;
     modelled_log_open(SPEED, 40, LIGHT);
     meet(&greedy, &modest);
     assert_in_range(greedy.answers, 450, 500);
@@ -201,12 +189,11 @@ static void the_window_grows_until_it_fills_a_long_link(void **state)
     modelled_log_close();
 }
 
-static void the_window_follows_a_log_that_changes(void **state)
+static void the_window_follows_a_log_that_changes(void **)
 {
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 0, 100);
     struct modelled_log_options *log = modelled_log_open(SPEED, 10, LIGHT);
 
-    (void)state;
     meet(&greedy, &modest);
     log->bytes_per_ms = SPEED / 4;
     (void)modelled_log_run(1000);
@@ -219,12 +206,11 @@ static void the_window_follows_a_log_that_changes(void **state)
     modelled_log_close();
 }
 
-static void the_window_widens_when_the_neighbour_has_left(void **state)
+static void the_window_widens_when_the_neighbour_has_left(void **)
 {
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 0, 100);
     struct modelled_log_options *log = modelled_log_open(SPEED, 1, LIGHT);
 
-    (void)state;
     meet(&greedy, &modest);
     modelled_log_leave(&modest);
     log->delay_ms = 40;
@@ -234,11 +220,10 @@ static void the_window_widens_when_the_neighbour_has_left(void **state)
     modelled_log_close();
 }
 
-static void a_quiet_log_gets_no_throttles(void **state)
+static void a_quiet_log_gets_no_throttles(void **)
 {
     struct crowd writer = modest_at("a", 0, 100), reader = modest_at("b", 1, 0);
 
-    (void)state;
     modelled_log_open(SPEED, 1, LIGHT);
     modelled_log_join(&writer);
     modelled_log_join(&reader);
@@ -246,12 +231,11 @@ static void a_quiet_log_gets_no_throttles(void **state)
     modelled_log_close();
 }
 
-static void a_call_outlasts_the_timeout_only_while_its_queue_moves(void **state)
+static void a_call_outlasts_the_timeout_only_while_its_queue_moves(void **)
 {
     struct crowd greedy = {.host = "a", .connections = 1, .calls = 500, .value_bytes = LARGE};
     struct modelled_log_options *log = modelled_log_open(SPEED / 10, 1, LIGHT);
 
-    (void)state;
     modelled_log_join(&greedy);
     (void)modelled_log_run(12000);
     assert_in_range(greedy.longest_ms, 9000, 11000);
@@ -262,12 +246,11 @@ static void a_call_outlasts_the_timeout_only_while_its_queue_moves(void **state)
     modelled_log_close();
 }
 
-static void waiting_calls_go_on_when_a_full_log_has_room_again(void **state)
+static void waiting_calls_go_on_when_a_full_log_has_room_again(void **)
 {
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 0, 100);
     struct modelled_log_options *log = modelled_log_open(SPEED, 1, LIGHT);
 
-    (void)state;
     meet(&greedy, &modest);
     log->room = 0;
     (void)modelled_log_run(100);
@@ -278,13 +261,12 @@ static void waiting_calls_go_on_when_a_full_log_has_room_again(void **state)
     modelled_log_close();
 }
 
-static void readers_share_the_loop_by_the_size_of_their_answers(void **state)
+static void readers_share_the_loop_by_the_size_of_their_answers(void **)
 {
     struct crowd writer = modest_at("w", 0, LARGE), modest = modest_at("c", 0, 0);
     struct crowd large = {.host = "a", .connections = 100, .calls = 100, .key = "w:0"};
     struct crowd small = {.host = "b", .connections = 1, .calls = 500};
 
-    (void)state;
     modelled_log_open((uint64_t)10 * SPEED, 1, LIGHT);
     modelled_log_join(&writer);
     modelled_log_join(&modest);
@@ -294,12 +276,11 @@ static void readers_share_the_loop_by_the_size_of_their_answers(void **state)
     modelled_log_close();
 }
 
-static void the_room_of_a_full_log_is_shared_too(void **state)
+static void the_room_of_a_full_log_is_shared_too(void **)
 {
     struct crowd greedy = greedy_at("a", 1), modest = modest_at("b", 0, 100);
     struct modelled_log_options *log = modelled_log_open(SPEED, 1, LIGHT);
 
-    (void)state;
     meet(&greedy, &modest);
     log->room = 1;
     (void)modelled_log_run(1000);
@@ -308,13 +289,12 @@ static void the_room_of_a_full_log_is_shared_too(void **state)
     modelled_log_close();
 }
 
-static void a_large_list_does_not_wait_for_all_lists_of_another_client(void **state)
+static void a_large_list_does_not_wait_for_all_lists_of_another_client(void **)
 {
     struct crowd writer = {.host = "w", .connections = 100, .calls = 100, .value_bytes = 2 * LARGE};
     struct crowd many = {.host = "a", .connections = 4, .calls = 100, .key = "w", .range_end = "x"};
     struct crowd one = {.host = "b", .connections = 1, .calls = 1, .key = "w", .range_end = "x"};
 
-    (void)state;
     modelled_log_open(SPEED, 1, LIGHT);
     modelled_log_join(&writer);
     (void)modelled_log_run(600);
@@ -348,9 +328,8 @@ static struct crowd open_with_wide_txns(unsigned keys, bool compares, uint64_t t
                        : BYTES("\x12\x08\x0a\x06\x0a\x01k\x12\x01l\x12\x05\x12\x03\x0a\x01g")};
 }
 
-static void a_small_txn_that_reads_many_keys_is_heavy(void **state)
+static void a_small_txn_that_reads_many_keys_is_heavy(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         struct crowd greedy = open_with_wide_txns(200, i == 0, 10), modest = modest_at("b", 1, 100);
 
@@ -362,9 +341,8 @@ static void a_small_txn_that_reads_many_keys_is_heavy(void **state)
 }
 
 /* Only on a busy log does the window widen, and only there does a neighbour ask to throttle. */
-static void a_few_txns_that_read_many_keys_make_the_log_busy(void **state)
+static void a_few_txns_that_read_many_keys_make_the_log_busy(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         struct crowd greedy = open_with_wide_txns(600, i == 0, 20), modest = modest_at("b", 1, 100);
 
@@ -374,7 +352,7 @@ static void a_few_txns_that_read_many_keys_make_the_log_busy(void **state)
     }
 }
 
-static void long_lists_of_leases_take_turns(void **state)
+static void long_lists_of_leases_take_turns(void **)
 {
     struct crowd many = {.host = "a",
                          .connections = 4,
@@ -383,7 +361,6 @@ static void long_lists_of_leases_take_turns(void **state)
                          .request = BYTES("")};
     struct crowd one = many, modest = modest_at("c", 0, 0);
 
-    (void)state;
     one.host = "b";
     one.connections = one.calls = 1;
     modelled_log_open(SPEED, 1, LIGHT);
@@ -417,9 +394,8 @@ static struct crowd draw_crowd(struct prng *prng)
     return crowd;
 }
 
-static void nobody_starves_in_random_crowds(void **state)
+static void nobody_starves_in_random_crowds(void **)
 {
-    (void)state;
     for (unsigned seed = 1; seed <= 12; seed++) {
         struct crowd crowds[6];
         struct prng prng;

@@ -40,9 +40,8 @@ static void add_job(void *context, enum auth_job_kind kind, struct auth_job *job
 
 static const struct etcd_ports PORTS = {.add_job = add_job, .crypto = &etcd_fake_crypto};
 
-static void rested(void *context)
+static void rested(void *)
 {
-    (void)context;
     worker.rests++;
 }
 
@@ -72,12 +71,11 @@ static void end(struct snapshot_sum *sum, struct sha256 *plain)
     etcd_fake_crypto.sum_free(plain);
 }
 
-static void test_a_late_thread_still_finds_its_batch(void **state)
+static void test_a_late_thread_still_finds_its_batch(void **)
 {
     struct snapshot_sum *sum = begin(false);
     struct sha256 *plain = etcd_fake_crypto.sum_new();
 
-    (void)state;
     add(sum, plain, 0, BATCH);
     for (int i = 1; i <= 3; i++) {
         add(sum, plain, i, BATCH);
@@ -89,23 +87,21 @@ static void test_a_late_thread_still_finds_its_batch(void **state)
     end(sum, plain);
 }
 
-static void test_the_caller_computes_what_no_thread_takes(void **state)
+static void test_the_caller_computes_what_no_thread_takes(void **)
 {
     struct snapshot_sum *sum = begin(true);
     struct sha256 *plain = etcd_fake_crypto.sum_new();
 
-    (void)state;
     add(sum, plain, 1, BATCH);
     add(sum, plain, 2, BATCH);
     add(sum, plain, 3, 4096);
     end(sum, plain);
 }
 
-static void test_a_job_outlasts_its_snapshot(void **state)
+static void test_a_job_outlasts_its_snapshot(void **)
 {
     struct snapshot_sum *sum = begin(false);
 
-    (void)state;
     snapshot_sum_grew(sum, BATCH);
     assert_true(snapshot_sum_make_room(sum));
     snapshot_sum_free(sum);

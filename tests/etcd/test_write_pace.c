@@ -22,28 +22,25 @@ static uint32_t flood(struct write_pace *pace, uint32_t size, uint64_t from_ms)
     return count;
 }
 
-static void a_flood_gets_the_rate_and_saves_nothing_in_a_pause(void **state)
+static void a_flood_gets_the_rate_and_saves_nothing_in_a_pause(void **)
 {
     struct write_pace pace = {0};
 
-    (void)state;
     assert_in_range(flood(&pace, 2000, 0), 4990, 5010);
     assert_in_range(flood(&pace, 2000, 60000), 4990, 5010);
 }
 
-static void a_write_of_any_size_holds_the_next_for_at_most_a_second(void **state)
+static void a_write_of_any_size_holds_the_next_for_at_most_a_second(void **)
 {
     struct write_pace pace = {0};
 
-    (void)state;
     assert_int_equal(flood(&pace, UINT32_MAX, 0), 10);
 }
 
-static void small_writes_pass_large_ones_but_keep_the_rate_too(void **state)
+static void small_writes_pass_large_ones_but_keep_the_rate_too(void **)
 {
     struct write_pace pace = {0};
 
-    (void)state;
     assert_true(write_pace_admits(&pace, RATE, 500000, 0));
     assert_false(write_pace_admits(&pace, RATE, 2000, MS_NS));
     assert_true(write_pace_admits(&pace, RATE, 500, MS_NS));

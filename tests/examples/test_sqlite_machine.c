@@ -28,9 +28,8 @@ static void *make(void *context, struct decree_sim *sim, uint32_t node, const ch
     return database_new(folder);
 }
 
-static void release(void *context, void *state)
+static void release(void *, void *state)
 {
-    (void)context;
     database_free(state);
 }
 
@@ -63,12 +62,11 @@ static size_t command(void *context, struct decree_sim *sim, uint32_t client, ui
                mark, statements[is_endless ? 11 : decree_sim_random(sim, 11)]);
 }
 
-static uint64_t digest(void *context, void *state)
+static uint64_t digest(void *, void *state)
 {
     char *rows = database_query(state, "SELECT * FROM t");
     uint64_t sum = checksum(rows, strlen(rows), 0) ^ database_digest(state);
 
-    (void)context;
     sqlite3_free(rows);
     return sum;
 }

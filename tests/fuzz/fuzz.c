@@ -24,19 +24,17 @@ uint64_t __wrap_checksum_end(const void *stream);
 
 /* Replaces the checksum by a constant. It still reads the first and the last byte, so that
  * AddressSanitizer sees a wrong size. */
-uint64_t __wrap_checksum(const void *data, size_t size, uint64_t seed)
+uint64_t __wrap_checksum(const void *data, size_t size, uint64_t)
 {
     const volatile uint8_t *bytes = data;
 
-    (void)seed;
     if (size > 0)
         (void)(bytes[0] + bytes[size - 1]);
     return SUM;
 }
 
-uint64_t __wrap_checksum_end(const void *stream)
+uint64_t __wrap_checksum_end(const void *)
 {
-    (void)stream;
     return SUM;
 }
 /* NOLINTEND(clang-diagnostic-reserved-identifier) */

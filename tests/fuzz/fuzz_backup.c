@@ -15,10 +15,8 @@ static size_t read_input(void *context, uint8_t *data, size_t size)
     return size;
 }
 
-static bool is_empty_store(void *context, uint64_t file, const struct backup_full *full)
+static bool is_empty_store(void *, uint64_t, const struct backup_full *full)
 {
-    (void)context;
-    (void)file;
     return full->revision == 1;
 }
 

@@ -301,12 +301,11 @@ static void seed_core(const struct byte_buffer *contents)
     fuzz_seed_part(CORE, contents->data + at, contents->size - at - sizeof(uint64_t));
 }
 
-static void seed_node(const struct sample_node *node, const struct byte_buffer *steps)
+static void seed_node(const struct sample_node *node, const struct byte_buffer *)
 {
     const struct node_folder *folder = &node->folder;
     struct byte_buffer input = {0};
 
-    (void)steps;
     if (folder->checkpoint.size == 0)
         return;
     fuzz_add_part(&input, STANDING, folder->standing->data, folder->standing->size);

@@ -7,10 +7,7 @@
 
 enum { PART_BUNDLE, PART_BATCH };
 
-static void ignore_mail(struct local_group *local)
-{
-    (void)local;
-}
+static void ignore_mail(struct local_group *) {}
 
 static void ignore_sync(struct log_share *share, decree_lsn lsn)
 {
@@ -59,13 +56,12 @@ static bool take_bundle(const uint8_t *data, size_t size)
     return is_valid;
 }
 
-static bool take_part(void *context, unsigned kind, const uint8_t *data, size_t size)
+static bool take_part(void *, unsigned kind, const uint8_t *data, size_t size)
 {
     struct decree_record record;
     struct shared_entry entry;
     struct reader batch;
 
-    (void)context;
     if (kind == PART_BUNDLE)
         return take_bundle(data, size);
     for (reader_init(&batch, data, size); reader_left(&batch) > 0;) {

@@ -41,9 +41,8 @@ struct client {
     struct byte_buffer body, seen; /* `seen` collects the complete answers */
 };
 
-static int on_head(void *context, struct http1_head *head)
+static int on_head(void *context, struct http1_head *)
 {
-    (void)head;
     ((struct client *)context)->body.size = 0;
     return 0;
 }
@@ -127,11 +126,7 @@ static void handle_later(struct http_call *call)
     ((struct bed *)http_call_context(call))->kept = call;
 }
 
-static void on_gone(struct http_call *call, void *context)
-{
-    (void)call;
-    (void)context;
-}
+static void on_gone(struct http_call *, void *) {}
 
 static void handle_stream(struct http_call *call)
 {
@@ -179,10 +174,7 @@ static void bed_connect(struct bed *bed, struct http1_server *server)
     http1_adopt(server, channel, (const uint8_t *)"", 0);
 }
 
-static void on_closed(void *server)
-{
-    (void)server;
-}
+static void on_closed(void *) {}
 
 /* Sends the bytes to the server. Returns true if a request has reached a handler. */
 static bool serve(const uint8_t *data, size_t size, size_t portion, struct byte_buffer *ret_seen)

@@ -76,15 +76,9 @@ static int on_request(struct http2_stream *stream)
     return 0;
 }
 
-static void ignore_stream(struct http2_stream *stream)
-{
-    (void)stream;
-}
+static void ignore_stream(struct http2_stream *) {}
 
-static void on_closed(void *context)
-{
-    (void)context;
-}
+static void on_closed(void *) {}
 
 static bool bed_turn(struct bed *bed)
 {

@@ -320,14 +320,13 @@ static void write_checkpoint(struct bed *bed, const struct byte_buffer *contents
 }
 
 /* Makes a seed of a node's folder, as the real journal writes it. */
-static void seed_node(const struct sample_node *node, const struct byte_buffer *steps)
+static void seed_node(const struct sample_node *node, const struct byte_buffer *)
 {
     struct bed bed = {.disk = fake_disk_new(1), .identity = {1, "t", "n", node->self, 0}};
     struct journal_members members = {.contents = node->folder.standing, .binding = true};
     const struct node_folder *folder = &node->folder;
     struct sample_node empty;
 
-    (void)steps;
     node_init(&empty, NULL);
     assert(read_folder(&bed, &empty.folder) == 0);
     assert(members_file_write(bed.journal, &members, &bed.error) == 0);

@@ -59,12 +59,11 @@ int __wrap_log_backend_read(struct log_backend *backend, decree_done *done, void
 
 /* Listens on a unix socket, whose name the kernel chooses. With TCP, closed connections would
  * use up the machine's ports within a minute. */
-int __wrap_listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage *address,
-                               int backlog, uv_connection_cb on_connection, uint16_t *ret_port)
+int __wrap_listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage *, int backlog,
+                               uv_connection_cb on_connection, uint16_t *ret_port)
 {
     int descriptor = socket(AF_UNIX, SOCK_STREAM, 0);
 
-    (void)address;
     *ret_port = 0;
     bed.address.sun_family = AF_UNIX;
     bed.address_size = sizeof(bed.address);
@@ -100,11 +99,10 @@ static bool bed_turn(void)
     return count > 0 || decided > 0;
 }
 
-static int bed_send(void *context, const uint8_t *data, size_t size)
+static int bed_send(void *, const uint8_t *data, size_t size)
 {
     bool is_sent = write(bed.socket, data, size) == (ssize_t)size;
 
-    (void)context;
     (void)bed_turn();
     return !is_sent;
 }
@@ -136,10 +134,7 @@ static void bed_open(void)
     assert(log_service_listen(bed.service, "127.0.0.1", 0, NULL, &port) == 0);
 }
 
-static void on_closed(void *context)
-{
-    (void)context;
-}
+static void on_closed(void *) {}
 
 static void bed_close(void)
 {

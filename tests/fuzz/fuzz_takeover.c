@@ -66,9 +66,8 @@ static bool add_claim(const uint8_t *data, size_t size)
     return true;
 }
 
-static bool take_part(void *context, unsigned kind, const uint8_t *data, size_t size)
+static bool take_part(void *, unsigned kind, const uint8_t *data, size_t size)
 {
-    (void)context;
     kind %= PART_KINDS;
     if (kind == PART_CLAIM)
         return add_claim(data, size);
@@ -90,10 +89,8 @@ static int read_file(void *context, uint64_t at, uint8_t *data, size_t size)
     return 0;
 }
 
-static int read_payload(void *context, const struct etcd_wal_entry *entry,
-                        struct kv_bytes *ret_payload)
+static int read_payload(void *, const struct etcd_wal_entry *entry, struct kv_bytes *ret_payload)
 {
-    (void)context;
     assert(entry->file <= input.file && entry->at + entry->size <= input.files[entry->file].size);
     *ret_payload = (struct kv_bytes){input.files[entry->file].data + entry->at, entry->size};
     return 0;

@@ -70,17 +70,14 @@ error_t __wrap_argp_parse(const struct argp *argp, int argc, char **argv, unsign
     return __real_argp_parse(argp, argc, argv, flags | ARGP_NO_EXIT, index, input);
 }
 
-int __wrap_client_ask(const struct client_settings *settings, const ProtobufCMessage *request,
-                      client_print *print, const void *context)
+int __wrap_client_ask(const struct client_settings *, const ProtobufCMessage *request,
+                      client_print *, const void *)
 {
     uint8_t *packed = malloc(protobuf_c_message_get_packed_size(request));
     size_t size = protobuf_c_message_pack(request, packed);
     struct txn_request *txn;
     struct arena arena;
 
-    (void)settings;
-    (void)print;
-    (void)context;
     arena_init_small(&arena, 64u << 20);
     assert(txn_request_read(&arena, OPS_MAX, packed, size, &txn) != ETCD_OK || txn != NULL);
     arena_release(&arena);
@@ -90,9 +87,8 @@ int __wrap_client_ask(const struct client_settings *settings, const ProtobufCMes
 
 /* ---- the memory of a command is freed when it ends, as that of a process would be ---- */
 
-static void note_block(const volatile void *block, size_t size)
+static void note_block(const volatile void *block, size_t)
 {
-    (void)size;
     if (is_running && block_count < BLOCKS_MAX)
         blocks[block_count++] = (void *)(uintptr_t)block;
 }

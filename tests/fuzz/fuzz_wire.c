@@ -217,13 +217,12 @@ bool fuzz_take(const uint8_t *data, size_t size)
 
 /* ---- seeds ---- */
 
-static void seed_letter(void *context, const struct peer_letter *letter)
+static void seed_letter(void *, const struct peer_letter *letter)
 {
     struct peer_message message = peer_letter_message(letter);
     struct byte_buffer bytes = {0};
     struct arena arena;
 
-    (void)context;
     arena_init(&arena, ARENA_BYTES);
     frame_step_encode(&message, &bytes);
     fuzz_seed_part(STEP_FRAME, bytes.data, bytes.size);

@@ -126,14 +126,10 @@ static void on_fetch(struct journal *journal, const struct decree_fetch *fetch)
     sink->fetched(sink->context, fetch->to, pvalues, count);
 }
 
-static void on_permit(struct journal *journal)
-{
-    (void)journal;
-}
+static void on_permit(struct journal *) {}
 
-static bool on_wants_checkpoint(struct journal *journal, bool is_smaller)
+static bool on_wants_checkpoint(struct journal *journal, bool)
 {
-    (void)is_smaller;
     return node_of(journal)->wants_checkpoint;
 }
 
@@ -147,13 +143,11 @@ static void on_write_checkpoint(struct journal *journal, struct decree_value *pi
     node->finished_bytes = 0;
 }
 
-static void on_finish_checkpoint(struct journal *journal, decree_lsn first_lsn,
-                                 uint64_t again_bytes)
+static void on_finish_checkpoint(struct journal *journal, decree_lsn first_lsn, uint64_t)
 {
     struct sample_node *node = node_of(journal);
     struct record_list before = node->folder.journal;
 
-    (void)again_bytes;
     node->folder.journal = (struct record_list){0};
     for (size_t i = 0; i < before.count; i++)
         if (before.records[i].lsn >= first_lsn)
@@ -198,17 +192,12 @@ static void on_send(struct transport *transport, const struct peer_message *mess
     byte_buffer_release(&bytes);
 }
 
-static void on_flush(struct transport *transport)
-{
-    (void)transport;
-}
+static void on_flush(struct transport *) {}
 
 /* ---- the default machine, which adds up the sizes of its commands ---- */
 
-static void *tally_apply(void *tally, decree_slot slot, const uint8_t *data, uint32_t size)
+static void *tally_apply(void *tally, decree_slot, const uint8_t *, uint32_t size)
 {
-    (void)slot;
-    (void)data;
     *(uint64_t *)tally += size;
     return NULL;
 }
@@ -226,21 +215,18 @@ static int tally_save_next(void *tally, void *save, uint8_t *data, size_t size, 
     return 0;
 }
 
-static void tally_save_end(void *tally, void *save)
+static void tally_save_end(void *, void *save)
 {
-    (void)tally;
     free(save);
 }
 
-static void *tally_load_begin(void *tally)
+static void *tally_load_begin(void *)
 {
-    (void)tally;
     return calloc(1, sizeof(struct byte_buffer));
 }
 
-static int tally_load_next(void *tally, void *load, const uint8_t *data, size_t size)
+static int tally_load_next(void *, void *load, const uint8_t *data, size_t size)
 {
-    (void)tally;
     byte_buffer_append(load, data, size);
     return 0;
 }
@@ -496,11 +482,9 @@ static void receive_letter(void *node, const struct peer_letter *letter)
     node_receive(node, letter);
 }
 
-static void on_done(void *argument, int error, decree_slot slot, void *result)
+static void on_done(void *argument, int error, decree_slot, void *)
 {
     assert(argument == NULL && (error == 0 || error == DECREE_LOST));
-    (void)slot;
-    (void)result;
 }
 
 static void on_register_done(void *argument, const struct decree_register_answer *answer)

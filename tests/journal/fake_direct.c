@@ -101,9 +101,8 @@ static int fake_write(struct fs_appender *appender, const struct iovec *pieces, 
 }
 
 static int fake_begin(struct fs_appender *appender, const struct iovec *pieces, size_t count,
-                      uint64_t offset, int event)
+                      uint64_t offset, int)
 {
-    (void)event;
     appender->fake->begins++;
     if (appender->fake->begin_error != 0)
         return appender->fake->begin_error;

@@ -79,7 +79,7 @@ static inline decree_lsn reported(void)
 
 /* Sets up a schedule in which one record is durable, and the writer sleeps until it has to seal
  * the journal. */
-static inline int begin(void **state)
+static inline int begin(void **)
 {
     const struct schedule_limits limits = {.idle_ns = IDLE_NS,
                                            .second_ns = 1000 * MS,
@@ -89,7 +89,6 @@ static inline int begin(void **state)
                                            .fill_bytes = 4096,
                                            .fetch_slots = 64};
 
-    (void)state;
     now_ns = 1000 * MS;
     schedule_init(&schedule, &limits,
                   &(struct schedule_start){.needed_lsn = 1, .is_direct = true, .is_flushed = true});
@@ -104,9 +103,8 @@ static inline int begin(void **state)
     return 0;
 }
 
-static inline int end(void **state)
+static inline int end(void **)
 {
-    (void)state;
     schedule_release(&schedule);
     return 0;
 }

@@ -42,55 +42,49 @@ static unsigned run(struct load *load, uint64_t journal_bytes, uint64_t state_by
     return ticks;
 }
 
-static void test_it_begins_soon_after_a_bulk_load(void **state)
+static void test_it_begins_soon_after_a_bulk_load(void **)
 {
     struct load load = load_when_due();
 
-    (void)state;
     assert_int_equal(run(&load, MIB, MIB, 310), 310);
     assert_in_range(run(&load, 0, 0, 1000), 1, 2 * BURST_CHECK_NS / TICK_NS);
 }
 
-static void test_a_steady_load_delays_it_by_one_check(void **state)
+static void test_a_steady_load_delays_it_by_one_check(void **)
 {
     struct load load = load_when_due();
 
-    (void)state;
     assert_int_equal(run(&load, MIB / 20, MIB / 20, 1000), BURST_CHECK_NS / TICK_NS);
 }
 
-static void test_an_endless_burst_cannot_make_a_restart_longer_and_longer(void **state)
+static void test_an_endless_burst_cannot_make_a_restart_longer_and_longer(void **)
 {
     struct load load = load_when_due();
 
-    (void)state;
     assert_true(run(&load, MIB, MIB, 1000) < 1000);
     assert_in_range(load.sizes.grown, BURST_GROWN_BYTES_MAX, BURST_GROWN_BYTES_MAX + MIB);
 }
 
-static void test_it_begins_as_soon_as_it_frees_space(void **state)
+static void test_it_begins_as_soon_as_it_frees_space(void **)
 {
     struct load load = load_when_due();
 
-    (void)state;
     assert_int_equal(run(&load, MIB, 0, 1000), DUE / MIB);
 }
 
-static void test_a_state_of_unknown_size_never_waits(void **state)
+static void test_a_state_of_unknown_size_never_waits(void **)
 {
     struct load load = load_when_due();
 
-    (void)state;
     load.sizes.state = 0;
     assert_int_equal(run(&load, MIB, 0, 1000), 0);
 }
 
-static void test_a_burst_is_noticed_at_once_and_its_end_after_a_check(void **state)
+static void test_a_burst_is_noticed_at_once_and_its_end_after_a_check(void **)
 {
     struct burst burst = {.goes_on = false};
     uint64_t now_ns = 0, bytes = 0;
 
-    (void)state;
     for (unsigned i = 0; i < 100; i++)
         assert_false(burst_goes_on(&burst, bytes += MIB / 20, now_ns += TICK_NS));
     assert_true(burst_goes_on(&burst, bytes += 2 * MIB, now_ns += TICK_NS));

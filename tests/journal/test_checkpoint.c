@@ -112,11 +112,10 @@ static int read_checkpoint(struct bed *bed, uint64_t number, size_t size)
     return result;
 }
 
-static void test_contents_come_back_whatever_the_portions(void **state)
+static void test_contents_come_back_whatever_the_portions(void **)
 {
     static const size_t sizes[] = {0, 1, PIECE - 1, PIECE, PIECE + 1, 3 * PIECE, 3 * PIECE + 77};
 
-    (void)state;
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
         struct checkpoint_header header;
         struct bed bed;
@@ -153,11 +152,10 @@ static void expect_damage(struct bed *bed, size_t size, uint64_t offset)
     assert_true(offset <= reported + PIECE + CHECKPOINT_SUM_BYTES);
 }
 
-static void test_each_damaged_byte_is_found(void **state)
+static void test_each_damaged_byte_is_found(void **)
 {
     static const size_t sizes[] = {300, 2 * PIECE + 100};
 
-    (void)state;
     for (int i = 0; i < 2; i++) {
         uint64_t step = i == 0 ? 1 : 4999;
         struct fake_file *file;
@@ -176,13 +174,12 @@ static void test_each_damaged_byte_is_found(void **state)
     }
 }
 
-static void test_a_file_that_became_shorter_is_damage(void **state)
+static void test_a_file_that_became_shorter_is_damage(void **)
 {
     struct fake_file *file;
     struct bed bed;
     uint64_t whole;
 
-    (void)state;
     bed_init(&bed);
     assert_int_equal(write_checkpoint(&bed, 500, 1000), 0);
     file = fake_disk_file(bed.disk, FIRST);
@@ -195,11 +192,10 @@ static void test_a_file_that_became_shorter_is_damage(void **state)
     bed_release(&bed);
 }
 
-static void test_a_file_from_elsewhere_is_refused(void **state)
+static void test_a_file_from_elsewhere_is_refused(void **)
 {
     struct bed bed;
 
-    (void)state;
     bed_init(&bed);
     assert_int_equal(write_checkpoint(&bed, 300, 1000), 0);
     bed.place.incarnation++;
@@ -215,7 +211,7 @@ static void test_a_file_from_elsewhere_is_refused(void **state)
 }
 
 /* A journal begins again at this lsn after damage, so the records that follow need numbers. */
-static void test_an_impossible_first_lsn_is_damage(void **state)
+static void test_an_impossible_first_lsn_is_damage(void **)
 {
     const decree_lsn impossible[] = {0, CHECKPOINT_LSN_MAX + 1, UINT64_MAX};
     const size_t summed = CHECKPOINT_HEADER_BYTES - CHECKPOINT_SUM_BYTES;
@@ -223,7 +219,6 @@ static void test_an_impossible_first_lsn_is_damage(void **state)
     uint8_t *header;
     struct bed bed;
 
-    (void)state;
     bed_init(&bed);
     assert_int_equal(write_contents(&bed, 300, 1000), 0);
     assert_int_equal(
@@ -240,14 +235,13 @@ static void test_an_impossible_first_lsn_is_damage(void **state)
     bed_release(&bed);
 }
 
-static void test_another_version_is_reported_as_one(void **state)
+static void test_another_version_is_reported_as_one(void **)
 {
     const size_t summed = CHECKPOINT_HEADER_BYTES - CHECKPOINT_SUM_BYTES;
     struct writer sum;
     uint8_t *header;
     struct bed bed;
 
-    (void)state;
     bed_init(&bed);
     assert_int_equal(write_checkpoint(&bed, 300, 1000), 0);
     header = fake_disk_file(bed.disk, FIRST)->seen;
@@ -262,7 +256,7 @@ static void test_another_version_is_reported_as_one(void **state)
     bed_release(&bed);
 }
 
-static void test_names(void **state)
+static void test_names(void **)
 {
     static const char *const others[] = {"",
                                          "1.checkpoint",
@@ -273,7 +267,6 @@ static void test_names(void **state)
                                          "checkpoint.new"};
     char name[64];
 
-    (void)state;
     checkpoint_name(name, 4000000000);
     assert_string_equal(name, "4000000000.checkpoint");
     assert_int_equal(fs_name_number(name, CHECKPOINT_ENDING), 4000000000);
@@ -281,12 +274,11 @@ static void test_names(void **state)
         assert_int_equal(fs_name_number(others[i], CHECKPOINT_ENDING), 0);
 }
 
-static void test_the_latest_counts_and_older_ones_are_deleted(void **state)
+static void test_the_latest_counts_and_older_ones_are_deleted(void **)
 {
     uint64_t number = 9;
     struct bed bed;
 
-    (void)state;
     bed_init(&bed);
     assert_int_equal(checkpoint_find(bed.place.fs, DIRECTORY, &number, &bed.error), 0);
     assert_int_equal(number, 0);
@@ -300,11 +292,10 @@ static void test_the_latest_counts_and_older_ones_are_deleted(void **state)
     bed_release(&bed);
 }
 
-static void test_no_checkpoint_follows_the_highest_number(void **state)
+static void test_no_checkpoint_follows_the_highest_number(void **)
 {
     struct bed bed;
 
-    (void)state;
     bed_init(&bed);
     assert_int_equal(write_contents(&bed, 20, 1000), 0);
     bed.writer.previous = UINT32_MAX - 1;
@@ -315,12 +306,11 @@ static void test_no_checkpoint_follows_the_highest_number(void **state)
     bed_release(&bed);
 }
 
-static void test_a_cancelled_checkpoint_leaves_nothing_or_a_whole_file(void **state)
+static void test_a_cancelled_checkpoint_leaves_nothing_or_a_whole_file(void **)
 {
     enum checkpoint_stage stage;
     int steps = 0;
 
-    (void)state;
     do {
         struct bed bed;
 
@@ -342,11 +332,10 @@ static void test_a_cancelled_checkpoint_leaves_nothing_or_a_whole_file(void **st
 }
 
 /* The disk changes a byte after the whole file was written. */
-static void test_a_file_that_cannot_be_read_back_gets_no_name(void **state)
+static void test_a_file_that_cannot_be_read_back_gets_no_name(void **)
 {
     struct bed bed;
 
-    (void)state;
     bed_init(&bed);
     assert_int_equal(write_contents(&bed, 3 * PIECE, PIECE), 0);
     assert_int_equal(checkpoint_writer_step(&bed.writer, 7, 0, &bed.error), 0);
@@ -373,11 +362,10 @@ static int claim_large_size(struct fs *fs, int file, uint64_t *ret_bytes)
     return 0;
 }
 
-static void test_the_file_before_shrinks_in_steps_unless_it_is_read(void **state)
+static void test_the_file_before_shrinks_in_steps_unless_it_is_read(void **)
 {
     static const uint64_t read_numbers[] = {0, 1, UINT64_MAX};
 
-    (void)state;
     for (size_t i = 0; i < sizeof(read_numbers) / sizeof(read_numbers[0]); i++) {
         struct fs_ops ops;
         struct bed bed;
@@ -426,11 +414,10 @@ static off_t size_after_replacement(off_t bytes, bool has_link)
     return status.st_size;
 }
 
-static void test_a_hard_link_to_the_file_before_stays_whole(void **state)
+static void test_a_hard_link_to_the_file_before_stays_whole(void **)
 {
     const off_t bytes = 20 << 20;
 
-    (void)state;
     assert_true(size_after_replacement(bytes, false) < bytes);
     assert_int_equal(size_after_replacement(bytes, true), bytes);
 }
@@ -449,9 +436,8 @@ static bool is_local(const char *contents, size_t size)
     return bed.header.is_local;
 }
 
-static void test_the_local_mark_counts_at_the_start_or_after_the_sum(void **state)
+static void test_the_local_mark_counts_at_the_start_or_after_the_sum(void **)
 {
-    (void)state;
     assert_true(is_local("DLOC", 4));
     assert_false(is_local("DLOC", 3));
     assert_true(is_local("DSUM....................DLOC", 28));

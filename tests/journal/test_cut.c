@@ -87,12 +87,11 @@ static void append_batches(struct fixture *fixture, uint32_t count)
         assert_int_equal(fixture_append(fixture, 5), 0);
 }
 
-static void test_the_records_after_a_cut_come_back(void **state)
+static void test_the_records_after_a_cut_come_back(void **)
 {
     struct fixture fixture;
     struct names names;
 
-    (void)state;
     begin(&fixture, 1);
     assert_int_equal(fixture_open(&fixture), 0);
     append_batches(&fixture, BATCHES);
@@ -175,21 +174,18 @@ static void end_at_each_operation(enum ending ending, int fail_errno)
     assert_true(leftovers > 0);
 }
 
-static void test_a_kill_at_each_operation_leaves_one_state(void **state)
+static void test_a_kill_at_each_operation_leaves_one_state(void **)
 {
-    (void)state;
     end_at_each_operation(KILLED, EIO);
 }
 
-static void test_a_power_failure_at_each_operation_leaves_one_state(void **state)
+static void test_a_power_failure_at_each_operation_leaves_one_state(void **)
 {
-    (void)state;
     end_at_each_operation(POWER_LOST, EIO);
 }
 
-static void test_each_operation_may_fail_once(void **state)
+static void test_each_operation_may_fail_once(void **)
 {
-    (void)state;
     end_at_each_operation(WENT_ON, EIO);
     end_at_each_operation(WENT_ON, ENOSPC);
 }
@@ -198,12 +194,11 @@ static void test_each_operation_may_fail_once(void **state)
  * directory. So the checkpoint's name is not durable. The next start must sync the directory
  * before it deletes the older files. Otherwise a power failure could keep the deletions and lose
  * the new checkpoint. */
-static void test_a_start_deletes_nothing_for_a_name_that_is_not_durable(void **state)
+static void test_a_start_deletes_nothing_for_a_name_that_is_not_durable(void **)
 {
     struct fixture fixture;
     struct names before = {.segments = 0};
 
-    (void)state;
     begin(&fixture, 1);
     assert_int_equal(fixture_open(&fixture), 0);
     assert_int_equal(fixture_checkpoint(&fixture, SMALL_BYTES, 0), 0);
@@ -229,11 +224,10 @@ static void test_a_start_deletes_nothing_for_a_name_that_is_not_durable(void **s
 }
 
 /* A deleted segment comes back after a power failure if its deletion was not synced. */
-static void test_segments_of_an_interrupted_cut_are_deleted(void **state)
+static void test_segments_of_an_interrupted_cut_are_deleted(void **)
 {
     uint64_t came_back = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= 40; seed++) {
         struct fixture fixture;
 
@@ -251,12 +245,11 @@ static void test_segments_of_an_interrupted_cut_are_deleted(void **state)
     assert_true(came_back > 0);
 }
 
-static void test_a_missing_segment_is_damage(void **state)
+static void test_a_missing_segment_is_damage(void **)
 {
     struct fixture fixture;
     struct names names;
 
-    (void)state;
     begin(&fixture, 2);
     assert_int_equal(fixture_open(&fixture), 0);
     append_batches(&fixture, BATCHES);
@@ -282,12 +275,11 @@ static void test_a_missing_segment_is_damage(void **state)
     fixture_release(&fixture);
 }
 
-static void test_a_program_without_checkpoints_refuses_the_directory(void **state)
+static void test_a_program_without_checkpoints_refuses_the_directory(void **)
 {
     struct fixture fixture;
     const struct fake_file *identity;
 
-    (void)state;
     begin(&fixture, 3);
     fixture.loads = false;
     assert_int_equal(fixture_open(&fixture), 0);
@@ -348,12 +340,11 @@ static uint32_t fetch_slots(struct fixture *fixture, decree_lsn needed)
     return found;
 }
 
-static void test_the_tail_is_there_for_members_that_are_behind(void **state)
+static void test_the_tail_is_there_for_members_that_are_behind(void **)
 {
     struct fixture fixture;
     uint32_t all, with_tail, without;
 
-    (void)state;
     begin(&fixture, 4);
     assert_int_equal(fixture_open(&fixture), 0);
     append_batches(&fixture, BATCHES);
@@ -394,9 +385,8 @@ static void random_life(struct fixture *fixture, struct prng *prng, decree_lsn *
     *promised = disk_journal_synced_lsn(fixture->journal);
 }
 
-static void test_random_lives(void **state)
+static void test_random_lives(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 150; seed++) {
         struct fixture fixture;
         decree_lsn promised = 0;
@@ -417,12 +407,11 @@ static void test_random_lives(void **state)
 
 /* No checkpoint can free a part of a segment. If that part counted as growth, an idle member would
  * write one checkpoint after the other. */
-static void test_a_larger_segment_of_an_earlier_start_is_no_growth(void **state)
+static void test_a_larger_segment_of_an_earlier_start_is_no_growth(void **)
 {
     struct journal_sizes sizes = {0};
     struct fixture fixture;
 
-    (void)state;
     fixture_init(&fixture, 1, FIXTURE_VALUE_MAX);
     fixture.extra_bytes = UINT64_C(7) * FIXTURE_SEGMENT_BYTES;
     assert_int_equal(fixture_open(&fixture), 0);
@@ -440,12 +429,11 @@ static void test_a_larger_segment_of_an_earlier_start_is_no_growth(void **state)
     fixture_release(&fixture);
 }
 
-static void test_a_segment_that_was_deleted_by_hand_stops_no_cut(void **state)
+static void test_a_segment_that_was_deleted_by_hand_stops_no_cut(void **)
 {
     struct fixture fixture;
     struct fs *fs;
 
-    (void)state;
     begin(&fixture, 4);
     fs = &fixture.disk->fs;
     assert_int_equal(fixture_open(&fixture), 0);
@@ -486,24 +474,21 @@ static void lack_descriptors(enum fake_op op)
     }
 }
 
-static void test_a_directory_that_cannot_be_opened_is_no_failed_sync(void **state)
+static void test_a_directory_that_cannot_be_opened_is_no_failed_sync(void **)
 {
-    (void)state;
     lack_descriptors(FAKE_SYNC_DIRECTORY);
 }
 
-static void test_a_cut_without_descriptors_knows_of_its_checkpoint(void **state)
+static void test_a_cut_without_descriptors_knows_of_its_checkpoint(void **)
 {
-    (void)state;
     lack_descriptors(FAKE_LIST);
 }
 
 /* A process with many journals would otherwise sync their parent once for each at every start. */
-static void test_a_journal_that_spares_syncs_makes_its_directory_once(void **state)
+static void test_a_journal_that_spares_syncs_makes_its_directory_once(void **)
 {
     struct fixture fixture;
 
-    (void)state;
     fixture_init(&fixture, 1, VALUE_MAX);
     fixture.spares_syncs = true;
     for (int start = 0; start < 2; start++) {

@@ -30,11 +30,10 @@ static void check_slot(const struct slot_index *index, const uint64_t *positions
         assert_int_equal(found, wanted);
 }
 
-static void test_slot_index(void **state)
+static void test_slot_index(void **)
 {
     uint64_t *positions = calloc(SLOTS, sizeof(*positions));
 
-    (void)state;
     assert_non_null(positions);
     for (uint64_t seed = 1; seed <= 20; seed++) {
         struct slot_index index = {.chunks = NULL};
@@ -65,11 +64,10 @@ static void test_slot_index(void **state)
     free(positions);
 }
 
-static void test_a_cut_gives_memory_back(void **state)
+static void test_a_cut_gives_memory_back(void **)
 {
     struct slot_index index = {.chunks = NULL};
 
-    (void)state;
     for (decree_slot slot = 1; slot < 100 * SLOT_INDEX_CHUNK_SLOTS; slot++)
         slot_index_set(&index, slot, slot);
     slot_index_cut(&index, 98 * SLOT_INDEX_CHUNK_SLOTS - 1);
@@ -84,12 +82,11 @@ static void test_a_cut_gives_memory_back(void **state)
 
 /* A node that was away for long loads a snapshot, and continues at a far higher slot. The next
  * cut makes room in the index. */
-static void test_slots_after_a_long_gap_are_found_after_a_cut(void **state)
+static void test_slots_after_a_long_gap_are_found_after_a_cut(void **)
 {
     static const decree_slot far = UINT64_C(1) << 40;
     struct slot_index index = {.chunks = NULL};
 
-    (void)state;
     for (decree_slot slot = 1; slot < 10; slot++)
         slot_index_set(&index, slot, slot);
     slot_index_set(&index, far, 10);
@@ -141,9 +138,8 @@ static void model_add(struct model *model, uint64_t number, decree_lsn first_lsn
     model->last = number;
 }
 
-static void test_segment_table(void **state)
+static void test_segment_table(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 50; seed++) {
         struct segment_table table = {.entries = NULL};
         struct model model = {.first = 0};

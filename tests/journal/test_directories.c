@@ -14,14 +14,13 @@
 #include "fs_split.h"
 #include "fs_util.h"
 
-static void test_a_segment_in_a_second_directory_is_deleted_without_descriptors(void **state)
+static void test_a_segment_in_a_second_directory_is_deleted_without_descriptors(void **)
 {
     struct fake_disk *disk = fake_disk_new(1);
     struct fs_split split;
     struct fs *fs = fs_split_init(&split, &disk->fs, "data", "fast");
     int file;
 
-    (void)state;
     assert_int_equal(fs->ops->open(fs, "data/0000000001.journal", FS_OPEN_CREATE, &file), 0);
     disk->fs.ops->close(&disk->fs, file);
     assert_non_null(fake_disk_file(disk, "fast/0000000001.journal"));
@@ -36,21 +35,19 @@ static void test_a_segment_in_a_second_directory_is_deleted_without_descriptors(
 
 static const char *failing_directory;
 
-static int sync_unless_failing(struct fs *fs, const char *path)
+static int sync_unless_failing(struct fs *, const char *path)
 {
-    (void)fs;
     return strcmp(path, failing_directory) == 0 ? -EIO : 0;
 }
 
 /* Otherwise a power failure could take the name of a segment, and its votes with it. */
-static void test_names_are_durable_only_if_both_directories_are_synced(void **state)
+static void test_names_are_durable_only_if_both_directories_are_synced(void **)
 {
     static const char *const directories[] = {"data", "fast", "other"};
     struct fs inner = {&(struct fs_ops){.sync_directory = sync_unless_failing}};
     struct fs_split split;
     struct fs *fs = fs_split_init(&split, &inner, "data", "fast");
 
-    (void)state;
     for (size_t i = 0; i < 3; i++) {
         failing_directory = directories[i];
         assert_int_equal(fs->ops->sync_directory(fs, "data"), i < 2 ? -EIO : 0);
@@ -64,15 +61,14 @@ static int make_any_directory(struct fs *fs, const char *path)
     return 0;
 }
 
-static int sync_expected_directory(struct fs *fs, const char *path)
+static int sync_expected_directory(struct fs *, const char *path)
 {
-    (void)fs;
     check_expected(path);
     return 0;
 }
 
 /* A shell's completion ends the name of a directory with a slash. */
-static void test_the_parent_of_a_new_directory_is_synced(void **state)
+static void test_the_parent_of_a_new_directory_is_synced(void **)
 {
     static const struct {
         const char *path, *parent;
@@ -81,14 +77,13 @@ static void test_the_parent_of_a_new_directory_is_synced(void **state)
     struct fs fs = {&(struct fs_ops){.make_directory = make_any_directory,
                                      .sync_directory = sync_expected_directory}};
 
-    (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         expect_string(sync_expected_directory, path, cases[i].parent);
         assert_int_equal(fs_make_directories(&fs, cases[i].path), 0);
     }
 }
 
-static void test_direct_writes_reach_a_segment_in_a_second_directory(void **state)
+static void test_direct_writes_reach_a_segment_in_a_second_directory(void **)
 {
     static struct fake_direct fake;
     struct fake_disk *disk = fake_disk_new(1);
@@ -99,7 +94,6 @@ static void test_direct_writes_reach_a_segment_in_a_second_directory(void **stat
     char found[4];
     int file;
 
-    (void)state;
     fake_direct_init(&fake, disk);
     fs = fs_split_init(&split, &fake.gated.fs, "data", "fast");
     assert_int_equal(fs->ops->open(fs, "data/0000000001.journal", FS_OPEN_CREATE, &file), 0);

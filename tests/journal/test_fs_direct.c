@@ -64,9 +64,8 @@ static void check_file(void)
     assert_int_equal(memcmp(found, wanted, FILE_BYTES), 0);
 }
 
-static void test_writes_of_any_size_change_only_their_own_bytes(void **state)
+static void test_writes_of_any_size_change_only_their_own_bytes(void **)
 {
-    (void)state;
     for (int i = 0; i < 40; i++)
         append_and_wait(1 + (size_t)prng_below(&prng, 6000));
     check_file();
@@ -83,12 +82,11 @@ static void test_writes_of_any_size_change_only_their_own_bytes(void **state)
 
 /* The kernel may refuse any asynchronous write. It always does while the affected pages are in
  * the page cache. The test then repeats the write synchronously. */
-static void test_a_write_that_was_begun_ends_with_an_event_or_can_be_repeated(void **state)
+static void test_a_write_that_was_begun_ends_with_an_event_or_can_be_repeated(void **)
 {
     struct pollfd event = {.fd = eventfd(0, 0), .events = POLLIN};
     int written = 0;
 
-    (void)state;
     for (int i = 0; i < 60; i++) {
         size_t size = i == 50 ? FS_BEGIN_BYTES_MAX : 1 + (size_t)prng_below(&prng, 1500);
         struct iovec pieces[2];
@@ -117,13 +115,12 @@ static void test_a_write_that_was_begun_ends_with_an_event_or_can_be_repeated(vo
 
 /* The test makes the file sparse after its first block. For this purpose, a hole behaves like
  * reserved space. */
-static void test_a_small_write_to_reserved_space_fills_the_blocks_ahead(void **state)
+static void test_a_small_write_to_reserved_space_fills_the_blocks_ahead(void **)
 {
     const size_t size = 3 * (size_t)FS_AHEAD_BYTES - FS_BLOCK_BYTES;
     bool stores_zeros = lseek(file, 0, SEEK_HOLE) == (off_t)FILE_BYTES;
     struct stat status;
 
-    (void)state;
     end = FIRST_OFFSET;
     memset(wanted + end, 0, FILE_BYTES - end);
     assert_int_equal(ftruncate(file, FIRST_OFFSET), 0);
@@ -144,9 +141,8 @@ static void test_a_small_write_to_reserved_space_fills_the_blocks_ahead(void **s
 }
 
 /* The next write repeats the block in which it begins, so the appender needs that block's bytes. */
-static void test_a_file_that_has_lost_its_last_block_is_refused(void **state)
+static void test_a_file_that_has_lost_its_last_block_is_refused(void **)
 {
-    (void)state;
     assert_int_equal(direct->attach(appender, path, FILE_BYTES + FIRST_OFFSET, 2 * FILE_BYTES),
                      -EIO);
     assert_int_equal(direct->attach(appender, path, end, FILE_BYTES), 0);

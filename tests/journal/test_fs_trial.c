@@ -80,11 +80,10 @@ static void assert_same(struct fs *one, struct fs *other)
     assert_memory_equal(&views[0], &views[1], sizeof(views[0]));
 }
 
-static void test_random_changes_show_only_in_the_trial(void **state)
+static void test_random_changes_show_only_in_the_trial(void **)
 {
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 1);
     for (unsigned run = 0; run < 100; run++) {
         struct fake_disk *real = fake_disk_new(run), *before, *model;
@@ -108,13 +107,12 @@ static void test_random_changes_show_only_in_the_trial(void **state)
     }
 }
 
-static void test_a_lock_is_real_but_makes_no_file(void **state)
+static void test_a_lock_is_real_but_makes_no_file(void **)
 {
     struct fake_disk *real = fake_disk_new(1);
     struct fs *trial = fs_trial_new(&real->fs);
     int held, other;
 
-    (void)state;
     assert_int_equal(trial->ops->lock(trial, PATHS[0], &held), 0);
     trial->ops->close(trial, held);
     assert_null(fake_disk_file(real, PATHS[0]));
@@ -128,7 +126,7 @@ static void test_a_lock_is_real_but_makes_no_file(void **state)
     fake_disk_free(real);
 }
 
-static void test_a_new_journal_gets_an_identity_only_in_the_trial(void **state)
+static void test_a_new_journal_gets_an_identity_only_in_the_trial(void **)
 {
     struct fake_disk *real = fake_disk_new(1);
     struct disk_journal_options options = {.fs = fs_trial_new(&real->fs),
@@ -141,7 +139,6 @@ static void test_a_new_journal_gets_an_identity_only_in_the_trial(void **state)
     struct store_error error;
     uint64_t ids[2];
 
-    (void)state;
     for (size_t i = 0; i < 2; i++) {
         assert_int_equal(disk_journal_open(&journal, &options, &error), 0);
         ids[i] = disk_journal_folder_id(journal);

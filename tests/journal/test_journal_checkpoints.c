@@ -68,11 +68,9 @@ static void owner_persisted(void *context, decree_lsn lsn)
     ((struct owner *)context)->persisted = lsn;
 }
 
-static void owner_fetched(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
+static void owner_fetched(void *context, decree_node_id, const struct decree_pvalue *,
                           uint32_t count)
 {
-    (void)to;
-    (void)pvalues;
     ((struct owner *)context)->empty_fetches += count == 0;
 }
 
@@ -269,12 +267,11 @@ static void wait_for_file(struct owner *owner, const char *name, bool exists)
     pthread_mutex_unlock(&owner->gated.mutex);
 }
 
-static void test_a_restart_reads_the_checkpoint_and_what_follows(void **state)
+static void test_a_restart_reads_the_checkpoint_and_what_follows(void **)
 {
     struct owner owner;
     decree_lsn first_lsn, last;
 
-    (void)state;
     owner_init(&owner);
     checkpoint(&owner, 10);
     append(&owner, 3);
@@ -308,11 +305,10 @@ static void cut_after(struct owner *owner, uint32_t batches, uint64_t again_byte
 
 /* The cut keeps many records, such as those of registers. Another checkpoint would not make the
  * journal any smaller. */
-static void test_what_outlives_a_cut_makes_no_checkpoint_due(void **state)
+static void test_what_outlives_a_cut_makes_no_checkpoint_due(void **)
 {
     struct owner owner;
 
-    (void)state;
     owner_init(&owner);
     cut_after(&owner, 20, 20 * BATCH * VALUE_MAX / 2);
     assert_false(owner.port->ops->wants_checkpoint(owner.port, false));
@@ -323,11 +319,10 @@ static void test_what_outlives_a_cut_makes_no_checkpoint_due(void **state)
 
 /* Records that are written during a checkpoint count towards the next one. Otherwise the journal
  * would stay too large if no more writes came after a burst. */
-static void test_what_is_written_meanwhile_makes_the_next_one_due(void **state)
+static void test_what_is_written_meanwhile_makes_the_next_one_due(void **)
 {
     struct owner owner;
 
-    (void)state;
     owner_init(&owner);
     cut_after(&owner, 40, 0);
     assert_true(owner.port->ops->wants_checkpoint(owner.port, false));
@@ -347,11 +342,10 @@ static bool is_due_in_burst(struct owner *owner, uint64_t grown_mib, uint64_t st
     return checkpoint_policy_is_ripe(&policy, false) && checkpoint_policy_is_due(&policy, false, 1);
 }
 
-static void test_a_burst_delays_only_a_checkpoint_that_frees_nothing(void **state)
+static void test_a_burst_delays_only_a_checkpoint_that_frees_nothing(void **)
 {
     struct owner owner;
 
-    (void)state;
     owner_init(&owner);
     assert_false(is_due_in_burst(&owner, 100, 100));
     assert_true(is_due_in_burst(&owner, 100, 10));
@@ -376,11 +370,10 @@ static void limit_disk(struct owner *owner, uint64_t more)
     pthread_mutex_unlock(&owner->gated.mutex);
 }
 
-static void test_the_tail_gives_way_on_a_full_disk(void **state)
+static void test_the_tail_gives_way_on_a_full_disk(void **)
 {
     struct owner owner;
 
-    (void)state;
     owner_init(&owner);
     owner_stop(&owner);
     /* a cut keeps this many bytes of the journal's end */
@@ -398,11 +391,10 @@ static void test_the_tail_gives_way_on_a_full_disk(void **state)
     owner_release(&owner);
 }
 
-static void test_an_unfinished_checkpoint_gives_way_on_a_full_disk(void **state)
+static void test_an_unfinished_checkpoint_gives_way_on_a_full_disk(void **)
 {
     struct owner owner;
 
-    (void)state;
     owner_init(&owner);
     assert_int_equal(write_piece(&owner, 1, true), 0);
     assert_true(has_file(&owner, UNFINISHED));
@@ -415,11 +407,10 @@ static void test_an_unfinished_checkpoint_gives_way_on_a_full_disk(void **state)
     owner_release(&owner);
 }
 
-static void test_close_gives_up_an_unfinished_checkpoint(void **state)
+static void test_close_gives_up_an_unfinished_checkpoint(void **)
 {
     struct owner owner;
 
-    (void)state;
     owner_init(&owner);
     assert_int_equal(write_piece(&owner, 1, true), 0);
     owner_stop(&owner);
@@ -432,12 +423,11 @@ static void test_close_gives_up_an_unfinished_checkpoint(void **state)
 
 /* The journal closes during the checkpoint's last sync. Whether the file still gets its name
  * depends on timing, but a start must find the old state or the new one. */
-static void test_close_while_a_checkpoint_is_completed(void **state)
+static void test_close_while_a_checkpoint_is_completed(void **)
 {
     struct owner owner;
     decree_lsn last;
 
-    (void)state;
     owner_init(&owner);
     append(&owner, 1);
     last = owner.appended;
@@ -465,12 +455,11 @@ static void ask_piece(struct owner *owner, uint64_t digest, uint64_t offset)
 
 /* A peer gets all pieces of the checkpoint that it has begun to fetch, even if a later one
  * exists by then. */
-static void test_peers_read_one_checkpoint_to_its_end(void **state)
+static void test_peers_read_one_checkpoint_to_its_end(void **)
 {
     struct owner owner;
     uint64_t digest;
 
-    (void)state;
     owner_init(&owner);
     checkpoint(&owner, 10);
     ask_piece(&owner, 0, 0);
@@ -493,12 +482,11 @@ static void test_peers_read_one_checkpoint_to_its_end(void **state)
 
 /* A peer asks for the checkpoint, and the read finds it damaged. The next start would fail, so
  * the node writes another one. */
-static void test_a_damaged_checkpoint_is_replaced(void **state)
+static void test_a_damaged_checkpoint_is_replaced(void **)
 {
     struct fake_file *file;
     struct owner owner;
 
-    (void)state;
     owner_init(&owner);
     checkpoint(&owner, 10);
     append(&owner, 2); /* the cut is carried out before the last batch */
@@ -518,13 +506,12 @@ static void test_a_damaged_checkpoint_is_replaced(void **state)
     owner_release(&owner);
 }
 
-static void test_a_checkpoint_replaces_a_segment_with_rot(void **state)
+static void test_a_checkpoint_replaces_a_segment_with_rot(void **)
 {
     struct decree_record record = {.type = DECREE_RECORD_ACCEPT, .pvalue.slot = 1000};
     struct decree_fetch fetch = {.to = 3, .first = 1000, .last = 1000};
     struct owner owner;
 
-    (void)state;
     owner_init(&owner);
     owner_stop(&owner);
     owner.checkpoint_bytes = UINT32_MAX;
@@ -557,13 +544,12 @@ static void keep_byte(struct owner *owner, uint8_t byte)
     decree_value_unref(members.contents);
 }
 
-static void test_members_are_stored_after_a_full_disk_and_at_close(void **state)
+static void test_members_are_stored_after_a_full_disk_and_at_close(void **)
 {
     struct decree_value *contents;
     struct store_error error;
     struct owner owner;
 
-    (void)state;
     owner_init(&owner);
     wait_for_file(&owner, FIXTURE_DIRECTORY "/0000000004.journal", true);
     limit_disk(&owner, 100);

@@ -40,9 +40,8 @@ static void on_fatal(void *context, const char *text)
     atomic_fetch_add(&owner.fatals, 1);
 }
 
-static void on_persisted(void *context, decree_lsn lsn)
+static void on_persisted(void *, decree_lsn lsn)
 {
-    (void)context;
     assert_in_range(lsn, owner.persisted + 1, owner.appended);
     owner.persisted = lsn;
 }
@@ -61,7 +60,7 @@ static void on_trouble(void *context, int system_errno, const char *text)
         owner.trouble_errno = system_errno;
 }
 
-static int start_owner(void **state)
+static int start_owner(void **)
 {
     struct disk_journal_options disk = {.fs = &owner.fake.gated.fs,
                                         .directory = FIXTURE_DIRECTORY,
@@ -76,7 +75,6 @@ static int start_owner(void **state)
         .is_flushed = true};
     struct disk_journal *journal;
 
-    (void)state;
     memset(&owner, 0, sizeof(owner));
     fixture_init(&owner.fixture, 1, VALUE_MAX);
     fake_direct_init(&owner.fake, owner.fixture.disk);
@@ -104,9 +102,8 @@ static void check_durable(decree_lsn lsn)
     fixture_release(&copy);
 }
 
-static int stop_owner(void **state)
+static int stop_owner(void **)
 {
-    (void)state;
     check_durable(owner.persisted);
     owner.port->ops->close(owner.port);
     check_durable(atomic_load(&owner.fatals) == 0 ? owner.appended : owner.persisted);
@@ -160,11 +157,10 @@ static uint64_t disk_operations(enum fake_op op)
     return count;
 }
 
-static void test_a_stalled_write_holds_up_neither_the_owner_nor_later_records(void **state)
+static void test_a_stalled_write_holds_up_neither_the_owner_nor_later_records(void **)
 {
     decree_lsn before;
 
-    (void)state;
     begin_write(-EINPROGRESS);
     before = owner.persisted;
     for (int i = 0; i < 20; i++) {
@@ -179,11 +175,10 @@ static void test_a_stalled_write_holds_up_neither_the_owner_nor_later_records(vo
     await_all();
 }
 
-static void test_a_fetch_waits_for_the_write_and_is_answered(void **state)
+static void test_a_fetch_waits_for_the_write_and_is_answered(void **)
 {
     struct decree_fetch fetch = {.to = 2, .first = 1, .last = 1};
 
-    (void)state;
     append(FIXTURE_BATCH_MAX, true);
     await_all();
     begin_write(-EINPROGRESS);
@@ -196,27 +191,24 @@ static void test_a_fetch_waits_for_the_write_and_is_answered(void **state)
         turn();
 }
 
-static void test_the_thread_writes_records_that_nobody_waits_for_after_such_a_write(void **state)
+static void test_the_thread_writes_records_that_nobody_waits_for_after_such_a_write(void **)
 {
-    (void)state;
     begin_write(0);
     append(3, false);
     await_all();
 }
 
-static void test_a_close_waits_for_the_write(void **state)
+static void test_a_close_waits_for_the_write(void **)
 {
-    (void)state;
     begin_write(-EINPROGRESS);
     append(3, false);
 }
 
 /* The test stops the journal's thread between its write and the sync, and the power fails there. */
-static void test_the_thread_repeats_a_refused_write_with_the_same_bytes(void **state)
+static void test_the_thread_repeats_a_refused_write_with_the_same_bytes(void **)
 {
     decree_lsn refused;
 
-    (void)state;
     begin_write(-EAGAIN);
     refused = owner.appended;
     append(5, true);
@@ -231,11 +223,10 @@ static void test_the_thread_repeats_a_refused_write_with_the_same_bytes(void **s
     assert_int_equal(owner.trouble_errno, 0);
 }
 
-static void test_a_full_disk_is_a_pause(void **state)
+static void test_a_full_disk_is_a_pause(void **)
 {
     static const int errors[] = {ENOSPC, EDQUOT};
 
-    (void)state;
     for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++) {
         begin_write(-errors[i]);
         atomic_store(&owner.fake.write_error, -errors[i]);
@@ -265,9 +256,8 @@ static void check_failed_syncs(void (*fail_write)(int error))
     }
 }
 
-static void test_any_other_error_of_the_owners_write_is_a_failed_sync(void **state)
+static void test_any_other_error_of_the_owners_write_is_a_failed_sync(void **)
 {
-    (void)state;
     check_failed_syncs(begin_write);
 }
 
@@ -280,24 +270,21 @@ static void fail_write_of_thread(int error)
     append(1, true);
 }
 
-static void test_any_other_error_of_the_threads_write_is_a_failed_sync(void **state)
+static void test_any_other_error_of_the_threads_write_is_a_failed_sync(void **)
 {
-    (void)state;
     check_failed_syncs(fail_write_of_thread);
 }
 
-static void test_a_file_system_that_refuses_the_first_direct_write_gets_cached_ones(void **state)
+static void test_a_file_system_that_refuses_the_first_direct_write_gets_cached_ones(void **)
 {
-    (void)state;
     atomic_store(&owner.fake.write_error, -EINVAL);
     append(1, true);
     await_all();
     assert_int_equal(atomic_load(&owner.fatals), 0);
 }
 
-static void test_a_kernel_without_asynchronous_writes_leaves_them_to_the_thread(void **state)
+static void test_a_kernel_without_asynchronous_writes_leaves_them_to_the_thread(void **)
 {
-    (void)state;
     owner.fake.begin_error = -ENOSYS;
     while (owner.fake.begins < 3) {
         append(1, true);
@@ -305,9 +292,8 @@ static void test_a_kernel_without_asynchronous_writes_leaves_them_to_the_thread(
     }
 }
 
-static void test_a_file_system_without_direct_writes_gets_cached_ones_and_syncs(void **state)
+static void test_a_file_system_without_direct_writes_gets_cached_ones_and_syncs(void **)
 {
-    (void)state;
     atomic_store(&owner.fake.attach_error, -EINVAL);
     for (int i = 0; i < 20; i++) {
         append(1, true);
@@ -317,12 +303,11 @@ static void test_a_file_system_without_direct_writes_gets_cached_ones_and_syncs(
     assert_int_equal(owner.fake.begins, 0);
 }
 
-static void test_the_owners_writes_continue_through_several_segments(void **state)
+static void test_the_owners_writes_continue_through_several_segments(void **)
 {
     struct journal_metrics metrics;
     uint64_t segments = disk_operations(FAKE_RENAME);
 
-    (void)state;
     while (disk_operations(FAKE_RENAME) < segments + 3) {
         append(FIXTURE_BATCH_MAX, true);
         await_all();
@@ -335,11 +320,10 @@ static void test_the_owners_writes_continue_through_several_segments(void **stat
 
 #define STORY(name) cmocka_unit_test_setup_teardown(name, start_owner, stop_owner)
 
-static void test_the_owners_writes_count_in_the_metrics(void **state)
+static void test_the_owners_writes_count_in_the_metrics(void **)
 {
     struct journal_metrics before, after;
 
-    (void)state;
     begin_write(0);
     journal_thread_metrics(owner.thread, &before);
     await_all();

@@ -48,12 +48,11 @@ static void begin_with_members(struct fixture *fixture, uint64_t seed, bool bind
     assert_int_equal(store_byte(fixture, 7, binding), 0);
 }
 
-static void test_one_whole_copy_is_enough(void **state)
+static void test_one_whole_copy_is_enough(void **)
 {
     struct fixture fixture;
     struct fake_file *file;
 
-    (void)state;
     begin_with_members(&fixture, 1, false);
     file = fake_disk_file(fixture.disk, MEMBERS);
     for (size_t at = 0; at < 25; at++) {
@@ -70,11 +69,10 @@ static void test_one_whole_copy_is_enough(void **state)
     fixture_release(&fixture);
 }
 
-static void test_a_binding_file_raises_the_version_and_must_exist(void **state)
+static void test_a_binding_file_raises_the_version_and_must_exist(void **)
 {
     struct fixture fixture;
 
-    (void)state;
     begin_with_members(&fixture, 1, false);
     assert_memory_equal(fake_disk_file(fixture.disk, IDENTITY)->seen, "decree 1\n", 9);
     assert_int_equal(store_byte(&fixture, 8, true), 0);
@@ -87,11 +85,10 @@ static void test_a_binding_file_raises_the_version_and_must_exist(void **state)
     fixture_release(&fixture);
 }
 
-static void test_a_crash_leaves_the_old_or_the_new_contents(void **state)
+static void test_a_crash_leaves_the_old_or_the_new_contents(void **)
 {
     int result = DECREE_IO;
 
-    (void)state;
     for (uint64_t operation = 1; result != 0; operation++) {
         struct fixture fixture;
 
@@ -104,11 +101,10 @@ static void test_a_crash_leaves_the_old_or_the_new_contents(void **state)
     }
 }
 
-static void test_a_crash_leaves_a_directory_whole_or_erased(void **state)
+static void test_a_crash_leaves_a_directory_whole_or_erased(void **)
 {
     int result = DECREE_IO;
 
-    (void)state;
     for (uint64_t operation = 1; result != 0; operation++) {
         struct fixture fixture;
         uint64_t folder_id;

@@ -67,14 +67,13 @@ static struct fake_file *segment_file(struct fixture *fixture, uint64_t number)
     return fake_disk_file(fixture->disk, path);
 }
 
-static void test_a_lasting_load_makes_no_new_segments_and_can_be_fetched(void **state)
+static void test_a_lasting_load_makes_no_new_segments_and_can_be_fetched(void **)
 {
     struct decree_pvalue pvalue;
     struct fixture fixture;
     uint64_t reserves, segment;
     uint32_t count = 0;
 
-    (void)state;
     begin(&fixture, 1, false);
     assert_true(live(&fixture, 24, false));
     reserves = fixture.disk->counts[FAKE_RESERVE];
@@ -94,11 +93,10 @@ static void test_a_lasting_load_makes_no_new_segments_and_can_be_fetched(void **
     fixture_release(&fixture);
 }
 
-static void test_a_power_cut_at_any_operation_is_no_damage(void **state)
+static void test_a_power_cut_at_any_operation_is_no_damage(void **)
 {
     uint64_t dropped = 0;
 
-    (void)state;
     for (uint64_t run = 0; run < 400; run++) {
         struct fixture fixture;
 
@@ -129,11 +127,10 @@ static void test_a_power_cut_at_any_operation_is_no_damage(void **state)
  * chance. That happens if the sector begins with a zero, or if its last byte is the same as
  * before the file was reused (its "edge"; see format.h).
  */
-static void test_rot_in_the_last_frame_is_found_without_a_mark(void **state)
+static void test_rot_in_the_last_frame_is_found_without_a_mark(void **)
 {
     unsigned found = 0;
 
-    (void)state;
     for (uint32_t batches = 1; batches <= 10; batches++) {
         struct fixture fixture;
         uint64_t segment, offset;
@@ -152,18 +149,16 @@ static void test_rot_in_the_last_frame_is_found_without_a_mark(void **state)
     assert_true(found >= 8);
 }
 
-static int count_record(void *context, const struct decree_record *record)
+static int count_record(void *context, const struct decree_record *)
 {
-    (void)record;
     ++*(uint64_t *)context;
     return 0;
 }
 
 /* The last segment is a reused file without new records, so its old frames lie where new ones
  * would. */
-static void test_salvage_finds_the_new_records_and_no_old_one(void **state)
+static void test_salvage_finds_the_new_records_and_no_old_one(void **)
 {
-    (void)state;
     for (int damage = 0; damage < 3; damage++) {
         struct salvage_summary summary;
         struct fixture fixture;
@@ -189,16 +184,13 @@ static void test_salvage_finds_the_new_records_and_no_old_one(void **state)
     }
 }
 
-static int refuse_unlink(struct fs *fs, const char *path)
+static int refuse_unlink(struct fs *, const char *)
 {
-    (void)fs;
-    (void)path;
     return -EIO;
 }
 
-static void test_a_file_that_cannot_be_renamed_is_deleted_or_stays_in_the_journal(void **state)
+static void test_a_file_that_cannot_be_renamed_is_deleted_or_stays_in_the_journal(void **)
 {
-    (void)state;
     for (unsigned deletes = 0; deletes < 2; deletes++) {
         struct segment_order order;
         struct fixture fixture;

@@ -70,10 +70,8 @@ static void bed_init(struct bed *bed, uint32_t batches)
         bed_vote(bed, bed_file(bed, SEGMENT_1)->seen + SEGMENT_FRAMES_AT);
 }
 
-static int ignore_record(void *context, const struct decree_record *record)
+static int ignore_record(void *, const struct decree_record *)
 {
-    (void)context;
-    (void)record;
     return 0;
 }
 
@@ -133,12 +131,11 @@ static struct fake_file *bed_init_aside(struct bed *bed, uint32_t batches)
     return bed_file(bed, SEGMENT_1 ".1.aside");
 }
 
-static void test_a_flipped_bit_costs_at_most_its_record(void **state)
+static void test_a_flipped_bit_costs_at_most_its_record(void **)
 {
     struct bed bed;
     struct fake_file *file = bed_init_aside(&bed, 2);
 
-    (void)state;
     file->seen_size = position_offset(bed.end[bed.slots]) + 100;
     for (uint64_t at = SEGMENT_FRAMES_AT; at < file->seen_size; at++) {
         for (unsigned bit = 0; bit < 8; bit++) {
@@ -156,12 +153,11 @@ static void flip_values(struct bed *bed, struct fake_file *file, unsigned subset
         file->seen[position_offset(bed->end[BATCH + 1 + i]) - 9] ^= subset >> i & 1;
 }
 
-static void test_any_subset_of_a_frame_may_rot(void **state)
+static void test_any_subset_of_a_frame_may_rot(void **)
 {
     struct bed bed;
     struct fake_file *file = bed_init_aside(&bed, 2);
 
-    (void)state;
     for (unsigned subset = 0; subset < 1u << BATCH; subset++) {
         flip_values(&bed, file, subset);
         expect_all_but(&bed, bed.end[BATCH], UINT64_MAX);
@@ -172,12 +168,11 @@ static void test_any_subset_of_a_frame_may_rot(void **state)
     fixture_release(&bed.fixture);
 }
 
-static void test_lost_frame_headers_cost_nothing(void **state)
+static void test_lost_frame_headers_cost_nothing(void **)
 {
     struct bed bed;
     struct fake_file *file = bed_init_aside(&bed, 4);
 
-    (void)state;
     for (decree_slot slot = 1; slot < bed.slots; slot += BATCH) {
         memset(file->seen + position_offset(bed.start[slot]) - DISK_FRAME_HEADER_BYTES, 0,
                DISK_FRAME_HEADER_BYTES);
@@ -186,9 +181,8 @@ static void test_lost_frame_headers_cost_nothing(void **state)
     fixture_release(&bed.fixture);
 }
 
-static void test_a_bad_sector_costs_its_records(void **state)
+static void test_a_bad_sector_costs_its_records(void **)
 {
-    (void)state;
     for (uint64_t at = FS_SECTOR_BYTES; at < FIXTURE_SEGMENT_BYTES; at += FS_SECTOR_BYTES) {
         struct bed bed;
 
@@ -202,21 +196,19 @@ static void test_a_bad_sector_costs_its_records(void **state)
     }
 }
 
-static void test_a_short_file_keeps_its_beginning(void **state)
+static void test_a_short_file_keeps_its_beginning(void **)
 {
     struct bed bed;
     struct fake_file *file = bed_init_aside(&bed, 2);
 
-    (void)state;
     for (file->seen_size = position_offset(bed.end[bed.slots]); file->seen_size > 0;
          file->seen_size--)
         expect_all_but(&bed, position_make(1, file->seen_size), UINT64_MAX);
     fixture_release(&bed.fixture);
 }
 
-static void test_an_overwritten_end_is_damage(void **state)
+static void test_an_overwritten_end_is_damage(void **)
 {
-    (void)state;
     for (int byte = 0; byte < 2; byte++) {
         struct bed bed;
         uint64_t at;
@@ -231,11 +223,10 @@ static void test_an_overwritten_end_is_damage(void **state)
     }
 }
 
-static void test_a_lost_segment_is_damage_even_after_a_power_failure(void **state)
+static void test_a_lost_segment_is_damage_even_after_a_power_failure(void **)
 {
     struct bed bed;
 
-    (void)state;
     bed_init(&bed, 22);
     fixture_crash(&bed.fixture);
     bed_file(&bed, END_MARK)->seen[9] ^= 1;
@@ -245,11 +236,10 @@ static void test_a_lost_segment_is_damage_even_after_a_power_failure(void **stat
     fixture_release(&bed.fixture);
 }
 
-static void test_a_damaged_or_missing_end_mark_is_harmless(void **state)
+static void test_a_damaged_or_missing_end_mark_is_harmless(void **)
 {
     struct bed bed;
 
-    (void)state;
     bed_init(&bed, 2);
     for (size_t at = 0; at < 32; at++) {
         fixture_close(&bed.fixture);
@@ -261,12 +251,11 @@ static void test_a_damaged_or_missing_end_mark_is_harmless(void **state)
     fixture_release(&bed.fixture);
 }
 
-static void test_later_damage_adds_to_the_files_set_aside(void **state)
+static void test_later_damage_adds_to_the_files_set_aside(void **)
 {
     struct bed bed;
     struct fake_file *file = bed_init_aside(&bed, 20);
 
-    (void)state;
     bed_vote(&bed, file->seen + SEGMENT_FRAMES_AT);
     bed_file(&bed, SEGMENT_1)->seen[0] ^= 1;
     set_aside(&bed.fixture);
@@ -311,9 +300,8 @@ static bool crash_while_setting_aside(const char *damaged, uint64_t operation)
     return result != 0;
 }
 
-static void test_setting_aside_survives_a_crash_anywhere(void **state)
+static void test_setting_aside_survives_a_crash_anywhere(void **)
 {
-    (void)state;
     for (uint64_t operation = 1; crash_while_setting_aside(SEGMENT_2, operation);)
         operation++;
     for (uint64_t operation = 1; crash_while_setting_aside(CHECKPOINT, operation);)
@@ -322,13 +310,12 @@ static void test_setting_aside_survives_a_crash_anywhere(void **state)
 
 /* The header of a frame with a damaged record cannot be rebuilt, so its stored checksum must
  * serve. That also works if the header of the frame before is damaged too. */
-static void test_damaged_headers_and_a_damaged_record_cost_only_that_record(void **state)
+static void test_damaged_headers_and_a_damaged_record_cost_only_that_record(void **)
 {
     const decree_slot last = UINT64_C(3) * BATCH;
     struct bed bed;
     struct fake_file *file = bed_init_aside(&bed, 4);
 
-    (void)state;
     file->seen[position_offset(bed.end[last]) - 9] ^= 1;
     for (unsigned frame = 3; frame-- > 0;) {
         file->seen[position_offset(bed.start[frame * BATCH + 1]) - DISK_FRAME_HEADER_BYTES] ^= 1;
@@ -338,9 +325,8 @@ static void test_damaged_headers_and_a_damaged_record_cost_only_that_record(void
     fixture_release(&bed.fixture);
 }
 
-static void test_without_the_end_mark_only_a_seal_reveals_a_lost_frame(void **state)
+static void test_without_the_end_mark_only_a_seal_reveals_a_lost_frame(void **)
 {
-    (void)state;
     for (int seals = 0; seals < 2; seals++) {
         struct bed bed;
         uint64_t at;
@@ -358,12 +344,11 @@ static void test_without_the_end_mark_only_a_seal_reveals_a_lost_frame(void **st
 }
 
 /* The old copy has an old seal too, so only the end mark shows the loss. Its first copy is torn. */
-static void test_an_old_copy_of_a_segment_is_damage_after_a_close_and_a_power_failure(void **state)
+static void test_an_old_copy_of_a_segment_is_damage_after_a_close_and_a_power_failure(void **)
 {
     static uint8_t old[FIXTURE_SEGMENT_BYTES];
     struct bed bed;
 
-    (void)state;
     bed_init(&bed, 2);
     memcpy(old, bed_file(&bed, SEGMENT_1)->seen, sizeof(old));
     bed_vote(&bed, old);

@@ -18,9 +18,8 @@ static bool is_woken_after_lending(void)
     return schedule.wakes != 0;
 }
 
-static void test_a_writer_that_finds_the_segments_lent_is_woken_only_for_work(void **state)
+static void test_a_writer_that_finds_the_segments_lent_is_woken_only_for_work(void **)
 {
-    (void)state;
     assert_false(is_woken_after_lending());
     assert_int_equal(schedule.workers[WORKER_WRITER].asleep_until_ns, now_ns + IDLE_NS);
     schedule.wants_permit = true;
@@ -28,9 +27,8 @@ static void test_a_writer_that_finds_the_segments_lent_is_woken_only_for_work(vo
     succeed(JOB_PERMIT);
 }
 
-static void test_the_owners_writes_wake_no_thread(void **state)
+static void test_the_owners_writes_wake_no_thread(void **)
 {
-    (void)state;
     for (decree_lsn lsn = 2; lsn < 10; lsn++, now_ns += MS) {
         struct job *job;
 
@@ -44,9 +42,8 @@ static void test_the_owners_writes_wake_no_thread(void **state)
     assert_int_equal(schedule.wakes, 0);
 }
 
-static void test_after_a_long_wait_the_writer_takes_over(void **state)
+static void test_after_a_long_wait_the_writer_takes_over(void **)
 {
-    (void)state;
     assert_false(schedule_note_wait(&schedule, now_ns - 99 * MS, now_ns));
     assert_true(schedule_note_wait(&schedule, now_ns - 100 * MS, now_ns));
     append(true);
@@ -54,9 +51,8 @@ static void test_after_a_long_wait_the_writer_takes_over(void **state)
     assert_int_equal(schedule.wakes, 1u << WORKER_WRITER);
 }
 
-static void test_records_that_nobody_awaits_are_synced_after_the_idle_time(void **state)
+static void test_records_that_nobody_awaits_are_synced_after_the_idle_time(void **)
 {
-    (void)state;
     now_ns += MS;
     append(false);
     assert_int_equal(schedule.wakes, 0);
@@ -69,9 +65,8 @@ static void test_records_that_nobody_awaits_are_synced_after_the_idle_time(void 
     assert_int_equal(sleeps(WORKER_WRITER), SCHEDULE_NEVER);
 }
 
-static void test_nothing_follows_a_failed_sync(void **state)
+static void test_nothing_follows_a_failed_sync(void **)
 {
-    (void)state;
     append(true);
     succeed(JOB_WRITE);
     append(true);
@@ -85,11 +80,10 @@ static void test_nothing_follows_a_failed_sync(void **state)
 
 /* A write waits for space on a full disk. The cut of the journal must not wait behind that
  * write, because only the cut can free the space. */
-static void test_a_write_on_a_full_disk_delays_no_cut(void **state)
+static void test_a_write_on_a_full_disk_delays_no_cut(void **)
 {
     struct job *job = name_checkpoint();
 
-    (void)state;
     append(true);
     fail_job(WORKER_WRITER, JOB_WRITE, ENOSPC, false);
     succeed(JOB_MAKE_ROOM);
@@ -131,9 +125,8 @@ static uint64_t spares_after(const char *head)
     return bytes;
 }
 
-static void test_no_segment_is_reused_while_a_member_may_go_back(void **state)
+static void test_no_segment_is_reused_while_a_member_may_go_back(void **)
 {
-    (void)state;
     schedule.limits.spare_bytes = TAIL_BYTES;
     assert_int_equal(spares_after("\1\0\0\0"), TAIL_BYTES);
     schedule.limits.may_go_back = true;
@@ -142,9 +135,8 @@ static void test_no_segment_is_reused_while_a_member_may_go_back(void **state)
     assert_int_equal(spares_after("DLOC"), TAIL_BYTES);
 }
 
-static void test_a_failed_checkpoint_brings_no_cut(void **state)
+static void test_a_failed_checkpoint_brings_no_cut(void **)
 {
-    (void)state;
     schedule_checkpoint(&schedule, &(struct checkpoint_order){.cut.first_lsn = 1});
     fail_job(WORKER_CHECKPOINTS, JOB_FINISH, ENOSPC, false);
     (void)reported();
@@ -152,11 +144,10 @@ static void test_a_failed_checkpoint_brings_no_cut(void **state)
     (void)sleeps(WORKER_WRITER);
 }
 
-static void test_a_checkpoint_that_a_peer_reads_keeps_its_bytes_and_the_tail(void **state)
+static void test_a_checkpoint_that_a_peer_reads_keeps_its_bytes_and_the_tail(void **)
 {
     struct job *send, *finish;
 
-    (void)state;
     schedule_send(&schedule, &(struct send_order){.to = 2});
     send = take(WORKER_WRITER, JOB_SEND);
     finish = name_checkpoint();
@@ -172,9 +163,8 @@ static void test_a_checkpoint_that_a_peer_reads_keeps_its_bytes_and_the_tail(voi
     assert_int_equal(take(WORKER_WRITER, JOB_CUT)->u.cut.tail_bytes, 3 * TAIL_BYTES);
 }
 
-static void test_the_writer_awaits_no_maker_that_has_ended(void **state)
+static void test_the_writer_awaits_no_maker_that_has_ended(void **)
 {
-    (void)state;
     append(true);
     take(WORKER_WRITER, JOB_WRITE)->outcome.wants_segment = true;
     done(WORKER_WRITER);
@@ -193,9 +183,8 @@ static void test_the_writer_awaits_no_maker_that_has_ended(void **state)
     assert_true(schedule_has_ended(&schedule, WORKER_WRITER));
 }
 
-static void test_an_early_write_releases_values_and_reports_nothing(void **state)
+static void test_an_early_write_releases_values_and_reports_nothing(void **)
 {
-    (void)state;
     append(false);
     schedule_write(&schedule);
     assert_int_equal(reported(), 1);
@@ -222,9 +211,8 @@ static bool hurries_after(uint64_t duration_ns, unsigned records)
     return hurries;
 }
 
-static void test_segments_get_no_zeros_while_records_come_quickly(void **state)
+static void test_segments_get_no_zeros_while_records_come_quickly(void **)
 {
-    (void)state;
     schedule.limits.hasty_records = 100;
     schedule.segment.state = SEGMENT_FILLING;
     assert_false(hurries_after(IDLE_NS, 100)); /* the first in a second */
@@ -256,11 +244,10 @@ static bool next_segment_hurries(void)
     return hurries;
 }
 
-static void test_a_segment_that_a_start_finds_missing_gets_no_zeros(void **state)
+static void test_a_segment_that_a_start_finds_missing_gets_no_zeros(void **)
 {
     const struct schedule_limits limits = schedule.limits;
 
-    (void)state;
     schedule_release(&schedule);
     schedule_init(&schedule, &limits, &(struct schedule_start){.needed_lsn = 1});
     assert_true(next_segment_hurries());
@@ -269,9 +256,8 @@ static void test_a_segment_that_a_start_finds_missing_gets_no_zeros(void **state
 }
 
 /* One cut deletes only a few segments, so that writes need not wait for long. */
-static void test_cuts_go_on_with_pauses_until_one_frees_nothing(void **state)
+static void test_cuts_go_on_with_pauses_until_one_frees_nothing(void **)
 {
-    (void)state;
     now_ns += IDLE_NS;
     succeed(JOB_SEAL);
     name_checkpoint()->outcome.is_complete = true;
@@ -287,9 +273,8 @@ static void test_cuts_go_on_with_pauses_until_one_frees_nothing(void **state)
     assert_int_equal(sleeps(WORKER_WRITER), SCHEDULE_NEVER);
 }
 
-static void test_a_tail_that_a_peer_needs_no_more_is_cut_at_once(void **state)
+static void test_a_tail_that_a_peer_needs_no_more_is_cut_at_once(void **)
 {
-    (void)state;
     schedule_keep_tail(&schedule, UINT64_C(3) * TAIL_BYTES);
     for (uint64_t tails = 2; tails > 0; tails--) {
         (void)sleeps(WORKER_WRITER);
@@ -303,9 +288,8 @@ static void test_a_tail_that_a_peer_needs_no_more_is_cut_at_once(void **state)
 }
 
 /* A member relies on this answer before it acts on the contents of the file "members". */
-static void test_the_members_count_as_kept_only_after_their_write(void **state)
+static void test_the_members_count_as_kept_only_after_their_write(void **)
 {
-    (void)state;
     schedule_members(&schedule, &(struct journal_members){.contents = decree_value_copy("m", 1)});
     assert_false(schedule_has_kept_members(&schedule));
     fail_job(WORKER_WRITER, JOB_MEMBERS, EMFILE, false);
@@ -321,9 +305,8 @@ static void test_the_members_count_as_kept_only_after_their_write(void **state)
     assert_false(schedule_has_kept_members(&schedule));
 }
 
-static void test_a_repeated_request_for_a_sync_costs_no_second_flush(void **state)
+static void test_a_repeated_request_for_a_sync_costs_no_second_flush(void **)
 {
-    (void)state;
     append(true);
     assert_true(schedule.flush_is_due);
     assert_non_null(schedule_flush(&schedule, now_ns));

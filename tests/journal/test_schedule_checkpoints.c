@@ -32,11 +32,10 @@ static void complete_checkpoint(uint64_t bytes)
     succeed(JOB_CUT);
 }
 
-static void test_the_journal_may_grow_by_an_eighth_of_the_state_within_bounds(void **state)
+static void test_the_journal_may_grow_by_an_eighth_of_the_state_within_bounds(void **)
 {
     static const uint64_t cases[][2] = {{1, 64}, {800, 100}, {8000, 192}};
 
-    (void)state;
     for (int i = 0; i < 3; i++) {
         complete_checkpoint(cases[i][0] * MIB);
         assert_false(is_due_at(cases[i][1] * MIB));
@@ -44,9 +43,8 @@ static void test_the_journal_may_grow_by_an_eighth_of_the_state_within_bounds(vo
     }
 }
 
-static void test_a_bulk_load_delays_neither_an_urgent_checkpoint_nor_a_chosen_size(void **state)
+static void test_a_bulk_load_delays_neither_an_urgent_checkpoint_nor_a_chosen_size(void **)
 {
-    (void)state;
     schedule.policy.state_bytes = 100 * MIB;
     assert_false(is_due_at(100 * MIB));
     assert_true(is_due(true));
@@ -55,9 +53,8 @@ static void test_a_bulk_load_delays_neither_an_urgent_checkpoint_nor_a_chosen_si
     assert_true(is_due_at(110 * MIB + 1));
 }
 
-static void test_after_a_failure_it_waits_for_growth_or_if_urgent_for_half_a_minute(void **state)
+static void test_after_a_failure_it_waits_for_growth_or_if_urgent_for_half_a_minute(void **)
 {
-    (void)state;
     assert_true(is_due_at(100 * MIB));
     schedule_checkpoint(&schedule, &(struct checkpoint_order){.cut.first_lsn = 1});
     fail_job(WORKER_CHECKPOINTS, JOB_FINISH, ENOSPC, false);
@@ -69,9 +66,8 @@ static void test_after_a_failure_it_waits_for_growth_or_if_urgent_for_half_a_min
     assert_true(is_due_at(116 * MIB + 1));
 }
 
-static void test_damage_that_a_reader_finds_makes_one_due(void **state)
+static void test_damage_that_a_reader_finds_makes_one_due(void **)
 {
-    (void)state;
     schedule_send(&schedule, &(struct send_order){.to = 2});
     take(WORKER_WRITER, JOB_SEND)->outcome.is_damaged = true;
     done(WORKER_WRITER);
@@ -84,9 +80,8 @@ static void test_damage_that_a_reader_finds_makes_one_due(void **state)
     assert_true(is_due(false));
 }
 
-static void test_files_are_checked_until_the_stop(void **state)
+static void test_files_are_checked_until_the_stop(void **)
 {
-    (void)state;
     schedule.limits.check_ns = SECOND;
     for (int is_missing = 0; is_missing <= 1; is_missing++) {
         take(WORKER_SEGMENTS, JOB_CHECK)->outcome.is_damaged = is_missing;
@@ -99,9 +94,8 @@ static void test_files_are_checked_until_the_stop(void **state)
     assert_int_equal(sleeps(WORKER_SEGMENTS), SCHEDULE_NEVER);
 }
 
-static void test_a_permission_that_fails_is_retried_and_warned_of_after_a_minute(void **state)
+static void test_a_permission_that_fails_is_retried_and_warned_of_after_a_minute(void **)
 {
-    (void)state;
     become_idle();
     schedule_permit(&schedule);
     fail_job(WORKER_WRITER, JOB_PERMIT, ENOSPC, false);
@@ -135,9 +129,8 @@ static void fill_disk(void)
     fail_job(WORKER_WRITER, JOB_WRITE, ENOSPC, false);
 }
 
-static void test_a_checkpoint_pauses_only_beside_a_busy_journal(void **state)
+static void test_a_checkpoint_pauses_only_beside_a_busy_journal(void **)
 {
-    (void)state;
     end_flush(name_checkpoint());
     assert_int_equal(sleeps(WORKER_CHECKPOINTS), now_ns + 5 * MS);
     now_ns += 100 * MS;
@@ -145,19 +138,17 @@ static void test_a_checkpoint_pauses_only_beside_a_busy_journal(void **state)
     (void)take(WORKER_CHECKPOINTS, JOB_FINISH);
 }
 
-static void test_a_full_disk_finishes_a_named_checkpoint_at_once(void **state)
+static void test_a_full_disk_finishes_a_named_checkpoint_at_once(void **)
 {
-    (void)state;
     end_flush(name_checkpoint());
     fill_disk();
     assert_int_equal(take(WORKER_CHECKPOINTS, JOB_FINISH)->u.checkpoint.read_number, UINT64_MAX);
 }
 
-static void test_a_full_disk_drops_a_checkpoint_without_a_name(void **state)
+static void test_a_full_disk_drops_a_checkpoint_without_a_name(void **)
 {
     const struct decree_value piece = {.size = 3, .data = (const uint8_t *)"DSUM"};
 
-    (void)state;
     schedule_checkpoint(&schedule, &(struct checkpoint_order){.piece = &piece, .first = true});
     assert_false(schedule.is_upgraded);
     (void)take(WORKER_CHECKPOINTS, JOB_PIECE);
@@ -170,17 +161,15 @@ static void test_a_full_disk_drops_a_checkpoint_without_a_name(void **state)
     (void)take(WORKER_CHECKPOINTS, JOB_FINISH);
 }
 
-static void test_a_stop_leaves_a_named_checkpoint_alone(void **state)
+static void test_a_stop_leaves_a_named_checkpoint_alone(void **)
 {
-    (void)state;
     end_flush(name_checkpoint());
     schedule_stop(&schedule);
     assert_int_equal(sleeps(WORKER_CHECKPOINTS), SCHEDULE_NEVER);
 }
 
-static void test_spare_segments_go_after_ten_idle_seconds(void **state)
+static void test_spare_segments_go_after_ten_idle_seconds(void **)
 {
-    (void)state;
     schedule.limits.spare_bytes = TAIL_BYTES;
     become_idle();
     complete_checkpoint(1);
@@ -222,9 +211,8 @@ static void fetch_for(decree_node_id to, uint32_t found)
     done(WORKER_WRITER);
 }
 
-static void test_a_checkpoint_stays_open_while_its_reader_advances(void **state)
+static void test_a_checkpoint_stays_open_while_its_reader_advances(void **)
 {
-    (void)state;
     become_idle();
     assert_true(reopens_for(2, 0));
     assert_false(reopens_for(2, 9));
@@ -242,11 +230,10 @@ static void test_a_checkpoint_stays_open_while_its_reader_advances(void **state)
     assert_int_equal(sleeps(WORKER_WRITER), SCHEDULE_NEVER);
 }
 
-static void test_a_reader_protects_only_its_own_checkpoint(void **state)
+static void test_a_reader_protects_only_its_own_checkpoint(void **)
 {
     struct job *job;
 
-    (void)state;
     become_idle();
     assert_true(reopens_for(2, 0));
     (void)begin_piece(2, 9);
@@ -259,9 +246,8 @@ static void test_a_reader_protects_only_its_own_checkpoint(void **state)
     assert_int_equal(take(WORKER_WRITER, JOB_CUT)->u.cut.tail_bytes, TAIL_BYTES);
 }
 
-static void test_a_fetch_waits_for_earlier_records_and_not_for_later_ones(void **state)
+static void test_a_fetch_waits_for_earlier_records_and_not_for_later_ones(void **)
 {
-    (void)state;
     append(false);
     for (int i = 0; i < 2; i++)
         schedule_fetch(&schedule, &(struct decree_fetch){2, 11, 1000});
@@ -271,9 +257,8 @@ static void test_a_fetch_waits_for_earlier_records_and_not_for_later_ones(void *
     assert_int_equal(take(WORKER_WRITER, JOB_FETCH)->u.fetch.fetch.last, 74);
 }
 
-static void test_too_many_requests_of_peers_are_dropped(void **state)
+static void test_too_many_requests_of_peers_are_dropped(void **)
 {
-    (void)state;
     for (uint32_t i = 0; i <= SCHEDULE_FETCHES_MAX; i++)
         schedule_fetch(&schedule, &(struct decree_fetch){2, 1, 1});
     for (uint32_t i = 0; i < SCHEDULE_FETCHES_MAX; i++)
@@ -301,9 +286,8 @@ static struct cut_order cut_after(struct cut_order order)
 }
 
 /* The state of a peer replaces no records, and makes none be appended again. */
-static void test_a_checkpoint_without_a_first_record_keeps_that_of_the_last_one(void **state)
+static void test_a_checkpoint_without_a_first_record_keeps_that_of_the_last_one(void **)
 {
-    (void)state;
     assert_int_equal(cut_after((struct cut_order){0}).first_lsn, 1);
     assert_false(is_due_at(1));
     assert_int_equal(
@@ -313,11 +297,10 @@ static void test_a_checkpoint_without_a_first_record_keeps_that_of_the_last_one(
     assert_true(is_due_at(100 * MIB + 1));
 }
 
-static void test_a_start_knows_the_state_and_the_size_of_the_last_checkpoint(void **state)
+static void test_a_start_knows_the_state_and_the_size_of_the_last_checkpoint(void **)
 {
     const struct schedule_limits limits = schedule.limits;
 
-    (void)state;
     schedule_release(&schedule);
     schedule_init(&schedule, &limits,
                   &(struct schedule_start){.checkpoint_bytes = 800 * MIB,
@@ -331,9 +314,8 @@ static void test_a_start_knows_the_state_and_the_size_of_the_last_checkpoint(voi
     assert_true(is_due_at(100 * MIB + 1));
 }
 
-static void test_a_complete_checkpoint_forgets_the_failure_and_the_burst_before_it(void **state)
+static void test_a_complete_checkpoint_forgets_the_failure_and_the_burst_before_it(void **)
 {
-    (void)state;
     schedule.policy.state_bytes = 1000 * MIB;
     assert_false(is_due_at(200 * MIB));
     schedule_checkpoint(&schedule, &(struct checkpoint_order){.cut.first_lsn = 1});
@@ -346,27 +328,24 @@ static void test_a_complete_checkpoint_forgets_the_failure_and_the_burst_before_
     assert_true(is_due_at(100 * MIB));
 }
 
-static void test_a_full_disk_in_the_past_does_not_cancel_a_new_checkpoint(void **state)
+static void test_a_full_disk_in_the_past_does_not_cancel_a_new_checkpoint(void **)
 {
     const struct decree_value piece = {.size = 4, .data = (const uint8_t *)"DSUM"};
 
-    (void)state;
     fill_disk();
     schedule_checkpoint(&schedule, &(struct checkpoint_order){.piece = &piece, .first = true});
     assert_ptr_equal(take(WORKER_CHECKPOINTS, JOB_PIECE)->u.checkpoint.piece, &piece);
 }
 
-static void test_a_journal_counts_as_busy_for_less_than_100_ms(void **state)
+static void test_a_journal_counts_as_busy_for_less_than_100_ms(void **)
 {
-    (void)state;
     now_ns += 95 * MS;
     end_flush(name_checkpoint());
     (void)take(WORKER_CHECKPOINTS, JOB_FINISH);
 }
 
-static void test_a_large_checkpoint_stays_open_longer(void **state)
+static void test_a_large_checkpoint_stays_open_longer(void **)
 {
-    (void)state;
     become_idle();
     begin_piece(2, 0)->outcome.bytes = 20000000;
     done(WORKER_WRITER);
@@ -375,9 +354,8 @@ static void test_a_large_checkpoint_stays_open_longer(void **state)
     assert_false(begin_piece(2, 9)->u.send.reopens);
 }
 
-static void test_a_checkpoint_belongs_to_the_last_peer_that_has_read_it(void **state)
+static void test_a_checkpoint_belongs_to_the_last_peer_that_has_read_it(void **)
 {
-    (void)state;
     become_idle();
     assert_true(reopens_for(2, 0));
     assert_false(reopens_for(3, 9));
@@ -386,18 +364,16 @@ static void test_a_checkpoint_belongs_to_the_last_peer_that_has_read_it(void **s
     assert_true(reopens_for(3, 0));
 }
 
-static void test_a_tail_that_stays_or_grows_brings_no_cut(void **state)
+static void test_a_tail_that_stays_or_grows_brings_no_cut(void **)
 {
-    (void)state;
     for (uint64_t i = 4; i <= 6; i++) {
         schedule_keep_tail(&schedule, i / 2 * TAIL_BYTES);
         (void)sleeps(WORKER_WRITER);
     }
 }
 
-static void test_a_cut_that_frees_nothing_and_ends_no_checkpoint_wakes_nobody(void **state)
+static void test_a_cut_that_frees_nothing_and_ends_no_checkpoint_wakes_nobody(void **)
 {
-    (void)state;
     schedule_trim(&schedule);
     schedule.wakes = 0;
     succeed(JOB_MAKE_ROOM);

@@ -14,11 +14,10 @@ void *__wrap_realloc(void *memory, size_t size)
 }
 /* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
-static void test_a_record_without_memory_ends_the_journal(void **state)
+static void test_a_record_without_memory_ends_the_journal(void **)
 {
     const struct decree_record record = {.type = DECREE_RECORD_BOOT};
 
-    (void)state;
     append(true);
     is_exhausted = true;
     assert_false(schedule_append(&schedule, &record, 1, 0, now_ns));
@@ -29,9 +28,8 @@ static void test_a_record_without_memory_ends_the_journal(void **state)
     assert_true(news.trouble.fatal && news.trouble.code == DECREE_NOMEM);
 }
 
-static void test_a_list_doubles_and_then_needs_no_memory_until_it_is_full(void **state)
+static void test_a_list_doubles_and_then_needs_no_memory_until_it_is_full(void **)
 {
-    (void)state;
     for (int batch = 0; batch < 4; batch++) {
         is_exhausted = batch >= 2; /* The schedule has two lists, which take turns. */
         for (int i = 0; i < (batch < 2 ? 3 : 4); i++)

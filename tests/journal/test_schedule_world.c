@@ -460,9 +460,8 @@ static void live(uint32_t seed)
     schedule_release(&schedule);
 }
 
-static void test_nobody_sleeps_on_work_and_no_job_breaks_a_rule(void **state)
+static void test_nobody_sleeps_on_work_and_no_job_breaks_a_rule(void **)
 {
-    (void)state;
     for (uint32_t seed = 1; seed <= SEEDS; seed++)
         live(seed);
 }

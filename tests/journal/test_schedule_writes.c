@@ -29,9 +29,8 @@ static void refuse_direct_write(int error)
     write_and_sync();
 }
 
-static void test_sixteen_refusals_in_a_row_end_direct_writes(void **state)
+static void test_sixteen_refusals_in_a_row_end_direct_writes(void **)
 {
-    (void)state;
     for (int i = 0; i < 20; i++)
         refuse_direct_write(DECREE_FULL);
     for (int i = 0; i < 16; i++)
@@ -39,9 +38,8 @@ static void test_sixteen_refusals_in_a_row_end_direct_writes(void **state)
     assert_null(append_and_flush());
 }
 
-static void test_a_refused_record_is_written_before_a_later_one(void **state)
+static void test_a_refused_record_is_written_before_a_later_one(void **)
 {
-    (void)state;
     append_and_flush()->outcome.result = DECREE_IO;
     append(false);
     done(WORKER_OWNER);
@@ -54,9 +52,8 @@ static void test_a_refused_record_is_written_before_a_later_one(void **state)
     }
 }
 
-static void test_the_owner_writes_only_soon_after_a_sync(void **state)
+static void test_the_owner_writes_only_soon_after_a_sync(void **)
 {
-    (void)state;
     now_ns += IDLE_NS;
     append(true);
     assert_null(schedule_flush(&schedule, now_ns));
@@ -67,9 +64,8 @@ static void test_the_owner_writes_only_soon_after_a_sync(void **state)
     assert_non_null(append_and_flush());
 }
 
-static void test_the_owner_does_not_write_through_the_page_cache(void **state)
+static void test_the_owner_does_not_write_through_the_page_cache(void **)
 {
-    (void)state;
     append(true);
     take(WORKER_WRITER, JOB_WRITE)->outcome.is_direct = false;
     done(WORKER_WRITER);
@@ -78,9 +74,8 @@ static void test_the_owner_does_not_write_through_the_page_cache(void **state)
 }
 
 /* A direct write would make only its own records durable. */
-static void test_the_owner_does_not_write_behind_unsynced_records(void **state)
+static void test_the_owner_does_not_write_behind_unsynced_records(void **)
 {
-    (void)state;
     for (int i = 0; i < 2; i++) {
         append(false);
         schedule_write(&schedule);
@@ -91,9 +86,8 @@ static void test_the_owner_does_not_write_behind_unsynced_records(void **state)
     assert_null(append_and_flush());
 }
 
-static void test_a_late_request_for_a_sync_wakes_nobody(void **state)
+static void test_a_late_request_for_a_sync_wakes_nobody(void **)
 {
-    (void)state;
     append(false);
     now_ns += IDLE_NS;
     write_and_sync();
@@ -104,9 +98,8 @@ static void test_a_late_request_for_a_sync_wakes_nobody(void **state)
     assert_int_equal(schedule.wakes, 0);
 }
 
-static void test_an_owner_that_never_flushes_wakes_the_writer_at_once(void **state)
+static void test_an_owner_that_never_flushes_wakes_the_writer_at_once(void **)
 {
-    (void)state;
     schedule.is_flushed = false;
     append(true);
     assert_int_equal(schedule.wakes, 1u << WORKER_WRITER);
@@ -129,11 +122,10 @@ static void order_members(bool flags)
                                                .recovered = flags});
 }
 
-static void test_the_end_of_a_direct_write_wakes_the_writer_for_what_has_waited(void **state)
+static void test_the_end_of_a_direct_write_wakes_the_writer_for_what_has_waited(void **)
 {
     struct job *job = append_and_flush();
 
-    (void)state;
     schedule_fetch(&schedule, &(struct decree_fetch){2, 1, 1});
     end_direct_write(job);
     succeed(JOB_FETCH);
@@ -145,9 +137,8 @@ static void test_the_end_of_a_direct_write_wakes_the_writer_for_what_has_waited(
 
 /* ---- the writer ---- */
 
-static void test_a_batch_of_several_frames_has_one_sync(void **state)
+static void test_a_batch_of_several_frames_has_one_sync(void **)
 {
-    (void)state;
     append(false);
     append(true);
     take(WORKER_WRITER, JOB_WRITE)->outcome.count = 1;
@@ -158,11 +149,10 @@ static void test_a_batch_of_several_frames_has_one_sync(void **state)
     assert_int_equal(take(WORKER_WRITER, JOB_SYNC)->u.sync.count, 2);
 }
 
-static void test_a_failed_write_is_repeated_with_pauses_of_up_to_a_second(void **state)
+static void test_a_failed_write_is_repeated_with_pauses_of_up_to_a_second(void **)
 {
     static const uint64_t pauses_ms[] = {10, 20, 40, 80, 160, 320, 640, 1000, 1000};
 
-    (void)state;
     append(true);
     for (size_t i = 0; i < sizeof(pauses_ms) / sizeof(*pauses_ms); i++) {
         fail_job(WORKER_WRITER, JOB_WRITE, EMFILE, false);
@@ -178,9 +168,8 @@ static void test_a_failed_write_is_repeated_with_pauses_of_up_to_a_second(void *
     assert_true(news.has_trouble && news.trouble.code == 0);
 }
 
-static void test_a_failed_journal_takes_nothing_and_reports_the_deepest_cause(void **state)
+static void test_a_failed_journal_takes_nothing_and_reports_the_deepest_cause(void **)
 {
-    (void)state;
     append(true);
     fail_job(WORKER_WRITER, JOB_WRITE, EIO, true);
     fail_job(WORKER_WRITER, JOB_FAIL, ENOENT, true);
@@ -191,11 +180,10 @@ static void test_a_failed_journal_takes_nothing_and_reports_the_deepest_cause(vo
     assert_int_equal(news.trouble.system_errno, ENOENT);
 }
 
-static void test_later_members_inherit_the_flags_of_those_that_were_not_written(void **state)
+static void test_later_members_inherit_the_flags_of_those_that_were_not_written(void **)
 {
     struct job *job;
 
-    (void)state;
     append(false);
     order_members(true);
     write_and_sync();
@@ -237,11 +225,10 @@ static void lack_segment(void)
     assert_int_equal(sleeps(WORKER_WRITER), SCHEDULE_NEVER);
 }
 
-static void test_a_segment_is_filled_with_pauses_until_a_write_needs_it(void **state)
+static void test_a_segment_is_filled_with_pauses_until_a_write_needs_it(void **)
 {
     struct job *job;
 
-    (void)state;
     order_segment();
     assert_false(take(WORKER_SEGMENTS, JOB_FILL)->u.fill.hurries);
     now_ns += 3 * MS;
@@ -261,9 +248,8 @@ static void test_a_segment_is_filled_with_pauses_until_a_write_needs_it(void **s
     write_and_sync();
 }
 
-static void test_a_segment_hurries_when_the_journal_writes_a_quarter_as_much(void **state)
+static void test_a_segment_hurries_when_the_journal_writes_a_quarter_as_much(void **)
 {
-    (void)state;
     order_segment();
     for (int step = 0; step < 4; step++) {
         struct job *job = take(WORKER_SEGMENTS, JOB_FILL);
@@ -279,9 +265,8 @@ static void test_a_segment_hurries_when_the_journal_writes_a_quarter_as_much(voi
     }
 }
 
-static void test_a_sudden_flood_of_records_hurries_a_segment_at_once(void **state)
+static void test_a_sudden_flood_of_records_hurries_a_segment_at_once(void **)
 {
-    (void)state;
     schedule.limits.hasty_records = 3;
     order_segment();
     for (int i = 0; i < 3; i++)
@@ -290,9 +275,8 @@ static void test_a_sudden_flood_of_records_hurries_a_segment_at_once(void **stat
     assert_true(take(WORKER_SEGMENTS, JOB_FILL)->u.fill.hurries);
 }
 
-static void test_a_segment_beyond_the_quota_is_tried_again_after_a_second(void **state)
+static void test_a_segment_beyond_the_quota_is_tried_again_after_a_second(void **)
 {
-    (void)state;
     order_segment();
     fail_job(WORKER_SEGMENTS, JOB_FILL, EDQUOT, false);
     succeed(JOB_MAKE_ROOM);
@@ -307,9 +291,8 @@ static void test_a_segment_beyond_the_quota_is_tried_again_after_a_second(void *
     order_segment();
 }
 
-static void test_a_stop_orders_no_segment(void **state)
+static void test_a_stop_orders_no_segment(void **)
 {
-    (void)state;
     want_segment();
     assert_false(schedule_has_ended(&schedule, WORKER_WRITER));
     schedule_stop(&schedule);
@@ -317,9 +300,8 @@ static void test_a_stop_orders_no_segment(void **state)
     assert_true(schedule_has_ended(&schedule, WORKER_WRITER));
 }
 
-static void test_a_stop_drops_the_segment_and_still_writes_the_records(void **state)
+static void test_a_stop_drops_the_segment_and_still_writes_the_records(void **)
 {
-    (void)state;
     order_segment();
     lack_segment();
     schedule_stop(&schedule);
@@ -331,9 +313,8 @@ static void test_a_stop_drops_the_segment_and_still_writes_the_records(void **st
     assert_true(schedule_has_ended(&schedule, WORKER_WRITER));
 }
 
-static void test_a_failed_journal_fills_and_awaits_no_segment(void **state)
+static void test_a_failed_journal_fills_and_awaits_no_segment(void **)
 {
-    (void)state;
     order_segment();
     lack_segment();
     schedule_lack_memory(&schedule);
@@ -344,11 +325,10 @@ static void test_a_failed_journal_fills_and_awaits_no_segment(void **state)
     assert_true(schedule_has_ended(&schedule, WORKER_WRITER));
 }
 
-static void test_a_failed_sync_is_fatal_unless_it_lacks_room_or_has_not_begun(void **state)
+static void test_a_failed_sync_is_fatal_unless_it_lacks_room_or_has_not_begun(void **)
 {
     static const int causes[] = {ENOSPC, EDQUOT, EMFILE, ENFILE, ENOENT, EACCES, EIO, ETIMEDOUT};
 
-    (void)state;
     for (size_t i = 0; i < sizeof(causes) / sizeof(*causes); i++) {
         struct store_error error = {.code = DECREE_IO, .system_errno = causes[i]};
 
@@ -357,9 +337,8 @@ static void test_a_failed_sync_is_fatal_unless_it_lacks_room_or_has_not_begun(vo
     }
 }
 
-static void test_members_that_go_first_overtake_later_records(void **state)
+static void test_members_that_go_first_overtake_later_records(void **)
 {
-    (void)state;
     become_idle();
     schedule_members(&schedule, &(struct journal_members){.contents = decree_value_copy("m", 1),
                                                           .goes_first = true});
@@ -368,9 +347,8 @@ static void test_members_that_go_first_overtake_later_records(void **state)
     write_and_sync();
 }
 
-static void test_nothing_is_written_while_a_file_is_lost(void **state)
+static void test_nothing_is_written_while_a_file_is_lost(void **)
 {
-    (void)state;
     schedule.limits.check_ns = MS;
     fail_job(WORKER_SEGMENTS, JOB_CHECK, ENOENT, false);
     assert_null(append_and_flush());
@@ -391,9 +369,8 @@ static void succeed_directly(void)
     done(WORKER_OWNER);
 }
 
-static void test_a_direct_write_that_succeeds_forgives_the_refusals(void **state)
+static void test_a_direct_write_that_succeeds_forgives_the_refusals(void **)
 {
-    (void)state;
     for (int i = 0; i < 30; i++) {
         refuse_direct_write(DECREE_IO);
         if (i == 14)
@@ -402,9 +379,8 @@ static void test_a_direct_write_that_succeeds_forgives_the_refusals(void **state
     succeed_directly();
 }
 
-static void test_direct_writes_are_tried_again_after_ten_seconds(void **state)
+static void test_direct_writes_are_tried_again_after_ten_seconds(void **)
 {
-    (void)state;
     for (int is_slow = 0; is_slow <= 1; is_slow++) {
         for (int i = 0; i < 16 && !is_slow; i++)
             refuse_direct_write(DECREE_IO);
@@ -419,20 +395,18 @@ static void test_direct_writes_are_tried_again_after_ten_seconds(void **state)
     }
 }
 
-static void test_records_that_follow_a_refusal_join_its_batch(void **state)
+static void test_records_that_follow_a_refusal_join_its_batch(void **)
 {
-    (void)state;
     append_and_flush()->outcome.result = DECREE_IO;
     done(WORKER_OWNER);
     append(true);
     assert_int_equal(take(WORKER_WRITER, JOB_WRITE)->u.write.count, 2);
 }
 
-static void test_a_batch_is_as_old_as_its_first_record_and_its_first_write(void **state)
+static void test_a_batch_is_as_old_as_its_first_record_and_its_first_write(void **)
 {
     uint64_t first_ns = now_ns;
 
-    (void)state;
     append(false);
     now_ns += MS;
     for (int i = 0; i < 2; i++) {
@@ -447,18 +421,16 @@ static void test_a_batch_is_as_old_as_its_first_record_and_its_first_write(void 
     assert_int_equal(take(WORKER_WRITER, JOB_SYNC)->u.sync.batch_ns, first_ns + MS);
 }
 
-static void test_a_write_wakes_the_owner_only_if_it_has_asked_for_that_one(void **state)
+static void test_a_write_wakes_the_owner_only_if_it_has_asked_for_that_one(void **)
 {
-    (void)state;
     schedule_write(&schedule);
     append(true);
     succeed(JOB_WRITE);
     assert_int_equal(schedule.wakes, 0);
 }
 
-static void test_an_idle_writer_is_woken_for_records_and_not_for_none(void **state)
+static void test_an_idle_writer_is_woken_for_records_and_not_for_none(void **)
 {
-    (void)state;
     become_idle();
     assert_true(schedule_append(&schedule, NULL, 0, 0, now_ns));
     assert_int_equal(schedule.wakes, 0);
@@ -466,9 +438,8 @@ static void test_an_idle_writer_is_woken_for_records_and_not_for_none(void **sta
     assert_int_equal(schedule.wakes, 1u << WORKER_WRITER);
 }
 
-static void test_a_write_that_succeeds_resets_the_pauses(void **state)
+static void test_a_write_that_succeeds_resets_the_pauses(void **)
 {
-    (void)state;
     for (int i = 0; i < 2; i++) {
         append(true);
         fail_job(WORKER_WRITER, JOB_WRITE, EMFILE, false);
@@ -488,9 +459,8 @@ static void free_space(void)
     done(WORKER_WRITER);
 }
 
-static void test_the_members_are_retried_after_a_pause_or_when_space_is_freed(void **state)
+static void test_the_members_are_retried_after_a_pause_or_when_space_is_freed(void **)
 {
-    (void)state;
     become_idle();
     order_members(false);
     fail_job(WORKER_WRITER, JOB_MEMBERS, EMFILE, false);
@@ -499,9 +469,8 @@ static void test_the_members_are_retried_after_a_pause_or_when_space_is_freed(vo
     succeed(JOB_MEMBERS);
 }
 
-static void test_a_segment_is_retried_at_once_when_space_is_freed(void **state)
+static void test_a_segment_is_retried_at_once_when_space_is_freed(void **)
 {
-    (void)state;
     order_segment();
     fail_job(WORKER_SEGMENTS, JOB_FILL, EMFILE, false);
     succeed(JOB_TAKE_SEGMENT);
@@ -509,9 +478,8 @@ static void test_a_segment_is_retried_at_once_when_space_is_freed(void **state)
     order_segment();
 }
 
-static void test_a_stop_gives_each_failed_write_one_last_attempt(void **state)
+static void test_a_stop_gives_each_failed_write_one_last_attempt(void **)
 {
-    (void)state;
     order_members(false);
     fail_job(WORKER_WRITER, JOB_MEMBERS, EMFILE, false);
     append(true);
@@ -524,18 +492,16 @@ static void test_a_stop_gives_each_failed_write_one_last_attempt(void **state)
     assert_int_equal(sleeps(WORKER_WRITER), SCHEDULE_NEVER);
 }
 
-static void test_the_first_failure_is_the_one_that_is_reported(void **state)
+static void test_the_first_failure_is_the_one_that_is_reported(void **)
 {
-    (void)state;
     append(true);
     fail_job(WORKER_WRITER, JOB_WRITE, EIO, true);
     schedule_lack_memory(&schedule);
     assert_int_equal(take(WORKER_WRITER, JOB_FAIL)->u.failure->system_errno, EIO);
 }
 
-static void test_a_file_that_is_lost_for_good_is_fatal_only_once_the_journal_is_closed(void **state)
+static void test_a_file_that_is_lost_for_good_is_fatal_only_once_the_journal_is_closed(void **)
 {
-    (void)state;
     schedule.limits.check_ns = MS;
     fail_job(WORKER_SEGMENTS, JOB_CHECK, ENOENT, true);
     (void)reported();
@@ -545,9 +511,8 @@ static void test_a_file_that_is_lost_for_good_is_fatal_only_once_the_journal_is_
     assert_true(news.has_trouble && news.trouble.fatal);
 }
 
-static void test_a_segment_is_taken_or_dropped_although_a_file_is_lost(void **state)
+static void test_a_segment_is_taken_or_dropped_although_a_file_is_lost(void **)
 {
-    (void)state;
     order_segment();
     (void)take(WORKER_SEGMENTS, JOB_FILL);
     done(WORKER_SEGMENTS);
@@ -559,9 +524,8 @@ static void test_a_segment_is_taken_or_dropped_although_a_file_is_lost(void **st
     succeed(JOB_TAKE_SEGMENT);
 }
 
-static void test_each_segment_is_compared_only_with_the_writes_of_its_own_time(void **state)
+static void test_each_segment_is_compared_only_with_the_writes_of_its_own_time(void **)
 {
-    (void)state;
     for (int segment = 0; segment < 2; segment++) {
         order_segment();
         for (int step = 0; step < 3; step++) {
@@ -583,11 +547,10 @@ static void test_each_segment_is_compared_only_with_the_writes_of_its_own_time(v
     }
 }
 
-static void test_the_bytes_of_a_write_count_towards_the_pace_since_the_start(void **state)
+static void test_the_bytes_of_a_write_count_towards_the_pace_since_the_start(void **)
 {
     struct schedule_limits limits = schedule.limits;
 
-    (void)state;
     limits.hasty_records = 3;
     limits.record_bytes = 100;
     for (uint64_t bytes = 100; bytes <= 200; bytes += 100) {
@@ -602,11 +565,10 @@ static void test_the_bytes_of_a_write_count_towards_the_pace_since_the_start(voi
     }
 }
 
-static void test_an_error_forgets_the_one_before_it(void **state)
+static void test_an_error_forgets_the_one_before_it(void **)
 {
     struct store_error error = {.fatal = true};
 
-    (void)state;
     assert_int_equal(store_error_set(&error, DECREE_IO, EIO, "%s fails", "it"), DECREE_IO);
     assert_string_equal(error.text, "it fails");
     assert_false(error.fatal);

@@ -29,9 +29,8 @@ static struct {
     bool can_reserve;
 } bed;
 
-static int bed_reserve(struct fs *fs, int file, uint64_t bytes)
+static int bed_reserve(struct fs *, int file, uint64_t bytes)
 {
-    (void)fs;
     return bed.can_reserve && ftruncate(file, (off_t)bytes) == 0 ? 0 : -EOPNOTSUPP;
 }
 
@@ -114,21 +113,18 @@ static uint64_t make(uint64_t journal_share, bool can_reserve)
     return bed.written / MIB;
 }
 
-static void test_beside_a_calm_journal_all_zeros_are_written(void **state)
+static void test_beside_a_calm_journal_all_zeros_are_written(void **)
 {
-    (void)state;
     assert_int_equal(make(20, true), SEGMENT_BYTES / MIB);
 }
 
-static void test_beside_a_busy_journal_the_rest_is_only_reserved(void **state)
+static void test_beside_a_busy_journal_the_rest_is_only_reserved(void **)
 {
-    (void)state;
     assert_int_equal(make(30, true), 2);
 }
 
-static void test_without_a_reservation_only_the_zeros_give_the_file_its_length(void **state)
+static void test_without_a_reservation_only_the_zeros_give_the_file_its_length(void **)
 {
-    (void)state;
     assert_int_equal(make(100, false), SEGMENT_BYTES / MIB);
 }
 
@@ -145,7 +141,7 @@ static int reserve_what_is_left(struct fs *fs, int file, uint64_t bytes)
 }
 
 /* A start takes a file that is longer than its header says for damaged. */
-static void test_a_halved_segment_keeps_nothing_of_a_failed_reservation(void **state)
+static void test_a_halved_segment_keeps_nothing_of_a_failed_reservation(void **)
 {
     char directory[] = "segment-maker-XXXXXX", path[FS_PATH_MAX];
     struct fs_ops ops = *fs_system()->ops;
@@ -158,7 +154,6 @@ static void test_a_halved_segment_keeps_nothing_of_a_failed_reservation(void **s
                                         .bytes_min = MIB};
     struct store_error error;
 
-    (void)state;
     ops.reserve = reserve_what_is_left;
     assert_non_null(mkdtemp(directory));
     assert_int_equal(segment_prepare(&order, &error), 0);
@@ -168,7 +163,7 @@ static void test_a_halved_segment_keeps_nothing_of_a_failed_reservation(void **s
     assert_int_equal(rmdir(directory), 0);
 }
 
-static void test_no_segment_follows_the_highest_number(void **state)
+static void test_no_segment_follows_the_highest_number(void **)
 {
     char directory[] = "segment-maker-XXXXXX";
     const struct segment_order order = {.fs = fs_system(),
@@ -178,7 +173,6 @@ static void test_no_segment_follows_the_highest_number(void **state)
                                         .bytes = MIB};
     struct store_error error;
 
-    (void)state;
     assert_non_null(mkdtemp(directory));
     assert_int_equal(segment_prepare(&order, &error), DECREE_IO);
     assert_non_null(strstr(error.text, "cannot find a number for"));

@@ -53,14 +53,13 @@ static int stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stamp)
     return stamp_result;
 }
 
-static int begin(void **state)
+static int begin(void **)
 {
     static const struct logger logger = {.level = DECREE_LOG_WARN, .write = count_warning};
     static const struct fs_ops ops = {.stamp = stamp};
     static struct fs stamper = {&ops};
     struct schedule_start start;
 
-    (void)state;
     fixture_init(&fixture, 1, FIXTURE_VALUE_MAX);
     assert_int_equal(fixture_open(&fixture), 0);
     assert_int_equal(fixture_append(&fixture, 8), 0);
@@ -73,9 +72,8 @@ static int begin(void **state)
     return 0;
 }
 
-static int end(void **state)
+static int end(void **)
 {
-    (void)state;
     file_watch_release(&watch);
     jobs_release(&jobs);
     fixture_release(&fixture);
@@ -97,11 +95,10 @@ static struct job_outcome run(struct job job, enum fake_op op, int system_errno)
 }
 
 /* A damaged checkpoint is written again. Otherwise a peer would wait for it for ever. */
-static void test_an_unreadable_checkpoint_is_damaged_unless_resources_are_lacking(void **state)
+static void test_an_unreadable_checkpoint_is_damaged_unless_resources_are_lacking(void **)
 {
     const struct job send = {.type = JOB_SEND, .u.send = {.to = 2, .reopens = true}};
 
-    (void)state;
     assert_int_equal(fixture_checkpoint(&fixture, 100, 0), 0);
     assert_true(run(send, FAKE_OPEN, EIO).is_damaged);
     assert_true(run(send, FAKE_READ, EIO).is_damaged);
@@ -109,11 +106,10 @@ static void test_an_unreadable_checkpoint_is_damaged_unless_resources_are_lackin
     assert_false(run(send, FAKE_READ, ENOMEM).is_damaged);
 }
 
-static void test_a_checkpoint_with_a_wrong_header_is_damaged(void **state)
+static void test_a_checkpoint_with_a_wrong_header_is_damaged(void **)
 {
     struct job send = {.type = JOB_SEND, .u.send = {.to = 2, .reopens = true}};
 
-    (void)state;
     assert_int_equal(fixture_checkpoint(&fixture, 100, 0), 0);
     fake_disk_file(fixture.disk, FIXTURE_DIRECTORY "/0000000001.checkpoint")->seen[20] ^= 1;
     jobs_run(&jobs, &send);
@@ -121,11 +117,10 @@ static void test_a_checkpoint_with_a_wrong_header_is_damaged(void **state)
     assert_true(send.outcome.is_damaged);
 }
 
-static void test_a_new_segment_brings_a_warning_only_if_it_fails(void **state)
+static void test_a_new_segment_brings_a_warning_only_if_it_fails(void **)
 {
     const struct job fill = {.type = JOB_FILL, .u.fill.bytes = FS_BLOCK_BYTES};
 
-    (void)state;
     assert_true(run((struct job){.type = JOB_ORDER_SEGMENT}, FAKE_WRITE, 0).is_complete);
     (void)run(fill, FAKE_WRITE, 0);
     (void)run(fill, FAKE_WRITE, ENOSPC);
@@ -133,11 +128,10 @@ static void test_a_new_segment_brings_a_warning_only_if_it_fails(void **state)
 
 /* Somebody copies an old segment over the current one. The next direct write then puts the last
  * block back, with both of its frames, so only the block before it shows the loss. */
-static void test_an_old_copy_is_noticed_although_its_last_block_is_right(void **state)
+static void test_an_old_copy_is_noticed_although_its_last_block_is_right(void **)
 {
     uint8_t *data = fake_disk_file(fixture.disk, FIXTURE_DIRECTORY "/" SEGMENT)->seen;
 
-    (void)state;
     file_watch_add(&watch, FIXTURE_DIRECTORY, SEGMENT, FILE_OPEN);
     for (size_t i = 0; i < 4; i++) {
         size_t at = SEGMENT_FRAMES_AT + i * FS_BLOCK_BYTES / 2;
@@ -153,12 +147,11 @@ static void test_an_old_copy_is_noticed_although_its_last_block_is_right(void **
 }
 
 /* A group reopens its segment by name, so it may write to the original first, and then to a copy. */
-static void test_a_copy_counts_unless_it_has_a_gap(void **state)
+static void test_a_copy_counts_unless_it_has_a_gap(void **)
 {
     uint8_t *data = fake_disk_file(fixture.disk, FIXTURE_DIRECTORY "/" SEGMENT)->seen;
     const size_t size = DISK_FRAME_HEADER_BYTES;
 
-    (void)state;
     file_watch_add(&watch, FIXTURE_DIRECTORY, SEGMENT, 0);
     for (size_t at = SEGMENT_FRAMES_AT; at < SEGMENT_FRAMES_AT + 3 * size; at += size) {
         (void)frame_header_encode(&(struct disk_frame_header){.record_count = 1, .first_lsn = at},
@@ -174,9 +167,8 @@ static void test_a_copy_counts_unless_it_has_a_gap(void **state)
     assert_int_equal(file_watch_check(&watch, 1, &fixture.error), 0);
 }
 
-static void test_only_a_lasting_proof_is_fatal(void **state)
+static void test_only_a_lasting_proof_is_fatal(void **)
 {
-    (void)state;
     file_watch_add(&watch, FIXTURE_DIRECTORY, SEGMENT, 0);
     for (unsigned i = 0; i < 3 * FILE_WATCH_LONG_PATIENCE; i++) {
         stamp_result = i % 2 == 0 ? -EACCES : -EIO;
@@ -189,13 +181,12 @@ static void test_only_a_lasting_proof_is_fatal(void **state)
     }
 }
 
-static void test_the_copy_of_an_unfinished_file_gets_no_name(void **state)
+static void test_the_copy_of_an_unfinished_file_gets_no_name(void **)
 {
     const struct fs_ops *plain = fixture.disk->fs.ops;
     struct job fill = {.type = JOB_FILL, .u.fill.bytes = FS_BLOCK_BYTES};
     struct fs_ops ops = *plain;
 
-    (void)state;
     ops.stamp = stamp;
     fixture.disk->fs.ops = &ops;
     assert_true(run((struct job){.type = JOB_ORDER_SEGMENT}, FAKE_WRITE, 0).is_complete);
@@ -206,9 +197,8 @@ static void test_the_copy_of_an_unfinished_file_gets_no_name(void **state)
     assert_false(fill.error.fatal);
 }
 
-static void test_a_check_looks_at_few_files_and_at_none_twice(void **state)
+static void test_a_check_looks_at_few_files_and_at_none_twice(void **)
 {
-    (void)state;
     for (unsigned count = 0; count < 6; count++) {
         stamps = 0;
         assert_int_equal(file_watch_check(&watch, 3, &fixture.error), 0);
@@ -228,9 +218,8 @@ static void replace_segment(void)
     file_watch_add(&watch, FIXTURE_DIRECTORY, SEGMENT, FILE_OPEN);
 }
 
-static void test_a_file_that_its_owner_deletes_during_a_check_is_not_lost(void **state)
+static void test_a_file_that_its_owner_deletes_during_a_check_is_not_lost(void **)
 {
-    (void)state;
     file_watch_add(&watch, FIXTURE_DIRECTORY, SEGMENT, FILE_OPEN);
     for (unsigned i = 0; i < 2; i++) {
         during_look = i == 0 ? replace_segment : drop_segment;
@@ -240,13 +229,12 @@ static void test_a_file_that_its_owner_deletes_during_a_check_is_not_lost(void *
 }
 
 /* The data directory itself may be gone because its disk is not mounted, so it is not made again. */
-static void test_a_kept_file_comes_back_with_its_subfolder_but_not_with_its_directory(void **state)
+static void test_a_kept_file_comes_back_with_its_subfolder_but_not_with_its_directory(void **)
 {
     char top[] = "upkeep-XXXXXX", folder[FS_PATH_MAX], path[FS_PATH_MAX];
     struct store_error error;
     struct directory directory = {fs_system(), folder, &error};
 
-    (void)state;
     assert_non_null(mkdtemp(top));
     fs_path(folder, top, "sub");
     fs_path(path, folder, "file");

@@ -6,15 +6,13 @@
 static struct lab *lab;
 static struct byte_buffer events;
 
-static int open_lab(void **state)
+static int open_lab(void **)
 {
-    (void)state;
     return lab_open(&lab, "synod", 0, transcript_append, &events);
 }
 
-static int close_lab(void **state)
+static int close_lab(void **)
 {
-    (void)state;
     lab_close(lab);
     byte_buffer_release(&events);
     return 0;
@@ -39,9 +37,8 @@ static bool quorum_chooses(uint64_t round, struct lab_vote vote)
 
 static const struct lab_vote red = {.slot = 1, .value = "red"}, blue = {.slot = 1, .value = "blue"};
 
-static void test_a_quorum_has_one_ballot_one_value_and_only_voters(void **state)
+static void test_a_quorum_has_one_ballot_one_value_and_only_voters(void **)
 {
-    (void)state;
     assert_false(chooses(1, 1, red));
     assert_false(chooses(1, 1, red));
     assert_false(chooses(4, 1, red));
@@ -53,9 +50,8 @@ static void test_a_quorum_has_one_ballot_one_value_and_only_voters(void **state)
     assert_true(lab_run(lab, 0));
 }
 
-static void test_instances_are_independent(void **state)
+static void test_instances_are_independent(void **)
 {
-    (void)state;
     for (uint64_t slot = 1; slot <= 3000; slot++) {
         assert_true(quorum_chooses(1, (struct lab_vote){.slot = slot, .identity = slot}));
         assert_true(quorum_chooses(1, (struct lab_vote){.slot = slot, .key = "k"}));
@@ -63,17 +59,15 @@ static void test_instances_are_independent(void **state)
     assert_true(lab_run(lab, 0));
 }
 
-static void test_two_values_may_have_one_text(void **state)
+static void test_two_values_may_have_one_text(void **)
 {
-    (void)state;
     assert_true(quorum_chooses(1, red));
     assert_true(quorum_chooses(2, (struct lab_vote){.slot = 1, .value = "red", .identity = 1}));
     assert_false(lab_run(lab, 0));
 }
 
-static void test_a_decision_must_be_the_chosen_value(void **state)
+static void test_a_decision_must_be_the_chosen_value(void **)
 {
-    (void)state;
     lab_check_decision(lab, &red);
     assert_true(quorum_chooses(1, red));
     assert_true(lab_run(lab, 0));
@@ -81,17 +75,15 @@ static void test_a_decision_must_be_the_chosen_value(void **state)
     assert_false(lab_run(lab, 0));
 }
 
-static void test_an_early_decision_binds(void **state)
+static void test_an_early_decision_binds(void **)
 {
-    (void)state;
     lab_check_decision(lab, &red);
     assert_true(quorum_chooses(1, blue));
     assert_false(lab_run(lab, 0));
 }
 
-static void test_a_late_verdict_names_the_time_of_the_fault(void **state)
+static void test_a_late_verdict_names_the_time_of_the_fault(void **)
 {
-    (void)state;
     assert_true(lab_run(lab, 9));
     lab_report_violation(lab, "linearizability", "a stale read", 4);
     assert_int_equal(transcript_number(transcript_text(&events), "\"occurred\":"), 4);

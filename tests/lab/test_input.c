@@ -31,7 +31,7 @@ static void assert_rejected(const char *script, const char *reason)
     byte_buffer_release(&events);
 }
 
-static void test_each_mistake_has_its_reason(void **state)
+static void test_each_mistake_has_its_reason(void **)
 {
     static const char *const cases[][2] = {
         {"\n", "bad-setup"},
@@ -70,16 +70,14 @@ static void test_each_mistake_has_its_reason(void **state)
         {"synod\n0 propose 1 123456789012345678901234567890123\n", "bad-value"},
     };
 
-    (void)state;
     for (size_t i = 0; i < COUNT(cases); i++)
         assert_rejected(cases[i][0], cases[i][1]);
 }
 
-static void test_lines_have_a_limit(void **state)
+static void test_lines_have_a_limit(void **)
 {
     char script[2 * LAB_LINE_BYTES_MAX];
 
-    (void)state;
     snprintf(script, sizeof(script), "synod\n%*s\n", (int)LAB_LINE_BYTES_MAX + 1, "0 read 1");
     assert_rejected(script, "bad-action");
     snprintf(script, sizeof(script), "%*s\n", (int)LAB_LINE_BYTES_MAX + 1, "synod");
@@ -90,12 +88,11 @@ static void test_lines_have_a_limit(void **state)
     assert_rejected(script, "bad-setup");
 }
 
-static void test_actions_and_time_have_limits(void **state)
+static void test_actions_and_time_have_limits(void **)
 {
     struct byte_buffer events = {0};
     struct lab *lab;
 
-    (void)state;
     assert_int_equal(lab_open(&lab, "synod", 0, transcript_append, &events), 0);
     assert_true(lab_run(lab, 5));
     assert_true(lab_run(lab, 3));
@@ -109,12 +106,11 @@ static void test_actions_and_time_have_limits(void **state)
     byte_buffer_release(&events);
 }
 
-static void test_held_messages_have_a_limit(void **state)
+static void test_held_messages_have_a_limit(void **)
 {
     struct byte_buffer events = {0};
     struct lab *lab;
 
-    (void)state;
     assert_int_equal(lab_open(&lab, "synod nodes=7 hold-messages", 0, transcript_append, &events),
                      0);
     assert_int_equal(lab_act(lab, "0 propose 1 red"), 0);
@@ -123,19 +119,18 @@ static void test_held_messages_have_a_limit(void **state)
     byte_buffer_release(&events);
 }
 
-static void test_work_has_a_limit(void **state)
+static void test_work_has_a_limit(void **)
 {
     struct byte_buffer events = {0};
     struct lab *lab;
 
-    (void)state;
     assert_int_equal(
         lab_open(&lab, "sim --calm --disk-full 1ns", SIM_SECOND, transcript_append, &events), 0);
     assert_false(lab_run(lab, SIM_MILLISECOND));
     lab_close(lab);
 }
 
-static void test_damaged_scripts_give_json(void **state)
+static void test_damaged_scripts_give_json(void **)
 {
     static const char *const setups[] = {
         "synod nodes=4 vote-quorum=3 hold-messages", "register nodes=4 founders=3 hold-timers",
@@ -143,7 +138,6 @@ static void test_damaged_scripts_give_json(void **state)
     static const char bytes[] = "00112233456789  \n%=-\"\\m\x01\xc3\xff";
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 1);
     for (unsigned i = 0; i < 600; i++) {
         char script[256];

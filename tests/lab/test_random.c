@@ -200,27 +200,23 @@ static void play_many(const char *protocol, uint64_t count, unsigned turns)
     assert_true(chosen_count > 0);
 }
 
-static void test_synod(void **state)
+static void test_synod(void **)
 {
-    (void)state;
     play_many("synod", 100, 80);
 }
 
-static void test_register(void **state)
+static void test_register(void **)
 {
-    (void)state;
     play_many("register", 15, 80);
 }
 
-static void test_log(void **state)
+static void test_log(void **)
 {
-    (void)state;
     play_many("log", 15, 80);
 }
 
-static void test_sim(void **state)
+static void test_sim(void **)
 {
-    (void)state;
     play_many("sim", 5, 12);
 }
 

@@ -102,9 +102,8 @@ static void keep_members(struct journal *journal, const struct journal_members *
                      0);
 }
 
-static bool has_kept_members(struct journal *journal)
+static bool has_kept_members(struct journal *)
 {
-    (void)journal;
     return true;
 }
 
@@ -133,13 +132,12 @@ static void keep_member_message(struct letter *letter, const struct member_messa
     }
 }
 
-static void send_message(struct transport *port, const struct peer_message *sent)
+static void send_message(struct transport *, const struct peer_message *sent)
 {
     struct letter *letter = &letters[letters_sent++ % LETTERS_MAX];
     struct member_message room;
     struct peer_message message = form_0_5_read(sent, &room);
 
-    (void)port;
     assert_true(letters_sent - letters_delivered < LETTERS_MAX);
     letter->of_registers = (struct decree_register_message){.type = DECREE_REGISTER_NONE};
     letter->of_member = (struct member_message){.type = MEMBER_MESSAGE_NONE};
@@ -158,10 +156,7 @@ static void send_message(struct transport *port, const struct peer_message *sent
     }
 }
 
-static void flush(struct transport *port)
-{
-    (void)port;
-}
+static void flush(struct transport *) {}
 
 static const struct journal_ops journal_ops = {.append = append,
                                                .fetch = fetch,
@@ -318,28 +313,24 @@ static int take_finish(void *context, void *take)
     return EXCHANGE_DONE;
 }
 
-static bool take_spare(void *context, void *take, const uint8_t *command, size_t size)
+static bool take_spare(void *context, void *take, const uint8_t *, size_t)
 {
-    (void)command;
-    (void)size;
     assert_int_equal(((struct stream *)take)->at, 0);
     ((struct node *)context)->spares++;
     return true;
 }
 
-static int take_switch(void *context, void *take, decree_slot slot)
+static int take_switch(void *context, void *take, decree_slot)
 {
     struct node *node = context;
 
-    (void)slot;
     node->commands = ((struct stream *)take)->commands;
     node->is_damaged = false;
     return EXCHANGE_DONE;
 }
 
-static void take_end(void *context, void *take)
+static void take_end(void *, void *take)
 {
-    (void)context;
     free(take);
 }
 
@@ -496,9 +487,8 @@ void propose(unsigned count)
         assert_int_equal(propose_at(&nodes[0]), 0);
 }
 
-static void on_difference(void *context, enum engine_difference difference, decree_node_id peer)
+static void on_difference(void *context, enum engine_difference difference, decree_node_id)
 {
-    (void)peer;
     ((struct node *)context)->vote_pauses += difference == ENGINE_ABSTAINS;
 }
 
@@ -633,9 +623,8 @@ int start_all(void **state)
     return 0;
 }
 
-int stop_all(void **state)
+int stop_all(void **)
 {
-    (void)state;
     for (struct node *node = nodes; node < nodes + NODES; node++) {
         release_node(node);
         assert_int_equal(node->open_gives, 0);

@@ -50,22 +50,17 @@ static const struct decree_config core = {.self = 1,
 
 /* ---- ports ---- */
 
-static void append(struct journal *journal, const struct decree_record *records, uint32_t count,
-                   decree_lsn sync_lsn)
+static void append(struct journal *journal, const struct decree_record *, uint32_t count,
+                   decree_lsn)
 {
     struct bed *bed = (struct bed *)journal;
     const struct journal_sink *sink = engine_journal_sink(bed->engine);
 
-    (void)records;
-    (void)sync_lsn;
     bed->appended += count;
     sink->persisted(sink->context, bed->appended);
 }
 
-static void permit(struct journal *journal)
-{
-    (void)journal;
-}
+static void permit(struct journal *) {}
 
 static void note_size(struct journal *journal, uint64_t bytes)
 {
@@ -99,10 +94,7 @@ static void send_message(struct transport *transport, const struct peer_message 
         bed->asked = message->u.paxos->to;
 }
 
-static void flush(struct transport *transport)
-{
-    (void)transport;
-}
+static void flush(struct transport *) {}
 
 static const struct journal_ops journal_ops = {.append = append,
                                                .permit_checkpoints = permit,
@@ -114,11 +106,8 @@ static const struct transport_ops transport_ops = {.send = send_message, .flush 
 
 /* ---- the machine: its state is one byte ---- */
 
-static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+static void *apply(void *context, decree_slot, const uint8_t *, uint32_t)
 {
-    (void)slot;
-    (void)data;
-    (void)size;
     return context;
 }
 
@@ -142,9 +131,8 @@ static void save_end(void *context, void *save)
     assert_ptr_equal(context, save);
 }
 
-static uint64_t save_size(void *context)
+static uint64_t save_size(void *)
 {
-    (void)context;
     return 1;
 }
 
@@ -282,11 +270,10 @@ static void send_state(struct bed *bed, decree_node_id from, uint64_t more_bytes
     run(bed, SECOND / 100);
 }
 
-static void test_a_state_is_saved_when_the_journal_wants_it(void **state)
+static void test_a_state_is_saved_when_the_journal_wants_it(void **)
 {
     struct bed *bed = open_bed();
 
-    (void)state;
     run(bed, 2 * SECOND);
     assert_int_equal(bed->saves, 0);
     bed->wants_checkpoint = true;
@@ -296,7 +283,7 @@ static void test_a_state_is_saved_when_the_journal_wants_it(void **state)
     close_bed(bed);
 }
 
-static void test_registers_count_as_state(void **state)
+static void test_registers_count_as_state(void **)
 {
     static const uint8_t bytes[5000];
     struct bed *bed = open_bed();
@@ -312,7 +299,6 @@ static void test_registers_count_as_state(void **state)
                                              .value = decree_value_copy(bytes, sizeof(bytes))};
     struct peer_message wrapped = {.protocol = PEER_REGISTER, .u.reg = &accept};
 
-    (void)state;
     run(bed, SECOND);
     assert_int_equal(bed->state_bytes, 1);
     sink->message(sink->context, &wrapped);
@@ -349,11 +335,10 @@ static void run_under_load(struct bed *bed, unsigned seconds)
     decree_value_unref(value);
 }
 
-static void test_the_rest_after_a_checkpoint_ends_with_the_load(void **state)
+static void test_the_rest_after_a_checkpoint_ends_with_the_load(void **)
 {
     struct bed *bed = open_bed();
 
-    (void)state;
     bed->wants_checkpoint = true;
     run_under_load(bed, 10);
     report(bed, 0);
@@ -371,11 +356,10 @@ static void test_the_rest_after_a_checkpoint_ends_with_the_load(void **state)
 /* The machine has loaded a peer's state, but the disk was full, so the core is still at its old
  * slot. No checkpoint may be written in this state. After a restart from it, the machine would
  * apply the slots in between a second time. */
-static void test_a_machine_that_is_ahead_of_the_core_is_not_saved(void **state)
+static void test_a_machine_that_is_ahead_of_the_core_is_not_saved(void **)
 {
     struct bed *bed = open_bed();
 
-    (void)state;
     send_state(bed, 2, 0);
     assert_int_equal(bed->pieces, 1);
     report(bed, 0);
@@ -389,11 +373,10 @@ static void test_a_machine_that_is_ahead_of_the_core_is_not_saved(void **state)
     close_bed(bed);
 }
 
-static void test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender(void **state)
+static void test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender(void **)
 {
     struct bed *bed = open_bed();
 
-    (void)state;
     send_state(bed, 2, 1000);
     send_state(bed, 3, 1000);
     run(bed, 4 * SECOND);
@@ -408,9 +391,8 @@ static void test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender(void *
     close_bed(bed);
 }
 
-static void test_the_owner_hears_only_of_a_durable_checkpoint(void **state)
+static void test_the_owner_hears_only_of_a_durable_checkpoint(void **)
 {
-    (void)state;
     for (unsigned succeeds = 0; succeeds < 2; succeeds++) {
         struct bed *bed = open_bed();
 
@@ -430,9 +412,8 @@ static void test_the_owner_hears_only_of_a_durable_checkpoint(void **state)
 }
 
 /* A crash before that moment would need the earlier state. */
-static void test_a_machine_keeps_its_earlier_state_until_a_checkpoint_is_durable(void **state)
+static void test_a_machine_keeps_its_earlier_state_until_a_checkpoint_is_durable(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         bool is_own = i / 2, succeeds = i % 2;
         struct bed *bed = open_bed();
@@ -452,14 +433,13 @@ static void test_a_machine_keeps_its_earlier_state_until_a_checkpoint_is_durable
 }
 
 /* The sizes in a peer's piece must not lead the reader beyond its end. */
-static void test_a_cut_state_after_a_sum_has_no_slot(void **state)
+static void test_a_cut_state_after_a_sum_has_no_slot(void **)
 {
     struct decree_value *value = peer_state();
     size_t whole = LOADER_SUM_BYTES + value->size - 1; /* without the machine's byte */
     uint8_t bytes[LOADER_SUM_BYTES + 4096] = {'D', 'S', 'U', 'M', LOADER_SUM_BYTES};
     struct decree_paxos *paxos;
 
-    (void)state;
     memcpy(bytes + LOADER_SUM_BYTES, value->data, value->size);
     assert_int_equal(decree_paxos_open(&paxos, &core), 0);
     assert_int_equal(loader_peek(paxos, bytes, whole), LOADED_SLOT);
@@ -468,12 +448,11 @@ static void test_a_cut_state_after_a_sum_has_no_slot(void **state)
     decree_value_unref(value);
 }
 
-static void test_a_transfer_counts_once_it_is_durable(void **state)
+static void test_a_transfer_counts_once_it_is_durable(void **)
 {
     struct bed *bed = open_bed();
     struct engine_counters counters;
 
-    (void)state;
     send_state(bed, 2, 0);
     report(bed, 0);
     engine_counters(bed->engine, &counters);

@@ -16,9 +16,8 @@ static void lose_first_request(struct letter *letter)
         letter->is_lost = requests++ == 0;
 }
 
-static void a_lost_request_for_a_state_is_repeated(void **state)
+static void a_lost_request_for_a_state_is_repeated(void **)
 {
-    (void)state;
     on_letter = lose_first_request;
     (void)begin_stream();
     assert_int_equal(requests, 2);
@@ -33,9 +32,8 @@ static void note_window(struct letter *letter)
         widest_window = max_u64(widest_window, message.number - message.index);
 }
 
-static void a_stream_widens_on_a_quick_link(void **state)
+static void a_stream_widens_on_a_quick_link(void **)
 {
-    (void)state;
     on_letter = note_window;
     (void)begin_stream();
     RUN_UNTIL(has_caught_up(n5));
@@ -55,9 +53,8 @@ static void propose_large(void)
     RUN_UNTIL(outcome == 0);
 }
 
-static void waiting_commands_take_bounded_memory_and_do_not_block_the_repair(void **state)
+static void waiting_commands_take_bounded_memory_and_do_not_block_the_repair(void **)
 {
-    (void)state;
     engine_campaign(nodes[0].engine);
     RUN_UNTIL(leader_of(n5) == 1);
     n5->is_damaged = true;

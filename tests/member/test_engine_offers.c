@@ -47,9 +47,8 @@ static bool n1_offers(void)
     return n1->pieces_read > before;
 }
 
-static int begin_dispute(void **state)
+static int begin_dispute(void **)
 {
-    (void)state;
     found_cluster(3);
     on_open = compare_without_streams;
     warnings_of_n1 = 0;
@@ -67,9 +66,8 @@ static int begin_dispute(void **state)
 
 /* ---- tests ---- */
 
-static void a_silent_opponent_still_counts_until_a_majority_agrees(void **state)
+static void a_silent_opponent_still_counts_until_a_majority_agrees(void **)
 {
-    (void)state;
     assert_false(n1_offers());
     crash_node(n2);
     run(10 * ELECTION_NS);
@@ -80,9 +78,8 @@ static void a_silent_opponent_still_counts_until_a_majority_agrees(void **state)
     assert_true(n1_offers());
 }
 
-static void a_restarted_opponent_still_counts_until_it_agrees(void **state)
+static void a_restarted_opponent_still_counts_until_it_agrees(void **)
 {
-    (void)state;
     crash_node(n2);
     digests[2] = 0;
     start_node(n2);
@@ -93,9 +90,8 @@ static void a_restarted_opponent_still_counts_until_it_agrees(void **state)
     assert_true(n1_offers());
 }
 
-static void an_opponent_that_concedes_counts_no_more(void **state)
+static void an_opponent_that_concedes_counts_no_more(void **)
 {
-    (void)state;
     engine_concede(n2->engine);
     crash_node(n2);
     digests[2] = 0;
@@ -104,34 +100,29 @@ static void an_opponent_that_concedes_counts_no_more(void **state)
     assert_true(n1_offers());
 }
 
-static void on_changed(void *argument, int error, const struct roster_outcome *outcome)
+static void on_changed(void *, int error, const struct roster_outcome *outcome)
 {
-    (void)argument;
     assert_int_equal(error, 0);
     assert_int_equal(outcome->refusal, ROSTER_ACCEPTED);
 }
 
-static void a_removed_opponent_counts_no_more(void **state)
+static void a_removed_opponent_counts_no_more(void **)
 {
     static const struct roster_change removal = {.kind = ROSTER_REMOVE, .target_id = 2};
 
-    (void)state;
     crash_node(n2);
     assert_int_equal(engine_change(n1->engine, &removal, 10 * ELECTION_NS, on_changed, NULL), 0);
     run(10 * ELECTION_NS);
     assert_true(n1_offers());
 }
 
-static void on_lost(void *argument, int error, const struct roster_outcome *outcome)
+static void on_lost(void *, int error, const struct roster_outcome *)
 {
-    (void)argument;
-    (void)outcome;
     assert_int_equal(error, DECREE_LOST);
 }
 
-static void an_undecided_change_ends_only_the_objection_of_the_voter_that_leaves(void **state)
+static void an_undecided_change_ends_only_the_objection_of_the_voter_that_leaves(void **)
 {
-    (void)state;
     crash_node(n2);
     crash_node(n3);
     run(5 * ELECTION_NS);
@@ -144,9 +135,8 @@ static void an_undecided_change_ends_only_the_objection_of_the_voter_that_leaves
     }
 }
 
-static void a_start_offers_nothing_before_its_first_comparison(void **state)
+static void a_start_offers_nothing_before_its_first_comparison(void **)
 {
-    (void)state;
     crash_node(n1);
     start_node(n1);
     for (unsigned i = 0; i < 100; i++) {
@@ -155,9 +145,8 @@ static void a_start_offers_nothing_before_its_first_comparison(void **state)
     }
 }
 
-static void a_transfer_that_has_begun_gets_no_further_piece(void **state)
+static void a_transfer_that_has_begun_gets_no_further_piece(void **)
 {
-    (void)state;
     deliver_of_member(&(struct member_message){.type = MEMBER_CHECKPOINT_ASK,
                                                .from = 3,
                                                .to = 1,
@@ -165,9 +154,8 @@ static void a_transfer_that_has_begun_gets_no_further_piece(void **state)
     assert_int_equal(n1->pieces_read, 0);
 }
 
-static void a_digest_that_is_unknown_at_times_does_not_delay_the_dispute(void **state)
+static void a_digest_that_is_unknown_at_times_does_not_delay_the_dispute(void **)
 {
-    (void)state;
     crash_node(n1);
     start_node(n1);
     for (unsigned i = 0; i < 8; i++) {

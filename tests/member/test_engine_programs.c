@@ -19,9 +19,8 @@ static uint64_t digest(void *context)
     return 1 + node->commands + (node == n5 && node->commands >= bed.flawed_from);
 }
 
-static uint64_t clock_ns(void *context)
+static uint64_t clock_ns(void *)
 {
-    (void)context;
     return bed.clock_ns;
 }
 
@@ -67,9 +66,8 @@ static int replay_n5(void)
 }
 
 /* With a slow digest the replay reads ahead, so the last note comes before its state. */
-static void a_replay_finds_each_flaw_up_to_the_last_note(void **state)
+static void a_replay_finds_each_flaw_up_to_the_last_note(void **)
 {
-    (void)state;
     propose(8);
     run(SECOND_NS);
     engine_set_checks(n5->engine, &(struct engine_checks){.digest = NULL});
@@ -80,9 +78,8 @@ static void a_replay_finds_each_flaw_up_to_the_last_note(void **state)
             assert_int_equal(replay_n5(), bed.flawed_from <= 8 ? DECREE_CLOSED : 0);
 }
 
-static void a_wrongly_loaded_state_ends_its_member_at_once(void **state)
+static void a_wrongly_loaded_state_ends_its_member_at_once(void **)
 {
-    (void)state;
     bed.flawed_from = 1;
     n5->is_cut_off = n5->waits = true;
     propose(20); /* so few that one message holds all samples */
@@ -96,12 +93,11 @@ static void a_wrongly_loaded_state_ends_its_member_at_once(void **state)
 }
 
 /* n5 has no room for a further proposal. */
-static void a_switch_is_under_way_only_if_it_is_proposed(void **state)
+static void a_switch_is_under_way_only_if_it_is_proposed(void **)
 {
     struct decree_value *value = decree_value_copy("c", 1);
     static int outcome;
 
-    (void)state;
     n4->is_cut_off = n5->is_cut_off = true;
     while (engine_propose(n5->engine, value, on_done, &outcome) == 0)
         engine_turn(n5->engine);
@@ -114,11 +110,10 @@ static void a_switch_is_under_way_only_if_it_is_proposed(void **state)
 }
 
 /* Tries all sequences of four heartbeats from two peers. */
-static void a_journal_is_cut_only_if_the_latest_program_of_each_peer_can_load(void **state)
+static void a_journal_is_cut_only_if_the_latest_program_of_each_peer_can_load(void **)
 {
     static struct view view;
 
-    (void)state;
     view.seats = roster_seat_bit(1) | roster_seat_bit(2);
     for (unsigned story = 0; story < 256; story++) {
         struct abilities abilities = {.view = &view};
@@ -141,9 +136,8 @@ static void lose_greetings(struct letter *letter)
                       letter->message.from == (leader_of(n5) == 5 ? 4 : 5);
 }
 
-static void a_lost_agreement_to_a_switch_is_soon_repeated(void **state)
+static void a_lost_agreement_to_a_switch_is_soon_repeated(void **)
 {
-    (void)state;
     on_letter = lose_greetings;
     engine_await(nodes[0].engine, 2, true);
     run(SECOND_NS / 2);
@@ -153,11 +147,10 @@ static void a_lost_agreement_to_a_switch_is_soon_repeated(void **state)
     assert_true(engine_switch_progress(nodes[0].engine, 2).is_done);
 }
 
-static void give_token_ids(struct engine_config *config, struct engine_members_config *members)
+static void give_token_ids(struct engine_config *, struct engine_members_config *members)
 {
     static const uint64_t ids[NODES] = {101, 102, 103, 104, 105};
 
-    (void)config;
     members->token_id = 100;
     members->token_ids = ids;
 }
@@ -176,11 +169,10 @@ static void make_n2_greet_as_0_5(struct letter *letter)
 }
 
 /* Such a founder takes its id and the cluster's from the token, whatever the roster says. */
-static void the_roster_takes_the_ids_of_a_founder_of_0_5(void **state)
+static void the_roster_takes_the_ids_of_a_founder_of_0_5(void **)
 {
     const struct roster *roster;
 
-    (void)state;
     found_cluster(NODES);
     on_open = give_token_ids;
     on_letter = make_n2_greet_as_0_5;

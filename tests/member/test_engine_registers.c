@@ -273,25 +273,22 @@ static uint32_t run_with_crash(uint32_t node_count, uint64_t seed, uint32_t step
     return count;
 }
 
-static void test_a_crash_at_every_step_of_a_node_alone(void **state)
+static void test_a_crash_at_every_step_of_a_node_alone(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 3; seed++)
         for (uint32_t at = 0; at < 400; at++)
             assert_true(run_with_crash(1, seed, 400, at) > 0);
 }
 
-static void test_a_crash_at_every_step_of_three(void **state)
+static void test_a_crash_at_every_step_of_three(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 3; seed++)
         for (uint32_t at = 0; at < 600; at += 1 + (uint32_t)seed)
             assert_true(run_with_crash(3, seed, 600, at) > 0);
 }
 
-static void test_many_crashes(void **state)
+static void test_many_crashes(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 20; seed++) {
         struct world *world = world_new(3, seed);
 
@@ -344,13 +341,12 @@ static void call(enum decree_register_message_type type, uint64_t round, struct 
     assert_int_equal(engine_register_call(nodes[0].engine, &message, replied, ret_reply), 0);
 }
 
-static void test_an_outsider_is_answered_when_it_is_durable(void **state)
+static void test_an_outsider_is_answered_when_it_is_durable(void **)
 {
     struct world *world = world_new(1, 1);
     struct decree_value *value = decree_value_copy("v", 1);
     struct reply reply;
 
-    (void)state;
     sync_records(&nodes[0], UINT32_MAX);
     call(DECREE_REGISTER_PREPARE, 5, NULL, &reply);
     (void)engine_turn(nodes[0].engine);
@@ -377,12 +373,11 @@ static void test_an_outsider_is_answered_when_it_is_durable(void **state)
     world_free(world);
 }
 
-static void test_what_is_open_is_lost_when_the_engine_closes(void **state)
+static void test_what_is_open_is_lost_when_the_engine_closes(void **)
 {
     struct world *world = world_new(3, 1);
     struct reply reply;
 
-    (void)state;
     world->asked_count = 1;
     while (world->asked_count < 10)
         world_ask(world, &nodes[0]);
@@ -410,12 +405,11 @@ static uint32_t runs_of_registers(const struct node *node)
 /* A disk that stands still fills the engine up: it neither spins nor loses anything, and goes on
  * when the disk does. Here the records of both cores alternate until the engine has no room to
  * remember where the ones are between the others. */
-static void test_a_disk_that_stands_still_is_back_pressure(void **state)
+static void test_a_disk_that_stands_still_is_back_pressure(void **)
 {
     struct world *world = world_new(1, 1);
     struct node *node = &nodes[0];
 
-    (void)state;
     world_get(world, node, 1); /* by then it is up */
     assert_int_equal(world->got_error, DECREE_NOT_FOUND);
     world->many_keys = true;
@@ -451,14 +445,13 @@ static void lost(void *argument, int error, decree_slot slot, void *result)
 }
 
 /* Who asks again after each turn, as a server does for its clients, makes no turns by it. */
-static void test_who_finds_no_room_does_not_keep_the_engine_awake(void **state)
+static void test_who_finds_no_room_does_not_keep_the_engine_awake(void **)
 {
     struct world *world = world_new(1, 1);
     struct node *node = &nodes[0];
     struct decree_value *value = decree_value_copy("full", 4);
     uint32_t refused = 0;
 
-    (void)state;
     world_get(world, node, 1);
     world->many_keys = true;
     for (uint32_t i = 0; i < ASKED_MAX && refused < 10; i++) {
@@ -484,11 +477,10 @@ static void test_who_finds_no_room_does_not_keep_the_engine_awake(void **state)
 
 /* ---- a change of quorums ---- */
 
-static void add_registers(struct engine_config *config, struct engine_members_config *members)
+static void add_registers(struct engine_config *config, struct engine_members_config *)
 {
     static const struct decree_registers_config registers = {.requests_max = 16};
 
-    (void)members;
     config->registers = &registers;
 }
 
@@ -498,9 +490,8 @@ static void lose_registers_of_n4_and_n5(struct letter *letter)
                       (letter->message.from >= 4 || letter->message.to >= 4);
 }
 
-static void on_changed(void *argument, int error, const struct roster_outcome *outcome)
+static void on_changed(void *, int error, const struct roster_outcome *outcome)
 {
-    (void)argument;
     assert_int_equal(error, 0);
     assert_int_equal(outcome->refusal, ROSTER_ACCEPTED);
 }
@@ -512,14 +503,13 @@ static bool is_moving(void)
 
 /* Until the change is complete, a member may still read from any two voters. Those two would miss a
  * value that only three of the five have. */
-static void test_a_set_needs_the_old_vote_quorum_while_the_quorums_change(void **state)
+static void test_a_set_needs_the_old_vote_quorum_while_the_quorums_change(void **)
 {
     static struct roster_change change = {.kind = ROSTER_SET, .sets_quorums = true, .count = NODES};
     static struct asked asked;
     struct decree_register_request request = {.operation = DECREE_REGISTER_SET,
                                               .key = {(const uint8_t *)"k", 1}};
 
-    (void)state;
     found_cluster(NODES);
     on_open = add_registers;
     for (uint16_t i = 0; i < NODES; i++)

@@ -12,9 +12,8 @@ static uint16_t second_port; /* if not 0, the second run has another address */
 static uint64_t first_run, reported_run;
 static struct member_message kept_greeting; /* the latest from n5 to n1 */
 
-static void note_event(void *context, const struct engine_event *event)
+static void note_event(void *, const struct engine_event *event)
 {
-    (void)context;
     if (event->type == ENGINE_EVENT_PEER_RUNS_TWICE)
         reported_run = event->slot;
 }
@@ -123,9 +122,8 @@ static void repeat_greeting(unsigned seconds)
     }
 }
 
-static void a_copy_that_hears_nothing_is_named_and_disturbs_nobody(void **state)
+static void a_copy_that_hears_nothing_is_named_and_disturbs_nobody(void **)
 {
-    (void)state;
     second_port = 7;
     start_copy(false);
     catch_greeting();
@@ -156,9 +154,8 @@ static bool greet_as_run(uint64_t run_id, bool has_types)
     return peer_has_types(peers_find(&nodes[0].engine->peers, 5));
 }
 
-static void a_run_of_0_5_gets_no_types_whatever_the_other_run_reads(void **state)
+static void a_run_of_0_5_gets_no_types_whatever_the_other_run_reads(void **)
 {
-    (void)state;
     catch_greeting();
     assert_false(greet_as_run(first_run, false));
     assert_false(greet_as_run(first_run + 1, true));
@@ -166,9 +163,8 @@ static void a_run_of_0_5_gets_no_types_whatever_the_other_run_reads(void **state
     assert_false(greet_as_run(first_run + 1, false));
 }
 
-static void a_quick_restart_with_late_greetings_is_no_copy(void **state)
+static void a_quick_restart_with_late_greetings_is_no_copy(void **)
 {
-    (void)state;
     catch_greeting();
     start_copy(false);
     run(3 * STEP_NS);
@@ -184,12 +180,11 @@ static void lose_greetings(struct letter *letter)
     letter->is_lost = is_greeting_of_n5(letter);
 }
 
-static void a_replaced_run_counts_in_no_quorum_and_then_ends(void **state)
+static void a_replaced_run_counts_in_no_quorum_and_then_ends(void **)
 {
     struct decree_value *value = decree_value_copy(&(uint8_t){3}, 1);
     static int written, read;
 
-    (void)state;
     start_copy(false);
     run(10 * STEP_NS);
     swap_runs();
@@ -209,9 +204,8 @@ static void a_replaced_run_counts_in_no_quorum_and_then_ends(void **state)
 static int register_outcome; /* 1 while the request is open */
 static unsigned accepts;
 
-static void on_register_done(void *argument, const struct decree_register_answer *answer)
+static void on_register_done(void *, const struct decree_register_answer *answer)
 {
-    (void)argument;
     register_outcome = answer->error;
 }
 
@@ -244,9 +238,8 @@ static void depend_on_replaced_run(void)
     nodes[2].is_cut_off = n4->is_cut_off = true;
 }
 
-static void a_replaced_run_answers_no_read_of_a_register(void **state)
+static void a_replaced_run_answers_no_read_of_a_register(void **)
 {
-    (void)state;
     depend_on_replaced_run();
     ask_registers(DECREE_REGISTER_GET);
     run(SECOND_NS / 2);
@@ -255,9 +248,8 @@ static void a_replaced_run_answers_no_read_of_a_register(void **state)
     RUN_UNTIL(register_outcome == DECREE_NOT_FOUND);
 }
 
-static void a_replaced_run_gives_no_promise_for_a_register(void **state)
+static void a_replaced_run_gives_no_promise_for_a_register(void **)
 {
-    (void)state;
     depend_on_replaced_run();
     ask_registers(DECREE_REGISTER_SET);
     run(SECOND_NS / 2);
@@ -266,12 +258,11 @@ static void a_replaced_run_gives_no_promise_for_a_register(void **state)
     RUN_UNTIL(register_outcome == 0);
 }
 
-static void a_replaced_run_confirms_no_backup_of_the_registers(void **state)
+static void a_replaced_run_confirms_no_backup_of_the_registers(void **)
 {
     struct decree_registers *core = nodes[0].engine->registers.core;
     uint64_t question;
 
-    (void)state;
     depend_on_replaced_run();
     question = catch_up_ask(core);
     run(SECOND_NS);
@@ -285,9 +276,8 @@ static void lose_at_old_address(struct letter *letter)
     letter->is_lost = letter->message.to == 5 && port_of_n5() != second_port;
 }
 
-static void a_restart_at_another_address_is_found(void **state)
+static void a_restart_at_another_address_is_found(void **)
 {
-    (void)state;
     second_port = 7;
     on_letter = lose_at_old_address;
     start_copy(false);
@@ -295,9 +285,8 @@ static void a_restart_at_another_address_is_found(void **state)
     assert_int_equal(reported_run, 0);
 }
 
-static void a_copy_ends_if_the_original_has_voted_since_the_comparison(void **state)
+static void a_copy_ends_if_the_original_has_voted_since_the_comparison(void **)
 {
-    (void)state;
     start_copy(false);
     run(2 * STEP_NS);
     assert_int_equal(peers_find(&n5->engine->peers, 1)->state, PEER_RECOGNISED);
@@ -308,9 +297,8 @@ static void a_copy_ends_if_the_original_has_voted_since_the_comparison(void **st
     assert_int_equal(counted_run(), first_run);
 }
 
-static void a_copy_is_repaired_only_after_the_original_has_ended(void **state)
+static void a_copy_is_repaired_only_after_the_original_has_ended(void **)
 {
-    (void)state;
     start_copy(true);
     for (unsigned i = 0; i < 80; i++) {
         run(10 * STEP_NS);
@@ -329,11 +317,10 @@ static void lose_letters_of_n2(struct letter *letter)
 }
 
 /* n2 may know that the original has used the next ballot since the copy was made. */
-static void a_copy_that_one_peer_has_not_checked_leaps_over_ballots(void **state)
+static void a_copy_that_one_peer_has_not_checked_leaps_over_ballots(void **)
 {
     struct decree_status status;
 
-    (void)state;
     on_letter = lose_letters_of_n2;
     start_copy(false);
     run(3 * SECOND_NS);
@@ -344,11 +331,10 @@ static void a_copy_that_one_peer_has_not_checked_leaps_over_ballots(void **state
 
 /* After a loss of its journal, a member counts its incarnations from the stored bound. A long run uses
  * up incarnations too, so the bound must rise long before a start reaches it. */
-static void a_running_member_keeps_the_bound_of_its_starts_far_ahead(void **state)
+static void a_running_member_keeps_the_bound_of_its_starts_far_ahead(void **)
 {
     struct decree_status status;
 
-    (void)state;
     engine_status(n5->engine, &status);
     crash_node(n5);
     n5->commands = 0;

@@ -4,13 +4,12 @@
 #include "engine_inside.h"
 #include "stream_bed.h"
 
-static void late_marks_share_the_next_turn(void **state)
+static void late_marks_share_the_next_turn(void **)
 {
     struct engine *leader = nodes[0].engine;
     uint64_t bound_ns = leader->view.heartbeat_ns * 3 / 10;
     unsigned late = 0;
 
-    (void)state;
     engine_campaign(leader);
     RUN_UNTIL(leader_of(n5) == 1);
     for (uint64_t lsn = 1000; lsn < 1020; lsn += 2) {

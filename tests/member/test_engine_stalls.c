@@ -47,9 +47,8 @@ static void expect_stall(enum decree_message_type type, unsigned expected)
     assert_int_equal(stalled_nodes(), 0);
 }
 
-static void members_whose_commands_cannot_be_decided_are_stalled(void **state)
+static void members_whose_commands_cannot_be_decided_are_stalled(void **)
 {
-    (void)state;
     let_first_node_lead();
     run(6 * SECOND_NS);
     assert_int_equal(stalled_nodes(), 0);
@@ -58,9 +57,8 @@ static void members_whose_commands_cannot_be_decided_are_stalled(void **state)
     expect_stall(DECREE_P2B, 31);
 }
 
-static void an_idle_leader_is_stalled_if_its_quorum_is_too_far_behind(void **state)
+static void an_idle_leader_is_stalled_if_its_quorum_is_too_far_behind(void **)
 {
-    (void)state;
     let_first_node_lead();
     n5->is_cut_off = n5->waits = true;
     propose(40);
@@ -86,9 +84,8 @@ static void cut_from_n4_to_n5(struct letter *letter)
     letter->is_lost = letter->message.from == 4 && letter->message.to == 5;
 }
 
-static void a_peer_cannot_vote_only_while_it_keeps_saying_so(void **state)
+static void a_peer_cannot_vote_only_while_it_keeps_saying_so(void **)
 {
-    (void)state;
     let_first_node_lead();
     on_letter = let_n5_refuse_votes;
     RUN_UNTIL(engine_progress(n4->engine, 5).cannot_vote);

@@ -6,11 +6,10 @@
 #include "engine_rest.h"
 #include "engine_room.h"
 
-static void the_core_follows_only_after_a_local_checkpoint(void **state)
+static void the_core_follows_only_after_a_local_checkpoint(void **)
 {
     struct node *sender = begin_stream();
 
-    (void)state;
     assert_int_equal(sender->tail_bytes, STREAM_BYTES);
     assert_false(engine_is_idle(sender->engine) || engine_is_idle(n5->engine));
     RUN_UNTIL(n5->commands == 40);
@@ -22,11 +21,10 @@ static void the_core_follows_only_after_a_local_checkpoint(void **state)
     RUN_UNTIL(engine_is_idle(sender->engine) && engine_is_idle(n5->engine));
 }
 
-static void a_stream_continues_after_a_break_or_a_wait(void **state)
+static void a_stream_continues_after_a_break_or_a_wait(void **)
 {
     struct node *sender = begin_stream();
 
-    (void)state;
     n5->is_cut_off = true;
     run(20 * SECOND_NS);
     n5->is_cut_off = false;
@@ -39,11 +37,10 @@ static void a_stream_continues_after_a_break_or_a_wait(void **state)
     assert_int_equal(n5->takes, 1);
 }
 
-static void a_long_silence_frees_the_sender(void **state)
+static void a_long_silence_frees_the_sender(void **)
 {
     struct node *sender = begin_stream();
 
-    (void)state;
     n5->is_cut_off = true;
     run(32 * SECOND_NS);
     assert_int_equal(sender->open_gives, 0);
@@ -52,19 +49,17 @@ static void a_long_silence_frees_the_sender(void **state)
     RUN_UNTIL(has_caught_up(n5));
 }
 
-static void another_peer_takes_over_from_a_silent_one(void **state)
+static void another_peer_takes_over_from_a_silent_one(void **)
 {
     struct node *sender = begin_stream();
 
-    (void)state;
     sender->is_cut_off = true;
     RUN_UNTIL(engine_applied(n5->engine) >= 40);
     assert_int_equal(n5->takes, 2);
 }
 
-static void two_members_catch_up_at_once(void **state)
+static void two_members_catch_up_at_once(void **)
 {
-    (void)state;
     n4->is_cut_off = n5->is_cut_off = true;
     propose(40);
     n4->is_cut_off = n5->is_cut_off = false;
@@ -74,9 +69,8 @@ static void two_members_catch_up_at_once(void **state)
     RUN_UNTIL(has_caught_up(n4) && has_caught_up(n5));
 }
 
-static void a_refused_stream_is_followed_by_a_whole_one(void **state)
+static void a_refused_stream_is_followed_by_a_whole_one(void **)
 {
-    (void)state;
     (void)begin_stream();
     n5->refuses = true;
     RUN_UNTIL(has_caught_up(n5));
@@ -105,9 +99,8 @@ static void forge_piece(struct letter *letter)
     }
 }
 
-static void damaged_and_foreign_pieces_are_ignored(void **state)
+static void damaged_and_foreign_pieces_are_ignored(void **)
 {
-    (void)state;
     (void)begin_stream();
     on_letter = forge_piece;
     RUN_UNTIL(has_caught_up(n5));
@@ -119,9 +112,8 @@ static unsigned pieces_read(void)
     return nodes[0].pieces_read + nodes[1].pieces_read + nodes[2].pieces_read + n4->pieces_read;
 }
 
-static void a_late_member_without_the_port_gets_a_whole_checkpoint(void **state)
+static void a_late_member_without_the_port_gets_a_whole_checkpoint(void **)
 {
-    (void)state;
     propose(40);
     for (struct node *node = nodes; node < n5; node++) {
         node->wants_checkpoint = true;
@@ -131,9 +123,8 @@ static void a_late_member_without_the_port_gets_a_whole_checkpoint(void **state)
     RUN_UNTIL(pieces_read() > 0);
 }
 
-static void a_machine_that_is_further_keeps_its_state_and_its_slot(void **state)
+static void a_machine_that_is_further_keeps_its_state_and_its_slot(void **)
 {
-    (void)state;
     n5->is_cut_off = true;
     propose(40);
     n5->is_cut_off = false;
@@ -148,11 +139,10 @@ static void a_machine_that_is_further_keeps_its_state_and_its_slot(void **state)
     assert_int_equal(engine_machine_slot(n5->engine), 1000);
 }
 
-static void commands_wait_for_a_part(void **state)
+static void commands_wait_for_a_part(void **)
 {
     int outcome = 1;
 
-    (void)state;
     propose(2);
     n5->is_damaged = true;
     assert_int_equal(propose_at(n5), DECREE_LOST);
@@ -168,9 +158,8 @@ static void commands_wait_for_a_part(void **state)
     assert_int_equal(n5->takes, 0);
 }
 
-static void a_whole_state_replaces_what_cannot_be_mended_while_commands_come(void **state)
+static void a_whole_state_replaces_what_cannot_be_mended_while_commands_come(void **)
 {
-    (void)state;
     n5->is_damaged = n5->is_failing = true;
     while (n5->is_damaged && nodes[0].commands < 200)
         propose(1);
@@ -179,9 +168,8 @@ static void a_whole_state_replaces_what_cannot_be_mended_while_commands_come(voi
     assert_in_range(n5->takes, 1, 2);
 }
 
-static void the_machine_sees_the_waiting_commands_that_a_state_replaces(void **state)
+static void the_machine_sees_the_waiting_commands_that_a_state_replaces(void **)
 {
-    (void)state;
     n5->is_damaged = true;
     propose(3);
     run(SECOND_NS);
@@ -198,9 +186,8 @@ static void cut_n5_off_after_its_vote(struct letter *letter)
 
 /* n5 votes behind a gap, so it cannot apply that command. The vote may have the last good copy of a
  * value that is damaged in the state. */
-static void the_machine_sees_the_votes_that_a_state_replaces(void **state)
+static void the_machine_sees_the_votes_that_a_state_replaces(void **)
 {
-    (void)state;
     engine_campaign(nodes[0].engine);
     RUN_UNTIL(leader_of(n5) == 1);
     run(SECOND_NS);
@@ -215,9 +202,8 @@ static void the_machine_sees_the_votes_that_a_state_replaces(void **state)
     assert_int_equal(n5->spares, 1);
 }
 
-static void a_leader_whose_commands_wait_passes_the_lead_on(void **state)
+static void a_leader_whose_commands_wait_passes_the_lead_on(void **)
 {
-    (void)state;
     propose(1);
     engine_campaign(n5->engine);
     RUN_UNTIL(leader_of(&nodes[0]) == n5->standing.self);
@@ -246,9 +232,8 @@ static void expect_service_beside_stuck_nodes(struct node *first)
     propose(1);
 }
 
-static void a_damaged_member_votes_while_a_minority_is_stuck(void **state)
+static void a_damaged_member_votes_while_a_minority_is_stuck(void **)
 {
-    (void)state;
     expect_service_beside_stuck_nodes(n4);
 }
 
@@ -277,9 +262,8 @@ static void leave_two_voters(void)
     decree_value_unref(notes);
 }
 
-static void a_damaged_member_votes_however_many_learners_are_stuck(void **state)
+static void a_damaged_member_votes_however_many_learners_are_stuck(void **)
 {
-    (void)state;
     leave_two_voters();
     expect_service_beside_stuck_nodes(&nodes[2]);
 }
@@ -304,9 +288,8 @@ static void expect_n5_to_keep_its_state(void)
     }
 }
 
-static void a_member_without_a_checkpoint_keeps_its_state(void **state)
+static void a_member_without_a_checkpoint_keeps_its_state(void **)
 {
-    (void)state;
     propose(2);
     expect_n5_to_keep_its_state();
     n5->wants_checkpoint = true;
@@ -314,9 +297,8 @@ static void a_member_without_a_checkpoint_keeps_its_state(void **state)
     assert_int_equal(n5->checkpoints, 1);
 }
 
-static void a_damaged_state_is_no_proof_for_giving_up(void **state)
+static void a_damaged_state_is_no_proof_for_giving_up(void **)
 {
-    (void)state;
     propose(2);
     n5->wants_checkpoint = n5->accepts_damage = true;
     RUN_UNTIL(n5->checkpoints == 1);
@@ -330,12 +312,11 @@ static void a_damaged_state_is_no_proof_for_giving_up(void **state)
  * peers are stuck too, on a full disk. That is hard to see from outside. The cluster is idle, so
  * no vote is overdue. And the peer that gets stuck last is needed for a quorum, so it does not
  * pause. */
-static void a_stuck_peer_is_no_proof_for_giving_up(void **state)
+static void a_stuck_peer_is_no_proof_for_giving_up(void **)
 {
     const struct shortage_room stuck = {.is_stuck = true};
     const struct shortage_room ample = {.command_bytes = UINT32_MAX, .beside_bytes = UINT32_MAX};
 
-    (void)state;
     propose(2);
     n5->wants_checkpoint = true;
     RUN_UNTIL(n5->checkpoints == 1);
@@ -359,9 +340,8 @@ static void fill_disk(struct node *node)
 
 /* n5 lags by more than its window, so it cannot vote even when it is needed. If n4 counted on n5,
  * n4 would pause too, and n5 would stay needed for ever. */
-static void a_full_member_does_not_count_on_one_that_lags_too_far(void **state)
+static void a_full_member_does_not_count_on_one_that_lags_too_far(void **)
 {
-    (void)state;
     propose(2);
     fill_disk(n5);
     propose(40);
@@ -376,9 +356,8 @@ static void a_full_member_does_not_count_on_one_that_lags_too_far(void **state)
 
 /* n5 lags by a few slots, so it keeps each further vote in memory until none is left. It must then
  * tell n4 that it cannot vote. */
-static void a_full_member_does_not_count_on_one_without_memory_for_votes(void **state)
+static void a_full_member_does_not_count_on_one_without_memory_for_votes(void **)
 {
-    (void)state;
     propose(2);
     fill_disk(n5);
     propose(2);
@@ -414,9 +393,8 @@ static bool n5_votes_with_room(decree_slot distance, uint64_t bytes)
     return status.accepted == pvalue.slot;
 }
 
-static void votes_do_not_take_the_room_of_a_state_that_is_under_way(void **state)
+static void votes_do_not_take_the_room_of_a_state_that_is_under_way(void **)
 {
-    (void)state;
     (void)begin_stream();
     assert_false(n5_votes_with_room(2, STREAM_BYTES));
     assert_true(n5_votes_with_room(2, 10 * STREAM_BYTES));
@@ -424,9 +402,8 @@ static void votes_do_not_take_the_room_of_a_state_that_is_under_way(void **state
 }
 
 /* Two peers pause, so the others have no quorum without n5. */
-static void a_short_pause_of_peers_forces_no_vote_after_a_gap(void **state)
+static void a_short_pause_of_peers_forces_no_vote_after_a_gap(void **)
 {
-    (void)state;
     (void)begin_stream();
     n5->waits = true;
     engine_refuse_peers(nodes[2].engine, true);
@@ -437,9 +414,8 @@ static void a_short_pause_of_peers_forces_no_vote_after_a_gap(void **state)
     assert_true(n5_votes_with_room(2, STREAM_BYTES));
 }
 
-static void a_stalled_member_does_not_take_its_peers_for_lost(void **state)
+static void a_stalled_member_does_not_take_its_peers_for_lost(void **)
 {
-    (void)state;
     (void)begin_stream();
     now_ns += 2 * SECOND_NS;
     engine_set_now(n5->engine, now_ns);
@@ -451,7 +427,7 @@ static void lose_decisions(struct letter *letter)
     letter->is_lost = letter->message.type == DECREE_CATCH_UP;
 }
 
-static void a_lagging_leader_without_room_takes_no_proposal(void **state)
+static void a_lagging_leader_without_room_takes_no_proposal(void **)
 {
     static struct decree_value value = {.refs = 1, .size = 1, .data = (const uint8_t *)"c"};
     struct decree_pvalue pvalue = {
@@ -459,7 +435,6 @@ static void a_lagging_leader_without_room_takes_no_proposal(void **state)
     struct decree_status before, after;
     int outcome = 1;
 
-    (void)state;
     n5->is_cut_off = true;
     propose(2);
     engine_note_room(n5->engine,
@@ -478,9 +453,8 @@ static void a_lagging_leader_without_room_takes_no_proposal(void **state)
     assert_int_equal(propose_at(n5), 0);
 }
 
-static void a_lagging_member_knows_that_it_is_behind(void **state)
+static void a_lagging_member_knows_that_it_is_behind(void **)
 {
-    (void)state;
     (void)begin_stream();
     n5->waits = true;
     run(2 * SECOND_NS);
@@ -499,9 +473,8 @@ static void expect_n5_to_decline_the_lead(void)
         assert_int_equal(leader_of(&nodes[0]), leader);
 }
 
-static void a_member_does_not_take_the_lead_before_its_state_has_arrived(void **state)
+static void a_member_does_not_take_the_lead_before_its_state_has_arrived(void **)
 {
-    (void)state;
     (void)begin_stream();
     n5->waits = true;
     expect_n5_to_decline_the_lead();
@@ -520,9 +493,8 @@ static void fill_disk_of_follower_n5(void)
     fill_disk(n5);
 }
 
-static void a_member_with_a_full_disk_does_not_take_the_lead(void **state)
+static void a_member_with_a_full_disk_does_not_take_the_lead(void **)
 {
-    (void)state;
     fill_disk_of_follower_n5();
     expect_n5_to_decline_the_lead();
 }
@@ -534,11 +506,10 @@ static void count_offers_to_n5(struct letter *letter)
     offers_to_n5 += letter->message.type == DECREE_HAND_OVER && letter->message.to == 5;
 }
 
-static void a_leader_that_must_leave_asks_no_member_that_declines(void **state)
+static void a_leader_that_must_leave_asks_no_member_that_declines(void **)
 {
     int outcome = 1;
 
-    (void)state;
     fill_disk_of_follower_n5();
     offers_to_n5 = 0;
     on_letter = count_offers_to_n5;
@@ -558,11 +529,10 @@ static void a_leader_that_must_leave_asks_no_member_that_declines(void **state)
     assert_int_equal(offers_to_n5, 0);
 }
 
-static void the_lead_returns_to_a_higher_rank_only_when_it_is_not_declined(void **state)
+static void the_lead_returns_to_a_higher_rank_only_when_it_is_not_declined(void **)
 {
     const struct shortage_room ample = {.command_bytes = UINT32_MAX, .beside_bytes = UINT32_MAX};
 
-    (void)state;
     fill_disk_of_follower_n5();
     offers_to_n5 = 0;
     on_letter = count_offers_to_n5;
@@ -572,9 +542,8 @@ static void the_lead_returns_to_a_higher_rank_only_when_it_is_not_declined(void 
     RUN_UNTIL(leader_of(&nodes[0]) == 5);
 }
 
-static void a_member_whose_commands_wait_gives_no_state(void **state)
+static void a_member_whose_commands_wait_gives_no_state(void **)
 {
-    (void)state;
     nodes[1].is_damaged = nodes[2].is_damaged = n4->is_damaged = n5->is_damaged = true;
     propose(3);
     run(SECOND_NS);
@@ -585,9 +554,8 @@ static void a_member_whose_commands_wait_gives_no_state(void **state)
     RUN_UNTIL(has_caught_up(n5));
 }
 
-static void waiting_commands_keep_their_order_through_many_repairs(void **state)
+static void waiting_commands_keep_their_order_through_many_repairs(void **)
 {
-    (void)state;
     n5->is_damaged = true;
     for (unsigned count = 1; count < 10; count++) {
         propose(6);
@@ -600,9 +568,8 @@ static void waiting_commands_keep_their_order_through_many_repairs(void **state)
     assert_int_equal(n5->takes, 0);
 }
 
-static void a_repair_does_not_wait_for_a_member_without_the_port(void **state)
+static void a_repair_does_not_wait_for_a_member_without_the_port(void **)
 {
-    (void)state;
     n5->is_cut_off = false;
     run(2 * SECOND_NS);
     for (unsigned i = 0; i < 2 * NODES; i++) {
@@ -613,11 +580,10 @@ static void a_repair_does_not_wait_for_a_member_without_the_port(void **state)
 }
 
 /* The breaks end at different times between two repeated requests. */
-static void a_rival_does_not_replace_a_sender_that_answers_again(void **state)
+static void a_rival_does_not_replace_a_sender_that_answers_again(void **)
 {
     decree_node_id rival = begin_stream() == n4 ? 1 : 4;
 
-    (void)state;
     n5->waits = true;
     for (unsigned halves = 8; halves < 12; halves++) {
         n5->is_cut_off = true;
@@ -629,9 +595,8 @@ static void a_rival_does_not_replace_a_sender_that_answers_again(void **state)
     }
 }
 
-static void a_late_member_saves_a_state_although_it_has_not_met_all_peers(void **state)
+static void a_late_member_saves_a_state_although_it_has_not_met_all_peers(void **)
 {
-    (void)state;
     n4->is_cut_off = true;
     assert_false(n5->may_cut);
     (void)begin_stream();
@@ -663,9 +628,8 @@ static void lose_greetings_of_n2(struct letter *letter)
     letter->is_lost = letter->message.from == 2 && member_message_is_note(&letter->of_member);
 }
 
-static void a_removal_succeeds_and_is_complete_when_a_quorum_has_copied(void **state)
+static void a_removal_succeeds_and_is_complete_when_a_quorum_has_copied(void **)
 {
-    (void)state;
     nodes[1].is_cut_off = n4->is_cut_off = true; /* so that neither leads */
     propose(1);
     nodes[1].is_cut_off = false;
@@ -675,22 +639,20 @@ static void a_removal_succeeds_and_is_complete_when_a_quorum_has_copied(void **s
     RUN_UNTIL(engine_roster(nodes[0].engine)->count == NODES - 1);
 }
 
-static void removed_members_do_not_raise_the_quorum_for_giving_up(void **state)
+static void removed_members_do_not_raise_the_quorum_for_giving_up(void **)
 {
-    (void)state;
     assert_true(remove_member(3) && remove_member(4));
     propose(2);
     n5->wants_checkpoint = true;
     RUN_UNTIL(stuck_n5_gives_up());
 }
 
-static void a_member_that_has_lost_a_file_begins_no_ballot(void **state)
+static void a_member_that_has_lost_a_file_begins_no_ballot(void **)
 {
     struct node *node = leader_of(n5) == 5 ? n4 : n5;
     const struct journal_sink *sink = engine_journal_sink(node->engine);
     decree_lsn records = node->records;
 
-    (void)state;
     sink->trouble(sink->context, JOURNAL_FILE_LOST, "a segment is gone");
     engine_campaign(node->engine);
     propose(1);
@@ -699,11 +661,10 @@ static void a_member_that_has_lost_a_file_begins_no_ballot(void **state)
 }
 
 /* The owner sends its clients away while a file is lost, and learns of that only after a turn. */
-static void the_loss_of_a_file_and_its_end_each_bring_a_turn(void **state)
+static void the_loss_of_a_file_and_its_end_each_bring_a_turn(void **)
 {
     const struct journal_sink *sink = engine_journal_sink(n5->engine);
 
-    (void)state;
     while (engine_turn(n5->engine)) {}
     sink->trouble(sink->context, JOURNAL_FILE_LOST, "a segment is gone");
     assert_true(engine_turn(n5->engine));
@@ -713,9 +674,8 @@ static void the_loss_of_a_file_and_its_end_each_bring_a_turn(void **state)
 }
 
 /* Neither has met a peer. But the only member of a cluster needs none to vote. */
-static void a_founder_that_runs_alone_is_untouched_unless_it_is_a_quorum(void **state)
+static void a_founder_that_runs_alone_is_untouched_unless_it_is_a_quorum(void **)
 {
-    (void)state;
     for (uint32_t count = 1; count <= 3; count += 2) {
         found_cluster(count);
         start_node(&nodes[0]);
@@ -746,17 +706,15 @@ static bool repair_succeeds_after_a_vote_in(decree_slot slot)
 
 /* A member votes at most 8 slots ahead of the decided ones. So its vote in slot 9 proves that slot 1
  * was decided, and nobody has that decision any more. */
-static void a_vote_beyond_the_window_proves_that_a_decision_is_lost(void **state)
+static void a_vote_beyond_the_window_proves_that_a_decision_is_lost(void **)
 {
-    (void)state;
     assert_true(repair_succeeds_after_a_vote_in(8));
     assert_false(repair_succeeds_after_a_vote_in(9));
 }
 
 /* n5 writes no local checkpoints, so it has nothing to offer before it has saved its state. */
-static void a_member_saves_its_state_for_a_peer_that_lacks_the_base(void **state)
+static void a_member_saves_its_state_for_a_peer_that_lacks_the_base(void **)
 {
-    (void)state;
     n5->is_cut_off = false;
     propose(1);
     run(3 * SECOND_NS);
@@ -769,9 +727,8 @@ static void a_member_saves_its_state_for_a_peer_that_lacks_the_base(void **state
 }
 
 /* n3, n4 and n5 each miss one slot, and n1 cannot give them that slot or its state. */
-static void a_damaged_member_warns_that_it_abstains_while_a_majority_is_stuck(void **state)
+static void a_damaged_member_warns_that_it_abstains_while_a_majority_is_stuck(void **)
 {
-    (void)state;
     engine_campaign(nodes[0].engine);
     RUN_UNTIL(leader_of(n5) == 1);
     on_letter = lose_decisions;
@@ -806,9 +763,8 @@ static uint64_t wait_of_n5_after_a_failure_ns(void)
     return now_ns - back_ns;
 }
 
-static void a_higher_rank_waits_longer_after_each_failure_until_it_is_forgiven(void **state)
+static void a_higher_rank_waits_longer_after_each_failure_until_it_is_forgiven(void **)
 {
-    (void)state;
     for (uint64_t seconds = 3; seconds <= 12; seconds *= 2)
         assert_in_range(wait_of_n5_after_a_failure_ns(), seconds * SECOND_NS,
                         (seconds + 2) * SECOND_NS);

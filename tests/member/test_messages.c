@@ -77,7 +77,7 @@ static void expect_note(enum member_message_type type, struct decree_value *note
     decree_value_unref(note);
 }
 
-static void a_greeting_has_its_numbers_in_order(void **state)
+static void a_greeting_has_its_numbers_in_order(void **)
 {
     static const uint8_t bytes[] =
         "\x01\xc5\x86\x08\x0b\x0c\x0d\x0e\x0f\x10\x11\x12\x13\x14\x15\x16\x17\x18\x19\x1a\x01n\x01h\x07";
@@ -100,7 +100,6 @@ static void a_greeting_has_its_numbers_in_order(void **state)
                                 .contact = {.name = "n", .host = "h", .port = 7}};
     struct samples_note samples;
 
-    (void)state;
     expect_note(MEMBER_GREETING, greeting_encode(&greeting, NULL), bytes, sizeof(bytes));
     memset(&greeting, 0, sizeof(greeting));
     assert_true(greeting_decode(&value, &greeting, &roster));
@@ -136,7 +135,7 @@ static struct greeting greeting_with(uint64_t flags)
     return greeting;
 }
 
-static void flags_keep_their_bits(void **state)
+static void flags_keep_their_bits(void **)
 {
     static const struct {
         uint64_t flags;
@@ -154,7 +153,6 @@ static void flags_keep_their_bits(void **state)
                  {8388608, {.has_types = true}}};
     const uint64_t of_0_3 = 64 + 256 + 512, of_0_4 = of_0_3 + 131072;
 
-    (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct greeting decoded = greeting_with(of_0_4 + cases[i].flags);
 
@@ -165,7 +163,7 @@ static void flags_keep_their_bits(void **state)
     assert_false(greeting_with(UINT64_MAX).is_old_release); /* a later release has more flags */
 }
 
-static void samples_have_varints_and_whole_digests(void **state)
+static void samples_have_varints_and_whole_digests(void **)
 {
     static const uint8_t bytes[] = "\x03\x0b\x0c\x0d\x0e\x01\xac\x02\x02"
                                    "\x21\0\0\0\0\0\0\x80\x22\0\0\0\0\0\0";
@@ -178,7 +176,6 @@ static void samples_have_varints_and_whole_digests(void **state)
         .count = 1,
         .samples = {{.slot = 300, .digests = {UINT64_C(0x8000000000000021), 0x22}, .backed = 2}}};
 
-    (void)state;
     expect_note(MEMBER_SAMPLES, samples_encode(&note), bytes, sizeof(bytes));
     memset(&note, 0, sizeof(note));
     assert_true(samples_decode(&value, &note));
@@ -208,14 +205,13 @@ static struct peer_extra log_extra_after_trip(enum decree_message_type type,
         (struct peer_message){.protocol = PEER_PAXOS, .u.paxos = &message, .extra = extra});
 }
 
-static void extras_and_stamps_use_free_fields(void **state)
+static void extras_and_stamps_use_free_fields(void **)
 {
     const struct decree_register_message accepted = {.type = DECREE_REGISTER_ACCEPTED};
     const struct peer_extra stamped = {.stamp = {.lsn = 11, .run = 12}};
     const struct decree_message *old = &form.letter.u.paxos;
     struct peer_extra read;
 
-    (void)state;
     for (uint32_t count = 0; count < 3; count++) {
         read = log_extra_after_trip(DECREE_HEARTBEAT,
                                     (struct peer_extra){.greets = count != 1,
@@ -240,13 +236,12 @@ static void extras_and_stamps_use_free_fields(void **state)
     assert_int_equal(STAMP_RUN_MASK, 0xfffffff);
 }
 
-static void a_peer_with_types_gets_free_fields_only_in_a_heartbeat(void **state)
+static void a_peer_with_types_gets_free_fields_only_in_a_heartbeat(void **)
 {
     struct decree_message sent = {.type = DECREE_P2B};
     struct peer_message message = {
         .protocol = PEER_PAXOS, .u.paxos = &sent, .extra.stamp = {11, 12}};
 
-    (void)state;
     message = form_0_5_write(&message, true, &form);
     assert_true(message.u.paxos->last == 0 && message.extra.stamp.lsn == 11);
     sent.type = DECREE_HEARTBEAT;
@@ -255,7 +250,7 @@ static void a_peer_with_types_gets_free_fields_only_in_a_heartbeat(void **state)
     assert_true(message.u.paxos->last == 1 && message.extra.greets);
 }
 
-static void pieces_and_their_requests(void **state)
+static void pieces_and_their_requests(void **)
 {
     struct decree_value *value = decree_value_copy("abc", 3);
     struct piece_ask ask =
@@ -273,7 +268,6 @@ static void pieces_and_their_requests(void **state)
                 .type = DECREE_CHECKPOINT, .round = 11, .slot = 15, .last = 12, .pvalue_count = 1})
             .u.piece;
 
-    (void)state;
     expect_carrier("abc", 3);
     assert_true(ask.digest == 11 && ask.offset == 12 && ask.count == 13);
     assert_true(place.digest == 11 && place.bytes == 15 && place.offset == 12);
@@ -283,18 +277,17 @@ static void pieces_and_their_requests(void **state)
     decree_value_unref(value);
 }
 
-static void a_piece_lies_inside_its_checkpoint(void **state)
+static void a_piece_lies_inside_its_checkpoint(void **)
 {
     const struct decree_value value = {.size = 3};
 
-    (void)state;
     assert_true(piece_is_valid(&(struct piece_place){.bytes = 15, .offset = 12}, &value));
     assert_false(piece_is_valid(&(struct piece_place){.bytes = 15, .offset = 13}, &value));
     assert_false(piece_is_valid(&(struct piece_place){.bytes = 15, .offset = UINT64_MAX}, &value));
     assert_false(piece_is_valid(&(struct piece_place){.bytes = 15}, NULL));
 }
 
-static void a_survey_has_bounds_and_pages(void **state)
+static void a_survey_has_bounds_and_pages(void **)
 {
     const struct decree_pvalue votes[2] = {{.slot = 13}, {.slot = 14}};
     struct survey_ask ask = {.question = 11, .epoch = 12, .first = 13, .is_repeated = true};
@@ -303,7 +296,6 @@ static void a_survey_has_bounds_and_pages(void **state)
     struct survey_answer page = {
         .ask = ask, .decided = 9, .slot_count = 17, .vote_count = 2, .votes = votes};
 
-    (void)state;
     ask = expect((struct member_message){.type = MEMBER_SURVEY_ASK, .u.survey_ask = ask},
                  (struct decree_message){
                      .type = DECREE_SURVEY_ASK, .round = 11, .last = 12, .slot = 13, .count = 1})

@@ -67,7 +67,7 @@ static struct roster_change change_of(enum roster_change_kind kind, uint64_t tar
         .kind = kind, .target = target, .count = number != 0, .contacts = {contact(number)}};
 }
 
-static void strict_checks_are_those_of_etcd(void **state)
+static void strict_checks_are_those_of_etcd(void **)
 {
     static const struct {
         uint32_t voters, down;
@@ -75,7 +75,6 @@ static void strict_checks_are_those_of_etcd(void **state)
     } rows[] = {{3, 0, true, true}, {3, 1, false, false}, {4, 1, true, true},
                 {5, 1, true, true}, {5, 2, false, false}, {1, 0, true, false}};
 
-    (void)state;
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
         uint32_t voters = rows[i].voters, down = rows[i].down;
 
@@ -88,9 +87,8 @@ static void strict_checks_are_those_of_etcd(void **state)
     }
 }
 
-static void a_seat_is_used_again_but_no_id(void **state)
+static void a_seat_is_used_again_but_no_id(void **)
 {
-    (void)state;
     found(3, 0, 0);
     assert_int_equal(ask(change_of(ROSTER_REMOVE, 2, 0), 0), 0);
     assert_false(roster_has_dismissed(&roster, 2)); /* the others still copy from it */
@@ -102,7 +100,7 @@ static void a_seat_is_used_again_but_no_id(void **state)
     assert_false(roster_has_dismissed(&roster, 4 * ROSTER_SEATS + 4));
 }
 
-static void the_votes_pass_when_all_newcomers_have_caught_up(void **state)
+static void the_votes_pass_when_all_newcomers_have_caught_up(void **)
 {
     struct roster_change set = {.kind = ROSTER_SET,
                                 .sets_quorums = true,
@@ -110,7 +108,6 @@ static void the_votes_pass_when_all_newcomers_have_caught_up(void **state)
                                 .count = 3,
                                 .contacts = {{.name = "n3"}, contact(4), contact(5)}};
 
-    (void)state;
     found(3, 0, 0);
     assert_int_equal(ask(set, 0), 0);
     assert_int_equal(ask(set, 0), 0);
@@ -129,9 +126,8 @@ static void the_votes_pass_when_all_newcomers_have_caught_up(void **state)
     assert_true(roster_is_at_rest(&roster));
 }
 
-static void a_voter_stays_if_its_successor_is_removed(void **state)
+static void a_voter_stays_if_its_successor_is_removed(void **)
 {
-    (void)state;
     found(3, 0, 0);
     assert_int_equal(ask(change_of(ROSTER_REPLACE, 1, 4), 0), 0);
     assert_int_equal(ask(change_of(ROSTER_REMOVE, outcome.added.public_id, 0), 0), 0);
@@ -139,9 +135,8 @@ static void a_voter_stays_if_its_successor_is_removed(void **state)
     assert_int_equal(roster_set(&roster, ROSTER_VOTER), 7);
 }
 
-static void a_needed_voter_keeps_its_address(void **state)
+static void a_needed_voter_keeps_its_address(void **)
 {
-    (void)state;
     found(3, 0, 0);
     assert_int_equal(ask(change_of(ROSTER_REPLACE, 2, 0), 1), ROSTER_REFUSED_UNHEALTHY);
     assert_int_equal(ask(change_of(ROSTER_UPDATE, 2, 3), 0), ROSTER_REFUSED_ADDRESS_EXISTS);
@@ -150,16 +145,14 @@ static void a_needed_voter_keeps_its_address(void **state)
     assert_string_equal(outcome.added.contact.name, "n1");
 }
 
-static void a_dead_voter_stays_if_the_rest_could_not_elect(void **state)
+static void a_dead_voter_stays_if_the_rest_could_not_elect(void **)
 {
-    (void)state;
     found(5, 4, 2);
     assert_int_equal(ask(change_of(ROSTER_REMOVE, 1, 0), 2), ROSTER_REFUSED_UNHEALTHY);
 }
 
-static void only_a_stuck_move_is_ended_by_force(void **state)
+static void only_a_stuck_move_is_ended_by_force(void **)
 {
-    (void)state;
     found(2, 0, 0);
     assert_int_equal(ask(change_of(ROSTER_REMOVE, 1, 0), 0), 0);
     assert_int_equal(ask(change_of(ROSTER_SETTLE, 0, 0), 0), ROSTER_REFUSED_NOT_STUCK);
@@ -168,9 +161,8 @@ static void only_a_stuck_move_is_ended_by_force(void **state)
     assert_true(roster_is_at_rest(&roster));
 }
 
-static void limits_are_named(void **state)
+static void limits_are_named(void **)
 {
-    (void)state;
     found(4, 3, 2);
     assert_int_equal(ask(change_of(ROSTER_ADD, 0, 5), 0), ROSTER_REFUSED_QUORUMS);
     assert_non_null(strstr(outcome.text, "prepare quorum 3 and vote quorum 2 do not fit 5 voters"));
@@ -180,7 +172,7 @@ static void limits_are_named(void **state)
 }
 
 /* The data directories and the peers of other releases have these very bytes. */
-static void a_standing_has_fixed_bytes(void **state)
+static void a_standing_has_fixed_bytes(void **)
 {
     static const char bytes[] = "\1\1\1\x80\x08\0"
                                 "\1\1\1\0\0\0\0\1\0\0\0\0\0\0\0\0\0\1"
@@ -188,7 +180,6 @@ static void a_standing_has_fixed_bytes(void **state)
     struct standing standing = {.self = 1, .fresh = true, .start_bound = 1024};
     struct decree_value *value;
 
-    (void)state;
     found(1, 0, 0);
     standing.roster = roster;
     value = standing_encode(&standing);
@@ -200,14 +191,13 @@ static void a_standing_has_fixed_bytes(void **state)
     decree_value_unref(value);
 }
 
-static void a_changed_greeting_is_refused_or_usable(void **state)
+static void a_changed_greeting_is_refused_or_usable(void **)
 {
     struct greeting greeting = {.identity = 1, .epoch = 1, .mark.run = 7, .contact = contact(1)};
     struct decree_value *value;
     unsigned accepted = 0;
     uint8_t bytes[256];
 
-    (void)state;
     found(3, 0, 0);
     value = greeting_encode(&greeting, &roster);
     for (uint32_t i = 0; i < 256 * value->size; i++) {

@@ -33,11 +33,10 @@ static struct shortage paused(void)
     return shortage;
 }
 
-static void commands_take_no_more_than_the_measured_room(void **state)
+static void commands_take_no_more_than_the_measured_room(void **)
 {
     struct shortage shortage = {.is_measured = false};
 
-    (void)state;
     assert_true(admits(&shortage, &TWO, 2 * MIB, true));
     shortage_on_room(&shortage, &(struct shortage_room){.command_bytes = 3 * MIB}, 0, 0);
     assert_true(admits(&shortage, &TWO, MIB, true));
@@ -49,11 +48,10 @@ static void commands_take_no_more_than_the_measured_room(void **state)
     assert_true(admits(&shortage, &TWO, MIB, true));
 }
 
-static void small_commands_have_a_bounded_grace(void **state)
+static void small_commands_have_a_bounded_grace(void **)
 {
     struct shortage shortage = {.is_measured = false};
 
-    (void)state;
     for (uint64_t i = 0; i < SHORTAGE_GRACE_BYTES / SHORTAGE_SMALL_BYTES; i++) {
         shortage_on_room(&shortage, &FULL, shortage.admitted_bytes, 0);
         assert_true(admits(&shortage, &TWO, SHORTAGE_SMALL_BYTES, false));
@@ -61,20 +59,18 @@ static void small_commands_have_a_bounded_grace(void **state)
     assert_false(admits(&shortage, &TWO, 1, false));
 }
 
-static void a_needed_member_votes_but_replays_nothing_large(void **state)
+static void a_needed_member_votes_but_replays_nothing_large(void **)
 {
     struct shortage shortage = paused();
 
-    (void)state;
     assert_true(admits(&shortage, &ONE, MIB, true));
     assert_false(admits(&shortage, &ONE, MIB, false));
 }
 
-static void votes_after_a_gap_get_a_small_part_of_the_room(void **state)
+static void votes_after_a_gap_get_a_small_part_of_the_room(void **)
 {
     struct shortage shortage = {.is_measured = false};
 
-    (void)state;
     assert_false(shortage_shuns_gaps(&shortage, MIB, 0));
     shortage_on_room(&shortage, &(struct shortage_room){.beside_bytes = 100 * MIB}, 0, 0);
     assert_false(shortage_shuns_gaps(&shortage, MIB, 0));
@@ -85,11 +81,10 @@ static void votes_after_a_gap_get_a_small_part_of_the_room(void **state)
     assert_true(shortage_shuns_gaps(&shortage, 0, 0));
 }
 
-static void changes_that_fit_are_taken_and_end_the_pause(void **state)
+static void changes_that_fit_are_taken_and_end_the_pause(void **)
 {
     struct shortage shortage = paused();
 
-    (void)state;
     assert_false(shortage_asks(&shortage, &TWO, 0));
     assert_true(shortage_asks(&shortage, &TWO, LATER_NS));
     assert_false(shortage.asks_whole);
@@ -114,9 +109,8 @@ static bool gives_up(struct shortage *shortage, const struct shortage_peers *pee
     return false;
 }
 
-static void the_state_goes_only_if_able_voters_with_a_later_one_are_a_quorum(void **state)
+static void the_state_goes_only_if_able_voters_with_a_later_one_are_a_quorum(void **)
 {
-    (void)state;
     for (uint32_t able = 0; able < 16; able++) {
         for (uint32_t ahead = 0; ahead < 16; ahead++) {
             const struct shortage_peers peers = {.able = able, .ahead = ahead, .quorum = 3};
@@ -129,11 +123,10 @@ static void the_state_goes_only_if_able_voters_with_a_later_one_are_a_quorum(voi
     }
 }
 
-static void a_member_without_files_takes_a_whole_state_beside_its_own(void **state)
+static void a_member_without_files_takes_a_whole_state_beside_its_own(void **)
 {
     struct shortage shortage = paused();
 
-    (void)state;
     shortage_on_room(
         &shortage, &(struct shortage_room){.beside_bytes = 2 * MIB, .whole_bytes = 6 * MIB}, 0, 0);
     assert_false(gives_up(&shortage, &TWO, 6 * MIB + 1));
@@ -146,9 +139,8 @@ static void a_member_without_files_takes_a_whole_state_beside_its_own(void **sta
     assert_int_equal(shortage_judge(&shortage, &TWO, 2, 6 * MIB, true, LATER_NS), SHORTAGE_TAKE);
 }
 
-static void a_peer_that_returns_is_asked_for_its_proof(void **state)
+static void a_peer_that_returns_is_asked_for_its_proof(void **)
 {
-    (void)state;
     for (uint32_t first = 2; first <= 4; first += 2) {
         struct shortage shortage = paused();
 
@@ -159,12 +151,11 @@ static void a_peer_that_returns_is_asked_for_its_proof(void **state)
     }
 }
 
-static void old_proofs_and_mere_changes_prove_nothing(void **state)
+static void old_proofs_and_mere_changes_prove_nothing(void **)
 {
     struct shortage shortage = paused();
     uint64_t late_ns = SHORTAGE_PROOF_NS;
 
-    (void)state;
     assert_int_equal(shortage_judge(&shortage, &TWO, 1, 5 * MIB, false, 0), SHORTAGE_DECLINE);
     assert_int_equal(shortage_judge(&shortage, &TWO, 2, 5 * MIB, true, 0), SHORTAGE_DECLINE);
     assert_int_equal(shortage_judge(&shortage, &TWO, 1, 5 * MIB, false, 0), SHORTAGE_DECLINE);
@@ -172,11 +163,10 @@ static void old_proofs_and_mere_changes_prove_nothing(void **state)
     assert_int_equal(shortage_judge(&shortage, &TWO, 2, 5 * MIB, true, late_ns), SHORTAGE_GIVE_UP);
 }
 
-static void a_stuck_journal_gets_room_although_no_slot_is_missing(void **state)
+static void a_stuck_journal_gets_room_although_no_slot_is_missing(void **)
 {
     struct shortage shortage = {.is_measured = false};
 
-    (void)state;
     shortage_on_room(&shortage, &(struct shortage_room){0, 2 * MIB, 10 * MIB, true, true, 0}, 0, 0);
     assert_true(
         gives_up(&shortage, &(struct shortage_peers){.able = 6, .level = 6, .quorum = 2}, MIB));

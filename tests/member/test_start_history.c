@@ -17,11 +17,10 @@ static void live(struct start_history *history, struct greeting_mark start)
     start_history_close(history, start.lsn);
 }
 
-static void a_copy_lacks_later_records_and_starts_however_far_it_comes(void **state)
+static void a_copy_lacks_later_records_and_starts_however_far_it_comes(void **)
 {
     struct start_history copy = {.count = 0};
 
-    (void)state;
     live(&copy, MARK(71, 1, 100));
     start_history_close(&copy, 105); /* a start without a peer */
     live(&copy, MARK(73, 3, 9000));
@@ -33,11 +32,10 @@ static void a_copy_lacks_later_records_and_starts_however_far_it_comes(void **st
     assert_true(start_history_has(&copy, MARK(0, 0, 0)));
 }
 
-static void marks_from_before_a_repair_or_the_oldest_listed_start_count_as_past(void **state)
+static void marks_from_before_a_repair_or_the_oldest_listed_start_count_as_past(void **)
 {
     struct start_history history = {.count = 0};
 
-    (void)state;
     for (uint64_t start = 1; start <= START_HISTORY_MAX + 1; start++)
         live(&history, MARK(start, start, 10 * start));
     assert_true(start_history_has(&history, MARK(99, 1, 999)));
@@ -47,24 +45,22 @@ static void marks_from_before_a_repair_or_the_oldest_listed_start_count_as_past(
     assert_false(start_history_has(&history, MARK(99, 1025, 1)));
 }
 
-static void a_start_of_an_earlier_release_has_any_name(void **state)
+static void a_start_of_an_earlier_release_has_any_name(void **)
 {
     struct start_history history = {.floor = 4};
 
-    (void)state;
     live(&history, MARK(0, 5, 100));
     assert_true(start_history_has(&history, MARK(99, 5, 100)));
     assert_false(start_history_has(&history, MARK(99, 5, 101)));
 }
 
-static void only_whole_bytes_are_read(void **state)
+static void only_whole_bytes_are_read(void **)
 {
     struct start_history history = {.count = 0}, read;
     uint8_t bytes[START_HISTORY_BYTES_MAX];
     struct writer writer;
     struct reader reader;
 
-    (void)state;
     for (uint64_t start = 1; start <= START_HISTORY_MAX; start++)
         live(&history, MARK(UINT64_MAX, start, START_HISTORY_OPEN));
     writer_init(&writer, bytes, sizeof(bytes));

@@ -11,9 +11,8 @@
 
 static char root[64];
 
-static int make_root(void **state)
+static int make_root(void **)
 {
-    (void)state;
     (void)snprintf(root, sizeof(root), "/tmp/decree-root-XXXXXX");
     return mkdtemp(root) == NULL;
 }
@@ -24,9 +23,8 @@ static int remove_entry(const char *path, const struct stat *status, int flag, s
     return remove(path);
 }
 
-static int remove_root(void **state)
+static int remove_root(void **)
 {
-    (void)state;
     return nftw(root, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
 }
 

@@ -14,9 +14,8 @@
 #include "cpu_quota.h"
 #include "mock_root.h"
 
-static void test_the_lowest_quota_of_a_service_and_its_slice_counts(void **state)
+static void test_the_lowest_quota_of_a_service_and_its_slice_counts(void **)
 {
-    (void)state;
     assert_int_equal(cpu_quota_percent(root), UINT64_MAX);
     write_text("proc/self", "cgroup", "0::/system.slice/decree.service\n");
     write_text("sys/fs/cgroup/system.slice/decree.service", "cpu.max", "max 100000\n");
@@ -27,9 +26,8 @@ static void test_the_lowest_quota_of_a_service_and_its_slice_counts(void **state
     assert_int_equal(cpu_quota_percent(root), 50);
 }
 
-static void test_a_container_sees_its_group_of_version_1_as_the_root(void **state)
+static void test_a_container_sees_its_group_of_version_1_as_the_root(void **)
 {
-    (void)state;
     write_text("proc/self", "cgroup", "no line\n5:cpuset:/\n4:cpu,cpuacct:/docker/4711\n");
     write_text("sys/fs/cgroup/cpu", "cpu.cfs_period_us", "100000\n");
     write_text("sys/fs/cgroup/cpu", "cpu.cfs_quota_us", "-1\n");

@@ -21,9 +21,8 @@ static void expect(uint64_t option_bytes, uint64_t bytes, const char *source)
     assert_int_equal(limit.bytes, bytes);
 }
 
-static void the_lowest_limit_of_a_service_and_its_slices_counts(void **state)
+static void the_lowest_limit_of_a_service_and_its_slices_counts(void **)
 {
-    (void)state;
     write_text("proc/self", "cgroup", "0::/a.slice/b.slice/decree.service\n");
     write_text("sys/fs/cgroup/a.slice/b.slice/decree.service", "memory.max", "max\n");
     write_text("sys/fs/cgroup/a.slice/other.slice", "memory.max", "1\n");
@@ -37,9 +36,8 @@ static void the_lowest_limit_of_a_service_and_its_slices_counts(void **state)
     expect(5000, 5000, "option");
 }
 
-static void a_container_sees_its_group_as_the_top(void **state)
+static void a_container_sees_its_group_as_the_top(void **)
 {
-    (void)state;
     write_text("sys/fs/cgroup", "memory.max", "8000\n");
     expect(0, 8000, "cgroup_v2_max"); /* without /proc */
     write_text("proc/self", "cgroup", "0::/\n");
@@ -48,12 +46,11 @@ static void a_container_sees_its_group_as_the_top(void **state)
     expect(9000, 9000, "option");
 }
 
-static void a_limit_that_cannot_be_read_is_in_doubt(void **state)
+static void a_limit_that_cannot_be_read_is_in_doubt(void **)
 {
     struct rlimit before;
     struct memory_limit limit;
 
-    (void)state;
     write_text("sys/fs/cgroup", "memory.max", "8000\n");
     assert_false(memory_limit_find(root, 0).is_in_doubt);
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
@@ -63,9 +60,8 @@ static void a_limit_that_cannot_be_read_is_in_doubt(void **state)
     assert_true(limit.is_in_doubt);
 }
 
-static void version_1_names_the_limit_of_hidden_parents(void **state)
+static void version_1_names_the_limit_of_hidden_parents(void **)
 {
-    (void)state;
     write_text("proc/self", "cgroup", "5:cpu:/else\n4:memory:/docker/abc\n0::/\n");
     write_text("sys/fs/cgroup/memory", "memory.limit_in_bytes", "9223372036854771712\n");
     expect(9000, 9000, "option");
@@ -75,9 +71,8 @@ static void version_1_names_the_limit_of_hidden_parents(void **state)
     expect(0, 7000, "cgroup_v1");
 }
 
-static void a_mount_may_be_anywhere_and_begin_at_any_group(void **state)
+static void a_mount_may_be_anywhere_and_begin_at_any_group(void **)
 {
-    (void)state;
     write_text("proc/self", "cgroup", "4:cpu,memory:/pods/one/inner\n0::/unit\n");
     write_text("proc/self", "mountinfo",
                "no mount\n"
@@ -93,11 +88,10 @@ static void a_mount_may_be_anywhere_and_begin_at_any_group(void **state)
     expect(0, 7000, "cgroup_v2_max");
 }
 
-static void the_list_of_mounts_is_read_only_once(void **state)
+static void the_list_of_mounts_is_read_only_once(void **)
 {
     struct memory_limit first;
 
-    (void)state;
     write_text("proc/self", "mountinfo", "33 1 0:3 / /my\\040groups rw - cgroup2 cgroup2 rw\n");
     first = memory_limit_find(root, 9000);
     write_text("proc/self", "mountinfo", "");

@@ -34,13 +34,12 @@ static bool closes_on_exec(int descriptor)
     return fcntl(descriptor, F_GETFD) == FD_CLOEXEC;
 }
 
-static void test_reserving_keeps_contents(void **state)
+static void test_reserving_keeps_contents(void **)
 {
     char path[] = "os.XXXXXX", got[4], text[] = "abc";
     int file = os_open_temporary(path);
     struct stat status;
 
-    (void)state;
     assert_true(closes_on_exec(file));
     assert_int_equal(unlink(path), 0);
     assert_int_equal(os_reserve_surely(file, 5000), 0);
@@ -63,12 +62,11 @@ static void test_reserving_keeps_contents(void **state)
     assert_int_equal(os_reserve(file, 1), -EBADF);
 }
 
-static void test_a_lock_excludes_its_own_process(void **state)
+static void test_a_lock_excludes_its_own_process(void **)
 {
     char path[] = "os.XXXXXX";
     int first = os_open_temporary(path), second = open(path, O_RDWR);
 
-    (void)state;
     assert_int_equal(unlink(path), 0);
     assert_int_equal(os_lock(first), 0);
     assert_int_equal(os_lock(second), -EWOULDBLOCK);
@@ -78,11 +76,10 @@ static void test_a_lock_excludes_its_own_process(void **state)
 }
 
 /* If the event is implemented with a pipe, 8,192 raises would fill that pipe. */
-static void test_an_event_takes_any_number_of_raises(void **state)
+static void test_an_event_takes_any_number_of_raises(void **)
 {
     struct os_event event;
 
-    (void)state;
     assert_int_equal(os_event_open(&event), 0);
     assert_true(closes_on_exec(event.polled) && closes_on_exec(event.raised));
     os_event_clear(&event);
@@ -95,7 +92,7 @@ static void test_an_event_takes_any_number_of_raises(void **state)
     os_event_close(&event);
 }
 
-static void test_a_reset_is_seen_and_raises_no_signal(void **state)
+static void test_a_reset_is_seen_and_raises_no_signal(void **)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     struct sockaddr *name = (struct sockaddr *)&address;
@@ -103,7 +100,6 @@ static void test_a_reset_is_seen_and_raises_no_signal(void **state)
     int client = os_socket(AF_INET, SOCK_STREAM, true), server;
     char byte;
 
-    (void)state;
     assert_true(closes_on_exec(client));
     assert_int_equal(fcntl(listener, F_GETFL) & O_NONBLOCK, O_NONBLOCK);
     assert_int_equal(bind(listener, name, sizeof(address)), 0);
@@ -126,12 +122,11 @@ static void test_a_reset_is_seen_and_raises_no_signal(void **state)
     close(listener);
 }
 
-static void test_dropped_pages_stay_usable(void **state)
+static void test_dropped_pages_stay_usable(void **)
 {
     size_t size = (size_t)sysconf(_SC_PAGESIZE);
     char *pages = os_map_sparse(2 * size);
 
-    (void)state;
     pages[size] = 'x';
     os_drop_zeros(pages, size);
     assert_int_equal(pages[0]++, 0);
@@ -166,13 +161,12 @@ static uint64_t now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 
-static void test_a_wait_ends_at_its_deadline(void **state)
+static void test_a_wait_ends_at_its_deadline(void **)
 {
     pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
     uint64_t deadline_ns = now_ns() + 5000000;
     pthread_cond_t condition;
 
-    (void)state;
     thread_condition_init(&condition);
     pthread_mutex_lock(&mutex);
     while (thread_wait(&condition, &mutex, deadline_ns))
@@ -182,11 +176,10 @@ static void test_a_wait_ends_at_its_deadline(void **state)
     pthread_cond_destroy(&condition);
 }
 
-static void test_random_numbers_differ(void **state)
+static void test_random_numbers_differ(void **)
 {
     uint64_t first = 0, second = 0;
 
-    (void)state;
     assert_true(os_random(&first) && os_random(&second));
     assert_true(first != second);
 }

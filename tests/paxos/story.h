@@ -208,11 +208,10 @@ static inline void boot(void)
     wake_after(0);
 }
 
-static inline int story_begin(void **state)
+static inline int story_begin(void **)
 {
     static const decree_node_id ids[] = {1, 2, 3};
 
-    (void)state;
     now_ms = 1000;
     config = (struct decree_config){.self = 1,
                                     .members = ids,
@@ -226,9 +225,8 @@ static inline int story_begin(void **state)
     return 0;
 }
 
-static inline int story_end(void **state)
+static inline int story_end(void **)
 {
-    (void)state;
     decree_paxos_close(core);
     core = NULL;
     while (kept_count > 0) {

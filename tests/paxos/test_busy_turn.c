@@ -11,9 +11,8 @@ static void expect_in_next_take(enum decree_message_type type, uint32_t count)
     assert_int_equal(sent(type), count);
 }
 
-static void test_a_follower_forwards_later(void **state)
+static void test_a_follower_forwards_later(void **)
 {
-    (void)state;
     follow();
     propose();
     STEP(READ, .u.read = 7);
@@ -23,9 +22,8 @@ static void test_a_follower_forwards_later(void **state)
     assert_int_equal(sent(DECREE_READ), 1);
 }
 
-static void test_a_leader_proposes_and_repeats_later(void **state)
+static void test_a_leader_proposes_and_repeats_later(void **)
 {
-    (void)state;
     lead();
     receive_proposal(command_in(1));
     fill_messages();
@@ -40,9 +38,8 @@ static void test_a_leader_proposes_and_repeats_later(void **state)
     assert_int_equal(sent(DECREE_HEARTBEAT), 2);
 }
 
-static void test_a_vote_leaves_later(void **state)
+static void test_a_vote_leaves_later(void **)
 {
-    (void)state;
     vote_for(command_in(1));
     take();
     STEP(PERSISTED, .u.persisted = status().appended);
@@ -53,9 +50,8 @@ static void test_a_vote_leaves_later(void **state)
     assert_true(paxos_is_calm(core));
 }
 
-static void test_a_confirmed_read_is_answered_later(void **state)
+static void test_a_confirmed_read_is_answered_later(void **)
 {
-    (void)state;
     lead();
     RECEIVE(3, READ, .round = 7);
     take();
@@ -65,9 +61,8 @@ static void test_a_confirmed_read_is_answered_later(void **state)
     expect_in_next_take(DECREE_READ_OK, 1);
 }
 
-static void test_a_scout_asks_at_its_next_retry(void **state)
+static void test_a_scout_asks_at_its_next_retry(void **)
 {
-    (void)state;
     reach_quorum();
     STEP(CAMPAIGN);
     take();
@@ -79,11 +74,10 @@ static void test_a_scout_asks_at_its_next_retry(void **state)
     assert_int_equal(sent(DECREE_P1A), 2);
 }
 
-static void test_a_new_leader_inherits_later(void **state)
+static void test_a_new_leader_inherits_later(void **)
 {
     struct decree_pvalue vote = command_in(1);
 
-    (void)state;
     RECEIVE(2, P1A, .ballot = vote.ballot, .slot = 1);
     campaign();
     RECEIVE(2, P1B, .ballot = status().promised, .slot = 1, .last = 1, .pvalues = &vote,
@@ -95,9 +89,8 @@ static void test_a_new_leader_inherits_later(void **state)
     assert_ptr_equal(sent_to(3, DECREE_P2A)->pvalues->command.value, vote.command.value);
 }
 
-static void test_missing_slots_are_asked_for_and_given_later(void **state)
+static void test_missing_slots_are_asked_for_and_given_later(void **)
 {
-    (void)state;
     learn(command_in(1));
     RECEIVE(2, HEARTBEAT, .decided = 5);
     RECEIVE(3, CATCH_UP, .slot = 1, .last = 1);
@@ -107,9 +100,8 @@ static void test_missing_slots_are_asked_for_and_given_later(void **state)
     assert_int_equal(sent_to(3, DECREE_DECISION)->pvalue_count, 1);
 }
 
-static void test_a_hand_over_needs_room_and_a_member(void **state)
+static void test_a_hand_over_needs_room_and_a_member(void **)
 {
-    (void)state;
     lead();
     STEP(HAND_OVER, .u.hand_over = 9);
     fill_messages();
@@ -121,9 +113,8 @@ static void test_a_hand_over_needs_room_and_a_member(void **state)
     assert_int_equal(sent(DECREE_HAND_OVER), 1);
 }
 
-static void test_a_change_of_members_does_not_wait_for_its_announcement(void **state)
+static void test_a_change_of_members_does_not_wait_for_its_announcement(void **)
 {
-    (void)state;
     lead();
     STEP(CONFIGURE, .u.configure = MEMBERS(.epoch = 1, .count = 3, .ids = {1, 2, 3}));
     choose(1);
@@ -134,11 +125,10 @@ static void test_a_change_of_members_does_not_wait_for_its_announcement(void **s
     assert_int_equal(sent_to(3, DECREE_HEARTBEAT)->decided, 1);
 }
 
-static void test_fetched_slots_are_refused_without_room(void **state)
+static void test_fetched_slots_are_refused_without_room(void **)
 {
     static struct decree_pvalue many[OUTBOX_SCRATCH_MAX];
 
-    (void)state;
     follow();
     fill_messages();
     STEP(FETCHED, .u.fetched = {2, 0, NULL});
@@ -152,9 +142,8 @@ static void test_fetched_slots_are_refused_without_room(void **state)
     assert_int_equal(sent_to(2, DECREE_DECISION)->pvalue_count, OUTBOX_SCRATCH_MAX);
 }
 
-static void test_no_journal_is_cut_before_its_decisions_are_recorded(void **state)
+static void test_no_journal_is_cut_before_its_decisions_are_recorded(void **)
 {
-    (void)state;
     learn(command_in(1));
     assert_false(paxos_has_recorded(core));
     assert_int_equal(TRY(REWRITE), DECREE_FULL);
@@ -174,9 +163,8 @@ static void test_no_journal_is_cut_before_its_decisions_are_recorded(void **stat
     STEP(REWRITE);
 }
 
-static void test_reads_wait_until_new_numbers_are_durable(void **state)
+static void test_reads_wait_until_new_numbers_are_durable(void **)
 {
-    (void)state;
     reopen(NULL);
     paxos_skip_numbers(core, 0, UINT32_MAX);
     STEP(START);
@@ -195,9 +183,8 @@ static void test_reads_wait_until_new_numbers_are_durable(void **state)
     assert_int_equal(sent_to(2, DECREE_READ)->round, UINT64_C(2) << NUMBERS_ROUND_BITS);
 }
 
-static void test_a_read_waits_while_too_many_rounds_are_under_way(void **state)
+static void test_a_read_waits_while_too_many_rounds_are_under_way(void **)
 {
-    (void)state;
     lead();
     for (uint64_t i = 0; i <= READ_ROUNDS_MAX; i++) {
         STEP(READ, .u.read = i);
@@ -212,9 +199,8 @@ static void test_a_read_waits_while_too_many_rounds_are_under_way(void **state)
     assert_int_equal(effects.read_count, 1);
 }
 
-static void test_a_ballot_waits_for_room_for_its_promise(void **state)
+static void test_a_ballot_waits_for_room_for_its_promise(void **)
 {
-    (void)state;
     reach_quorum();
     fill_records();
     STEP(CAMPAIGN);

@@ -20,9 +20,8 @@ static void expect_with(uint64_t *field, uint64_t wrong, const char *name)
     *field = right;
 }
 
-static void test_damage_to_one_core(void **state)
+static void test_damage_to_one_core(void **)
 {
-    (void)state;
     follow();
     lead();
     propose();
@@ -41,12 +40,11 @@ static void test_damage_to_one_core(void **state)
     expect_broken(invariants_core(core), "R2");
 }
 
-static void test_commands_with_one_id_and_other_bytes(void **state)
+static void test_commands_with_one_id_and_other_bytes(void **)
 {
     struct decree_value *values[] = {NULL, keep(decree_value_copy("00", 2)),
                                      keep(decree_value_copy("1", 1))};
 
-    (void)state;
     vote_for(command_in(1));
     for (int i = 0; i < 3; i++) {
         struct decree_paxos *peer = alone_open(2, 3, NULL);
@@ -74,9 +72,8 @@ static const char *check_beside(struct decree_pvalue vote, bool is_decided)
     return broken;
 }
 
-static void test_commands_that_differ_in_one_field_in_any_slot(void **state)
+static void test_commands_that_differ_in_one_field_in_any_slot(void **)
 {
-    (void)state;
     for (decree_slot slot = 1; slot <= 3; slot++)
         vote_for(command_in(slot));
     for (decree_slot slot = 1; slot <= 3; slot++) {
@@ -92,11 +89,10 @@ static void test_commands_that_differ_in_one_field_in_any_slot(void **state)
     }
 }
 
-static void test_commands_conflict_across_ballots_only_if_both_are_decided(void **state)
+static void test_commands_conflict_across_ballots_only_if_both_are_decided(void **)
 {
     struct decree_pvalue other = alone_pvalue(alone_ballot(2, 2), 1, 1);
 
-    (void)state;
     vote_for(command_in(1));
     assert_null(check_beside(other, true));
     learn(command_in(1));
@@ -104,9 +100,8 @@ static void test_commands_conflict_across_ballots_only_if_both_are_decided(void 
     expect_broken(check_beside(other, true), "R1");
 }
 
-static void test_a_chosen_command_is_guarded_in_any_slot_by_any_core(void **state)
+static void test_a_chosen_command_is_guarded_in_any_slot_by_any_core(void **)
 {
-    (void)state;
     for (decree_slot slot = 1; slot <= 3; slot++)
         vote_for(command_in(slot));
     for (decree_slot slot = 1; slot <= 3; slot++) {
@@ -126,11 +121,10 @@ static void test_a_chosen_command_is_guarded_in_any_slot_by_any_core(void **stat
     }
 }
 
-static void test_damage_at_either_end_of_a_range(void **state)
+static void test_damage_at_either_end_of_a_range(void **)
 {
     struct invariants_past past = {.decided = 0};
 
-    (void)state;
     follow();
     lead();
     for (int i = 0; i < 4; i++)

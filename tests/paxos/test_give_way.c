@@ -72,9 +72,8 @@ static void expect_request_at(uint64_t ms, decree_node_id to)
 }
 
 /* The wait for a slot begins at the first heartbeat after its proposal. */
-static void test_it_asks_its_peers_in_turn(void **state)
+static void test_it_asks_its_peers_in_turn(void **)
 {
-    (void)state;
     lead();
     propose_empty();
     expect_request_at(5100, 2);
@@ -82,9 +81,8 @@ static void test_it_asks_its_peers_in_turn(void **state)
     expect_request_at(2000, 2);
 }
 
-static void test_it_avoids_a_peer_that_has_given_way(void **state)
+static void test_it_avoids_a_peer_that_has_given_way(void **)
 {
-    (void)state;
     lead();
     propose();
     peers[2].flags = ACK_HAS_GIVEN_WAY;
@@ -93,9 +91,8 @@ static void test_it_avoids_a_peer_that_has_given_way(void **state)
     assert_false(paxos_has_given_way(core, 9));
 }
 
-static void test_it_avoids_a_peer_that_is_behind(void **state)
+static void test_it_avoids_a_peer_that_is_behind(void **)
 {
-    (void)state;
     lead();
     propose();
     choose(1);
@@ -104,9 +101,8 @@ static void test_it_avoids_a_peer_that_is_behind(void **state)
     expect_request_after(5000, 3);
 }
 
-static void test_a_large_command_gets_more_time_unless_the_links_have_failed(void **state)
+static void test_a_large_command_gets_more_time_unless_the_links_have_failed(void **)
 {
-    (void)state;
     lead();
     receive_proposal(large_command());
     assert_int_equal(asked_within(7000), 0);
@@ -117,9 +113,8 @@ static void test_a_large_command_gets_more_time_unless_the_links_have_failed(voi
     assert_int_equal(asked_within(100), 2);
 }
 
-static void test_a_follower_reports_a_command_that_it_relays_in_vain(void **state)
+static void test_a_follower_reports_a_command_that_it_relays_in_vain(void **)
 {
-    (void)state;
     peers[2].leader = alone_ballot(1, 2);
     beat();
     receive_proposal(large_command());
@@ -130,9 +125,8 @@ static void test_a_follower_reports_a_command_that_it_relays_in_vain(void **stat
     assert_int_equal(flags_after(100), 0);
 }
 
-static void test_such_a_report_counts_once_the_follower_has_applied_all_slots(void **state)
+static void test_such_a_report_counts_once_the_follower_has_applied_all_slots(void **)
 {
-    (void)state;
     lead();
     propose();
     choose(1);
@@ -143,9 +137,8 @@ static void test_such_a_report_counts_once_the_follower_has_applied_all_slots(vo
     assert_int_equal(asked_within(100), 3);
 }
 
-static void test_the_report_of_a_member_that_is_gone_does_not_count(void **state)
+static void test_the_report_of_a_member_that_is_gone_does_not_count(void **)
 {
-    (void)state;
     lead();
     STEP(CONFIGURE,
          .u.configure = MEMBERS(.epoch = 1, .count = 4, .ids = {1, 2, 3, 4}, .learners = 8));
@@ -166,9 +159,8 @@ static bool rests_after(uint64_t seconds)
     return paxos_has_given_way(core, 1);
 }
 
-static void test_its_patience_and_its_rest_double_until_it_is_forgiven(void **state)
+static void test_its_patience_and_its_rest_double_until_it_is_forgiven(void **)
 {
-    (void)state;
     lead();
     receive_proposal(command_in(1));
     expect_request_after(5000, 2);
@@ -186,10 +178,8 @@ static void test_its_patience_and_its_rest_double_until_it_is_forgiven(void **st
     assert_false(rests_after(1));
 }
 
-static void test_a_leader_that_is_deposed_while_stuck_rests_until_its_command_is_decided(
-    void **state)
+static void test_a_leader_that_is_deposed_while_stuck_rests_until_its_command_is_decided(void **)
 {
-    (void)state;
     lead();
     propose();
     assert_int_equal(asked_within(2500), 0);
@@ -207,9 +197,8 @@ static bool scouts_within(uint64_t ms)
     return status().promised.round > round;
 }
 
-static void test_it_lets_others_try_first_during_its_rest(void **state)
+static void test_it_lets_others_try_first_during_its_rest(void **)
 {
-    (void)state;
     lead();
     propose();
     expect_request_after(5000, 2);
@@ -218,9 +207,8 @@ static void test_it_lets_others_try_first_during_its_rest(void **state)
     assert_true(scouts_within(700));
 }
 
-static void test_a_reluctant_member_waits_unless_it_succeeds_itself(void **state)
+static void test_a_reluctant_member_waits_unless_it_succeeds_itself(void **)
 {
-    (void)state;
     paxos_set_reluctance(core, 2000 * ALONE_MS);
     assert_false(scouts_within(2000));
     assert_true(scouts_within(700));
@@ -230,9 +218,8 @@ static void test_a_reluctant_member_waits_unless_it_succeeds_itself(void **state
     assert_true(scouts_within(100));
 }
 
-static void test_a_passive_member_says_so_and_never_scouts(void **state)
+static void test_a_passive_member_says_so_and_never_scouts(void **)
 {
-    (void)state;
     paxos_set_passive(core, true);
     assert_int_equal(flags_after(100), ACK_CANNOT_VOTE);
     assert_false(scouts_within(3000));
@@ -248,18 +235,16 @@ static int begin(void **state)
 
 #define WITH_PEERS(name) cmocka_unit_test_setup_teardown(name, begin, story_end)
 
-static void test_an_absent_member_scouts_only_after_its_return(void **state)
+static void test_an_absent_member_scouts_only_after_its_return(void **)
 {
-    (void)state;
     paxos_set_absent(core, true);
     assert_false(scouts_within(3000));
     paxos_set_absent(core, false);
     assert_true(scouts_within(300));
 }
 
-static void test_links_that_failed_before_a_slot_do_not_shorten_its_time(void **state)
+static void test_links_that_failed_before_a_slot_do_not_shorten_its_time(void **)
 {
-    (void)state;
     lead();
     paxos_on_link_failure(core, 2);
     paxos_on_link_failure(core, 3);
@@ -268,9 +253,8 @@ static void test_links_that_failed_before_a_slot_do_not_shorten_its_time(void **
 }
 
 /* The large command may still be sent twice more. */
-static void test_a_small_command_gets_the_time_of_a_large_one_before_it(void **state)
+static void test_a_small_command_gets_the_time_of_a_large_one_before_it(void **)
 {
-    (void)state;
     lead();
     receive_proposal(large_command());
     assert_int_equal(asked_within(100), 0);
@@ -280,9 +264,8 @@ static void test_a_small_command_gets_the_time_of_a_large_one_before_it(void **s
     expect_request_at(35000, 2);
 }
 
-static void test_an_idle_leader_never_gives_way(void **state)
+static void test_an_idle_leader_never_gives_way(void **)
 {
-    (void)state;
     lead();
     propose();
     assert_int_equal(asked_within(100), 0);
@@ -290,9 +273,8 @@ static void test_an_idle_leader_never_gives_way(void **state)
     assert_int_equal(asked_within(6000), 0);
 }
 
-static void test_the_wait_stands_still_while_a_peer_cannot_vote(void **state)
+static void test_the_wait_stands_still_while_a_peer_cannot_vote(void **)
 {
-    (void)state;
     lead();
     for (decree_slot slot = 1; slot <= 8; slot++) {
         propose();
@@ -307,9 +289,8 @@ static void test_the_wait_stands_still_while_a_peer_cannot_vote(void **state)
     expect_request_at(5000, 2);
 }
 
-static void test_a_pause_of_the_process_counts_as_two_heartbeats(void **state)
+static void test_a_pause_of_the_process_counts_as_two_heartbeats(void **)
 {
-    (void)state;
     lead();
     propose_empty();
     assert_int_equal(asked_within(100), 0);
@@ -317,18 +298,16 @@ static void test_a_pause_of_the_process_counts_as_two_heartbeats(void **state)
     expect_request_at(4900, 2);
 }
 
-static void test_an_answer_that_was_overtaken_changes_no_flags(void **state)
+static void test_an_answer_that_was_overtaken_changes_no_flags(void **)
 {
-    (void)state;
     beat();
     RECEIVE(2, HEARTBEAT_ACK, .round = core->election.round, .count = ACK_HAS_GIVEN_WAY);
     RECEIVE(2, HEARTBEAT_ACK, .round = core->election.round - 1);
     assert_true(paxos_has_given_way(core, 2));
 }
 
-static void test_a_report_counts_against_the_slots_of_its_first_time(void **state)
+static void test_a_report_counts_against_the_slots_of_its_first_time(void **)
 {
-    (void)state;
     lead();
     propose();
     choose(1);
@@ -355,11 +334,10 @@ static void relay_in_vain(struct decree_pvalue pvalue, uint64_t ms)
     assert_int_equal(flags_after(100), ACK_RELAYS_IN_VAIN);
 }
 
-static void test_a_follower_waits_anew_for_each_command_and_each_leader(void **state)
+static void test_a_follower_waits_anew_for_each_command_and_each_leader(void **)
 {
     struct decree_pvalue second = command_in(2);
 
-    (void)state;
     second.command.value = keep(decree_value_copy("", 0));
     peers[2].leader = alone_ballot(1, 2);
     beat();
@@ -376,9 +354,8 @@ static void test_a_follower_waits_anew_for_each_command_and_each_leader(void **s
     assert_int_equal(flags_after(100), 0);
 }
 
-static void test_a_command_is_not_awaited_once_its_origin_has_restarted_or_gone(void **state)
+static void test_a_command_is_not_awaited_once_its_origin_has_restarted_or_gone(void **)
 {
-    (void)state;
     peers[2].leader = alone_ballot(1, 2);
     beat();
     relay_in_vain(command_in(1), 5100);
@@ -390,9 +367,8 @@ static void test_a_command_is_not_awaited_once_its_origin_has_restarted_or_gone(
     assert_int_equal(flags_after(100), 0);
 }
 
-static void test_a_member_with_a_stalled_journal_says_so(void **state)
+static void test_a_member_with_a_stalled_journal_says_so(void **)
 {
-    (void)state;
     vote_for(command_in(1));
     for (int i = 0; i < 2; i++) {
         now_ms += i == 0 ? 1000 : 1;
@@ -410,18 +386,16 @@ static void lose_lead_after(uint64_t ms)
     depose();
 }
 
-static void test_a_deposed_leader_rests_if_it_was_stuck_for_two_timeouts(void **state)
+static void test_a_deposed_leader_rests_if_it_was_stuck_for_two_timeouts(void **)
 {
-    (void)state;
     lose_lead_after(1900);
     assert_false(rests_after(0));
     lose_lead_after(2000);
     assert_true(rests_after(0));
 }
 
-static void test_the_rest_doubles_five_times_and_ten_rests_are_not_yet_forgiven(void **state)
+static void test_the_rest_doubles_five_times_and_ten_rests_are_not_yet_forgiven(void **)
 {
-    (void)state;
     lose_lead_after(2000);
     wake_after(600000 - 2100);
     for (uint32_t i = 1; i <= 6; i++) {

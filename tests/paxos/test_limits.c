@@ -18,9 +18,8 @@ static bool is_sane(struct decree_message message)
 
 #define IS_SANE(...) is_sane((struct decree_message){.type = DECREE_##__VA_ARGS__})
 
-static void test_each_number_of_a_message_may_reach_the_limit(void **state)
+static void test_each_number_of_a_message_may_reach_the_limit(void **)
 {
-    (void)state;
     for (uint64_t n = NUMBER_MAX; n <= NUMBER_MAX + 1; n++) {
         struct decree_pvalue far = command_in(n), high = command_in(1);
         struct decree_pvalue run[] = {command_in(n - 1), far};
@@ -38,11 +37,10 @@ static void test_each_number_of_a_message_may_reach_the_limit(void **state)
     }
 }
 
-static void test_slots_begin_at_one_and_where_the_message_says(void **state)
+static void test_slots_begin_at_one_and_where_the_message_says(void **)
 {
     struct decree_pvalue second = command_in(2);
 
-    (void)state;
     for (decree_slot slot = 0; slot <= 3; slot++) {
         assert_int_equal(IS_SANE(P2B, .slot = slot), slot > 0);
         assert_int_equal(IS_SANE(CATCH_UP, .slot = slot), slot > 0);
@@ -54,13 +52,12 @@ static void test_slots_begin_at_one_and_where_the_message_says(void **state)
     assert_false(IS_SANE(P2A, .slot = 2, .pvalues = &second));
 }
 
-static void test_a_message_may_be_full(void **state)
+static void test_a_message_may_be_full(void **)
 {
     static const uint8_t bytes[CONFIGURATION_BYTES_MAX];
     struct decree_pvalue run[65],
         change = change_in(1, keep(decree_value_copy(bytes, sizeof(bytes))));
 
-    (void)state;
     for (uint32_t count = 1; count <= 65; count++) {
         run[count - 1] = command_in(count);
         assert_int_equal(IS_SANE(P2A, .slot = 1, .pvalues = run, .pvalue_count = count),
@@ -71,20 +68,18 @@ static void test_a_message_may_be_full(void **state)
     assert_true(IS_SANE(DECISION, .pvalues = &change, .pvalue_count = 1));
 }
 
-static void test_the_number_behind_a_table_has_no_name(void **state)
+static void test_the_number_behind_a_table_has_no_name(void **)
 {
 #define NAME(name, text) text,
     static const char *const names[] = {DECREE_TRACE_TABLE(NAME) "?"};
 #undef NAME
 
-    (void)state;
     for (unsigned i = 0; i < sizeof(names) / sizeof(*names); i++)
         assert_string_equal(decree_trace_name((enum decree_trace_type)(i + 1)), names[i]);
 }
 
-static void test_a_journal_may_reach_the_limits(void **state)
+static void test_a_journal_may_reach_the_limits(void **)
 {
-    (void)state;
     reopen(NULL);
     STEP(RESTORE, .u.restore = {7, DECREE_RECORD_BOOT, {.command.incarnation = NUMBER_MAX - 1}});
     STEP(RESTORE, .u.restore = {8, DECREE_RECORD_BOOT, {.command.incarnation = NUMBER_MAX - 1}});
@@ -103,11 +98,10 @@ static void test_a_journal_may_reach_the_limits(void **state)
     assert_int_equal(status().promised.round, NUMBER_MAX);
 }
 
-static void test_a_repair_may_adopt_the_highest_promise(void **state)
+static void test_a_repair_may_adopt_the_highest_promise(void **)
 {
     struct decree_pvalue promise = {.ballot = {NUMBER_MAX + 1, 2}};
 
-    (void)state;
     assert_int_equal(TRY(ADOPT, .u.fetched = {0, 1, &promise}), DECREE_INVALID);
     promise.ballot.round--;
     STEP(ADOPT, .u.fetched = {0, 1, &promise});
@@ -132,9 +126,8 @@ static void boot_after(decree_slot slot)
 }
 
 /* The next start would refuse the record of a higher slot. */
-static void test_a_leader_stops_at_the_last_slot(void **state)
+static void test_a_leader_stops_at_the_last_slot(void **)
 {
-    (void)state;
     boot_after(NUMBER_MAX - 1);
     campaign();
     receive_promise(NUMBER_MAX - 1);
@@ -145,9 +138,8 @@ static void test_a_leader_stops_at_the_last_slot(void **state)
 }
 
 /* The next start would refuse the promise of a higher round, whichever way it is reached. */
-static void test_a_node_campaigns_only_up_to_the_last_round(void **state)
+static void test_a_node_campaigns_only_up_to_the_last_round(void **)
 {
-    (void)state;
     for (int way = 0; way < 4; way++) {
         for (uint64_t round = NUMBER_MAX - 1; round <= NUMBER_MAX; round++) {
             reopen(NULL);
@@ -168,11 +160,10 @@ static void test_a_node_campaigns_only_up_to_the_last_round(void **state)
     }
 }
 
-static void test_the_defaults_are_those_of_the_header(void **state)
+static void test_the_defaults_are_those_of_the_header(void **)
 {
     const struct decree_config *full;
 
-    (void)state;
     config = (struct decree_config){.self = 1, .members = config.members, .member_count = 3};
     reopen(NULL);
     full = paxos_config(core);
@@ -188,22 +179,20 @@ static void test_the_defaults_are_those_of_the_header(void **state)
     assert_ptr_not_equal(full->members, config.members);
 }
 
-static void test_a_core_has_at_most_8192_proposals(void **state)
+static void test_a_core_has_at_most_8192_proposals(void **)
 {
     struct decree_paxos *refused = NULL;
 
-    (void)state;
     config.proposals_max = 8192;
     reopen(NULL);
     config.proposals_max *= 2;
     assert_int_equal(decree_paxos_open(&refused, &config), DECREE_INVALID);
 }
 
-static void test_proposals_may_fill_their_bytes(void **state)
+static void test_proposals_may_fill_their_bytes(void **)
 {
     struct decree_value *two = keep(decree_value_copy("ab", 2));
 
-    (void)state;
     config.value_bytes_max = 2;
     config.proposal_bytes_max = 3;
     reopen(NULL);
@@ -228,13 +217,12 @@ static struct decree_members largest_cluster(decree_node_id shift)
     return next;
 }
 
-static void test_the_largest_configuration_is_decided_saved_and_loaded(void **state)
+static void test_the_largest_configuration_is_decided_saved_and_loaded(void **)
 {
     static uint8_t saved[2 * DECREE_NOTES_MAX];
     struct decree_members next = largest_cluster(5);
     size_t size;
 
-    (void)state;
     learn(change_in(1, keep(decree_members_encode(&next))));
     take();
     next.notes_size++;
@@ -249,11 +237,10 @@ static void test_the_largest_configuration_is_decided_saved_and_loaded(void **st
     assert_memory_equal(members().ids, next.ids, sizeof(next.ids));
 }
 
-static void test_an_outbox_may_be_filled_to_its_last_place(void **state)
+static void test_an_outbox_may_be_filled_to_its_last_place(void **)
 {
     struct outbox *outbox = &core->outbox;
 
-    (void)state;
     fill_messages();
     assert_int_equal(outbox->message_count, OUTBOX_MESSAGES_MAX);
     take();
@@ -270,9 +257,8 @@ static void leave_records(uint32_t count)
         assert_true(paxos_append_memo(core, command_in(1).command.value));
 }
 
-static void test_a_rewrite_needs_room_for_exactly_its_records(void **state)
+static void test_a_rewrite_needs_room_for_exactly_its_records(void **)
 {
-    (void)state;
     vote_for(command_in(1));
     leave_records(2);
     assert_int_equal(TRY(REWRITE), DECREE_FULL);
@@ -280,9 +266,8 @@ static void test_a_rewrite_needs_room_for_exactly_its_records(void **state)
     STEP(REWRITE);
 }
 
-static void test_a_sync_is_asked_for_only_beyond_a_limit_of_bytes(void **state)
+static void test_a_sync_is_asked_for_only_beyond_a_limit_of_bytes(void **)
 {
-    (void)state;
     for (int limit = 0; limit < 2; limit++) {
         config.log_bytes_max = limit == 0 ? 2 : 0;
         config.proposal_bytes_max = limit == 0 ? 0 : 2;
@@ -297,12 +282,11 @@ static void test_a_sync_is_asked_for_only_beyond_a_limit_of_bytes(void **state)
 }
 
 /* Votes are held as one only if they go to one member in one ballot, and their slots touch. */
-static void test_a_vote_joins_only_its_direct_predecessor(void **state)
+static void test_a_vote_joins_only_its_direct_predecessor(void **)
 {
     const struct held first = {
         .type = DECREE_P2B, .to = 2, .ballot = {1, 2}, .slot = 1, .count = 1};
 
-    (void)state;
     for (int odd = 0; odd <= 8; odd++) {
         struct held one = first, two = first;
 
@@ -323,12 +307,11 @@ static void test_a_vote_joins_only_its_direct_predecessor(void **state)
 }
 
 /* With 31 members, a loop that goes one too far leaves its array. The clock is young, so stray numbers look like recent times. */
-static void test_the_largest_cluster_serves_each_member_once(void **state)
+static void test_the_largest_cluster_serves_each_member_once(void **)
 {
     const uint32_t peers = DECREE_MEMBERS_MAX - 1;
     struct decree_members all = largest_cluster(0);
 
-    (void)state;
     now_ms = 1;
     config.members = all.ids;
     config.member_count = config.self = DECREE_MEMBERS_MAX;

@@ -23,13 +23,12 @@ void *__wrap_calloc(size_t count, size_t size)
 }
 /* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
-static void test_a_load_without_memory_changes_nothing(void **state)
+static void test_a_load_without_memory_changes_nothing(void **)
 {
     uint8_t bytes[256];
     size_t size;
     int error;
 
-    (void)state;
     learn(change_in(1, MEMBERS(.epoch = 1, .count = 2, .ids = {1, 2})));
     take();
     size = decree_paxos_save_size(core);
@@ -48,13 +47,12 @@ static void test_a_load_without_memory_changes_nothing(void **state)
     assert_int_equal(members().epoch, 1);
 }
 
-static void test_a_synod_does_not_open_without_memory(void **state)
+static void test_a_synod_does_not_open_without_memory(void **)
 {
     struct decree_synod_config options = {.self = 1, .members = config.members, .member_count = 3};
     struct decree_synod *synod = NULL;
     int error;
 
-    (void)state;
     is_exhausted = true;
     error = decree_synod_open(&synod, &options);
     is_exhausted = false;

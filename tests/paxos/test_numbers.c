@@ -83,12 +83,11 @@ static struct decree_paxos *start_and_propose(void)
     return paxos;
 }
 
-static void rounds_enter_the_next_range_when_its_incarnation_is_durable(void **state)
+static void rounds_enter_the_next_range_when_its_incarnation_is_durable(void **)
 {
     struct decree_paxos *paxos = start(0, RANGE - 2);
     struct decree_effects effects = take(paxos);
 
-    (void)state;
     assert_int_equal(effects.records[effects.record_count - 1].pvalue.command.incarnation, 2);
     assert_int_equal(effects.sync_lsn, paxos->outbox.appended);
     assert_int_equal(heartbeat(paxos), 2 * RANGE - 1);
@@ -102,14 +101,13 @@ static void rounds_enter_the_next_range_when_its_incarnation_is_durable(void **s
     decree_paxos_close(paxos);
 }
 
-static void heartbeats_with_lower_rounds_count_after_a_silence(void **state)
+static void heartbeats_with_lower_rounds_count_after_a_silence(void **)
 {
     struct decree_paxos *paxos = start(0, 0);
     struct decree_event event = {
         .type = DECREE_EVENT_MESSAGE,
         .u.message = {.type = DECREE_HEARTBEAT, .from = 2, .to = 1, .round = 5 * RANGE}};
 
-    (void)state;
     step(paxos, event);
     event.u.message.round = 2 * RANGE;
     event.u.message.ballot = alone_ballot(7, 2);
@@ -121,11 +119,10 @@ static void heartbeats_with_lower_rounds_count_after_a_silence(void **state)
     decree_paxos_close(paxos);
 }
 
-static void a_command_of_a_twin_completes_no_proposal(void **state)
+static void a_command_of_a_twin_completes_no_proposal(void **)
 {
     static const uint64_t twins[][2] = {{1, 1}, {1, SKIPPED}, {1, SKIPPED + 2}, {2, SKIPPED + 1}};
 
-    (void)state;
     for (size_t i = 0; i < sizeof(twins) / sizeof(twins[0]); i++) {
         struct decree_paxos *paxos = start_and_propose();
 
@@ -136,13 +133,12 @@ static void a_command_of_a_twin_completes_no_proposal(void **state)
     }
 }
 
-static void a_saved_state_shows_a_twin_but_not_the_start_itself(void **state)
+static void a_saved_state_shows_a_twin_but_not_the_start_itself(void **)
 {
     struct decree_paxos *paxos = start_and_propose(), *copy = start(2 * (uint64_t)SKIPPED, 0);
     size_t size = decree_paxos_save_size(paxos);
     uint8_t *saved = malloc(size);
 
-    (void)state;
     learn(paxos, 1, SKIPPED + 1);
     assert_false(decree_paxos_is_open(paxos, SKIPPED + 1));
     decree_paxos_save(paxos, saved);
@@ -155,14 +151,13 @@ static void a_saved_state_shows_a_twin_but_not_the_start_itself(void **state)
     decree_paxos_close(copy);
 }
 
-static void an_answer_to_a_read_of_a_twin_confirms_nothing(void **state)
+static void an_answer_to_a_read_of_a_twin_confirms_nothing(void **)
 {
     struct decree_paxos *paxos = start(0, SKIPPED);
     struct decree_event answer = {.type = DECREE_EVENT_MESSAGE,
                                   .u.message = {.type = DECREE_READ_OK, .from = 2, .to = 1}};
     uint64_t batch;
 
-    (void)state;
     step(paxos, (struct decree_event){.type = DECREE_EVENT_READ, .u.read = 7});
     batch = reads_close_batch(&paxos->reads);
     for (uint64_t round = batch - 1; round <= batch + 1; round += 2) {
@@ -176,11 +171,10 @@ static void an_answer_to_a_read_of_a_twin_confirms_nothing(void **state)
     decree_paxos_close(paxos);
 }
 
-static void only_the_first_scout_leaps(void **state)
+static void only_the_first_scout_leaps(void **)
 {
     struct decree_paxos *paxos = start(0, 0);
 
-    (void)state;
     paxos_leap_ballot(paxos, 500);
     leadership_scout(paxos);
     assert_int_equal(paxos->scout.ballot.round, 501);
@@ -190,32 +184,29 @@ static void only_the_first_scout_leaps(void **state)
     decree_paxos_close(paxos);
 }
 
-static void a_start_takes_an_incarnation_above_its_own_decided_commands(void **state)
+static void a_start_takes_an_incarnation_above_its_own_decided_commands(void **)
 {
     struct decree_paxos *paxos = start(0, 0);
 
-    (void)state;
     assert_int_equal(numbers_next_incarnation(paxos), 2);
     learn(paxos, 7, 1);
     assert_int_equal(numbers_next_incarnation(paxos), 8);
     decree_paxos_close(paxos);
 }
 
-static void batches_of_reads_begin_in_the_range_of_the_incarnation(void **state)
+static void batches_of_reads_begin_in_the_range_of_the_incarnation(void **)
 {
     struct decree_paxos *paxos = start(0, SKIPPED);
 
-    (void)state;
     step(paxos, (struct decree_event){.type = DECREE_EVENT_READ, .u.read = 7});
     assert_int_equal(reads_close_batch(&paxos->reads), RANGE + SKIPPED + 1);
     decree_paxos_close(paxos);
 }
 
-static void a_start_that_has_proposed_nothing_owns_no_command(void **state)
+static void a_start_that_has_proposed_nothing_owns_no_command(void **)
 {
     struct decree_paxos *paxos = start(SKIPPED, 0);
 
-    (void)state;
     replica_look_for_twin(&paxos->replica, 1, SKIPPED - 1, SKIPPED + 63);
     assert_int_equal(paxos_twin(paxos), 1);
     decree_paxos_close(paxos);

@@ -5,12 +5,11 @@
 #include "configuration.h"
 #include "receive.h"
 
-static void test_malformed_commands_are_dropped(void **state)
+static void test_malformed_commands_are_dropped(void **)
 {
     static const uint8_t bytes[CONFIGURATION_BYTES_MAX + 1];
     struct decree_pvalue many[65], pvalue = command_in(1);
 
-    (void)state;
     lead();
     pvalue.command.origin = 0;
     learn(pvalue);
@@ -25,12 +24,11 @@ static void test_malformed_commands_are_dropped(void **state)
     assert_int_equal(status().accepted, 0);
 }
 
-static void test_malformed_configurations_are_refused(void **state)
+static void test_malformed_configurations_are_refused(void **)
 {
     struct decree_value *whole = MEMBERS(.epoch = 1, .count = 2, .ids = {1, 2});
     const uint8_t crowd[256] = {1, 0, 0, 0, DECREE_MEMBERS_MAX + 1};
 
-    (void)state;
     assert_int_equal(TRY(CONFIGURE), DECREE_MISUSE);
     for (struct decree_value part = *whole; part.size-- > 0;)
         assert_int_equal(TRY(CONFIGURE, .u.configure = &part), DECREE_INVALID);
@@ -39,20 +37,18 @@ static void test_malformed_configurations_are_refused(void **state)
     assert_int_equal(status().proposals, 0);
 }
 
-static void test_a_decided_change_that_is_invalid_has_no_effect(void **state)
+static void test_a_decided_change_that_is_invalid_has_no_effect(void **)
 {
-    (void)state;
     learn(change_in(1, MEMBERS(.epoch = 1, .count = 2, .ids = {1, 2}, .learners = 4)));
     take();
     assert_int_equal(status().decided, 1);
     assert_int_equal(members().epoch, 0);
 }
 
-static void test_a_valid_change_counts_although_its_origin_has_restarted(void **state)
+static void test_a_valid_change_counts_although_its_origin_has_restarted(void **)
 {
     struct decree_pvalue later = command_in(1);
 
-    (void)state;
     later.command.incarnation = 2;
     learn(later);
     learn(change_in(2, MEMBERS(.epoch = 1, .count = 2, .ids = {1, 2})));
@@ -61,9 +57,8 @@ static void test_a_valid_change_counts_although_its_origin_has_restarted(void **
     assert_non_null(effects.decisions[1].command.value);
 }
 
-static void test_one_take_delivers_the_slots_on_both_sides_of_a_change(void **state)
+static void test_one_take_delivers_the_slots_on_both_sides_of_a_change(void **)
 {
-    (void)state;
     vote_for(change_in(1, MEMBERS(.epoch = 1, .count = 3, .ids = {3, 2, 1})));
     vote_for(command_in(2));
     RECEIVE(2, DECISION, .ballot = {1, 2}, .decided = 2);
@@ -76,11 +71,10 @@ static void test_one_take_delivers_the_slots_on_both_sides_of_a_change(void **st
     assert_true(sent_to(3, DECREE_DECISION)->again);
 }
 
-static void test_a_member_that_has_left_still_gets_the_slots_that_were_fetched_for_it(void **state)
+static void test_a_member_that_has_left_still_gets_the_slots_that_were_fetched_for_it(void **)
 {
     struct decree_pvalue change = change_in(1, MEMBERS(.epoch = 1, .count = 2, .ids = {1, 2}));
 
-    (void)state;
     learn(change);
     take();
     STEP(FETCHED, .u.fetched = {3, 1, &change});
@@ -88,9 +82,8 @@ static void test_a_member_that_has_left_still_gets_the_slots_that_were_fetched_f
     assert_false(sent_to(3, DECREE_DECISION)->again);
 }
 
-static void test_a_leader_that_learns_of_a_change_proposes_nothing_after_it(void **state)
+static void test_a_leader_that_learns_of_a_change_proposes_nothing_after_it(void **)
 {
-    (void)state;
     follow();
     lead();
     learn(change_in(1, MEMBERS(.epoch = 1, .count = 3, .ids = {1, 2, 3})));
@@ -100,9 +93,8 @@ static void test_a_leader_that_learns_of_a_change_proposes_nothing_after_it(void
     assert_false(status().leading);
 }
 
-static void test_an_old_vote_is_not_decided_before_the_new_leader_has_proposed_it(void **state)
+static void test_an_old_vote_is_not_decided_before_the_new_leader_has_proposed_it(void **)
 {
-    (void)state;
     vote_for(command_in(1));
     campaign();
     receive_promise(0);
@@ -115,9 +107,8 @@ static void test_an_old_vote_is_not_decided_before_the_new_leader_has_proposed_i
     assert_int_equal(status().decided, 1);
 }
 
-static void test_an_own_promise_of_an_earlier_ballot_claims_nothing(void **state)
+static void test_an_own_promise_of_an_earlier_ballot_claims_nothing(void **)
 {
-    (void)state;
     follow();
     reach_quorum();
     STEP(CAMPAIGN);
@@ -129,11 +120,10 @@ static void test_an_own_promise_of_an_earlier_ballot_claims_nothing(void **state
     assert_int_equal(sent(DECREE_P1A), 2);
 }
 
-static void test_a_late_answer_brings_no_second_request_for_missing_slots(void **state)
+static void test_a_late_answer_brings_no_second_request_for_missing_slots(void **)
 {
     struct decree_pvalue first = command_in(1);
 
-    (void)state;
     RECEIVE(2, HEARTBEAT, .decided = 5);
     STEP(LEARN, .u.fetched = {0, 1, &first});
     wake_after(50);
@@ -143,9 +133,8 @@ static void test_a_late_answer_brings_no_second_request_for_missing_slots(void *
     assert_int_equal(sent(DECREE_CATCH_UP), 0);
 }
 
-static void test_an_unanswered_read_is_repeated_at_least_every_two_minutes(void **state)
+static void test_an_unanswered_read_is_repeated_at_least_every_two_minutes(void **)
 {
-    (void)state;
     STEP(READ, .u.read = 7);
     for (uint32_t i = 0; i < 2 * READS_DOUBLINGS_MAX; i++) {
         now_ms += 120000;
@@ -174,9 +163,8 @@ static uint32_t heartbeats_in_100_ms(void)
     return count;
 }
 
-static void test_heartbeats_follow_the_fastest_member_until_it_leaves(void **state)
+static void test_heartbeats_follow_the_fastest_member_until_it_leaves(void **)
 {
-    (void)state;
     hear_interval(2, (UINT64_C(1) << 32) + 5);
     assert_int_equal(heartbeats_in_100_ms(), 1);
     hear_interval(3, 10);
@@ -187,9 +175,8 @@ static void test_heartbeats_follow_the_fastest_member_until_it_leaves(void **sta
     assert_int_equal(core->peer_settings.count, 0);
 }
 
-static void test_a_fast_peer_brings_no_heartbeat_before_the_start_is_durable(void **state)
+static void test_a_fast_peer_brings_no_heartbeat_before_the_start_is_durable(void **)
 {
-    (void)state;
     reopen(NULL);
     STEP(START);
     hear_interval(2, 10);
@@ -199,9 +186,8 @@ static void test_a_fast_peer_brings_no_heartbeat_before_the_start_is_durable(voi
 }
 
 /* The lab lets its user fire timers. */
-static void test_a_leader_ignores_the_timer_of_elections(void **state)
+static void test_a_leader_ignores_the_timer_of_elections(void **)
 {
-    (void)state;
     lead();
     outbox_timer(&core->outbox, TIMER_SCOUT, 0);
     wake_after(0);

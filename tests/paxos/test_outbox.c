@@ -89,12 +89,11 @@ static struct decree_paxos *single_leader(void)
     return paxos;
 }
 
-static void test_a_new_vote_does_not_leave_with_a_durable_one(void **state)
+static void test_a_new_vote_does_not_leave_with_a_durable_one(void **)
 {
     struct decree_paxos *paxos = alone_open(1, 3, NULL);
     decree_lsn second;
 
-    (void)state;
     persist(paxos, vote(paxos, 1));
     second = vote(paxos, 2);
     assert_int_equal(take(paxos).sync_lsn, second);
@@ -106,12 +105,11 @@ static void test_a_new_vote_does_not_leave_with_a_durable_one(void **state)
     decree_paxos_close(paxos);
 }
 
-static void test_a_journal_is_stalled_only_without_progress(void **state)
+static void test_a_journal_is_stalled_only_without_progress(void **)
 {
     struct decree_paxos *paxos = alone_open(1, 3, NULL);
     decree_lsn first = vote(paxos, 1);
 
-    (void)state;
     (void)vote(paxos, 2);
     paxos->outbox.now_ns += paxos->config.suspect_after_ns + 1;
     assert_true(outbox_is_stalled(&paxos->outbox));
@@ -123,11 +121,10 @@ static void test_a_journal_is_stalled_only_without_progress(void **state)
     decree_paxos_close(paxos);
 }
 
-static void test_values_are_refused_while_too_many_wait_for_the_journal(void **state)
+static void test_values_are_refused_while_too_many_wait_for_the_journal(void **)
 {
     struct decree_paxos *paxos = alone_open(1, 3, &(struct decree_config){.proposal_bytes_max = 1});
 
-    (void)state;
     for (decree_slot slot = 1; slot <= OUTBOX_WAITING_FACTOR + 1; slot++)
         (void)vote(paxos, slot);
     assert_false(outbox_has_room(&paxos->outbox, 1));
@@ -138,11 +135,10 @@ static void test_values_are_refused_while_too_many_wait_for_the_journal(void **s
     decree_paxos_close(paxos);
 }
 
-static void test_a_journal_that_is_always_one_value_behind_keeps_up(void **state)
+static void test_a_journal_that_is_always_one_value_behind_keeps_up(void **)
 {
     struct decree_paxos *paxos = alone_open(1, 3, NULL);
 
-    (void)state;
     (void)vote(paxos, 1);
     for (decree_slot slot = 2; slot <= 8; slot++) {
         persist(paxos, vote(paxos, slot) - 1);
@@ -151,11 +147,10 @@ static void test_a_journal_that_is_always_one_value_behind_keeps_up(void **state
     decree_paxos_close(paxos);
 }
 
-static void test_learned_values_are_synced_when_they_exceed_either_limit(void **state)
+static void test_learned_values_are_synced_when_they_exceed_either_limit(void **)
 {
     static const struct decree_config limits[] = {{.log_bytes_max = 2}, {.proposal_bytes_max = 2}};
 
-    (void)state;
     for (size_t i = 0; i < 2; i++) {
         struct decree_paxos *paxos = alone_open(1, 3, &limits[i]);
 
@@ -169,12 +164,11 @@ static void test_learned_values_are_synced_when_they_exceed_either_limit(void **
     }
 }
 
-static void test_a_decision_is_settled_while_later_ones_are_not_durable(void **state)
+static void test_a_decision_is_settled_while_later_ones_are_not_durable(void **)
 {
     struct decree_paxos *paxos = alone_open(1, 3, NULL);
     decree_lsn first;
 
-    (void)state;
     learn(paxos);
     (void)take(paxos);
     first = paxos->outbox.appended;
@@ -187,14 +181,13 @@ static void test_a_decision_is_settled_while_later_ones_are_not_durable(void **s
     decree_paxos_close(paxos);
 }
 
-static void test_kept_pvalues_are_separate_bounded_and_released(void **state)
+static void test_kept_pvalues_are_separate_bounded_and_released(void **)
 {
     struct decree_paxos *paxos = alone_open(1, 3, NULL);
     struct decree_pvalue first = pvalue_of(1), other = pvalue_of(2);
     uint64_t refs = first.command.value->refs;
     const struct decree_pvalue *kept = outbox_keep(&paxos->outbox, &first, 1);
 
-    (void)state;
     for (uint32_t i = 1; i < OUTBOX_SCRATCH_MAX; i++)
         assert_non_null(outbox_keep(&paxos->outbox, &other, 1));
     assert_int_equal(kept->slot, 1);
@@ -203,12 +196,11 @@ static void test_kept_pvalues_are_separate_bounded_and_released(void **state)
     assert_int_equal(first.command.value->refs, refs);
 }
 
-static void test_a_step_needs_room_for_its_records_and_replies(void **state)
+static void test_a_step_needs_room_for_its_records_and_replies(void **)
 {
     struct decree_paxos *paxos = alone_open(1, 3, NULL);
     struct outbox *outbox = &paxos->outbox;
 
-    (void)state;
     assert_true(outbox_has_room(outbox, outbox->records_max - OUTBOX_STEP_RECORDS));
     assert_false(outbox_has_room(outbox, outbox->records_max - OUTBOX_STEP_RECORDS + 1));
     for (uint32_t i = 0; i <= OUTBOX_HELD_MAX - OUTBOX_STEP_HELD; i++) {
@@ -219,13 +211,12 @@ static void test_a_step_needs_room_for_its_records_and_replies(void **state)
     decree_paxos_close(paxos);
 }
 
-static void test_decisions_that_do_not_fit_ask_for_another_take(void **state)
+static void test_decisions_that_do_not_fit_ask_for_another_take(void **)
 {
     struct decree_config limits = {.log_slots_max = 4 * OUTBOX_DECISIONS_MAX};
     struct decree_paxos *paxos = follower(&limits);
     struct decree_effects effects;
 
-    (void)state;
     for (uint32_t i = 0; i <= OUTBOX_DECISIONS_MAX; i++)
         learn(paxos);
     effects = take(paxos);
@@ -237,11 +228,10 @@ static void test_decisions_that_do_not_fit_ask_for_another_take(void **state)
     decree_paxos_close(paxos);
 }
 
-static void test_a_leader_without_room_for_messages_asks_for_another_take(void **state)
+static void test_a_leader_without_room_for_messages_asks_for_another_take(void **)
 {
     struct decree_paxos *paxos = single_leader();
 
-    (void)state;
     propose(paxos);
     (void)take(paxos);
     persist(paxos, paxos->outbox.appended);
@@ -252,11 +242,10 @@ static void test_a_leader_without_room_for_messages_asks_for_another_take(void *
     decree_paxos_close(paxos);
 }
 
-static void test_a_single_member_answers_a_read_as_soon_as_reads_are_resumed(void **state)
+static void test_a_single_member_answers_a_read_as_soon_as_reads_are_resumed(void **)
 {
     struct decree_paxos *paxos = single_leader();
 
-    (void)state;
     paxos_hold_reads(paxos, true);
     step(paxos, (struct decree_event){.type = DECREE_EVENT_READ, .u.read = 7});
     assert_int_equal(take(paxos).read_count, 0);
@@ -265,11 +254,10 @@ static void test_a_single_member_answers_a_read_as_soon_as_reads_are_resumed(voi
     decree_paxos_close(paxos);
 }
 
-static void test_a_read_without_an_answer_is_sent_again(void **state)
+static void test_a_read_without_an_answer_is_sent_again(void **)
 {
     struct decree_paxos *paxos = follower(NULL);
 
-    (void)state;
     step(paxos, (struct decree_event){.type = DECREE_EVENT_READ, .u.read = 7});
     (void)take(paxos);
     assert_int_equal(alone_count(paxos, DECREE_READ), 1);
@@ -281,11 +269,10 @@ static void test_a_read_without_an_answer_is_sent_again(void **state)
     decree_paxos_close(paxos);
 }
 
-static void test_proposals_take_the_detour(void **state)
+static void test_proposals_take_the_detour(void **)
 {
     struct decree_paxos *paxos = follower(NULL);
 
-    (void)state;
     learn(paxos);
     paxos->replica.detour = 3;
     propose(paxos);

@@ -11,9 +11,8 @@
 
 static struct decree_trace refusals[CORES_MAX + 1]; /* each node's last refusal */
 
-static void note_refusal(void *context, decree_node_id node, const struct decree_trace *trace)
+static void note_refusal(void *, decree_node_id node, const struct decree_trace *trace)
 {
-    (void)context;
     if (trace->type == DECREE_TRACE_OTHER_PROPOSALS_MAX ||
         trace->type == DECREE_TRACE_OTHER_LOG_SLOTS_MAX)
         refusals[node] = *trace;
@@ -45,12 +44,11 @@ static void decide(struct cores *cores)
     assert_int_equal(cores_status(cores, 1).proposals, 0);
 }
 
-static void test_a_node_takes_larger_values_from_its_peers(void **state)
+static void test_a_node_takes_larger_values_from_its_peers(void **)
 {
     struct decree_config third = {.proposals_max = 64, .log_slots_max = 64, .value_bytes_max = 4};
     struct cores cores;
 
-    (void)state;
     start(&cores, &third);
     decide(&cores);
     assert_int_equal(cores_status(&cores, 3).decided, 1);
@@ -78,9 +76,8 @@ static void check_refusal(struct decree_config third, const char *name)
     cores_release(&cores);
 }
 
-static void test_other_windows_are_refused_by_name(void **state)
+static void test_other_windows_are_refused_by_name(void **)
 {
-    (void)state;
     check_refusal((struct decree_config){.proposals_max = 128, .log_slots_max = 64},
                   "other_proposals_max");
     check_refusal((struct decree_config){.proposals_max = 64, .log_slots_max = 128},

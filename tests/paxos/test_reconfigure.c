@@ -66,25 +66,22 @@ static struct decree_value *learn_change(struct decree_paxos *paxos, struct decr
     return pvalue.command.value;
 }
 
-static void test_a_new_learner_needs_no_phase_1(void **state)
+static void test_a_new_learner_needs_no_phase_1(void **)
 {
-    (void)state;
     assert_true(keeps_ballot(
         (struct decree_members){.count = 4, .ids = {1, 2, 3, 4}, .learners = 1u << 3}));
 }
 
-static void test_other_voters_need_a_phase_1_even_if_they_are_as_many(void **state)
+static void test_other_voters_need_a_phase_1_even_if_they_are_as_many(void **)
 {
-    (void)state;
     assert_false(keeps_ballot((struct decree_members){.count = 3, .ids = {1, 2, 4}}));
     assert_false(keeps_ballot(
         (struct decree_members){.count = 4, .ids = {1, 2, 3, 4}, .learners = 1u << 2}));
     assert_false(keeps_ballot((struct decree_members){.count = 2, .ids = {1, 2}}));
 }
 
-static void test_a_change_of_either_quorum_needs_a_phase_1(void **state)
+static void test_a_change_of_either_quorum_needs_a_phase_1(void **)
 {
-    (void)state;
     assert_false(keeps_ballot((struct decree_members){
         .count = 3, .ids = {1, 2, 3}, .prepare_quorum = 3, .vote_quorum = 2}));
     assert_false(keeps_ballot((struct decree_members){
@@ -93,19 +90,18 @@ static void test_a_change_of_either_quorum_needs_a_phase_1(void **state)
 
 /* The new leader forgets the votes that it has found above the change. They may be chosen, so it
  * must ask for them again. */
-static void test_an_inherited_change_needs_a_phase_1(void **state)
+static void test_an_inherited_change_needs_a_phase_1(void **)
 {
     struct decree_members next = {.count = 4, .ids = {1, 2, 3, 4}, .learners = 1u << 3};
     struct cores cores;
 
-    (void)state;
     start(&cores);
     assert_int_equal(cores_configure(&cores, 1, &next), 0);
     cores_crash(&cores, 1, 0);
     assert_false(finish_in_one_ballot(&cores));
 }
 
-static void test_the_members_change_when_the_change_is_delivered(void **state)
+static void test_the_members_change_when_the_change_is_delivered(void **)
 {
     struct decree_config limits = {.prepare_quorum = 3, .vote_quorum = 1};
     struct decree_paxos *paxos = alone_open(1, 3, &limits);
@@ -114,7 +110,6 @@ static void test_the_members_change_when_the_change_is_delivered(void **state)
     struct decree_members members;
     struct decree_effects effects;
 
-    (void)state;
     assert_false(reconfigure_if_due(paxos));
     decree_paxos_members(paxos, &members);
     assert_int_equal(members.count, 3);
@@ -133,13 +128,12 @@ static void test_the_members_change_when_the_change_is_delivered(void **state)
     decree_value_unref(value);
 }
 
-static void test_catching_up_follows_a_member_to_its_new_index(void **state)
+static void test_catching_up_follows_a_member_to_its_new_index(void **)
 {
     struct decree_paxos *paxos = alone_open(1, 3, NULL);
     struct decree_message message = {.from = 3, .slot = 1, .last = 1, .decided = 9};
     struct decree_effects effects;
 
-    (void)state;
     catchup_note(&paxos->catchup, &message, &paxos->outbox);
     catchup_on_catch_up(&paxos->catchup, &message, &paxos->outbox);
     decree_value_unref(learn_change(paxos, (struct decree_members){.count = 3, .ids = {1, 3, 4}}));
@@ -153,14 +147,13 @@ static void test_catching_up_follows_a_member_to_its_new_index(void **state)
     decree_paxos_close(paxos);
 }
 
-static void test_a_guest_asks_for_decisions_once_it_is_a_member(void **state)
+static void test_a_guest_asks_for_decisions_once_it_is_a_member(void **)
 {
     struct decree_message ahead = {.from = 1, .decided = 9};
     struct decree_effects effects;
     struct decree_paxos *guest;
     struct cores cores;
 
-    (void)state;
     start(&cores);
     guest = cores_node(&cores, 4)->core;
     alone_clear(guest);

@@ -19,9 +19,8 @@ static int try_adopt(struct decree_pvalue pvalue)
     return TRY(ADOPT, .u.fetched = {0, 1, &pvalue});
 }
 
-static void test_impossible_records_are_corrupt(void **state)
+static void test_impossible_records_are_corrupt(void **)
 {
-    (void)state;
     reopen(NULL);
     assert_int_equal(
         restore(DECREE_RECORD_BOOT, (struct decree_pvalue){.command.incarnation = NUMBER_MAX}),
@@ -36,9 +35,8 @@ static void test_impossible_records_are_corrupt(void **state)
     assert_int_equal(status().appended, 2);
 }
 
-static void test_a_replay_changes_the_members_before_it_decides_the_next_slot(void **state)
+static void test_a_replay_changes_the_members_before_it_decides_the_next_slot(void **)
 {
-    (void)state;
     reopen(NULL);
     assert_int_equal(
         restore(DECREE_RECORD_ACCEPT, change_in(1, MEMBERS(.epoch = 1, .count = 2, .ids = {1, 2}))),
@@ -53,9 +51,8 @@ static void test_a_replay_changes_the_members_before_it_decides_the_next_slot(vo
     assert_int_equal(status().decided, 2);
 }
 
-static void test_nothing_happens_before_the_start(void **state)
+static void test_nothing_happens_before_the_start(void **)
 {
-    (void)state;
     config.member_count = 1;
     reopen(NULL);
     assert_int_equal(try_learn(command_in(1)), DECREE_MISUSE);
@@ -67,9 +64,8 @@ static void test_nothing_happens_before_the_start(void **state)
     assert_int_equal(effects.wake_at_ns, UINT64_MAX);
 }
 
-static void test_a_start_is_above_all_incarnations_that_peers_remember(void **state)
+static void test_a_start_is_above_all_incarnations_that_peers_remember(void **)
 {
-    (void)state;
     reopen(NULL);
     paxos_skip_incarnations(core, 7);
     paxos_skip_incarnations(core, 3);
@@ -80,11 +76,10 @@ static void test_a_start_is_above_all_incarnations_that_peers_remember(void **st
     assert_true(paxos_has_booted(core));
 }
 
-static void test_learning_pauses_for_a_full_log_a_change_and_a_full_outbox(void **state)
+static void test_learning_pauses_for_a_full_log_a_change_and_a_full_outbox(void **)
 {
     decree_slot slot = 1;
 
-    (void)state;
     for (; slot <= paxos_config(core)->log_slots_max / 2; slot++)
         assert_int_equal(try_learn(command_in(slot)), 0);
     assert_int_equal(try_learn(command_in(slot)), DECREE_FULL);
@@ -101,9 +96,8 @@ static void test_learning_pauses_for_a_full_log_a_change_and_a_full_outbox(void 
     assert_int_equal(status().decided, slot);
 }
 
-static void test_an_adopted_vote_is_reported_like_an_own_one(void **state)
+static void test_an_adopted_vote_is_reported_like_an_own_one(void **)
 {
-    (void)state;
     assert_int_equal(try_adopt(command_in(9)), DECREE_FULL);
     fill_records();
     assert_int_equal(try_adopt(command_in(8)), DECREE_FULL);
@@ -124,9 +118,8 @@ static uint64_t reported_promise(bool is_passive)
     return sent_to(2, DECREE_HEARTBEAT_ACK)->ballot.round;
 }
 
-static void test_an_adopted_promise_is_reported_when_the_repair_ends(void **state)
+static void test_an_adopted_promise_is_reported_when_the_repair_ends(void **)
 {
-    (void)state;
     assert_int_equal(try_adopt((struct decree_pvalue){.ballot = {7, 2}}), 0);
     assert_int_equal(reported_promise(false), 0);
     assert_int_equal(reported_promise(true), 0);
@@ -135,9 +128,8 @@ static void test_an_adopted_promise_is_reported_when_the_repair_ends(void **stat
     assert_int_equal(reported_promise(false), 7);
 }
 
-static void test_held_proposals_leave_neither_a_follower_nor_a_leader(void **state)
+static void test_held_proposals_leave_neither_a_follower_nor_a_leader(void **)
 {
-    (void)state;
     paxos_hold_proposals(core, true);
     follow();
     propose();

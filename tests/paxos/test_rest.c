@@ -14,9 +14,8 @@ static void *take_block(size_t size)
     return calloc(1, size);
 }
 
-static void give_block(void *memory, size_t size)
+static void give_block(void *memory, size_t)
 {
-    (void)size;
     blocks--;
     free(memory);
 }
@@ -40,9 +39,8 @@ static bool rests(void)
     return has_rested;
 }
 
-static void test_a_follower_rests_only_when_nothing_waits(void **state)
+static void test_a_follower_rests_only_when_nothing_waits(void **)
 {
-    (void)state;
     reopen(&pages);
     assert_false(rests());
     boot();
@@ -66,9 +64,8 @@ static void test_a_follower_rests_only_when_nothing_waits(void **state)
     assert_false(rests());
 }
 
-static void test_a_read_without_a_leader_keeps_the_tables(void **state)
+static void test_a_read_without_a_leader_keeps_the_tables(void **)
 {
-    (void)state;
     reopen(&pages);
     boot();
     STEP(READ, .u.read = 7);
@@ -76,9 +73,8 @@ static void test_a_read_without_a_leader_keeps_the_tables(void **state)
     assert_false(rests());
 }
 
-static void test_a_leader_rests_and_then_serves_old_slots_from_its_journal(void **state)
+static void test_a_leader_rests_and_then_serves_old_slots_from_its_journal(void **)
 {
-    (void)state;
     reopen(&pages);
     boot();
     lead();
@@ -96,9 +92,8 @@ static void test_a_leader_rests_and_then_serves_old_slots_from_its_journal(void 
     assert_int_equal(sent_to(3, DECREE_P2A)->slot, 2);
 }
 
-static void test_a_core_stays_at_rest_until_there_is_memory(void **state)
+static void test_a_core_stays_at_rest_until_there_is_memory(void **)
 {
-    (void)state;
     reopen(&pages);
     boot();
     paxos_rest(core);
@@ -114,9 +109,8 @@ static void test_a_core_stays_at_rest_until_there_is_memory(void **state)
     lead();
 }
 
-static void test_a_core_without_pages_keeps_its_recent_slots(void **state)
+static void test_a_core_without_pages_keeps_its_recent_slots(void **)
 {
-    (void)state;
     reopen(NULL);
     paxos_keep_recent(core);
     boot();
@@ -128,11 +122,10 @@ static void test_a_core_without_pages_keeps_its_recent_slots(void **state)
     assert_int_equal(status().log_first, 21 - config.log_slots_max);
 }
 
-static void test_tables_that_no_machine_holds_are_not_asked_for(void **state)
+static void test_tables_that_no_machine_holds_are_not_asked_for(void **)
 {
     struct decree_paxos *huge = NULL;
 
-    (void)state;
     config.log_slots_max = 1u << 31;
     assert_int_equal(paxos_open_in(&huge, &config, false, &pages), DECREE_NOMEM);
     assert_int_equal(blocks, 0);
@@ -148,9 +141,8 @@ static uint64_t slots_kept(void)
     return status().decided + 1 - status().log_first;
 }
 
-static void test_a_log_touches_only_as_much_memory_as_its_kind_of_core_needs(void **state)
+static void test_a_log_touches_only_as_much_memory_as_its_kind_of_core_needs(void **)
 {
-    (void)state;
     config.log_slots_max = 1024;
     reopen(NULL);
     boot();
@@ -170,11 +162,10 @@ static void test_a_log_touches_only_as_much_memory_as_its_kind_of_core_needs(voi
     assert_int_equal(slots_kept(), 32);
 }
 
-static void test_a_core_lets_go_of_all_values_when_it_rests_or_closes(void **state)
+static void test_a_core_lets_go_of_all_values_when_it_rests_or_closes(void **)
 {
     struct decree_pvalue pvalue = command_in(1);
 
-    (void)state;
     pvalue.command.value = keep(decree_value_copy("v", 1));
     reopen(&pages);
     boot();
@@ -193,9 +184,8 @@ static void test_a_core_lets_go_of_all_values_when_it_rests_or_closes(void **sta
     assert_int_equal(blocks, 0);
 }
 
-static void test_a_leader_with_an_open_slot_is_not_calm_but_a_follower_is(void **state)
+static void test_a_leader_with_an_open_slot_is_not_calm_but_a_follower_is(void **)
 {
-    (void)state;
     vote_for(command_in(1));
     take();
     assert_false(paxos_is_calm(core));

@@ -57,11 +57,10 @@ static int load(void)
     return TRY(LOAD, .u.load = {snapshot.bytes, snapshot.size});
 }
 
-static void test_each_flipped_bit_and_each_truncation_is_noticed(void **state)
+static void test_each_flipped_bit_and_each_truncation_is_noticed(void **)
 {
     decree_slot slot = 0;
 
-    (void)state;
     learn(command_in(1));
     save_and_forget();
     for (size_t bit = 0; bit < 8 * snapshot.size; bit++) {
@@ -79,7 +78,7 @@ static void test_each_flipped_bit_and_each_truncation_is_noticed(void **state)
     assert_int_equal(slot, 1);
 }
 
-static void test_a_snapshot_with_an_impossible_field_changes_nothing(void **state)
+static void test_a_snapshot_with_an_impossible_field_changes_nothing(void **)
 {
     static const struct {
         size_t at;
@@ -94,7 +93,6 @@ static void test_a_snapshot_with_an_impossible_field_changes_nothing(void **stat
                   {AT_CONFIGURATION_SIZE, 1},
                   {AT_CONFIGURATION + 16, 1} /* a prepare quorum of 1 */};
 
-    (void)state;
     learn(first_change(1));
     save_and_forget();
     lead();
@@ -114,12 +112,10 @@ static void test_a_snapshot_with_an_impossible_field_changes_nothing(void **stat
     assert_int_equal(paxos_configured_ballot(core).node, 2);
 }
 
-static void test_a_snapshot_without_a_configuration_keeps_the_members_and_skips_strangers(
-    void **state)
+static void test_a_snapshot_without_a_configuration_keeps_the_members_and_skips_strangers(void **)
 {
     struct decree_pvalue again = command_in(1);
 
-    (void)state;
     learn(again);
     save_and_forget();
     snapshot.size = AT_TAIL + 12;
@@ -135,18 +131,16 @@ static void test_a_snapshot_without_a_configuration_keeps_the_members_and_skips_
     assert_null(effects.decisions[0].command.value);
 }
 
-static void test_an_empty_snapshot_is_loaded_only_before_the_start(void **state)
+static void test_an_empty_snapshot_is_loaded_only_before_the_start(void **)
 {
-    (void)state;
     save_and_forget();
     assert_int_equal(load(), DECREE_MISUSE);
     reopen(NULL);
     assert_int_equal(load(), 0);
 }
 
-static void test_a_load_waits_for_room_and_ends_phase_1(void **state)
+static void test_a_load_waits_for_room_and_ends_phase_1(void **)
 {
-    (void)state;
     learn(command_in(1));
     save_and_forget();
     campaign();
@@ -158,9 +152,8 @@ static void test_a_load_waits_for_room_and_ends_phase_1(void **state)
     assert_false(status().leading);
 }
 
-static void test_a_guest_takes_even_the_first_members_from_a_snapshot(void **state)
+static void test_a_guest_takes_even_the_first_members_from_a_snapshot(void **)
 {
-    (void)state;
     learn(command_in(1));
     config.self = 4;
     config.member_count = 2;
@@ -170,11 +163,10 @@ static void test_a_guest_takes_even_the_first_members_from_a_snapshot(void **sta
     assert_int_equal(status().decided, 1);
 }
 
-static void test_a_snapshot_of_the_present_configuration_keeps_it(void **state)
+static void test_a_snapshot_of_the_present_configuration_keeps_it(void **)
 {
     struct decree_pvalue change = first_change(1);
 
-    (void)state;
     learn(change);
     take();
     learn(command_in(2));
@@ -186,9 +178,8 @@ static void test_a_snapshot_of_the_present_configuration_keeps_it(void **state)
     assert_ptr_equal(core->configuration, change.command.value);
 }
 
-static void test_a_change_that_a_snapshot_has_overtaken_has_no_effect(void **state)
+static void test_a_change_that_a_snapshot_has_overtaken_has_no_effect(void **)
 {
-    (void)state;
     learn(first_change(1));
     save_and_forget();
     learn(command_in(1));
@@ -200,11 +191,10 @@ static void test_a_change_that_a_snapshot_has_overtaken_has_no_effect(void **sta
     assert_int_equal(members().count, 3);
 }
 
-static void test_a_snapshot_that_lacks_an_applied_command_completes_no_proposal_twice(void **state)
+static void test_a_snapshot_that_lacks_an_applied_command_completes_no_proposal_twice(void **)
 {
     struct decree_pvalue second = alone_pvalue(alone_ballot(1, 2), 1, 1);
 
-    (void)state;
     learn(command_in(1));
     learn(command_in(2));
     save_and_forget();
@@ -220,11 +210,10 @@ static void test_a_snapshot_that_lacks_an_applied_command_completes_no_proposal_
     assert_false(decree_paxos_is_open(core, 2));
 }
 
-static void test_decisions_beyond_a_snapshot_are_still_delivered(void **state)
+static void test_decisions_beyond_a_snapshot_are_still_delivered(void **)
 {
     const decree_slot saved = OUTBOX_DECISIONS_MAX + 1;
 
-    (void)state;
     config.log_slots_max = 4 * OUTBOX_DECISIONS_MAX;
     save_and_forget();
     rewrite(AT_SLOT, (uint32_t)saved);
@@ -240,9 +229,8 @@ static void test_decisions_beyond_a_snapshot_are_still_delivered(void **state)
     assert_int_equal(core->log.settled, saved + 1);
 }
 
-static void test_a_vote_that_a_snapshot_covers_still_restores_its_promise(void **state)
+static void test_a_vote_that_a_snapshot_covers_still_restores_its_promise(void **)
 {
-    (void)state;
     learn(command_in(1));
     save_and_forget();
     reopen(NULL);
@@ -254,9 +242,8 @@ static void test_a_vote_that_a_snapshot_covers_still_restores_its_promise(void *
     assert_null(paxos_vote(core, 1));
 }
 
-static void test_a_rewrite_has_the_votes_and_not_the_gaps(void **state)
+static void test_a_rewrite_has_the_votes_and_not_the_gaps(void **)
 {
-    (void)state;
     vote_for(command_in(2));
     take();
     STEP(REWRITE);
@@ -273,7 +260,7 @@ static void rewrite_u64(size_t at, uint64_t number)
     rewrite(at + 4, (uint32_t)(number >> 32));
 }
 
-static void test_each_number_of_a_snapshot_may_reach_its_limit(void **state)
+static void test_each_number_of_a_snapshot_may_reach_its_limit(void **)
 {
     static const struct {
         size_t at;
@@ -282,7 +269,6 @@ static void test_each_number_of_a_snapshot_may_reach_its_limit(void **state)
         {AT_SLOT, INT64_MAX}, {AT_FIRST_INCARNATION, INT64_MAX / 2}, {AT_TAIL, INT64_MAX}};
     decree_slot slot;
 
-    (void)state;
     learn(first_change(1));
     save_and_forget();
     for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++) {
@@ -294,12 +280,11 @@ static void test_each_number_of_a_snapshot_may_reach_its_limit(void **state)
     }
 }
 
-static void test_a_member_finds_its_own_entry_at_any_place(void **state)
+static void test_a_member_finds_its_own_entry_at_any_place(void **)
 {
     const size_t entry_bytes = (AT_TAIL - AT_FIRST_ID) / 3;
     decree_slot slot;
 
-    (void)state;
     save_and_forget();
     for (config.self = 1; config.self <= 3; config.self++) {
         reopen(NULL);
@@ -319,9 +304,8 @@ static void test_a_member_finds_its_own_entry_at_any_place(void **state)
     }
 }
 
-static void test_a_guest_that_has_loaded_a_snapshot_asks_for_what_follows(void **state)
+static void test_a_guest_that_has_loaded_a_snapshot_asks_for_what_follows(void **)
 {
-    (void)state;
     learn(command_in(1));
     config.self = 4;
     save_and_forget();
@@ -331,9 +315,8 @@ static void test_a_guest_that_has_loaded_a_snapshot_asks_for_what_follows(void *
     assert_int_equal(sent_to(2, DECREE_CATCH_UP)->slot, 2);
 }
 
-static void test_a_snapshot_answers_the_question_for_missing_slots(void **state)
+static void test_a_snapshot_answers_the_question_for_missing_slots(void **)
 {
-    (void)state;
     learn(command_in(1));
     save_and_forget();
     RECEIVE(2, HEARTBEAT, .decided = 2);

@@ -24,10 +24,8 @@ static decree_node_id follower(uint32_t number)
     return (leader - 1 + number) % NODES + 1;
 }
 
-static void lose_commands(void *context, decree_node_id from, const struct decree_effects *effects)
+static void lose_commands(void *, decree_node_id from, const struct decree_effects *)
 {
-    (void)context;
-    (void)effects;
     for (decree_node_id to = 1; from == leader && to <= NODES; to++) {
         const struct cores_link *link = &cores.links[from - 1][to - 1];
 
@@ -38,9 +36,8 @@ static void lose_commands(void *context, decree_node_id from, const struct decre
 }
 
 /* The cluster first decides more slots than a log holds, as any cluster in use has done. */
-static int begin(void **state)
+static int begin(void **)
 {
-    (void)state;
     cores_init(&cores, NODES,
                &(struct decree_config){
                    .log_slots_max = LOG_SLOTS, .proposals_max = 64, .reads_max = 64, .seed = 1});
@@ -58,9 +55,8 @@ static int begin(void **state)
     return 0;
 }
 
-static int end(void **state)
+static int end(void **)
 {
-    (void)state;
     assert_string_equal(cores.failure, "");
     cores_release(&cores);
     return 0;
@@ -73,11 +69,10 @@ static bool leads_after(uint64_t duration_ns)
     return cores_leader(&cores) == leader;
 }
 
-static void test_it_gives_way_after_five_seconds_and_rests_for_a_minute(void **state)
+static void test_it_gives_way_after_five_seconds_and_rests_for_a_minute(void **)
 {
     const struct decree_paxos *peer = cores_node(&cores, follower(1))->core;
 
-    (void)state;
     assert_int_equal(cores_propose(&cores, leader, "stuck"), 0);
     assert_true(leads_after(9 * SECOND / 2));
     assert_false(paxos_has_given_way(peer, leader));
@@ -90,9 +85,8 @@ static void test_it_gives_way_after_five_seconds_and_rests_for_a_minute(void **s
     assert_false(paxos_has_given_way(peer, leader));
 }
 
-static void test_its_wait_counts_only_while_the_others_could_decide(void **state)
+static void test_its_wait_counts_only_while_the_others_could_decide(void **)
 {
-    (void)state;
     cores_crash(&cores, follower(1), 0);
     cores_crash(&cores, follower(2), 0);
     assert_true(leads_after(2 * SECOND));
@@ -105,11 +99,10 @@ static void test_its_wait_counts_only_while_the_others_could_decide(void **state
 
 /* A follower's heartbeat names its leader's ballot and its own last decided slot. But the follower
  * may have learned that slot from a peer, with the command of a higher ballot. */
-static void test_the_heartbeat_of_a_follower_decides_no_vote(void **state)
+static void test_the_heartbeat_of_a_follower_decides_no_vote(void **)
 {
     const struct decree_status before = cores_status(&cores, follower(1));
 
-    (void)state;
     is_deaf[follower(1)] = false;
     assert_int_equal(cores_propose(&cores, leader, "never chosen"), 0);
     cores_drain(&cores);

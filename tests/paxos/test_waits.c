@@ -40,9 +40,8 @@ static void receive_p1a(void)
 
 /* ---- followers ---- */
 
-static void test_a_leader_is_heard_directly_for_less_than_the_timeout(void **state)
+static void test_a_leader_is_heard_directly_for_less_than_the_timeout(void **)
 {
-    (void)state;
     follow();
     pass(999);
     hear_of_leader(3, 0);
@@ -53,11 +52,10 @@ static void test_a_leader_is_heard_directly_for_less_than_the_timeout(void **sta
     assert_in_range(due_in(TIMER_SCOUT), 999, 1099);
 }
 
-static void test_only_later_news_of_a_leader_counts(void **state)
+static void test_only_later_news_of_a_leader_counts(void **)
 {
     static const decree_node_id four[] = {1, 2, 3, 4};
 
-    (void)state;
     config.member_count = 4;
     config.members = four;
     reopen(NULL);
@@ -73,9 +71,8 @@ static void test_only_later_news_of_a_leader_counts(void **state)
     assert_int_equal(route(), 4);
 }
 
-static void test_news_of_a_new_leader_replaces_all_news_of_the_old_one(void **state)
+static void test_news_of_a_new_leader_replaces_all_news_of_the_old_one(void **)
 {
-    (void)state;
     follow();
     RECEIVE(3, HEARTBEAT, .ballot = {2, 2}, .age_ns = 500 * ALONE_MS);
     assert_int_equal(route(), 3);
@@ -83,9 +80,8 @@ static void test_news_of_a_new_leader_replaces_all_news_of_the_old_one(void **st
     assert_int_equal(route(), 0);
 }
 
-static void test_a_lost_leader_returns_only_with_news_from_after_the_loss(void **state)
+static void test_a_lost_leader_returns_only_with_news_from_after_the_loss(void **)
 {
-    (void)state;
     follow();
     STEP(UNREACHABLE, .u.unreachable = 2);
     pass(10);
@@ -95,9 +91,8 @@ static void test_a_lost_leader_returns_only_with_news_from_after_the_loss(void *
     assert_int_equal(status().leader, 2);
 }
 
-static void test_a_repeated_answer_shows_no_life(void **state)
+static void test_a_repeated_answer_shows_no_life(void **)
 {
-    (void)state;
     reach_quorum();
     pass(999);
     reach_quorum();
@@ -106,9 +101,8 @@ static void test_a_repeated_answer_shows_no_life(void **state)
     assert_false(status().quorum_connected);
 }
 
-static void test_a_heartbeat_spares_the_wait_for_another_for_less_than_the_timeout(void **state)
+static void test_a_heartbeat_spares_the_wait_for_another_for_less_than_the_timeout(void **)
 {
-    (void)state;
     for (uint64_t age_ms = 999; age_ms <= 1000; age_ms++) {
         RECEIVE(2, HEARTBEAT);
         wake_after(age_ms);
@@ -118,9 +112,8 @@ static void test_a_heartbeat_spares_the_wait_for_another_for_less_than_the_timeo
     }
 }
 
-static void test_a_detour_needs_a_member_that_has_lately_named_the_leader(void **state)
+static void test_a_detour_needs_a_member_that_has_lately_named_the_leader(void **)
 {
-    (void)state;
     follow();
     RECEIVE(3, HEARTBEAT);
     assert_int_equal(election_detour(&core->election, &core->outbox), 0);
@@ -132,9 +125,8 @@ static void test_a_detour_needs_a_member_that_has_lately_named_the_leader(void *
     }
 }
 
-static void test_retries_alternate_with_a_detour_and_a_new_leader_is_asked_directly(void **state)
+static void test_retries_alternate_with_a_detour_and_a_new_leader_is_asked_directly(void **)
 {
-    (void)state;
     propose();
     for (uint32_t i = 0; i < 4; i++) {
         follow();
@@ -150,11 +142,10 @@ static void test_retries_alternate_with_a_detour_and_a_new_leader_is_asked_direc
     assert_int_equal(due_in(TIMER_PROPOSE), 300);
 }
 
-static void test_reads_are_repeated_ever_later_until_one_is_answered(void **state)
+static void test_reads_are_repeated_ever_later_until_one_is_answered(void **)
 {
     uint64_t batch = 0;
 
-    (void)state;
     STEP(READ, .u.read = 7);
     for (uint32_t i = 0; i <= READS_DOUBLINGS_MAX + 1; i++) {
         uint64_t least_ms = UINT64_C(300) << (i < READS_DOUBLINGS_MAX ? i : READS_DOUBLINGS_MAX);
@@ -174,11 +165,10 @@ static void test_reads_are_repeated_ever_later_until_one_is_answered(void **stat
     assert_int_equal(due_in(TIMER_READ), 300);
 }
 
-static void test_a_later_read_has_its_own_time_and_an_idle_core_no_timer(void **state)
+static void test_a_later_read_has_its_own_time_and_an_idle_core_no_timer(void **)
 {
     uint64_t batch;
 
-    (void)state;
     follow();
     STEP(READ, .u.read = 7);
     take();
@@ -195,11 +185,10 @@ static void test_a_later_read_has_its_own_time_and_an_idle_core_no_timer(void **
     assert_true(is_off(TIMER_READ));
 }
 
-static void test_questions_for_missing_slots_slow_down_and_recover(void **state)
+static void test_questions_for_missing_slots_slow_down_and_recover(void **)
 {
     static const uint64_t waits_ms[] = {25, 100, 100, 100, 200, 400, 800, 1600, 3200, 3200};
 
-    (void)state;
     RECEIVE(2, HEARTBEAT, .decided = 2);
     for (size_t i = 0; i < sizeof(waits_ms) / sizeof(*waits_ms); i++) {
         assert_int_equal(due_in(TIMER_CATCH_UP), waits_ms[i]);
@@ -216,9 +205,8 @@ static void test_questions_for_missing_slots_slow_down_and_recover(void **state)
     assert_int_equal(due_in(TIMER_CATCH_UP), 800);
 }
 
-static void test_a_slot_that_comes_by_itself_ends_the_question_for_it(void **state)
+static void test_a_slot_that_comes_by_itself_ends_the_question_for_it(void **)
 {
-    (void)state;
     vote_for(command_in(1));
     RECEIVE(3, HEARTBEAT, .decided = 2);
     wake_after(25);
@@ -231,9 +219,8 @@ static void test_a_slot_that_comes_by_itself_ends_the_question_for_it(void **sta
 
 /* ---- candidates ---- */
 
-static void test_a_candidate_gets_its_time_and_those_who_wait_keep_their_offsets(void **state)
+static void test_a_candidate_gets_its_time_and_those_who_wait_keep_their_offsets(void **)
 {
-    (void)state;
     config.suspect_after_ns = 550 * ALONE_MS;
     reopen(NULL);
     boot();
@@ -250,9 +237,8 @@ static void test_a_candidate_gets_its_time_and_those_who_wait_keep_their_offsets
     assert_int_equal(due_in(TIMER_SCOUT), 550);
 }
 
-static void test_only_a_wait_that_has_run_out_makes_the_next_one_longer(void **state)
+static void test_only_a_wait_that_has_run_out_makes_the_next_one_longer(void **)
 {
-    (void)state;
     config.suspect_after_ns = 10000 * ALONE_MS;
     reopen(NULL);
     boot();
@@ -271,9 +257,8 @@ static void test_only_a_wait_that_has_run_out_makes_the_next_one_longer(void **s
     assert_int_equal(core->election.yield_ns, 600 * ALONE_MS);
 }
 
-static void test_a_follower_that_loses_its_leader_still_waits_for_the_candidate(void **state)
+static void test_a_follower_that_loses_its_leader_still_waits_for_the_candidate(void **)
 {
-    (void)state;
     follow();
     receive_p1a();
     pass(100);
@@ -281,9 +266,8 @@ static void test_a_follower_that_loses_its_leader_still_waits_for_the_candidate(
     assert_in_range(due_in(TIMER_SCOUT), 200, 300);
 }
 
-static void test_the_back_off_ends_at_the_timeout_and_a_win_resets_it(void **state)
+static void test_the_back_off_ends_at_the_timeout_and_a_win_resets_it(void **)
 {
-    (void)state;
     config.suspect_after_ns = 800 * ALONE_MS;
     reopen(NULL);
     boot();
@@ -298,11 +282,10 @@ static void test_the_back_off_ends_at_the_timeout_and_a_win_resets_it(void **sta
     assert_in_range(due_in(TIMER_SCOUT), 100, 300);
 }
 
-static void test_phase_1_gets_more_time_after_each_defeat_and_each_page(void **state)
+static void test_phase_1_gets_more_time_after_each_defeat_and_each_page(void **)
 {
     struct decree_pvalue vote = command_in(1);
 
-    (void)state;
     campaign();
     wake_after(1000);
     assert_int_equal(sent_to(2, DECREE_P1A)->count, 1);
@@ -319,9 +302,8 @@ static void test_phase_1_gets_more_time_after_each_defeat_and_each_page(void **s
     assert_false(core->scout.running);
 }
 
-static void test_a_slow_disk_delays_the_first_retry_of_phase_1(void **state)
+static void test_a_slow_disk_delays_the_first_retry_of_phase_1(void **)
 {
-    (void)state;
     reach_quorum();
     STEP(CAMPAIGN);
     assert_true(is_off(TIMER_SCOUT));
@@ -332,9 +314,8 @@ static void test_a_slow_disk_delays_the_first_retry_of_phase_1(void **state)
     assert_int_equal(due_in(TIMER_PREPARE), 100);
 }
 
-static void test_a_ballot_is_above_every_round_that_was_heard_of(void **state)
+static void test_a_ballot_is_above_every_round_that_was_heard_of(void **)
 {
-    (void)state;
     RECEIVE(3, HEARTBEAT, .ballot = {7, 1});
     campaign();
     assert_int_equal(status().promised.round, 8);
@@ -357,9 +338,8 @@ static bool scouts_after(uint64_t ms)
     return core->scout.running;
 }
 
-static void test_reluctance_begins_anew_when_the_quorum_or_a_leader_was_lost(void **state)
+static void test_reluctance_begins_anew_when_the_quorum_or_a_leader_was_lost(void **)
 {
-    (void)state;
     paxos_set_reluctance(core, 500 * ALONE_MS);
     reach_quorum();
     assert_false(scouts_after(100));
@@ -375,9 +355,8 @@ static void test_reluctance_begins_anew_when_the_quorum_or_a_leader_was_lost(voi
 
 /* ---- leaders ---- */
 
-static void test_a_leader_behind_a_gap_resigns_a_timeout_after_its_last_progress(void **state)
+static void test_a_leader_behind_a_gap_resigns_a_timeout_after_its_last_progress(void **)
 {
-    (void)state;
     for (int has_progress = 0; has_progress <= 1; has_progress++) {
         reopen(NULL);
         boot();
@@ -395,9 +374,8 @@ static void test_a_leader_behind_a_gap_resigns_a_timeout_after_its_last_progress
     }
 }
 
-static void test_a_leader_resigns_when_its_journal_is_silent_for_more_than_the_timeout(void **state)
+static void test_a_leader_resigns_when_its_journal_is_silent_for_more_than_the_timeout(void **)
 {
-    (void)state;
     lead();
     propose();
     take();
@@ -407,9 +385,8 @@ static void test_a_leader_resigns_when_its_journal_is_silent_for_more_than_the_t
     assert_false(core->leader.active);
 }
 
-static void test_a_p2a_announces_the_decisions_and_nothing_repeats_that(void **state)
+static void test_a_p2a_announces_the_decisions_and_nothing_repeats_that(void **)
 {
-    (void)state;
     lead();
     for (decree_slot slot = 1; slot <= 3; slot++) {
         propose();
@@ -423,10 +400,8 @@ static void test_a_p2a_announces_the_decisions_and_nothing_repeats_that(void **s
     }
 }
 
-static void test_only_a_p2a_beyond_the_followers_window_needs_an_announcement_before_it(
-    void **state)
+static void test_only_a_p2a_beyond_the_followers_window_needs_an_announcement_before_it(void **)
 {
-    (void)state;
     for (uint32_t count = 7; count <= 8; count++) {
         reopen(NULL);
         boot();
@@ -441,9 +416,8 @@ static void test_only_a_p2a_beyond_the_followers_window_needs_an_announcement_be
     }
 }
 
-static void test_a_prompt_leader_counts_proposals_as_quick_up_to_its_wait(void **state)
+static void test_a_prompt_leader_counts_proposals_as_quick_up_to_its_wait(void **)
 {
-    (void)state;
     config.heartbeat_every_ns = 128 * ALONE_MS; /* An announcement waits for 2 ms. */
     reopen(NULL);
     paxos_announce_promptly(core);
@@ -458,9 +432,8 @@ static void test_a_prompt_leader_counts_proposals_as_quick_up_to_its_wait(void *
     }
 }
 
-static void test_a_new_ballot_inherits_no_wait_of_the_commander(void **state)
+static void test_a_new_ballot_inherits_no_wait_of_the_commander(void **)
 {
-    (void)state;
     lead();
     receive_proposal(command_in(1));
     persist();
@@ -480,11 +453,10 @@ static void test_a_new_ballot_inherits_no_wait_of_the_commander(void **state)
 
 /* ---- changes of members ---- */
 
-static void test_what_was_heard_of_a_member_follows_it_to_its_new_index(void **state)
+static void test_what_was_heard_of_a_member_follows_it_to_its_new_index(void **)
 {
     uint64_t round = core->election.round;
 
-    (void)state;
     follow();
     RECEIVE(3, HEARTBEAT, .ballot = {1, 2}, .round = 9);
     RECEIVE(3, HEARTBEAT_ACK, .round = round, .count = ACK_HAS_GIVEN_WAY);
@@ -521,9 +493,8 @@ static decree_node_id named_after(uint64_t ms)
     return sent_to(4, DECREE_HEARTBEAT)->ballot.node;
 }
 
-static void test_a_leader_that_succeeds_itself_claims_its_old_ballot_only_for_a_while(void **state)
+static void test_a_leader_that_succeeds_itself_claims_its_old_ballot_only_for_a_while(void **)
 {
-    (void)state;
     end_ballot_by_change();
     assert_int_equal(named_after(900), 1);
     assert_int_equal(named_after(100), 0);
@@ -550,9 +521,8 @@ static void test_a_leader_that_succeeds_itself_claims_its_old_ballot_only_for_a_
     assert_int_equal(named_after(100), 0);
 }
 
-static void test_a_new_ballot_owes_no_announcement_of_the_old_one(void **state)
+static void test_a_new_ballot_owes_no_announcement_of_the_old_one(void **)
 {
-    (void)state;
     follow();
     lead();
     receive_proposal(command_in(1));

@@ -16,9 +16,8 @@
 static struct cores cores;
 static decree_node_id leader;
 
-static int begin(void **state)
+static int begin(void **)
 {
-    (void)state;
     cores_init(&cores, NODES,
                &(struct decree_config){
                    .log_slots_max = 2 * WINDOW, .proposals_max = 64, .reads_max = 64, .seed = 1});
@@ -29,9 +28,8 @@ static int begin(void **state)
     return 0;
 }
 
-static int end(void **state)
+static int end(void **)
 {
-    (void)state;
     assert_string_equal(cores.failure, "");
     cores_release(&cores);
     return 0;
@@ -43,9 +41,8 @@ static void propose(uint32_t count)
         assert_int_equal(cores_propose(&cores, leader, "command"), 0);
 }
 
-static void test_a_full_window_moves_without_a_timeout(void **state)
+static void test_a_full_window_moves_without_a_timeout(void **)
 {
-    (void)state;
     propose(5 * WINDOW);
     cores_drain(&cores);
     assert_int_equal(cores_status(&cores, leader).decided, 5 * WINDOW);
@@ -68,11 +65,10 @@ static int offer(decree_node_id to, uint32_t place)
     return cores_offer(&cores, to, &event);
 }
 
-static void test_a_follower_asks_for_a_take_if_that_makes_room_for_a_vote(void **state)
+static void test_a_follower_asks_for_a_take_if_that_makes_room_for_a_vote(void **)
 {
     decree_node_id follower = leader % NODES + 1;
 
-    (void)state;
     propose(2 * WINDOW);
     deliver_all(leader, follower);
     assert_int_equal(cores_persist(&cores, follower, 0), 0);

@@ -155,9 +155,8 @@ static bool is_accepted(const char *entries)
     return is_whole;
 }
 
-static void test_a_right_sum_excuses_no_wrong_entry(void **state)
+static void test_a_right_sum_excuses_no_wrong_entry(void **)
 {
-    (void)state;
     assert_true(is_accepted("k21 v21 v30 n51 d60 l70 k12 v11"));
     assert_false(is_accepted("k11 v21 v21")); /* Versions must rise. */
     assert_false(is_accepted("k11 v21 v11"));

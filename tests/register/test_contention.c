@@ -28,12 +28,11 @@ struct story {
     bool repeats_early; /* each request is sent again before its answer comes */
 };
 
-static void count_prepares(void *context, decree_node_id node,
+static void count_prepares(void *context, decree_node_id,
                            const struct decree_register_effects *effects)
 {
     struct story *story = context;
 
-    (void)node;
     for (uint32_t i = 0; i < effects->message_count; i++)
         story->prepares += effects->messages[i].type == DECREE_REGISTER_PREPARE;
 }

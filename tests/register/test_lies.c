@@ -276,15 +276,13 @@ static void run_seeds(void (*run)(struct lies *lies))
     assert_true(results / LIE_SEEDS >= 10); /* The lies have not kept the cores from working. */
 }
 
-static void the_log_runs_on_among_liars(void **state)
+static void the_log_runs_on_among_liars(void **)
 {
-    (void)state;
     run_seeds(run_log);
 }
 
-static void the_registers_run_on_among_liars(void **state)
+static void the_registers_run_on_among_liars(void **)
 {
-    (void)state;
     run_seeds(run_registers);
 }
 

@@ -351,11 +351,10 @@ static void test_a_version_that_is_damaged_everywhere_gets_no_second_value(void 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_bed, close_bed)
 
 /* Each of these sets leaves a blank behind the version before it. */
-static void test_a_blank_is_no_kept_version(void **state)
+static void test_a_blank_is_no_kept_version(void **)
 {
     static struct bed bed;
 
-    (void)state;
     bed_init(&bed, 3, &(struct decree_registers_config){.seed = 1, .keep_versions = 4});
     bed.upgraded = true;
     bed_start_all(&bed);

@@ -90,13 +90,12 @@ static void assert_versions(const struct bed *bed, uint32_t keys, uint32_t versi
     }
 }
 
-static void assert_bounded(void *context, decree_node_id node,
+static void assert_bounded(void *context, decree_node_id,
                            const struct decree_register_effects *effects)
 {
     const struct bed *bed = context;
     uint32_t prepares = 0;
 
-    (void)node;
     assert_true(effects->record_count <= 2048);
     for (uint32_t i = 0; i < effects->message_count; i++)
         prepares += effects->messages[i].type == DECREE_REGISTER_PREPARE;

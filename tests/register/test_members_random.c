@@ -92,10 +92,8 @@ static void check_answer(struct run *run, const struct decree_register_answer *a
         key->latest = version;
 }
 
-static void on_effects(void *context, decree_node_id node,
-                       const struct decree_register_effects *effects)
+static void on_effects(void *context, decree_node_id, const struct decree_register_effects *effects)
 {
-    (void)node;
     for (uint32_t i = 0; i < effects->answer_count; i++)
         check_answer(context, &effects->answers[i]);
 }
@@ -348,15 +346,13 @@ static void play_all(bool runs)
     assert_true(moves > seeds && repairs > seeds);
 }
 
-static void test_moves_and_repairs_keep_all_versions(void **state)
+static void test_moves_and_repairs_keep_all_versions(void **)
 {
-    (void)state;
     play_all(false);
 }
 
-static void test_moves_and_repairs_keep_all_runs(void **state)
+static void test_moves_and_repairs_keep_all_runs(void **)
 {
-    (void)state;
     play_all(true);
 }
 

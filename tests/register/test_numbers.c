@@ -100,7 +100,7 @@ static void late_rounds_last_for_a_century(void **state)
 }
 
 /* A record cannot hold the version after this one. */
-static void test_an_outsider_cannot_use_up_the_versions(void **state)
+static void test_an_outsider_cannot_use_up_the_versions(void **)
 {
     static struct bed bed;
     struct decree_register_message accept = {.type = DECREE_REGISTER_ACCEPT,
@@ -110,7 +110,6 @@ static void test_an_outsider_cannot_use_up_the_versions(void **state)
                                              .ballot = {1, DECREE_REGISTER_OUTSIDER | 1},
                                              .value = decree_value_copy("o", 1)};
 
-    (void)state;
     bed_init(&bed, 1, &(struct decree_registers_config){.seed = 1});
     bed_start_all(&bed);
     bed_send(&bed, &accept);

@@ -194,14 +194,13 @@ static void tell(struct bed *bed, enum decree_register_message_type type, uint64
 /* While the rewrite has copied only some of a key's versions, version 13 is chosen, and the
  * versions before it are compacted. The records of that decision and compaction refer to the
  * vote for version 13, which the rewrite appends only later. */
-static void test_a_compaction_between_two_slices_is_kept(void **state)
+static void test_a_compaction_between_two_slices_is_kept(void **)
 {
     static uint8_t bytes[LARGE_BYTES];
     struct decree_value *value = decree_value_copy(bytes, sizeof(bytes));
     struct bed *bed = open_bed(3, 0);
     struct rewriting rewriting;
 
-    (void)state;
     assert_int_equal(bed_start(bed, 1), 0);
     for (uint64_t version = 1; version <= 13; version++) {
         tell(bed, DECREE_REGISTER_ACCEPT, version, value);
@@ -220,7 +219,7 @@ static void test_a_compaction_between_two_slices_is_kept(void **state)
 }
 
 /* Promises and votes share the journal, and must not wait for the whole rewrite. */
-static void test_a_slice_waits_for_the_one_before(void **state)
+static void test_a_slice_waits_for_the_one_before(void **)
 {
     static uint8_t bytes[LARGE_BYTES];
     struct decree_value *value = decree_value_copy(bytes, sizeof(bytes));
@@ -228,7 +227,6 @@ static void test_a_slice_waits_for_the_one_before(void **state)
     struct rewriting rewriting;
     uint64_t records;
 
-    (void)state;
     assert_int_equal(bed_start(bed, 1), 0);
     for (uint64_t version = 1; version <= 13; version++)
         tell(bed, DECREE_REGISTER_ACCEPT, version, value);
@@ -276,9 +274,8 @@ static bool answers_during_rewrite(bool is_second)
 }
 
 /* Versions that keep_versions has dropped have no record of that before the first rewrite. */
-static void test_an_answer_waits_for_the_rewrite_that_records_a_compaction(void **state)
+static void test_an_answer_waits_for_the_rewrite_that_records_a_compaction(void **)
 {
-    (void)state;
     assert_false(answers_during_rewrite(false));
     assert_true(answers_during_rewrite(true));
 }
@@ -407,11 +404,10 @@ static void check_agreement(const struct bed *bed)
     }
 }
 
-static void test_random_operations_between_the_slices(void **state)
+static void test_random_operations_between_the_slices(void **)
 {
     uint32_t cuts = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= 120; seed++) {
         struct bed *bed = open_bed(3, seed % 3 == 0 ? 0 : 1 + seed % 5);
         struct rewriting rewriting = {.under_way = false};
@@ -454,15 +450,13 @@ static void rewrite_beside_a_writer(uint64_t keep_versions)
     close_bed(bed);
 }
 
-static void test_a_rewrite_ends_while_a_key_grows(void **state)
+static void test_a_rewrite_ends_while_a_key_grows(void **)
 {
-    (void)state;
     rewrite_beside_a_writer(0);
 }
 
-static void test_a_rewrite_ends_while_a_key_drops_versions(void **state)
+static void test_a_rewrite_ends_while_a_key_drops_versions(void **)
 {
-    (void)state;
     rewrite_beside_a_writer(1);
     rewrite_beside_a_writer(3);
 }

@@ -31,13 +31,12 @@ static uint64_t flood(const char *path, unsigned refusals)
     return log.dropped;
 }
 
-static void test_a_flood_is_counted_and_hides_no_change(void **state)
+static void test_a_flood_is_counted_and_hides_no_change(void **)
 {
     char path[] = "/tmp/decree-audit-XXXXXX", line[256] = "", count[64];
     FILE *file = fdopen(mkstemp(path), "r");
     unsigned dropped = (unsigned)flood(path, 20000), lines = 0;
 
-    (void)state;
     unlink(path);
     while (fgets(line, sizeof(line), file) != NULL)
         lines++;
@@ -47,9 +46,8 @@ static void test_a_flood_is_counted_and_hides_no_change(void **state)
     assert_non_null(strstr(line, count));
 }
 
-static void test_lines_for_a_full_disk_are_counted(void **state)
+static void test_lines_for_a_full_disk_are_counted(void **)
 {
-    (void)state;
     assert_int_equal(flood("/dev/full", 5), 6);
 }
 

@@ -78,10 +78,7 @@ static void world_open(uint32_t threads)
     auth_workers_start(&world.workers, &world.loop, &world.part, threads);
 }
 
-static void on_closed(void *context)
-{
-    (void)context;
-}
+static void on_closed(void *) {}
 
 static void world_close(void)
 {
@@ -91,9 +88,8 @@ static void world_close(void)
     assert_int_equal(uv_loop_close(&world.loop), 0);
 }
 
-static void test_a_flood_delays_and_loses_only_its_own_jobs(void **state)
+static void test_a_flood_delays_and_loses_only_its_own_jobs(void **)
 {
-    (void)state;
     world_open(1);
     for (unsigned i = 0; i < JOBS; i++)
         add_job(i, i == JOBS - 1, count_run);
@@ -109,9 +105,8 @@ static void test_a_flood_delays_and_loses_only_its_own_jobs(void **state)
     world_close();
 }
 
-static void test_a_client_at_the_host_of_a_flood_does_not_wait_for_all_of_it(void **state)
+static void test_a_client_at_the_host_of_a_flood_does_not_wait_for_all_of_it(void **)
 {
-    (void)state;
     world_open(1);
     for (unsigned i = 0; i <= 200; i++)
         add_job(i, 0, count_run);
@@ -123,9 +118,8 @@ static void test_a_client_at_the_host_of_a_flood_does_not_wait_for_all_of_it(voi
     world_close();
 }
 
-static void test_closing_does_not_wait_for_a_long_job(void **state)
+static void test_closing_does_not_wait_for_a_long_job(void **)
 {
-    (void)state;
     uv_sem_init(&running, 0);
     uv_sem_init(&released, 0);
     world_open(AUTH_WORKERS_MAX);

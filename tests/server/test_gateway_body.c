@@ -47,12 +47,9 @@ static void drop_wiped_body(struct http_call *call)
     client->body = NULL;
 }
 
-static void ask(struct gateway *gateway, struct http_call *call, const char *path,
-                const ProtobufCMethodDescriptor *descriptor, const uint8_t *message, size_t size)
+static void ask(struct gateway *, struct http_call *call, const char *,
+                const ProtobufCMethodDescriptor *, const uint8_t *message, size_t size)
 {
-    (void)gateway;
-    (void)path;
-    (void)descriptor;
     assert_int_equal(size, 8);
     assert_memory_equal(message, "\x12\x06secret", size);
     ((struct client *)call)->place = ++bed.asked;
@@ -100,9 +97,8 @@ static void finish(void)
     assert_int_equal(uv_loop_close(&bed.loop), 0);
 }
 
-static void large_bodies_share_one_thread_and_small_ones_need_none(void **state)
+static void large_bodies_share_one_thread_and_small_ones_need_none(void **)
 {
-    (void)state;
     begin();
     for (unsigned i = 0; i < 8; i++)
         assert_int_equal(post("a", 4097)->place, 0);
@@ -111,9 +107,8 @@ static void large_bodies_share_one_thread_and_small_ones_need_none(void **state)
     finish();
 }
 
-static void waiting_bodies_are_converted_together(void **state)
+static void waiting_bodies_are_converted_together(void **)
 {
-    (void)state;
     begin();
     for (unsigned i = 0; i < 8; i++)
         post("a", MIDDLING_BYTES);
@@ -123,11 +118,10 @@ static void waiting_bodies_are_converted_together(void **state)
     finish();
 }
 
-static void other_hosts_and_smaller_bodies_pass_a_greedy_client(void **state)
+static void other_hosts_and_smaller_bodies_pass_a_greedy_client(void **)
 {
     const struct client *other, *smaller;
 
-    (void)state;
     begin();
     for (unsigned i = 0; i < 8; i++)
         post("a", LARGE_BYTES);
@@ -138,20 +132,18 @@ static void other_hosts_and_smaller_bodies_pass_a_greedy_client(void **state)
     assert_in_range(smaller->place, 2, 3);
 }
 
-static void a_client_that_leaves_reaches_no_method(void **state)
+static void a_client_that_leaves_reaches_no_method(void **)
 {
-    (void)state;
     begin();
     for (unsigned i = 0; i < 5; i++)
         post("a", MIDDLING_BYTES)->has_left = i % 2 == 0;
     finish();
 }
 
-static void abandoned_bodies_do_not_pile_up(void **state)
+static void abandoned_bodies_do_not_pile_up(void **)
 {
     unsigned kept = 0;
 
-    (void)state;
     begin();
     for (unsigned i = 0; i < CLIENTS_MAX; i++)
         post("a", LARGE_BYTES)->has_left = true;
@@ -161,9 +153,8 @@ static void abandoned_bodies_do_not_pile_up(void **state)
     assert_in_range(kept, 1, 5);
 }
 
-static void a_gateway_that_never_served_can_be_released(void **state)
+static void a_gateway_that_never_served_can_be_released(void **)
 {
-    (void)state;
     gateway_release(&(struct gateway){0});
 }
 

@@ -13,13 +13,12 @@
 
 #define CALLS 20u
 
-static bool resume_without_client(struct http_call *call)
+static bool resume_without_client(struct http_call *)
 {
-    (void)call;
     return false;
 }
 
-static void conversions_wait_for_their_turn(void **state)
+static void conversions_wait_for_their_turn(void **)
 {
     static const struct http_carrier carrier = {.resume = resume_without_client};
     struct http_call calls[CALLS];
@@ -27,7 +26,6 @@ static void conversions_wait_for_their_turn(void **state)
     uv_loop_t loop;
     unsigned running;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     gateway_init(&gateway, &loop, NULL, NULL);
     for (unsigned i = 0; i < CALLS; i++) {

@@ -80,11 +80,10 @@ static struct byte_buffer convert(const uint8_t *message, size_t size, struct pr
     return json;
 }
 
-static void pieces_give_the_json_of_the_whole(void **state)
+static void pieces_give_the_json_of_the_whole(void **)
 {
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 1);
     for (size_t i = 0; i < sizeof(noise); i++)
         noise[i] = (uint8_t)prng_next(&prng);
@@ -107,12 +106,11 @@ static void pieces_give_the_json_of_the_whole(void **state)
     }
 }
 
-static void a_malformed_message_fails(void **state)
+static void a_malformed_message_fails(void **)
 {
     static const char *const MESSAGES[] = {"\x0a\x7f\x08", "\x78\x01", "\x10\x80", "\x15\x01"};
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 1);
     for (size_t i = 0; i < sizeof(MESSAGES) / sizeof(MESSAGES[0]); i++) {
         struct byte_buffer json = convert((const uint8_t *)MESSAGES[i], strlen(MESSAGES[i]), &prng);

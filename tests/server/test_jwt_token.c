@@ -16,14 +16,13 @@
 
 #define NAME "administrator-12"
 
-static void *failing_malloc(size_t size)
+static void *failing_malloc(size_t)
 {
-    (void)size;
     errno = ENOMEM;
     return NULL;
 }
 
-static void a_lack_of_memory_neither_blames_a_token_nor_changes_its_user(void **state)
+static void a_lack_of_memory_neither_blames_a_token_nor_changes_its_user(void **)
 {
     static const struct jwt_method method = {.name = "EdDSA", .family = JWT_EDDSA};
     struct jwt_keys keys = {
@@ -33,7 +32,6 @@ static void a_lack_of_memory_neither_blames_a_token_nor_changes_its_user(void **
     char *token = jwt_token_make(&keys, &claims);
     int error;
 
-    (void)state;
     assert_non_null(token);
     json_set_alloc_funcs(failing_malloc, free);
     claims = (struct jwt_claims){0};

@@ -265,9 +265,8 @@ static void a_file_that_is_cut_short_under_its_reader_is_damage(void **state)
 static struct slab_event last_event;
 
 /* The real function ends the process if it hears of SLAB_TABLE_NEEDED. */
-static void keep_event(void *context, const struct slab_event *event)
+static void keep_event(void *, const struct slab_event *event)
 {
-    (void)context;
     last_event = *event;
 }
 
@@ -431,9 +430,8 @@ static int take_response(struct watch_stream *stream, const uint8_t *data, size_
     return 0;
 }
 
-static void fail_stream(struct watch_stream *stream, enum etcd_error error)
+static void fail_stream(struct watch_stream *, enum etcd_error error)
 {
-    (void)stream;
     fail_msg("the stream ended with error %d", (int)error);
 }
 

@@ -24,28 +24,24 @@ static struct {
     int directory_error;
 } disk;
 
-static int note_sync(struct fs *fs, int file)
+static int note_sync(struct fs *, int file)
 {
     struct stat status;
 
-    (void)fs;
     if (fstat(file, &status) != 0)
         return -errno;
     disk.syncs[status.st_size]++;
     return status.st_size == disk.failing_file ? -EIO : 0;
 }
 
-static int note_directory_sync(struct fs *fs, const char *path)
+static int note_directory_sync(struct fs *, const char *)
 {
-    (void)fs;
-    (void)path;
     disk.directory_syncs++;
     return -disk.directory_error;
 }
 
-static void note_close(struct fs *fs, int file)
+static void note_close(struct fs *, int file)
 {
-    (void)fs;
     disk.closes++;
     close(file);
 }
@@ -75,11 +71,10 @@ static void begin_with_files(struct late_syncs *late, unsigned count, off_t fail
         assert_true(add_file(late, i));
 }
 
-static void each_file_is_synced_once_with_few_descriptors(void **state)
+static void each_file_is_synced_once_with_few_descriptors(void **)
 {
     struct late_syncs late;
 
-    (void)state;
     begin_with_files(&late, FILES, -1);
     assert_int_equal(disk.syncs[FILES - 1] + disk.directory_syncs, 0);
     assert_int_equal(late_syncs_finish(&late), 0);
@@ -91,11 +86,10 @@ static void each_file_is_synced_once_with_few_descriptors(void **state)
     assert_int_equal(disk.closes, FILES);
 }
 
-static void the_error_of_any_sync_comes_at_the_end(void **state)
+static void the_error_of_any_sync_comes_at_the_end(void **)
 {
     struct late_syncs late;
 
-    (void)state;
     for (off_t failing = 0; failing < (off_t)FILES; failing += FILES / 3) {
         begin_with_files(&late, FILES, failing);
         assert_int_equal(late_syncs_finish(&late), EIO);
@@ -108,11 +102,10 @@ static void the_error_of_any_sync_comes_at_the_end(void **state)
     late_syncs_release(&late);
 }
 
-static void a_file_that_comes_too_late_is_left_to_the_caller(void **state)
+static void a_file_that_comes_too_late_is_left_to_the_caller(void **)
 {
     struct late_syncs late;
 
-    (void)state;
     begin_with_files(&late, 1, -1);
     assert_true(late_syncs_are_open(&late));
     late_syncs_begin(&late);
@@ -122,11 +115,10 @@ static void a_file_that_comes_too_late_is_left_to_the_caller(void **state)
     late_syncs_release(&late);
 }
 
-static void a_command_that_gives_up_waits_for_no_sync(void **state)
+static void a_command_that_gives_up_waits_for_no_sync(void **)
 {
     struct late_syncs late;
 
-    (void)state;
     begin_with_files(&late, 2, -1);
     late_syncs_release(&late);
     assert_int_equal(disk.syncs[0] + disk.syncs[1] + disk.directory_syncs, 0);

@@ -6,9 +6,8 @@
 
 static struct kv *users;
 
-static const struct kv *get_users(struct backend *store)
+static const struct kv *get_users(struct backend *)
 {
-    (void)store;
     return users;
 }
 
@@ -21,7 +20,7 @@ static int decide(struct machines *machines, const struct decree_value *command,
     return result->error;
 }
 
-static void rights_count_as_of_the_decision(void **state)
+static void rights_count_as_of_the_decision(void **)
 {
     static const struct backend_ops ops = {.kv = get_users};
     static const struct cluster_spec cluster = {.count = 1};
@@ -32,7 +31,6 @@ static void rights_count_as_of_the_decision(void **state)
     struct log_backend backend;
     struct machines machines;
 
-    (void)state;
     users = locked_store();
     alice = caller_of(users, "alice");
     machines_init(&machines);
@@ -58,7 +56,7 @@ static void rights_count_as_of_the_decision(void **state)
     kv_free(users);
 }
 
-static void saves_may_overlap_and_each_has_its_own_moment(void **state)
+static void saves_may_overlap_and_each_has_its_own_moment(void **)
 {
     static const struct cluster_spec cluster = {.count = 1};
     static const struct decree_log_value value = {(const uint8_t *)"v", 1};
@@ -69,7 +67,6 @@ static void saves_may_overlap_and_each_has_its_own_moment(void **state)
     size_t sizes[3] = {0};
     void *saves[3];
 
-    (void)state;
     machines_init(&machines);
     OK(log_backend_init(&backend, &cluster, 1, &machines));
     machine = &machines.by_byte[LOG_MACHINE];

@@ -13,11 +13,10 @@
 
 #define MIB (UINT64_C(1) << 20)
 
-static void the_parts_fit_and_grow_with_the_limit(void **state)
+static void the_parts_fit_and_grow_with_the_limit(void **)
 {
     struct memory_budget before = {0};
 
-    (void)state;
     for (uint64_t limit = MEMORY_LIMIT_BYTES_MIN; limit < UINT64_C(1) << 44; limit += limit / 7) {
         const struct memory_supply supply = {limit, UINT64_MAX, 13 * MIB, 2 * MIB};
         struct memory_budget budget = memory_budget_divide(supply);
@@ -29,29 +28,26 @@ static void the_parts_fit_and_grow_with_the_limit(void **state)
     }
 }
 
-static void a_large_machine_has_the_largest_buffers(void **state)
+static void a_large_machine_has_the_largest_buffers(void **)
 {
     struct memory_budget budget = memory_budget_divide(
         (struct memory_supply){8192 * MIB, UINT64_MAX, 0, 2 * MIB});
 
-    (void)state;
     assert_int_equal(budget.proposals, 64 * MIB);
     assert_int_equal(budget.requests, 512 * MIB);
     assert_int_equal(budget.mapped, UINT64_MAX);
 }
 
-static void mapped_files_share_a_limit_of_addresses(void **state)
+static void mapped_files_share_a_limit_of_addresses(void **)
 {
     const struct memory_supply supply = {1024 * MIB, 1024 * MIB, 0, 2 * MIB};
     struct memory_budget budget = memory_budget_divide(supply);
 
-    (void)state;
     assert_in_range(budget.mapped, 256 * MIB, 1024 * MIB - memory_budget_sum(&budget, supply));
 }
 
-static void a_changed_budget_fits_its_new_limit(void **state)
+static void a_changed_budget_fits_its_new_limit(void **)
 {
-    (void)state;
     for (uint64_t from = MEMORY_LIMIT_BYTES_MIN; from < UINT64_C(1) << 40; from += from / 7)
         for (uint64_t to = MEMORY_LIMIT_BYTES_MIN; to < UINT64_C(1) << 40; to += to / 7) {
             const struct memory_supply supply = {to, UINT64_MAX, 0, 2 * MIB};
@@ -75,13 +71,12 @@ static struct memory_limit limit_of(uint64_t bytes)
                                  .address_bytes = UINT64_MAX};
 }
 
-static void a_limit_is_not_lowered_below_what_the_stores_hold(void **state)
+static void a_limit_is_not_lowered_below_what_the_stores_hold(void **)
 {
     const struct memory_limit low = limit_of(64 * MIB), high = limit_of(256 * MIB);
     struct member_memory memory;
     void *block;
 
-    (void)state;
     assert_int_equal(member_memory_init(&memory, &low, 0, "/tmp", NULL), 0);
     assert_true(member_memory_change_limit(&memory, &high, 0));
     block = spill_heap_resize(memory.stores, NULL, 60 * MIB);
@@ -102,12 +97,11 @@ static bool is_full_with(struct member_memory *memory, uint64_t index_bytes, uin
     return memory->is_full;
 }
 
-static void the_state_is_what_cannot_move_to_slab_files(void **state)
+static void the_state_is_what_cannot_move_to_slab_files(void **)
 {
     const struct memory_limit limit = limit_of(200 * MIB);
     struct member_memory memory;
 
-    (void)state;
     assert_int_equal(member_memory_init(&memory, &limit, 0, "/tmp", NULL), 0);
     assert_false(is_full_with(&memory, memory.budget.state, memory.budget.slabs));
     assert_true(is_full_with(&memory, memory.budget.state + 1, 0));

@@ -13,12 +13,11 @@
 
 #include "method_table.h"
 
-static void test_each_method_has_its_row_in_order(void **state)
+static void test_each_method_has_its_row_in_order(void **)
 {
     const struct method *row = method_table;
     char path[200];
 
-    (void)state;
     for (size_t i = 0; method_services[i] != NULL; i++) {
         const ProtobufCServiceDescriptor *service = method_services[i];
 
@@ -33,9 +32,8 @@ static void test_each_method_has_its_row_in_order(void **state)
         fail_msg("method_table.h: no service in method_services has %s", row->path);
 }
 
-static void test_each_row_has_a_right(void **state)
+static void test_each_row_has_a_right(void **)
 {
-    (void)state;
     for (const struct method *row = method_table; row->path != NULL; row++)
         if (row->need == 0)
             fail_msg("method_table.h: %s has no .need", row->path);
@@ -51,9 +49,8 @@ static size_t count_json_path(const char *path)
     return count;
 }
 
-static void test_a_path_of_the_gateway_has_one_method(void **state)
+static void test_a_path_of_the_gateway_has_one_method(void **)
 {
-    (void)state;
     for (const struct method *row = method_table; row->path != NULL; row++)
         for (size_t i = 0; i < METHOD_JSON_PATHS_MAX; i++)
             if (row->json[i] != NULL && count_json_path(row->json[i]) != 1)
@@ -61,9 +58,8 @@ static void test_a_path_of_the_gateway_has_one_method(void **state)
 }
 
 /* Operators and probes need these methods most when the member is damaged. */
-static void test_what_answers_without_a_quorum_answers_without_a_slab_file(void **state)
+static void test_what_answers_without_a_quorum_answers_without_a_slab_file(void **)
 {
-    (void)state;
     for (const struct method *row = method_table; row->path != NULL; row++)
         if ((row->alone == ALONE_ALWAYS || row->is_probe || row->need == RIGHTS_NOBODY) &&
             row->shows != SHOWS_NO_KEYS)
@@ -72,11 +68,10 @@ static void test_what_answers_without_a_quorum_answers_without_a_slab_file(void 
 
 /* A migration must relay either all methods of a service or none. Otherwise that service would
  * answer from two different stores. */
-static void test_the_methods_of_a_service_move_together(void **state)
+static void test_the_methods_of_a_service_move_together(void **)
 {
     const struct method *row = method_table;
 
-    (void)state;
     for (size_t i = 0; method_services[i] != NULL; row += method_services[i++]->n_methods)
         for (unsigned j = 1; j < method_services[i]->n_methods; j++)
             if (row[j].moves != row->moves)

@@ -57,16 +57,12 @@ static void closed(void *context, struct line_connection *connection)
     (void)context, (void)connection;
 }
 
-static uint32_t no_connections(void *context)
+static uint32_t no_connections(void *)
 {
-    (void)context;
     return 0;
 }
 
-static void on_closed(void *context)
-{
-    (void)context;
-}
+static void on_closed(void *) {}
 
 static struct ports *ports_open(const char *host)
 {
@@ -115,9 +111,8 @@ static void ports_accept_in_slices(struct ports *ports)
     }
 }
 
-static void a_crowd_is_accepted_in_slices(void **state)
+static void a_crowd_is_accepted_in_slices(void **)
 {
-    (void)state;
     for (size_t which = 0; which < 2; which++) {
         struct ports *ports = ports_open("127.0.0.1");
 
@@ -163,29 +158,26 @@ static void check_clients_of(const char *host)
     ports_close(ports);
 }
 
-static void clients_keep_their_address_and_outlive_minutes_of_silence(void **state)
+static void clients_keep_their_address_and_outlive_minutes_of_silence(void **)
 {
-    (void)state;
     check_clients_of("0.0.0.0");
 }
 
-static void both_wildcards_work_without_ipv6(void **state)
+static void both_wildcards_work_without_ipv6(void **)
 {
-    (void)state;
     lacks_ipv6 = true;
     check_clients_of("0.0.0.0");
     check_clients_of("::");
     lacks_ipv6 = false;
 }
 
-static void unix_sockets_are_connections_of_one_host(void **state)
+static void unix_sockets_are_connections_of_one_host(void **)
 {
     struct channel channels[2];
     struct channel_peer peers[2];
     int descriptors[2];
     uv_loop_t own_loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&own_loop), 0);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, descriptors), 0);
     for (unsigned i = 0; i < 2; i++) {

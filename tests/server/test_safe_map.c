@@ -35,9 +35,8 @@ static uint8_t *map_new_file(FILE **ret_file)
 
 /* The test calls the signal handler itself, because the real case is hard to cause. Only a
  * copy-on-write file system raises SIGBUS for lack of space in a page that it can still read. */
-static void a_page_without_space_continues_in_memory(void **state)
+static void a_page_without_space_continues_in_memory(void **)
 {
-    (void)state;
     for (size_t at = 0; at < FILE_BYTES; at += FILE_BYTES / 3 - 1) {
         FILE *file;
         uint8_t *bytes = map_new_file(&file), filed;
@@ -57,14 +56,13 @@ static void a_page_without_space_continues_in_memory(void **state)
     }
 }
 
-static void a_page_that_cannot_be_read_ends_the_process_as_a_failed_disk(void **state)
+static void a_page_that_cannot_be_read_ends_the_process_as_a_failed_disk(void **)
 {
     FILE *file;
     uint8_t *bytes = map_new_file(&file);
     pid_t child;
     int status;
 
-    (void)state;
     assert_int_equal(ftruncate(fileno(file), 0), 0);
     child = fork();
     if (child == 0) {

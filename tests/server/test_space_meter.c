@@ -15,21 +15,19 @@
 static sem_t disk_asked, disk_works;
 
 /* Replaces the function of libc. */
-int statvfs(const char *restrict path, struct statvfs *restrict status)
+int statvfs(const char *restrict, struct statvfs *restrict status)
 {
-    (void)path;
     sem_post(&disk_asked);
     sem_wait(&disk_works);
     *status = (struct statvfs){.f_frsize = 1000, .f_blocks = 9, .f_bfree = 5, .f_bavail = 4};
     return 0;
 }
 
-static void test_a_hung_disk_delays_only_its_figures(void **state)
+static void test_a_hung_disk_delays_only_its_figures(void **)
 {
     struct space_meter *meter = space_meter_start("data", SPACE_METER_REPEATS);
     uint64_t bytes, free_bytes;
 
-    (void)state;
     sem_wait(&disk_asked);
     assert_false(space_meter_read(meter, &bytes, &free_bytes));
     space_meter_ask(meter);

@@ -40,14 +40,13 @@ static void work_until_report(int manager, const char *expected)
     assert_string_equal(text, expected);
 }
 
-static void any_work_extends_the_timeout_and_a_hang_does_not(void **state)
+static void any_work_extends_the_timeout_and_a_hang_does_not(void **)
 {
     int manager = open_manager();
     struct start_report report;
     unsigned count;
     char byte;
 
-    (void)state;
     start_report_begin(&report, 5);
     for (int i = 0; i < 3; i++)
         work_until_report(manager, REPORT);
@@ -61,12 +60,11 @@ static void any_work_extends_the_timeout_and_a_hang_does_not(void **state)
     start_report_end(&report);
 }
 
-static void a_short_start_reports_only_its_details(void **state)
+static void a_short_start_reports_only_its_details(void **)
 {
     int manager = open_manager();
     struct start_report report;
 
-    (void)state;
     start_report_begin(&report, 3600000);
     start_report_end(&report);
     assert_int_equal(recv(manager, &(char){0}, 1, MSG_DONTWAIT), -1);

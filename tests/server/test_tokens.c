@@ -28,9 +28,8 @@ static uint64_t read_wall_ms(void *context)
     return *(const uint64_t *)context;
 }
 
-static bool draw(void *context, void *bytes, size_t size)
+static bool draw(void *, void *bytes, size_t size)
 {
-    (void)context;
     return uv_random(NULL, NULL, bytes, size, 0, NULL) == 0;
 }
 
@@ -46,13 +45,12 @@ static struct command login_of(struct simple_token *token, uint64_t wall_ms)
         .u.auth = {.action = AUTH_LOGIN, .secret = {token->record, sizeof(token->record)}}};
 }
 
-static void test_a_token_lives_while_it_is_used(void **state)
+static void test_a_token_lives_while_it_is_used(void **)
 {
     struct simple_token token;
     struct command login = login_of(&token, WALL_MS);
     struct token_table table;
 
-    (void)state;
     assert_int_equal(token_table_init(&table, 8, 1), 0);
     simple_token_note(&table, &login, WALL_MS, 0, LIFE_MS);
     for (uint64_t now_ms = 999; now_ms <= 2997; now_ms += 999) {
@@ -66,13 +64,12 @@ static void test_a_token_lives_while_it_is_used(void **state)
     token_table_release(&table);
 }
 
-static void test_old_logins_revive_no_token(void **state)
+static void test_old_logins_revive_no_token(void **)
 {
     struct simple_token token;
     struct command login = login_of(&token, WALL_MS);
     struct token_table table;
 
-    (void)state;
     assert_int_equal(token_table_init(&table, 8, 1), 0);
     simple_token_note(&table, &login, 5, 10, LIFE_MS); /* before the clock is set */
     simple_token_note(&table, &login, WALL_MS + 2000, 9000,
@@ -81,12 +78,11 @@ static void test_old_logins_revive_no_token(void **state)
     token_table_release(&table);
 }
 
-static void test_clocks_may_differ_by_less_than_the_lifetime(void **state)
+static void test_clocks_may_differ_by_less_than_the_lifetime(void **)
 {
     struct simple_token token;
     struct token_table table;
 
-    (void)state;
     assert_int_equal(token_table_init(&table, 8, 1), 0);
     for (uint64_t wall_ms = WALL_MS - LIFE_MS + 1; wall_ms < WALL_MS + LIFE_MS; wall_ms += 333) {
         struct command login = login_of(&token, WALL_MS);
@@ -98,11 +94,10 @@ static void test_clocks_may_differ_by_less_than_the_lifetime(void **state)
     token_table_release(&table);
 }
 
-static void test_a_user_cannot_evict_the_tokens_of_others(void **state)
+static void test_a_user_cannot_evict_the_tokens_of_others(void **)
 {
     struct token_table table;
 
-    (void)state;
     assert_int_equal(token_table_init(&table, 8, 1), 0);
     for (uint64_t key = 0; key < 100; key++)
         assert_non_null(token_table_add(&table, key, text_of(key < 2 ? "modest" : "greedy"), 0));
@@ -130,13 +125,12 @@ static void adopt(struct token_table *table, const char *text)
     simple_token_note(table, &login, WALL_MS, 0, LIFE_MS);
 }
 
-static void test_a_full_table_keeps_the_tokens_that_are_in_use(void **state)
+static void test_a_full_table_keeps_the_tokens_that_are_in_use(void **)
 {
     struct simple_token own;
     struct command login = login_of(&own, WALL_MS);
     struct token_table table;
 
-    (void)state;
     assert_int_equal(token_table_init(&table, 3, 1), 0);
     simple_token_note(&table, &login, WALL_MS, 0, LIFE_MS);
     adopt(&table, "busy.1");
@@ -150,11 +144,10 @@ static void test_a_full_table_keeps_the_tokens_that_are_in_use(void **state)
     token_table_release(&table);
 }
 
-static void test_an_adopted_token_lives_while_it_is_used(void **state)
+static void test_an_adopted_token_lives_while_it_is_used(void **)
 {
     struct token_table table;
 
-    (void)state;
     assert_int_equal(token_table_init(&table, 8, 1), 0);
     adopt(&table, "foreign.1");
     assert_false(accepts_adopted(&table, "foreign.2", 0));
@@ -180,10 +173,8 @@ static struct {
     bool is_answered;
 } member;
 
-static int note_caller(struct grpc_call *call, const uint8_t *message, size_t size)
+static int note_caller(struct grpc_call *call, const uint8_t *, size_t)
 {
-    (void)message;
-    (void)size;
     member.seen = *call_caller(call);
     kv_reply(call, 1);
     return 0;
@@ -229,10 +220,7 @@ static void member_open(void)
     task_loop_start(&member.task_loop, &member.tasks, turn, &member.tasks);
 }
 
-static void on_closed(void *context)
-{
-    (void)context;
-}
+static void on_closed(void *) {}
 
 static void member_close(void)
 {
@@ -246,10 +234,8 @@ static void member_close(void)
     assert_int_equal(uv_loop_close(&member.loop), 0);
 }
 
-static void on_applied(void *argument, int error, decree_slot slot, void *result)
+static void on_applied(void *, int error, decree_slot, void *result)
 {
-    (void)argument;
-    (void)slot;
     assert_int_equal(error, 0);
     assert_int_equal(((const struct kv_result *)result)->error, KV_OK);
 }
@@ -272,12 +258,8 @@ static void decide_to_enable(void)
                                            .secret = text_of("hash")}});
 }
 
-static void on_answered(void *context, enum grpc_status status, const char *text,
-                        const uint8_t *message, size_t size)
+static void on_answered(void *, enum grpc_status status, const char *text, const uint8_t *, size_t)
 {
-    (void)context;
-    (void)message;
-    (void)size;
     assert_string_equal(text, "");
     member.is_answered = status == GRPC_OK;
 }
@@ -295,11 +277,10 @@ static enum command_caller_kind caller_with(const char *token)
     return member.seen.kind;
 }
 
-static void test_a_call_waits_for_its_login_and_a_checkpoint_ends_the_token(void **state)
+static void test_a_call_waits_for_its_login_and_a_checkpoint_ends_the_token(void **)
 {
     struct simple_token token;
 
-    (void)state;
     member_open();
     decide_to_enable();
     for (int is_on = 0; is_on <= 1; is_on++) {
@@ -312,12 +293,11 @@ static void test_a_call_waits_for_its_login_and_a_checkpoint_ends_the_token(void
     member_close();
 }
 
-static void test_a_common_name_counts_only_without_token_and_gateway(void **state)
+static void test_a_common_name_counts_only_without_token_and_gateway(void **)
 {
     struct caller_proof name = {.common_name = "root"}, both = {text_of("bad"), "root"};
     struct caller caller;
 
-    (void)state;
     member_open();
     decide_to_enable();
     uv_run(&member.loop, UV_RUN_NOWAIT);

@@ -23,16 +23,14 @@ static struct tasks tasks;
 static struct watch_hub *hub;
 static uint64_t now_ms, now_ns, responses;
 
-static uint64_t read_ms(void *context)
+static uint64_t read_ms(void *)
 {
-    (void)context;
     return now_ms;
 }
 
 /* This clock is so fast that a turn has time for only one step. */
-static uint64_t read_ns(void *context)
+static uint64_t read_ns(void *)
 {
-    (void)context;
     return now_ns += 1000000000;
 }
 
@@ -70,21 +68,19 @@ static unsigned turns_to_catch_up(int64_t first, uint64_t events)
     return turns;
 }
 
-static void test_a_watch_of_recent_changes_does_not_wait_for_old_ones(void **state)
+static void test_a_watch_of_recent_changes_does_not_wait_for_old_ones(void **)
 {
-    (void)state;
     while (kv_revision(backend.kv) < REVISIONS)
         assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
     assert_int_equal(turns_to_catch_up(REVISIONS - 10, 11), 1);
     assert_true(turns_to_catch_up(2, REVISIONS - 1) > 1);
 }
 
-static void test_a_new_watch_passes_a_replay(void **state)
+static void test_a_new_watch_passes_a_replay(void **)
 {
     struct watch_stream replay, recent;
     struct watch_stats stats;
 
-    (void)state;
     while (kv_revision(backend.kv) < 2 * (int64_t)REVISIONS)
         assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
     open_watch(&replay, "other", 2);
@@ -98,20 +94,18 @@ static void test_a_new_watch_passes_a_replay(void **state)
     assert_int_equal(stats.behind, 1);
 }
 
-static struct grpc_call *call_of(struct watch_stream *stream)
+static struct grpc_call *call_of(struct watch_stream *)
 {
     static struct grpc_call call;
 
-    (void)stream;
     return &call;
 }
 
-static void test_no_event_is_made_for_a_full_stream(void **state)
+static void test_no_event_is_made_for_a_full_stream(void **)
 {
     static const struct watch_sink sink = {.send = take_response, .call = call_of};
     struct watch_stream stream;
 
-    (void)state;
     open_watch(&stream, "k", 0);
     stream.sink = &sink;
     call_of(&stream)->wants_writable = true;
@@ -138,9 +132,8 @@ static void import(struct kv_bytes key, int64_t revision, int64_t sub, bool dele
 
 /* In etcd, a txn may put a key between two deletions of all keys from some key on. The watch gets
  * all three changes, and does not wait for the rest of the large revision. */
-static void test_an_imported_revision_may_change_a_key_after_its_deletion(void **state)
+static void test_an_imported_revision_may_change_a_key_after_its_deletion(void **)
 {
-    (void)state;
     kv_build_begin(backend.kv, 3, -1);
     import(text("k"), 2, 0, false);
     for (int64_t sub = 0; sub < 3; sub++)
@@ -154,12 +147,11 @@ static void test_an_imported_revision_may_change_a_key_after_its_deletion(void *
 /* The only watch ends while the hub searches the large revision 2 for it. If the hub then skipped
  * ahead, the end of the search would set it back, and it would send revision 3 again. The idle
  * watch keeps that search going. */
-static void test_an_event_behind_a_large_revision_comes_once(void **state)
+static void test_an_event_behind_a_large_revision_comes_once(void **)
 {
     struct watch_stream leaving, idle, late;
     struct watch_stats stats;
 
-    (void)state;
     open_watch(&leaving, "other", 0);
     kv_build_begin(backend.kv, 3, -1);
     for (int64_t sub = 0; sub < 30000; sub++)
@@ -221,12 +213,11 @@ static void leave_in_slices(const struct watch_stream *stream, enum watcher_plac
     }
 }
 
-static void test_a_crowd_resumes_and_catches_up_in_slices(void **state)
+static void test_a_crowd_resumes_and_catches_up_in_slices(void **)
 {
     static const struct watch_sink sink = {.send = take_response, .call = call_of};
     struct watch_stream *stream = open_crowd(0);
 
-    (void)state;
     stream->sink = &sink;
     call_of(stream)->wants_writable = true;
     assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
@@ -243,12 +234,11 @@ static void test_a_crowd_resumes_and_catches_up_in_slices(void **state)
 }
 
 /* The first watch makes the group begin at revision 4, so both crowds have to wait for it. */
-static void test_waiting_crowds_enter_their_group_in_slices(void **state)
+static void test_waiting_crowds_enter_their_group_in_slices(void **)
 {
     struct watch_stream first, *late, *early;
     struct watch_stats stats;
 
-    (void)state;
     while (kv_revision(backend.kv) < 4)
         assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
     open_watch(&first, "k", 4);
@@ -265,11 +255,10 @@ static void test_waiting_crowds_enter_their_group_in_slices(void **state)
     watch_stream_abandon(early);
 }
 
-static void test_an_abandoned_crowd_goes_in_slices_and_gets_nothing(void **state)
+static void test_an_abandoned_crowd_goes_in_slices_and_gets_nothing(void **)
 {
     struct watch_stream *stream = open_crowd(0);
 
-    (void)state;
     watch_stream_abandon(stream);
     assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
     watch_hub_turn(hub);
@@ -280,12 +269,11 @@ static void test_an_abandoned_crowd_goes_in_slices_and_gets_nothing(void **state
     assert_int_equal(responses, 0);
 }
 
-static void test_an_abandoned_crowd_hears_of_no_compaction(void **state)
+static void test_an_abandoned_crowd_hears_of_no_compaction(void **)
 {
     struct watch_stream *stream;
     struct watch_stats stats;
 
-    (void)state;
     while (kv_revision(backend.kv) < 4)
         assert_int_equal(put(backend.kv, "k", "v").error, KV_OK);
     stream = open_crowd(2);
@@ -301,12 +289,11 @@ static void test_an_abandoned_crowd_hears_of_no_compaction(void **state)
 }
 
 /* During the round, the watch that is next is cancelled, and then the stream that is next ends. */
-static void test_a_crowd_gets_progress_in_slices(void **state)
+static void test_a_crowd_gets_progress_in_slices(void **)
 {
     struct watch_stream *leaving = open_crowd(0), *staying = open_crowd(0);
     struct watch_request cancel = {.kind = WATCH_CANCEL};
 
-    (void)state;
     now_ms += 2000;
     tasks_turn(&tasks);
     assert_in_range(responses, 1, SLICE_MAX);
@@ -325,9 +312,8 @@ static void test_a_crowd_gets_progress_in_slices(void **state)
     watch_stream_abandon(staying);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-    (void)state;
     now_ms = 1;
     assert_int_equal(uv_loop_init(&loop), 0);
     memory_backend_init(&backend, &loop, NULL);
@@ -336,9 +322,8 @@ static int setup(void **state)
     return hub == NULL;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-    (void)state;
     tasks_stop(&tasks);
     watch_hub_stop(hub);
     watch_hub_free(hub);

@@ -283,12 +283,11 @@ static void flawed_begin(void *context, struct decree_sim *sim, uint64_t seed)
     EXPECT(test, seed != 0 && test->objects == 0);
 }
 
-static void flawed_end(void *context, struct decree_sim *sim, void *state)
+static void flawed_end(void *context, struct decree_sim *, void *state)
 {
     struct flawed_test *test = context;
     const struct machine *machine = state;
 
-    (void)sim;
     test->ended++;
     count_call(test);
     if (machine == NULL)

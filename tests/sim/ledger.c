@@ -132,10 +132,7 @@ static int ledger_save_next(void *context, uint8_t *data, size_t size, size_t *r
     return left > size;
 }
 
-static void ledger_save_end(void *context)
-{
-    (void)context;
-}
+static void ledger_save_end(void *) {}
 
 static int ledger_load_begin(void *context)
 {

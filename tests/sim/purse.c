@@ -120,9 +120,8 @@ const struct decree_machine_versions purse_versions = {
 
 /* ---- in memory ---- */
 
-static void *memory_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+static void *memory_apply(void *context, decree_slot, const uint8_t *data, uint32_t size)
 {
-    (void)slot;
     step(context, data, size);
     return NULL;
 }
@@ -190,20 +189,16 @@ static int disk_save_begin(void *context, uint64_t *ret_bytes)
     return 0;
 }
 
-static int disk_save_next(void *context, uint8_t *data, size_t size, size_t *ret_size)
+static int disk_save_next(void *context, uint8_t *data, size_t, size_t *ret_size)
 {
     struct purse *purse = context;
 
-    (void)size;
     *ret_size = sizeof(purse->saved);
     memcpy(data, purse->saved, *ret_size);
     return 0;
 }
 
-static void disk_save_end(void *context)
-{
-    (void)context;
-}
+static void disk_save_end(void *) {}
 
 static int disk_load_begin(void *context)
 {

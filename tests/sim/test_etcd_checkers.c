@@ -19,9 +19,8 @@ static struct etcd_checks checks;
 static struct kv *kv; /* a real store that applies the same commands */
 static struct kv_result result;
 
-static int setup(void **state)
+static int setup(void **)
 {
-    (void)state;
     world_init(&world, 1);
     verdict = (struct verdict){.failed = false};
     etcd_checks_init(&checks, &world, &verdict);
@@ -29,9 +28,8 @@ static int setup(void **state)
     return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-    (void)state;
     kv_free(kv);
     etcd_checks_release(&checks);
     world_release(&world);
@@ -137,11 +135,10 @@ static const struct model_op get_k1 = {.kind = COMMAND_RANGE, .key = "k1", .end 
 
 /* ---- txns and rights ---- */
 
-static void a_read_shows_a_state_of_its_time(void **state)
+static void a_read_shows_a_state_of_its_time(void **)
 {
     struct check_call early = call_of(&get_k1, MODEL_ROOT), late;
 
-    (void)state;
     perform(put("k1", "v", 0));
     late = call_of(&get_k1, MODEL_ROOT);
     check_answered(&checks, &early, "range count 0 @1");
@@ -150,11 +147,10 @@ static void a_read_shows_a_state_of_its_time(void **state)
     assert_fails("txns", check_answered(&checks, &early, "range [k1 w c2 m2 n1 l0] count 1 @2"));
 }
 
-static void a_write_has_one_slot_and_its_result(void **state)
+static void a_write_has_one_slot_and_its_result(void **)
 {
     struct check_call call = offer(put("k1", "v", 0), MODEL_ROOT);
 
-    (void)state;
     assert_fails("txns", check_answered(&checks, &call, "put @2"));
     decide(put("k1", "v", 0));
     assert_fails("txns", check_answered(&checks, &call, "put @3"));
@@ -167,13 +163,12 @@ static void a_write_has_one_slot_and_its_result(void **state)
     assert_fails("txns", decide(put("k1", "w", 0)));
 }
 
-static void a_revocation_ends_all_access(void **state)
+static void a_revocation_ends_all_access(void **)
 {
     struct check_watch watch = {.key = "k1", .end = "", .next = 2};
     struct check_event event = {.pair = {"k1", BYTES("v"), 2, 2, 1, 7}};
     struct check_call call;
 
-    (void)state;
     enable_auth();
     watch.call = call = call_of(&get_k1, 1);
     check_answered(&checks, &call, "range count 0 @1");
@@ -200,7 +195,7 @@ static void receive(struct check_watch watch, int64_t revision, const struct che
     check_watch_events(&checks, &watch, revision, events, count, false);
 }
 
-static void events_are_ordered_whole_and_without_gaps(void **state)
+static void events_are_ordered_whole_and_without_gaps(void **)
 {
     struct check_watch watch = {.key = "k1", .end = "k9", .next = 2};
     const struct check_event events[] = {{.pair = {"k1", BYTES("v"), 2, 2, 1, 0}},
@@ -208,7 +203,6 @@ static void events_are_ordered_whole_and_without_gaps(void **state)
                                          {.pair = {.key = "k1", .mod = 4}},
                                          {.pair = {.key = "k2", .mod = 4}}};
 
-    (void)state;
     perform(put("k1", "v", 0));
     perform(put("k2", "w", 0));
     perform((struct command){.op = COMMAND_DELETE_RANGE,
@@ -232,11 +226,10 @@ static void mark(struct check_watch watch, int64_t revision)
     check_watch_progress(&checks, &watch, revision);
 }
 
-static void marks_and_cancellations_are_true(void **state)
+static void marks_and_cancellations_are_true(void **)
 {
     struct check_watch watch = {.key = "k2", .end = "", .next = 3};
 
-    (void)state;
     perform(put("k1", "v", 0));
     perform(put("k1", "w", 0));
     perform(put("k2", "x", 0));
@@ -255,11 +248,10 @@ static void marks_and_cancellations_are_true(void **state)
 
 /* ---- leases ---- */
 
-static void no_lease_ends_before_its_promise(void **state)
+static void no_lease_ends_before_its_promise(void **)
 {
     struct check_call call = grant(1, 2), renewal;
 
-    (void)state;
     grant(2, 2);
     grant(3, 2);
     for (int64_t id = 1; id <= 3; id++)
@@ -285,11 +277,10 @@ static void prove(uint64_t asked_ms, uint64_t arrived_ms)
     check_lessor_is_proven(&checks, 1);
 }
 
-static void a_renewal_needs_a_quick_and_recent_proof(void **state)
+static void a_renewal_needs_a_quick_and_recent_proof(void **)
 {
     struct check_call call;
 
-    (void)state;
     grant(1, 5);
     decide((struct command){.op = COMMAND_LEASE_RENEW});
     world.now_ns = SIM_SECOND;
@@ -306,9 +297,8 @@ static void a_renewal_needs_a_quick_and_recent_proof(void **state)
     assert_fails("leases", check_lease_renewed(&checks, &call, 1, 5));
 }
 
-static void a_pause_of_the_leader_does_not_count(void **state)
+static void a_pause_of_the_leader_does_not_count(void **)
 {
-    (void)state;
     grant(1, 1);
     check_lessor_step(&checks, 1);
     check_lessor_runs(&checks, 1, 5000);
@@ -317,11 +307,10 @@ static void a_pause_of_the_leader_does_not_count(void **state)
     check_lessor_expires(&checks, 1, 1);
 }
 
-static void leaders_leave_each_other_a_grace(void **state)
+static void leaders_leave_each_other_a_grace(void **)
 {
     struct check_call call;
 
-    (void)state;
     grant(1, 1);
     grant(2, 1);
     decide((struct command){.op = COMMAND_LEASE_RENEW});
@@ -336,11 +325,10 @@ static void leaders_leave_each_other_a_grace(void **state)
                  decide((struct command){.op = COMMAND_LEASE_EXPIRE, .u.lease_expire = {3, 99}}));
 }
 
-static void a_lease_ends_in_a_steady_cluster(void **state)
+static void a_lease_ends_in_a_steady_cluster(void **)
 {
     struct check_call call = grant(1, 2);
 
-    (void)state;
     checks.steady_ns = 0;
     world.now_ns = call.sent_ns = 2 * SIM_SECOND;
     assert_int_equal(check_leases_end(&checks), 1);
@@ -357,7 +345,7 @@ static void a_lease_ends_in_a_steady_cluster(void **state)
 
 /* ---- locks and hashes ---- */
 
-static void only_the_oldest_key_holds_a_lock(void **state)
+static void only_the_oldest_key_holds_a_lock(void **)
 {
     static const struct model_op keys = {.kind = COMMAND_RANGE, .key = "a0/", .end = "a00"};
     const struct command_compare made = {
@@ -365,7 +353,6 @@ static void only_the_oldest_key_holds_a_lock(void **state)
     const struct command deletion = {.op = COMMAND_DELETE_RANGE, .u.delete_range.key = made.key};
     struct check_call call = call_of(&keys, MODEL_ROOT);
 
-    (void)state;
     perform(put("a0/1", "", 0));
     perform(put("a0/2", "", 0));
     check_lock_won(&checks, &call, "a0/1", 3);
@@ -376,13 +363,12 @@ static void only_the_oldest_key_holds_a_lock(void **state)
     check_lock_won(&checks, &call, "a0/2", 4);
 }
 
-static void stores_are_equal_to_the_model_and_to_each_other(void **state)
+static void stores_are_equal_to_the_model_and_to_each_other(void **)
 {
     const struct command history[] = {put("k1", "other", 0), put("k1", "w", 0)};
     struct kv *other = kv_new(NULL);
     uint8_t bytes[64];
 
-    (void)state;
     perform(put("k1", "v", 0));
     perform(history[1]);
     check_applied(&checks, 1, 2, &result);
@@ -412,13 +398,12 @@ static struct sim_result run(char **words)
     return outcome;
 }
 
-static void a_seed_repeats_its_run(void **state)
+static void a_seed_repeats_its_run(void **)
 {
     char *words[] = {"--etcd", "--seed", NULL, "--users", "200ms", NULL};
     char *seeds[] = {"1", "2", "3"};
     uint64_t before = 0;
 
-    (void)state;
     for (size_t i = 0; i < 3; i++) {
         words[2] = seeds[i];
         assert_int_not_equal(run(words).digest, before);
@@ -427,11 +412,10 @@ static void a_seed_repeats_its_run(void **state)
     }
 }
 
-static void a_cluster_that_cannot_answer_is_not_live(void **state)
+static void a_cluster_that_cannot_answer_is_not_live(void **)
 {
     char *words[] = {"--etcd", "--calm", "--delay", "60s", NULL};
 
-    (void)state;
     assert_string_equal(run(words).verdict.checker, "liveness");
 }
 

@@ -38,12 +38,11 @@ static void attempt_expect(struct attempt *attempt, int error, const char *text)
     assert_int_equal(attempt->test.begun, attempt->test.ended);
 }
 
-static void a_right_machine_passes_under_all_faults(void **state)
+static void a_right_machine_passes_under_all_faults(void **)
 {
     struct attempt attempt;
     const struct decree_sim_result *result = &attempt.result;
 
-    (void)state;
     attempt_init(&attempt, FLAW_NONE, false, 8);
     attempt_expect(&attempt, 0, "8 seeds passed");
     assert_true(result->commands > 0 && result->queries > 0 && result->unknown > 0);
@@ -54,11 +53,10 @@ static void a_right_machine_passes_under_all_faults(void **state)
     assert_int_equal(attempt.test.lines, 0);
 }
 
-static void unusual_machines_pass(void **state)
+static void unusual_machines_pass(void **)
 {
     struct attempt attempt;
 
-    (void)state;
     for (enum flaw quirk = QUIRK_NO_SAVES; quirk <= QUIRK_LARGE_COMMANDS; quirk++) {
         attempt_init(&attempt, quirk, true, 2);
         attempt.options.nodes = 3;
@@ -107,23 +105,21 @@ static const struct {
     {FLAW_LOAD_FAILS_AT_NODES, "load_next returns -4 (CORRUPT)"},
 };
 
-static void each_flaw_is_named_with_and_without_a_digest(void **state)
+static void each_flaw_is_named_with_and_without_a_digest(void **)
 {
     struct attempt attempt;
 
-    (void)state;
     for (size_t i = 0; i < 2 * COUNT(reports); i++) {
         attempt_init(&attempt, reports[i / 2].flaw, i % 2 == 0, 5);
         attempt_expect(&attempt, DECREE_CONFLICT, reports[i / 2].text);
     }
 }
 
-static void any_callback_may_fail_the_run(void **state)
+static void any_callback_may_fail_the_run(void **)
 {
     struct attempt attempt;
     uint64_t calls;
 
-    (void)state;
     attempt_init(&attempt, FLAW_NONE, true, 1);
     attempt_expect(&attempt, 0, "1 seed passed");
     calls = attempt.test.calls;
@@ -134,12 +130,11 @@ static void any_callback_may_fail_the_run(void **state)
     }
 }
 
-static void a_failure_is_repeated_as_its_text_says(void **state)
+static void a_failure_is_repeated_as_its_text_says(void **)
 {
     struct attempt first, second;
     char text[100];
 
-    (void)state;
     attempt_init(&first, FLAW_SAVE_LEAKS, true, 5);
     first.options.seed = 2;
     attempt_expect(&first, DECREE_CONFLICT, "DECREE_SIM_TRACE=machine");
@@ -164,12 +159,11 @@ static void *attempt_run(void *argument)
     return NULL;
 }
 
-static void a_seed_has_one_trace_on_any_thread(void **state)
+static void a_seed_has_one_trace_on_any_thread(void **)
 {
     struct attempt attempts[4];
     pthread_t threads[COUNT(attempts)];
 
-    (void)state;
     for (uint32_t i = 0; i < COUNT(attempts); i++) {
         attempt_init(&attempts[i], FLAW_NONE, true, 0);
         attempts[i].options.seed = 3;
@@ -189,11 +183,10 @@ static void a_seed_has_one_trace_on_any_thread(void **state)
     assert_true(attempts[2].test.lines < attempts[3].test.lines);
 }
 
-static void faults_can_be_left_out(void **state)
+static void faults_can_be_left_out(void **)
 {
     struct attempt attempt;
 
-    (void)state;
     attempt_init(&attempt, FLAW_NONE, true, 4);
     attempt.options.nodes = 2;
     attempt.options.without = DECREE_SIM_CRASHES | DECREE_SIM_NETWORK | DECREE_SIM_DISKS |
@@ -203,7 +196,7 @@ static void faults_can_be_left_out(void **state)
     assert_int_equal(attempt.result.member_changes, 0);
 }
 
-static void wrong_options_are_named(void **state)
+static void wrong_options_are_named(void **)
 {
     static const char *const seeds[] = {
         "0", "-1", "x", "5..4", "1..", "1 ", "99999999999999999999"};
@@ -215,7 +208,6 @@ static void wrong_options_are_named(void **state)
                           &options->requests, &options->command_bytes_max,
                           &options->without,  &options->trace};
 
-    (void)state;
     attempt_init(&attempt, FLAW_NONE, true, 2);
     assert_int_equal(decree_sim_run(NULL, &attempt.result), DECREE_INVALID);
     for (size_t i = 0; i < COUNT(fields); i++) {
@@ -237,7 +229,7 @@ static void wrong_options_are_named(void **state)
     }
 }
 
-static void structs_of_other_versions_work(void **state)
+static void structs_of_other_versions_work(void **)
 {
     struct flawed_test test = {.flaw = FLAW_NONE};
     struct {
@@ -247,7 +239,6 @@ static void structs_of_other_versions_work(void **state)
     struct decree_sim_result result = {.commands = 77};
     size_t older = offsetof(struct decree_sim_result, commands);
 
-    (void)state;
     newer.options.seeds = 1;
     assert_int_equal(decree_sim_run_sized(&newer.options, sizeof(newer), &result, older), 0);
     assert_true(result.seeds == 1 && result.commands == 77);
@@ -269,11 +260,10 @@ static void log_expects_seed(void *context, const char *line)
     assert_int_equal(attempt->test.begun, attempt->test.lines++);
 }
 
-static void the_seed_is_known_before_its_run(void **state)
+static void the_seed_is_known_before_its_run(void **)
 {
     struct attempt attempt;
 
-    (void)state;
     attempt_init(&attempt, FLAW_NONE, true, 0);
     attempt.options.nodes = 1;
     attempt.options.log = log_expects_seed;
@@ -283,9 +273,8 @@ static void the_seed_is_known_before_its_run(void **state)
     assert_true(attempt.test.lines == 2 && attempt.result.seed == 8);
 }
 
-static int clear_variables(void **state)
+static int clear_variables(void **)
 {
-    (void)state;
     return unsetenv("DECREE_SIM_SEED") | unsetenv("DECREE_SIM_TRACE");
 }
 

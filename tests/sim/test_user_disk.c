@@ -33,9 +33,8 @@ static void *make(void *context, struct decree_sim *sim, uint32_t node, const ch
     return ledger;
 }
 
-static void release(void *context, void *state)
+static void release(void *, void *state)
 {
-    (void)context;
     free(state);
 }
 
@@ -46,23 +45,20 @@ static size_t command(void *context, struct decree_sim *sim, uint32_t client, ui
     return (size_t)snprintf((char *)data, size, "%u", (unsigned)decree_sim_random(sim, 1000));
 }
 
-static uint64_t digest(void *context, void *state)
+static uint64_t digest(void *, void *state)
 {
-    (void)context;
     return ledger_digest(state);
 }
 
-static void done(void *context, struct decree_sim *sim, const struct decree_sim_outcome *outcome)
+static void done(void *, struct decree_sim *sim, const struct decree_sim_outcome *outcome)
 {
-    (void)context;
     if (outcome->error == 0 && !outcome->is_query &&
         outcome->result != &((struct ledger *)outcome->state)->count)
         decree_sim_fail(sim, "the result is not that of apply");
 }
 
-static void count_lines(void *context, const char *line)
+static void count_lines(void *, const char *line)
 {
-    (void)context;
     lines_of_lost_files += strstr(line, "the machine's files are") != NULL;
 }
 
@@ -77,9 +73,8 @@ static int run(enum ledger_flaw flaw, struct decree_sim_options options)
     return decree_sim_run_disk(&options, &ledger_machine, make, &result);
 }
 
-static void a_sound_machine_passes(void **state)
+static void a_sound_machine_passes(void **)
 {
-    (void)state;
     if (run(LEDGER_SOUND, (struct decree_sim_options){.seeds = 10,
                                                       .trace = DECREE_SIM_TRACE_MACHINE,
                                                       .log = count_lines}) != 0)
@@ -133,23 +128,21 @@ static uint32_t first_batch(decree_lsn persisted)
 
 /* The applier tracks only APPLIER_VOTES_MAX appends to the journal. It merges further ones, so
  * all of their commands wait until the last of them is durable. */
-static void a_sound_applier_waits_for_durable_votes(void **state)
+static void a_sound_applier_waits_for_durable_votes(void **)
 {
-    (void)state;
     assert_int_equal(first_batch(0), 0);
     assert_int_equal(first_batch(3), 3);
     assert_in_range(first_batch(30), APPLIER_VOTES_MAX - 1, 30);
     assert_int_equal(first_batch(40), 40);
 }
 
-static int open_at_slot_5(void *context, struct decree_position *ret_position)
+static int open_at_slot_5(void *, struct decree_position *ret_position)
 {
-    (void)context;
     *ret_position = (struct decree_position){.slot = 5};
     return 0;
 }
 
-static void a_sound_applier_knows_which_checkpoints_its_files_have(void **state)
+static void a_sound_applier_knows_which_checkpoints_its_files_have(void **)
 {
     static const uint8_t at_5[APPLIER_HEAD_BYTES] = "DPOS\5", at_6[APPLIER_HEAD_BYTES] = "DPOS\6";
     struct decree_disk_machine machine = {.open = open_at_slot_5};
@@ -159,7 +152,6 @@ static void a_sound_applier_knows_which_checkpoints_its_files_have(void **state)
     struct applier applier = {.view = &view, .replay = &replay, .versions = &versions};
     struct machine_exchange exchange = applier_exchange(&applier);
 
-    (void)state;
     applier_open(&applier, &(struct engine_disk){.machine = &machine},
                  &(struct decree_machine_versions){.enter = NULL});
     for (int i = 0; i < 2; i++) /* the files are not synced yet */
@@ -173,7 +165,7 @@ static void a_sound_applier_knows_which_checkpoints_its_files_have(void **state)
     applier_close(&applier);
 }
 
-static void each_mistake_is_named(void **state)
+static void each_mistake_is_named(void **)
 {
     static const struct {
         enum ledger_flaw flaw;
@@ -193,7 +185,6 @@ static void each_mistake_is_named(void **state)
                  {LEDGER_KEEPS_PEERS_POSITION, "store the given position"}};
     unsigned missed = 0;
 
-    (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         int error = run(cases[i].flaw, (struct decree_sim_options){.nodes = 3});
 
@@ -219,25 +210,23 @@ static void *make_with_subfolder(void *context, struct decree_sim *sim, uint32_t
     return make(context, sim, node, paths[node]);
 }
 
-static void a_subfolder_is_named_and_deleted(void **state)
+static void a_subfolder_is_named_and_deleted(void **)
 {
     enum ledger_flaw flaw = LEDGER_SOUND;
     struct decree_sim_options options = {
         .context = &flaw, .close = release, .command = command, .digest = digest};
 
-    (void)state;
     assert_int_equal(decree_sim_run_disk(&options, &ledger_machine, make_with_subfolder, &result),
                      DECREE_CONFLICT);
     assert_non_null(strstr(result.text, "has a subfolder"));
     assert_int_not_equal(access(first_folder, F_OK), 0);
 }
 
-static void wrong_options_are_explained(void **state)
+static void wrong_options_are_explained(void **)
 {
     struct decree_sim_options options = {.command = command};
     struct decree_disk_machine machine = ledger_machine;
 
-    (void)state;
     assert_int_equal(decree_sim_run_disk(&options, &machine, make, &result), DECREE_INVALID);
     assert_non_null(strstr(result.text, "needs the options command and digest"));
     machine.load_end = NULL;

@@ -23,12 +23,11 @@ struct plan {
 
 static struct decree_sim_result result;
 
-static void *make(void *context, struct decree_sim *sim, uint32_t node, const char *folder)
+static void *make(void *context, struct decree_sim *sim, uint32_t, const char *folder)
 {
     const struct plan *plan = context;
     struct purse *purse = calloc(1, sizeof(*purse));
 
-    (void)node;
     purse->folder = folder;
     purse->newest = decree_sim_is_old(sim) ? plan->old_newest : plan->newest;
     purse->flaw = decree_sim_is_old(sim) ? PURSE_SOUND : plan->flaw;
@@ -42,9 +41,8 @@ static int open_purse(void *context, struct decree_sim *sim, uint32_t node,
     return 0;
 }
 
-static void release(void *context, void *state)
+static void release(void *, void *state)
 {
-    (void)context;
     free(state);
 }
 
@@ -56,9 +54,8 @@ static size_t command(void *context, struct decree_sim *sim, uint32_t client, ui
     return 1;
 }
 
-static uint64_t digest(void *context, void *state)
+static uint64_t digest(void *, void *state)
 {
-    (void)context;
     return ((struct purse *)state)->sum;
 }
 
@@ -95,21 +92,19 @@ static void expect_pass(struct plan plan)
                 result.refusals > 0);
 }
 
-static void a_sound_machine_passes_in_memory(void **state)
+static void a_sound_machine_passes_in_memory(void **)
 {
-    (void)state;
     expect_pass((struct plan){.newest = 2, .seed = 1, .seeds = 24});
     /* In run 68, a member that has agreed to the switch is started with the old program. */
     expect_pass((struct plan){.newest = 2, .seed = 65, .seeds = 4});
 }
 
-static void a_sound_machine_passes_on_disk(void **state)
+static void a_sound_machine_passes_on_disk(void **)
 {
-    (void)state;
     expect_pass((struct plan){.is_on_disk = true, .newest = 2, .seed = 101, .seeds = 12});
 }
 
-static void a_sound_machine_without_version_1_switches_by_itself(void **state)
+static void a_sound_machine_without_version_1_switches_by_itself(void **)
 {
     struct plan plan = {.switches_by_itself = true,
                         .oldest = 2,
@@ -118,7 +113,6 @@ static void a_sound_machine_without_version_1_switches_by_itself(void **state)
                         .seed = 201,
                         .seeds = 8};
 
-    (void)state;
     expect_pass(plan);
     plan.seed = 1004; /* in run 1007, a member joins before the first switch */
     plan.is_on_disk = true;
@@ -128,7 +122,7 @@ static void a_sound_machine_without_version_1_switches_by_itself(void **state)
     expect_pass(plan);
 }
 
-static void each_mistake_is_named(void **state)
+static void each_mistake_is_named(void **)
 {
     static const struct {
         enum purse_flaw flaw;
@@ -141,7 +135,6 @@ static void each_mistake_is_named(void **state)
                  {PURSE_CONVERTS_IN_TWO_STEPS, true, "one atomic step"},
                  {PURSE_CANNOT_CONVERT, true, "convert returns -3"}};
 
-    (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
         if (run((struct plan){.is_on_disk = cases[i].is_on_disk,
                               .newest = 2,
@@ -151,9 +144,8 @@ static void each_mistake_is_named(void **state)
             fail_msg("flaw %d: %s", cases[i].flaw, result.text);
 }
 
-static void programs_without_a_common_beginning_are_refused(void **state)
+static void programs_without_a_common_beginning_are_refused(void **)
 {
-    (void)state;
     assert_int_equal(run((struct plan){.oldest = 2, .newest = 3}), DECREE_INVALID);
     assert_non_null(strstr(result.text, "the same oldest"));
 }

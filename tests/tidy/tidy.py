@@ -607,11 +607,7 @@ def check_wording(root, option=""):
 
 
 def check_format(root):
-    version = subprocess.run(["clang-format", "--version"], capture_output=True, text=True).stdout
-    if not re.search(r"version 14\.", version):
-        print(f"SKIPPED: .clang-format is written for clang-format 14, here is: {version.strip()}")
-        sys.exit(77)
-    result = subprocess.run(["clang-format", "--dry-run", "--Werror"] + sources(root, ".c", ".h"), cwd=root,
+    result = subprocess.run(["clang-format-22", "--dry-run", "--Werror"] + sources(root, ".c", ".h"), cwd=root,
                             capture_output=True, text=True)
     for line in result.stderr.splitlines():
         match = re.match(r"(\S+?):(\d+):\d+: error", line)

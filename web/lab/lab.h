@@ -27,7 +27,6 @@
 #ifndef DECREE_LAB_LAB_H
 #define DECREE_LAB_LAB_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

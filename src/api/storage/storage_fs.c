@@ -155,18 +155,16 @@ static int visit_names(struct fs *fs, bool of_gone, int (*entry)(void *context, 
     return result;
 }
 
-static int storage_list(struct fs *fs, const char *path,
-                        int (*entry)(void *context, const char *name), void *context)
+static int storage_list(struct fs *fs, const char *, int (*entry)(void *context, const char *name),
+                        void *context)
 {
-    (void)path;
     return visit_names(fs, false, entry, context);
 }
 
-static int storage_sync_directory(struct fs *fs, const char *path)
+static int storage_sync_directory(struct fs *fs, const char *)
 {
     struct storage_fs *self = enter(fs);
 
-    (void)path;
     return leave(self, self->storage.sync(self->storage.context, NULL));
 }
 
@@ -181,9 +179,8 @@ static int remove_leftover(void *context, const char *name)
     return storage_unlink(context, name);
 }
 
-static int storage_lock(struct fs *fs, const char *path, int *ret_file)
+static int storage_lock(struct fs *fs, const char *, int *ret_file)
 {
-    (void)path;
     *ret_file = LOCK_FILE;
     return visit_names(fs, true, remove_leftover, fs);
 }
@@ -316,9 +313,8 @@ static int storage_reserve(struct fs *fs, int number, uint64_t bytes)
     return -EOPNOTSUPP;
 }
 
-static uint64_t storage_random(struct fs *fs)
+static uint64_t storage_random(struct fs *)
 {
-    (void)fs;
     return random_seed();
 }
 

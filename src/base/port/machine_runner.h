@@ -10,8 +10,6 @@
 #ifndef DECREE_PORT_MACHINE_RUNNER_H
 #define DECREE_PORT_MACHINE_RUNNER_H
 
-#include <stdbool.h>
-
 struct runner_job {
     void (*run)(struct runner_job *job);
 };

@@ -10,17 +10,12 @@ static inline void solo_send(struct transport *transport, const struct peer_mess
     (void)transport, (void)message;
 }
 
-static inline void solo_flush(struct transport *transport)
-{
-    (void)transport;
-}
+static inline void solo_flush(struct transport *) {}
 
 /* Closes a transport that has nothing to release, so the callback `closed` runs before this returns.
  * Other such transports use this function too. */
-static inline void solo_close(struct transport *transport, void (*closed)(void *context),
-                              void *context)
+static inline void solo_close(struct transport *, void (*closed)(void *context), void *context)
 {
-    (void)transport;
     closed(context);
 }
 

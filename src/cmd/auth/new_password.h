@@ -4,7 +4,6 @@
 #define DECREE_CMD_NEW_PASSWORD_H
 
 #include <argp.h>
-#include <stdbool.h>
 
 #include "password_input.h"
 

@@ -4,7 +4,6 @@
 #ifndef DECREE_CMD_CHECK_TALLY_H
 #define DECREE_CMD_CHECK_TALLY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -60,9 +60,8 @@ struct check_writer {
 
 static atomic_bool check_is_stopped;
 
-static void check_on_signal(int number)
+static void check_on_signal(int)
 {
-    (void)number;
     check_is_stopped = true;
 }
 
@@ -393,11 +392,10 @@ static int check_compact(const struct check *check, int64_t revision)
     return EXIT_OK;
 }
 
-static int check_defragment(void *context, struct client *client, const char *endpoint)
+static int check_defragment(void *, struct client *client, const char *endpoint)
 {
     enum grpc_status code;
 
-    (void)context;
     printf("Defragmenting \"%s\"\n", endpoint);
     code = client_defragment(client);
     if (code != GRPC_OK)

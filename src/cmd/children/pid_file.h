@@ -11,7 +11,6 @@
 #ifndef DECREE_CMD_PID_FILE_H
 #define DECREE_CMD_PID_FILE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

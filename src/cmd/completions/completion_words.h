@@ -4,7 +4,6 @@
 #ifndef DECREE_CMD_COMPLETION_WORDS_H
 #define DECREE_CMD_COMPLETION_WORDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define COMPLETION_WORD_BYTES 64u

@@ -16,7 +16,6 @@
 #include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -356,9 +355,8 @@ static bool must_end(void)
     return is_interrupted || output_reader_has_left();
 }
 
-static void demo_on_signal(int number)
+static void demo_on_signal(int)
 {
-    (void)number;
     is_interrupted = 1;
 }
 

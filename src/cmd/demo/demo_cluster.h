@@ -9,7 +9,6 @@
 #ifndef DECREE_CMD_DEMO_CLUSTER_H
 #define DECREE_CMD_DEMO_CLUSTER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

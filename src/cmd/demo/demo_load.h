@@ -8,7 +8,6 @@
 #ifndef DECREE_CMD_DEMO_LOAD_H
 #define DECREE_CMD_DEMO_LOAD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

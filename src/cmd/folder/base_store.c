@@ -5,9 +5,8 @@
 #include "exit_status.h"
 #include "sudden_end.h"
 
-void base_store_end_without_room(void *context, size_t size)
+void base_store_end_without_room(void *, size_t size)
 {
-    (void)context;
     sudden_end(
         exit_status(DECREE_NOMEM),
         "out of memory, of %zu bytes more; raise the limit of memory, or free space on the disk",

@@ -127,11 +127,7 @@ static int trial_load_next(void *context, void *load, const uint8_t *data, size_
 }
 
 /* Does nothing, because the member's start will log these losses itself. */
-static void ignore_loss(void *context, const struct kv_loss *loss)
-{
-    (void)context;
-    (void)loss;
-}
+static void ignore_loss(void *, const struct kv_loss *) {}
 
 static int trial_load_end(void *context, void *load, bool accept)
 {

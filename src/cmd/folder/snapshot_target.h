@@ -12,7 +12,6 @@
 #define DECREE_CMD_SNAPSHOT_TARGET_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -16,12 +16,11 @@ void key_request_set_range(struct key_request *request, struct argp_state *state
         argp_failure(state, EXIT_FAILED, 0, "out of memory");
 }
 
-static error_t key_command_parse_option(int key, char *argument, struct argp_state *state)
+static error_t key_command_parse_option(int key, char *, struct argp_state *state)
 {
     struct key_command *command = state->input;
     const struct key_request *request = &command->request;
 
-    (void)argument;
     if (key == ARGP_KEY_INIT) {
         state->child_inputs[0] = &command->request;
         state->child_inputs[1] = &command->settings;

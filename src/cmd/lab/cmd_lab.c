@@ -340,9 +340,8 @@ static int lab_server_listen(struct lab_server *server, const struct lab_argumen
     return error;
 }
 
-static void on_browser_exit(uv_process_t *browser, int64_t status, int signal_number)
+static void on_browser_exit(uv_process_t *browser, int64_t status, int)
 {
-    (void)signal_number;
     if (status != 0)
         (void)fprintf(stderr, "decree lab: no browser has started; open the URL yourself\n");
     uv_close((uv_handle_t *)browser, NULL);

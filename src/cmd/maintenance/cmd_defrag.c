@@ -46,11 +46,10 @@ static error_t defrag_parse_option(int key, char *argument, struct argp_state *s
     }
 }
 
-static int defrag_ask(void *context, struct client *client, const char *endpoint)
+static int defrag_ask(void *, struct client *client, const char *endpoint)
 {
     enum grpc_status code = client_defragment(client);
 
-    (void)context;
     if (code != GRPC_OK) {
         fprintf(stderr, "Failed to defragment etcd member[%s] (%s)\n", endpoint,
                 client_error_text(client));

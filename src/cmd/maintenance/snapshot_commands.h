@@ -4,7 +4,6 @@
 #ifndef DECREE_CMD_SNAPSHOT_COMMANDS_H
 #define DECREE_CMD_SNAPSHOT_COMMANDS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 int snapshot_save(int argc, char **argv);

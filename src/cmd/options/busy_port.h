@@ -7,7 +7,6 @@
 #ifndef DECREE_CMD_BUSY_PORT_H
 #define DECREE_CMD_BUSY_PORT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

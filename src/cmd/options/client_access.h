@@ -12,7 +12,6 @@
 #define DECREE_CMD_CLIENT_ACCESS_H
 
 #include <argp.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "client_login.h"

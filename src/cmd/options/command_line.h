@@ -4,7 +4,6 @@
 #define DECREE_CMD_COMMAND_LINE_H
 
 #include <argp.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef DECREE_CMD_COMMAND_WORDS_H
 #define DECREE_CMD_COMMAND_WORDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Returns the index of `word` in `words`, or of the only entry that it abbreviates; otherwise -1.

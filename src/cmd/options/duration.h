@@ -3,7 +3,6 @@
 #ifndef DECREE_CMD_DURATION_H
 #define DECREE_CMD_DURATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Reads "5s", "500ms", "1m30s" or plain seconds. Returns false for any other text, for zero, and for more than

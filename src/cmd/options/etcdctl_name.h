@@ -7,8 +7,6 @@
 #ifndef DECREE_CMD_ETCDCTL_NAME_H
 #define DECREE_CMD_ETCDCTL_NAME_H
 
-#include <stdbool.h>
-
 #define ETCDCTL_EXIT_CONNECTION 2
 #define ETCDCTL_EXIT_INPUT 3
 #define ETCDCTL_EXIT_FEATURE 4

@@ -9,7 +9,6 @@
 #define DECREE_CMD_GO_FLAGS_H
 
 #include <argp.h>
-#include <stdbool.h>
 
 /* Says which words are arguments though they begin with a dash. */
 enum go_dashes {

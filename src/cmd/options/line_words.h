@@ -10,7 +10,6 @@
 #ifndef DECREE_CMD_LINE_WORDS_H
 #define DECREE_CMD_LINE_WORDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define LINE_WORDS_MAX 256

@@ -5,7 +5,6 @@
 #define DECREE_CMD_RANGE_ARGUMENTS_H
 
 #include <argp.h>
-#include <stdbool.h>
 
 #include <protobuf-c/protobuf-c.h>
 

@@ -26,12 +26,11 @@
 #define HEAD_BYTES 128u
 
 /* Adds a column heading to the table. It turns "CreateRevision" into "CREATE REVISION". */
-static void add_head(void *context, const char *name, const char *value)
+static void add_head(void *context, const char *name, const char *)
 {
     char head[HEAD_BYTES];
     size_t used = 0;
 
-    (void)value;
     assert(strlen(name) * 2 < sizeof(head));
     for (const char *at = name; *at != '\0'; at++) {
         if (at > name && isupper((unsigned char)*at) && islower((unsigned char)at[-1]))
@@ -43,11 +42,10 @@ static void add_head(void *context, const char *name, const char *value)
 }
 
 /* Adds a value without its quotes, which a table does not need. */
-static void add_value(void *context, const char *name, const char *value)
+static void add_value(void *context, const char *, const char *value)
 {
     size_t size = strlen(value);
 
-    (void)name;
     if (size >= 2 && value[0] == '"')
         table_add(context, "%.*s", (int)size - 2, value + 1);
     else
@@ -169,9 +167,8 @@ void output_json_open(const ProtobufCMessage *message)
     free(text);
 }
 
-static void output_append(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
+static void output_append(ProtobufCBuffer *, size_t size, const uint8_t *data)
 {
-    (void)buffer;
     if (size > 0)
         fwrite(data, 1, size, stdout);
 }

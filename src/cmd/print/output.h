@@ -4,7 +4,6 @@
 #ifndef DECREE_CMD_OUTPUT_H
 #define DECREE_CMD_OUTPUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "rpc.pb-c.h"

@@ -8,8 +8,6 @@
 #ifndef DECREE_CMD_OUTPUT_FINISH_H
 #define DECREE_CMD_OUTPUT_FINISH_H
 
-#include <stdbool.h>
-
 /* Flushes stdout. Returns EXIT_OK, or EXIT_FAILED after an error text on stderr, as for a full disk. */
 int output_finish(void);
 

@@ -31,9 +31,8 @@ static void screen_restore(void)
         (void)tcsetattr(STDIN_FILENO, TCSANOW, &screen_before);
 }
 
-static void screen_on_signal(int number)
+static void screen_on_signal(int)
 {
-    (void)number;
     screen_restore();
     _exit(EXIT_SUCCESS);
 }

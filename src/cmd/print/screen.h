@@ -3,7 +3,6 @@
 #ifndef DECREE_CMD_SCREEN_H
 #define DECREE_CMD_SCREEN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef DECREE_CMD_TABLE_H
 #define DECREE_CMD_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -2,7 +2,6 @@
 /* cmd_register.c -- decree register set|get|cas|history|compact|del KEY ... */
 #include <argp.h>
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,8 +4,6 @@
 #ifndef DECREE_CMD_CMD_SERVE_H
 #define DECREE_CMD_CMD_SERVE_H
 
-#include <stdbool.h>
-
 /* Returns true if the command line is meant to start an etcd: the program's name is etcd, or the
  * line begins with a flag of etcd and has no command. */
 bool serve_is_etcd(int argc, char **argv);

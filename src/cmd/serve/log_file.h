@@ -10,7 +10,6 @@
 #define DECREE_CMD_LOG_FILE_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

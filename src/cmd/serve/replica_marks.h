@@ -19,7 +19,6 @@
 #ifndef DECREE_CMD_REPLICA_MARKS_H
 #define DECREE_CMD_REPLICA_MARKS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "logger.h"

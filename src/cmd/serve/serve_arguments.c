@@ -132,12 +132,11 @@ static int flag_print_help(unsigned flag, char **ret_help)
 
 /* This is argp's help filter, which completes the help text of a flag. argp frees the result if it
  * is not the text that it passed. */
-static char *serve_filter_help(int key, const char *text, void *input)
+static char *serve_filter_help(int key, const char *text, void *)
 {
     unsigned flag = flag_of_key(key);
     char *help;
 
-    (void)input;
     if (flag == FLAG_COUNT || flag_row(flag)->help == NULL || flag_print_help(flag, &help) < 0)
         return (char *)(uintptr_t)text;
     return help;

@@ -4,7 +4,6 @@
 #ifndef DECREE_CMD_TEXT_NUMBER_H
 #define DECREE_CMD_TEXT_NUMBER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Reads a decimal number. Refuses 5.000, which is five or five thousand, depending on the country. */

@@ -149,11 +149,10 @@ static int ask_in_turn(struct grpc_call *call, const struct command *command, de
     return error;
 }
 
-static void kv_on_completed(void *argument, int error, decree_slot slot, void *result)
+static void kv_on_completed(void *argument, int error, decree_slot, void *result)
 {
     struct grpc_call *call = argument;
 
-    (void)slot;
     write_shares_done(call, error == 0);
     call->then.completed(call, error, result);
 }
@@ -165,12 +164,11 @@ int kv_ask(struct grpc_call *call, const struct command *command, kv_completed *
 }
 
 /* log_core_complete() calls this with the result of apply_to_store() in kv_backend.c. */
-static void kv_on_applied(void *argument, int error, decree_slot slot, void *result)
+static void kv_on_applied(void *argument, int error, decree_slot, void *result)
 {
     struct grpc_call *call = argument;
     const struct kv_result *outcome;
 
-    (void)slot;
     write_shares_done(call, error == 0);
     outcome = kv_proposed(call, error, result);
     if (outcome != NULL && call->then.applied != NULL)

@@ -6,7 +6,6 @@
 #ifndef DECREE_ETCD_LEASE_TABLE_H
 #define DECREE_ETCD_LEASE_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

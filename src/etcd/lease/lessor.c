@@ -74,12 +74,10 @@ static void begin_to_add_entries(struct lessor *lessor)
  * leases. The completion may belong to a command that this member proposed in an earlier term.
  * That is just as good: all that matters is that the store has applied everything before that
  * command in the log. */
-static void on_begun(void *argument, int error, decree_slot slot, void *result)
+static void on_begun(void *argument, int error, decree_slot, void *)
 {
     struct lessor *lessor = argument;
 
-    (void)slot;
-    (void)result;
     if (lessor->state != LESSOR_BEGINS)
         return;
     if (error != 0) {
@@ -252,12 +250,11 @@ static void check_some_leases(struct lessor *lessor)
 
 /* Handles the completion of a command that revokes an expired lease. If the store has refused it,
  * the lessor's data are wrong, so it starts over as a new leader would. */
-static void on_expired(void *argument, int error, decree_slot slot, void *result)
+static void on_expired(void *argument, int error, decree_slot, void *result)
 {
     struct lessor *lessor = argument;
     const struct kv_result *outcome = result;
 
-    (void)slot;
     assert(lessor->expiries_open > 0);
     lessor->expiries_open--;
     task_cancel(&lessor->room);
@@ -296,13 +293,10 @@ static void expire_ended(struct lessor *lessor)
 /* Completes the linearizable read that proves this member's leadership. The only possible error
  * is LOST, which means that the member is stopping or cannot apply its commands yet. The next
  * turn detects both cases by itself, so the error is ignored. */
-static void on_proof(void *argument, int error, decree_slot slot, void *result)
+static void on_proof(void *argument, int, decree_slot, void *)
 {
     struct lessor *lessor = argument;
 
-    (void)error;
-    (void)slot;
-    (void)result;
     lessor->proof = LESSOR_PROOF_ARRIVED;
     lessor_wake(lessor);
 }

@@ -104,12 +104,10 @@ int64_t lessor_seconds_left(const struct lessor *lessor, const struct kv_lease *
  *     checkpoint_ids --> lease_checkpoint, one command for many leases
  */
 
-static void on_checkpoint(void *argument, int error, decree_slot slot, void *result)
+static void on_checkpoint(void *argument, int error, decree_slot, void *)
 {
     struct lessor *lessor = argument;
 
-    (void)slot;
-    (void)result;
     assert(lessor->checkpoints_under_way > 0);
     if (lessor_checkpoints_wait(lessor))
         lessor_wake(lessor);

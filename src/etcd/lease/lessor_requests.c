@@ -60,11 +60,10 @@ static void finish_batch(struct renewal_batch *batch, int error)
     lessor_wake(lessor);
 }
 
-static void on_batch_applied(void *argument, int error, decree_slot slot, void *result)
+static void on_batch_applied(void *argument, int error, decree_slot, void *result)
 {
     const struct kv_result *outcome = result;
 
-    (void)slot;
     finish_batch(argument, error == 0 && outcome->error == KV_NOT_MASTER ? DECREE_LOST : error);
 }
 
@@ -280,13 +279,7 @@ static bool answer_question(struct lessor *lessor, struct lease_question *questi
 /* ---- questions to the leader ---- */
 
 /* This completion does nothing, because the leader answers with a command of its own. */
-static void on_question_applied(void *argument, int error, decree_slot slot, void *result)
-{
-    (void)argument;
-    (void)error;
-    (void)slot;
-    (void)result;
-}
+static void on_question_applied(void *, int, decree_slot, void *) {}
 
 /* Asks the leader, through the log, for the remaining times of these leases. If the backend does
  * not take the command, they are asked for again after ASK_AGAIN_MS. */

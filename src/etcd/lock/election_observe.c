@@ -290,12 +290,10 @@ static void observer_watch(struct observer *observer, struct watch_request *requ
 
 /* ---- the task ---- */
 
-static void observer_on_read(void *argument, int error, decree_slot slot, void *result)
+static void observer_on_read(void *argument, int error, decree_slot, void *)
 {
     struct observer *observer = argument;
 
-    (void)slot;
-    (void)result;
     observer->is_reading = false;
     if (observer->call == NULL)
         observer_free(observer);

@@ -251,12 +251,11 @@ static void contender_set_lease(struct lock_contender *contender, int64_t lease)
     contender->key.size = contender->prefix.size + lock_lease_write((char *)digits, lease);
 }
 
-static void on_granted(void *argument, int error, decree_slot slot, void *result)
+static void on_granted(void *argument, int error, decree_slot, void *result)
 {
     struct lock_contender *contender = argument;
     const struct kv_result *outcome = result;
 
-    (void)slot;
     contender->granted = error == 0 && outcome->error == KV_OK;
     if (!contender_completed(contender, error))
         return;
@@ -333,12 +332,10 @@ static bool contender_finds_other(struct lock_contender *contender)
     return true;
 }
 
-static void on_confirmed(void *argument, int error, decree_slot slot, void *result)
+static void on_confirmed(void *argument, int error, decree_slot, void *)
 {
     struct lock_contender *contender = argument;
 
-    (void)slot;
-    (void)result;
     if (!contender_completed(contender, error) || !contender_keeps_rights(contender))
         return;
     if (lock_is_there(contender_kv(contender), contender->key, contender->made)) {
@@ -374,12 +371,11 @@ static void contender_note_entry(struct lock_contender *contender, const struct 
 /* Handles the completion of the command that writes the contender's key. If that is the only key
  * under the prefix, the contender wins at once. No read has to confirm that the key still
  * exists, because the command was applied just now. */
-static void on_entered(void *argument, int error, decree_slot slot, void *result)
+static void on_entered(void *argument, int error, decree_slot, void *result)
 {
     struct lock_contender *contender = argument;
     const struct kv_result *outcome = result;
 
-    (void)slot;
     if (error == 0 && outcome->error == KV_OK)
         contender_note_entry(contender, outcome);
     if (!contender_completed(contender, error))
@@ -403,14 +399,13 @@ static void contender_enter(struct lock_contender *contender)
 
 /* ---- leaving ---- */
 
-static void on_left(void *argument, int error, decree_slot slot, void *result)
+static void on_left(void *argument, int error, decree_slot, void *result)
 {
     struct lock_contender *contender = argument;
     const struct kv_result *outcome = result;
     enum etcd_error verdict = error == 0 ? etcd_error_of_kv(outcome->error) : ETCD_OK;
     bool is_refused = asks_for_login(verdict) || verdict == ETCD_PERMISSION_DENIED;
 
-    (void)slot;
     contender->under_way = false;
     if (is_refused && contender->entered && !contender->joined)
         contender_schedule(contender, EVICTING);

@@ -208,12 +208,10 @@ static enum deferred_state auth_task_offered(struct auth_task *task, int error)
     return error == 0 ? DEFERRED_DONE : auth_task_fail(task, etcd_error_of_backend(error));
 }
 
-static void auth_task_on_read(void *argument, int error, decree_slot slot, void *result)
+static void auth_task_on_read(void *argument, int error, decree_slot, void *)
 {
     struct auth_task *task = argument;
 
-    (void)slot;
-    (void)result;
     if (error != 0)
         (void)auth_task_fail(task, etcd_error_of_backend(error));
     else
@@ -331,12 +329,11 @@ static void login_write_token(const struct auth_task *task, struct byte_buffer *
 
 static enum deferred_state auth_login_begin(struct auth_task *task);
 
-static void login_on_applied(void *argument, int error, decree_slot slot, void *result)
+static void login_on_applied(void *argument, int error, decree_slot, void *result)
 {
     struct auth_task *task = argument;
     const struct kv_result *outcome = result;
 
-    (void)slot;
     if (error != 0)
         (void)auth_task_fail(task, etcd_error_of_backend(error));
     else if (outcome->error == KV_OLD_AUTH_REVISION || outcome->error == KV_PERMISSION_DENIED)
@@ -509,12 +506,11 @@ static enum deferred_state auth_login_begin(struct auth_task *task)
 #define IMPORTED_COST_MAX 14u
 #define ADMINISTRATORS_LANE 0u
 
-static void change_on_applied(void *argument, int error, decree_slot slot, void *result)
+static void change_on_applied(void *argument, int error, decree_slot, void *result)
 {
     struct auth_task *task = argument;
     const struct kv_result *outcome = result;
 
-    (void)slot;
     if (error != 0)
         (void)auth_task_fail_as(task, AUDIT_UNKNOWN, GRPC_UNAVAILABLE,
                                 etcd_error_text(ETCD_STOPPED));

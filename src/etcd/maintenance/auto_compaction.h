@@ -14,7 +14,6 @@
 #ifndef DECREE_ETCD_AUTO_COMPACTION_H
 #define DECREE_ETCD_AUTO_COMPACTION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -126,13 +126,12 @@ static void log_compaction_failed(struct auto_compactor *compactor, const char *
     compactor->revision = 0;
 }
 
-static void on_compacted(void *argument, int error, decree_slot slot, void *result)
+static void on_compacted(void *argument, int error, decree_slot, void *result)
 {
     struct auto_compactor *compactor = argument;
     const struct kv_result *outcome = result;
     uint64_t now_ms = tasks_now_ms(compactor->tasks);
 
-    (void)slot;
     assert(compactor->revision > 0);
     if (error != 0) {
         log_compaction_failed(compactor, decree_error_text(error));

@@ -57,12 +57,10 @@ static void schedule_check(struct publisher *publisher, uint64_t delay_ms)
 
 /* Handles the completion of the publisher's command. The store is checked again afterwards: at
  * once if the command was applied, and otherwise at the next regular check. */
-static void on_published(void *argument, int error, decree_slot slot, void *result)
+static void on_published(void *argument, int error, decree_slot, void *)
 {
     struct publisher *publisher = argument;
 
-    (void)slot;
-    (void)result;
     assert(publisher->under_way);
     publisher->under_way = false;
     if (error == 0)
@@ -82,12 +80,10 @@ static void log_serving(struct publisher *publisher)
         publisher->name, ETCD_VERSION);
 }
 
-static void on_store_read(void *argument, int error, decree_slot slot, void *result)
+static void on_store_read(void *argument, int error, decree_slot, void *)
 {
     struct publisher *publisher = argument;
 
-    (void)slot;
-    (void)result;
     assert(publisher->under_way);
     publisher->under_way = false;
     if (error == 0 && publisher->is_open && !publisher->is_serving)

@@ -366,9 +366,8 @@ static void end_streams(struct list_link *list, uint64_t now_ms,
     }
 }
 
-static bool is_open(const struct snapshot_stream *stream, uint64_t now_ms)
+static bool is_open(const struct snapshot_stream *stream, uint64_t)
 {
-    (void)now_ms;
     return stream->pump != NULL;
 }
 

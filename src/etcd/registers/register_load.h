@@ -9,7 +9,6 @@
 #ifndef DECREE_ETCD_REGISTER_LOAD_H
 #define DECREE_ETCD_REGISTER_LOAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <decree/register.h>

@@ -11,14 +11,13 @@
 
 static const struct kv_bytes ROOT = {(const uint8_t *)"root", 4};
 
-static void root_reset_on_applied(void *argument, int error, decree_slot slot, void *result)
+static void root_reset_on_applied(void *argument, int error, decree_slot, void *result)
 {
     struct auth_state *auth = argument;
     const struct kv_result *outcome = result;
     struct audit_entry entry = {
         .event = "root_password_reset", .outcome = AUDIT_DONE, .user = ROOT};
 
-    (void)slot;
     if (error == 0 && outcome->error == KV_OK) {
         log_warn(
             auth->logger, "root_password_reset",

@@ -169,12 +169,10 @@ enum etcd_error call_check_proof(struct grpc_call *call)
 
 /* ---- admission ---- */
 
-static void call_on_caught_up(void *argument, int error, decree_slot slot, void *result)
+static void call_on_caught_up(void *argument, int error, decree_slot, void *)
 {
     struct grpc_call *call = argument;
 
-    (void)slot;
-    (void)result;
     call_admission(call)->has_waited = true;
     if (kept_call_resume(call, error))
         grpc_offer_again(call);

@@ -222,12 +222,10 @@ static struct rights_waiter *barrier_oldest(const struct rights_barrier *barrier
     return list_owner(barrier->waiters.next, struct rights_waiter, link);
 }
 
-static void barrier_on_read(void *argument, int error, decree_slot slot, void *result)
+static void barrier_on_read(void *argument, int error, decree_slot, void *)
 {
     struct rights_barrier *barrier = argument;
 
-    (void)slot;
-    (void)result;
     assert(barrier->is_reading);
     barrier->is_reading = false;
     if (error != 0 || list_alone(&barrier->waiters))

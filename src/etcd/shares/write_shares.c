@@ -244,11 +244,8 @@ void write_shares_offered(struct grpc_call *call, bool is_taken)
 
 /* ---- throttle requests ---- */
 
-static void on_throttle_applied(void *argument, int error, decree_slot slot, void *result)
+static void on_throttle_applied(void *argument, int, decree_slot, void *)
 {
-    (void)error;
-    (void)slot;
-    (void)result;
     ((struct write_shares *)argument)->is_proposing = false;
 }
 

@@ -11,7 +11,6 @@
 #ifndef DECREE_ETCD_WRITE_WINDOW_H
 #define DECREE_ETCD_WRITE_WINDOW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct write_window { /* To initialize a window, zero it and call write_window_restart(). */

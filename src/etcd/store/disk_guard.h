@@ -31,7 +31,6 @@
 #ifndef DECREE_ETCD_DISK_GUARD_H
 #define DECREE_ETCD_DISK_GUARD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* When only the reserved space is left on the disk, writes wait this long before they are

@@ -40,11 +40,10 @@ struct kv_taking {
 
 /* ---- the sender ---- */
 
-static void give_end(void *context, void *give)
+static void give_end(void *, void *give)
 {
     struct kv_giving *giving = give;
 
-    (void)context;
     image_writer_free(giving->image);
     delta_writer_free(giving->delta);
     byte_buffer_release(&giving->records);
@@ -157,9 +156,8 @@ static int give_next(void *context, void *give, uint8_t *data, size_t size, size
                : EXCHANGE_MORE;
 }
 
-static uint64_t give_size(void *context, void *give)
+static uint64_t give_size(void *, void *give)
 {
-    (void)context;
     return ((struct kv_giving *)give)->bytes;
 }
 
@@ -192,11 +190,10 @@ static void *take_begin(void *context, bool wants_all, struct exchange_hint *hin
     return taking;
 }
 
-static bool take_spare(void *context, void *take, const uint8_t *command, size_t size)
+static bool take_spare(void *, void *take, const uint8_t *command, size_t size)
 {
     struct kv_taking *taking = take;
 
-    (void)context;
     return !taking->takes_damage || spare_values_add(&taking->spares, command, size);
 }
 
@@ -319,13 +316,12 @@ static int take_finish(void *context, void *take)
 
 /* Switches to the received state. Even after a delta, the services treat the store as a new one,
  * because they have not seen the commands that changed it. */
-static int take_switch(void *context, void *take, decree_slot slot)
+static int take_switch(void *context, void *take, decree_slot)
 {
     struct kv_backend *backend = context;
     struct kv_taking *taking = take;
     struct kv_loading *image = taking->image;
 
-    (void)slot;
     taking->image = NULL;
     if (image != NULL)
         return kv_backend_machine(backend).load_end(backend, image, true);

@@ -9,7 +9,6 @@
 #ifndef DECREE_ETCD_WRITE_PACE_H
 #define DECREE_ETCD_WRITE_PACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct write_pace {  /* begins as all zero */

@@ -285,11 +285,8 @@ void watch_stream_close(struct watch_stream *stream)
     unlink_stream(stream);
 }
 
-static int send_nothing(struct watch_stream *stream, const uint8_t *response, size_t size)
+static int send_nothing(struct watch_stream *, const uint8_t *, size_t)
 {
-    (void)stream;
-    (void)response;
-    (void)size;
     return DECREE_FULL;
 }
 

@@ -156,10 +156,7 @@ static int watch_call_message(struct grpc_call *call, const uint8_t *message, si
     return watch_stream_request(watch_stream_of(call), &request);
 }
 
-static void watch_call_half_close(struct grpc_call *call)
-{
-    (void)call;
-}
+static void watch_call_half_close(struct grpc_call *) {}
 
 static void watch_call_writable(struct grpc_call *call)
 {

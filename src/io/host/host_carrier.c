@@ -27,11 +27,10 @@ bool host_carried_has_ended(const struct host *host)
     return host->has_ended;
 }
 
-static void on_closed(void *context)
+static void on_closed(void *)
 {
     /* There is nothing to do. A host without a loop is already closed when host_close() returns,
      * so nobody waits for this callback. */
-    (void)context;
 }
 
 bool host_carried_close(struct host *host)

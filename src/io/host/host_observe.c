@@ -276,10 +276,9 @@ bool host_catching_up(const struct host *host, char *ret_text, size_t size)
     return true;
 }
 
-void host_on_decision(void *context, decree_slot slot, const struct decree_command *command)
+void host_on_decision(void *context, decree_slot slot, const struct decree_command *)
 {
     struct host *host = context;
 
-    (void)command;
     failpoints_on_decision(host->failpoints, slot);
 }

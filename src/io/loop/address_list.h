@@ -3,7 +3,6 @@
 #ifndef DECREE_LOOP_ADDRESS_LIST_H
 #define DECREE_LOOP_ADDRESS_LIST_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <uv.h>

@@ -189,14 +189,12 @@ static int connect_error(uv_os_sock_t socket)
 
 /* Is called when an attempt has connected or failed. `status` does not name the error, so the
  * socket is asked for it. */
-static void on_connected(uv_poll_t *handle, int status, int events)
+static void on_connected(uv_poll_t *handle, int, int)
 {
     struct attempt *attempt = handle->data;
     struct dial *dial = attempt->dial;
     int error = connect_error(attempt->socket);
 
-    (void)status;
-    (void)events;
     assert(!dial->is_over && dial->pending > 0);
     dial->pending--;
     if (error == 0) {

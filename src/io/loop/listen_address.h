@@ -3,7 +3,6 @@
 #ifndef DECREE_LOOP_LISTEN_ADDRESS_H
 #define DECREE_LOOP_LISTEN_ADDRESS_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 struct address_list;

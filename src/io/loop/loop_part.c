@@ -22,10 +22,7 @@ static void on_timer(uv_timer_t *timer)
 }
 
 /* Empty on purpose: an active idle handle keeps the loop from waiting. */
-static void on_awake(uv_idle_t *awake)
-{
-    (void)awake;
-}
+static void on_awake(uv_idle_t *) {}
 
 /* The results of libuv are ignored, because these calls cannot fail on a new handle. */
 void loop_part_start(struct loop_part *part, uv_loop_t *loop, const struct loop_part_calls *calls,

@@ -19,7 +19,6 @@
 #ifndef DECREE_LOOP_LOOP_PART_H
 #define DECREE_LOOP_LOOP_PART_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <uv.h>

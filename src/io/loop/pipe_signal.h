@@ -5,7 +5,6 @@
 
 #include <pthread.h>
 #include <signal.h>
-#include <stdbool.h>
 
 /* Blocks SIGPIPE on this thread. Returns false if it was blocked already. */
 static inline bool pipe_signal_hold(void)

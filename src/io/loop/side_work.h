@@ -9,7 +9,6 @@
 #define DECREE_LOOP_SIDE_WORK_H
 
 #include <pthread.h>
-#include <stdbool.h>
 
 #include <uv.h>
 

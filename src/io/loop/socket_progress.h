@@ -8,7 +8,6 @@
 #ifndef DECREE_LOOP_SOCKET_PROGRESS_H
 #define DECREE_LOOP_SOCKET_PROGRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <uv.h>

@@ -17,7 +17,6 @@
 #ifndef DECREE_LOOP_SPIN_POLICY_H
 #define DECREE_LOOP_SPIN_POLICY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct spin_policy { /* begins as all zero */

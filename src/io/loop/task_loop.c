@@ -12,9 +12,8 @@ static uint64_t task_loop_now_ms(void *context)
     return uv_now(((const struct task_loop *)context)->loop);
 }
 
-static uint64_t task_loop_now_ns(void *context)
+static uint64_t task_loop_now_ns(void *)
 {
-    (void)context;
     return uv_hrtime();
 }
 

@@ -10,12 +10,10 @@
 #include <assert.h>
 #include <stddef.h>
 
-static void on_readable(uv_poll_t *poll, int status, int events)
+static void on_readable(uv_poll_t *poll, int, int)
 {
     struct waker *waker = (struct waker *)((char *)poll - offsetof(struct waker, poll));
 
-    (void)status;
-    (void)events;
     os_event_clear(&waker->event);
     /* This is an atomic exchange and not a store, so that the earlier writes of the waking thread
      * become visible here. */

@@ -8,7 +8,6 @@
 #define DECREE_LOOP_WAKER_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #include <uv.h>
 

@@ -24,7 +24,6 @@
 #ifndef DECREE_NET_CHUNK_H
 #define DECREE_NET_CHUNK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,7 +13,6 @@
 #ifndef DECREE_NET_LINK_SILENCE_H
 #define DECREE_NET_LINK_SILENCE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LINK_CHECKS 4u

@@ -27,7 +27,6 @@
 #ifndef DECREE_NET_PEER_LINKS_PARTS_H
 #define DECREE_NET_PEER_LINKS_PARTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "drop_log.h"

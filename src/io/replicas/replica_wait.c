@@ -47,10 +47,7 @@ struct waiting {
     char *error_text;
 };
 
-static void waiting_on_port_closed(void *context)
-{
-    (void)context;
-}
+static void waiting_on_port_closed(void *) {}
 
 static void waiting_end(struct waiting *waiting, enum replica_step step)
 {

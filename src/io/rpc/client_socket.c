@@ -74,11 +74,10 @@ void client_socket_write(struct client_socket *socket, size_t from)
 
 /* ---- connecting and reading ---- */
 
-static void client_socket_on_allocate(uv_handle_t *tcp, size_t size, uv_buf_t *ret_buffer)
+static void client_socket_on_allocate(uv_handle_t *tcp, size_t, uv_buf_t *ret_buffer)
 {
     struct client_socket *socket = tcp->data;
 
-    (void)size;
     *ret_buffer = uv_buf_init(socket->input, sizeof(socket->input));
 }
 

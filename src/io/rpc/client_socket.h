@@ -13,7 +13,6 @@
 #ifndef DECREE_RPC_CLIENT_SOCKET_H
 #define DECREE_RPC_CLIENT_SOCKET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

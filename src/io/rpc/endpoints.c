@@ -3,7 +3,6 @@
 #include "endpoints.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

@@ -125,12 +125,11 @@ static void note_refused(struct http_port *port)
 
 /* ---- the first bytes ---- */
 
-static void newcomer_on_allocate(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
+static void newcomer_on_allocate(uv_handle_t *handle, size_t, uv_buf_t *ret_buffer)
 {
     struct newcomer *newcomer = newcomer_of(handle);
     struct http_port *port = newcomer->port;
 
-    (void)suggested;
     *ret_buffer = uv_buf_init((char *)port->read_bytes + newcomer->size,
                               (unsigned)(sizeof(port->read_bytes) - newcomer->size));
 }
@@ -198,14 +197,13 @@ static void greet_waiting(struct http_port *port)
     }
 }
 
-static void newcomer_on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer)
+static void newcomer_on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *)
 {
     struct newcomer *newcomer = newcomer_of(stream);
     struct http_port *port = newcomer->port;
     size_t size = newcomer->size + (count > 0 ? (size_t)count : 0);
     size_t sniffed = size < SNIFFED_BYTES ? size : SNIFFED_BYTES;
 
-    (void)buffer;
     if (count == 0)
         return;
     if (count < 0) {

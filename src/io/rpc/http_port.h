@@ -16,7 +16,6 @@
 #ifndef DECREE_RPC_HTTP_PORT_H
 #define DECREE_RPC_HTTP_PORT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

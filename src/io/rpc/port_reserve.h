@@ -12,7 +12,6 @@
 #ifndef DECREE_RPC_PORT_RESERVE_H
 #define DECREE_RPC_PORT_RESERVE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -105,13 +105,12 @@ static void rescue_pages(const struct mapping *mapping, uintptr_t at)
         end_without_pages();
 }
 
-static void on_bus_error(int number, siginfo_t *info, void *context)
+static void on_bus_error(int number, siginfo_t *info, void *)
 {
     uintptr_t at = (uintptr_t)info->si_addr;
     struct mapping *mapping = info->si_code > 0 ? find_mapping(at) : NULL;
     int saved_errno = errno;
 
-    (void)context;
     if (mapping != NULL && mapping->is_writable)
         rescue_pages(mapping, at);
     if (mapping != NULL && (mapping->is_writable || replace_page(mapping, at - at % page_bytes))) {

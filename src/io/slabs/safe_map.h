@@ -10,7 +10,6 @@
 #ifndef DECREE_IO_SAFE_MAP_H
 #define DECREE_IO_SAFE_MAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -192,9 +192,8 @@ static int files_open(void *context, uint64_t number, bool writes, int *ret_file
     return file == -ENOENT ? SLAB_MISSING : file < 0 ? -file : 0;
 }
 
-static void files_close(void *context, int file)
+static void files_close(void *, int file)
 {
-    (void)context;
     close(file);
 }
 
@@ -372,21 +371,19 @@ static int files_reread(void *context, uint64_t number, const uint8_t *bytes, si
     return 0;
 }
 
-static void files_prefetch(void *context, const uint8_t *bytes, size_t size)
+static void files_prefetch(void *, const uint8_t *bytes, size_t size)
 {
     size_t before = (uintptr_t)bytes % (size_t)sysconf(_SC_PAGESIZE);
 
-    (void)context;
     for (size_t at = 0; at < size + before; at += PREFETCH_BYTES)
         (void)madvise((void *)((uintptr_t)bytes - before + at),
                       (size_t)min_u64(size + before - at, PREFETCH_BYTES), MADV_WILLNEED);
 }
 
-static uint64_t files_count_reads(void *context)
+static uint64_t files_count_reads(void *)
 {
     struct rusage usage;
 
-    (void)context;
     return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_inblock : 0;
 }
 

@@ -22,9 +22,8 @@ void sudden_end_redirect(void (*tell)(void *context, const char *sentence), void
     end_context = context;
 }
 
-static void end_on_alarm(int number)
+static void end_on_alarm(int)
 {
-    (void)number;
     _exit(end_status);
 }
 

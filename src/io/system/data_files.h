@@ -4,7 +4,6 @@
 #ifndef DECREE_IO_DATA_FILES_H
 #define DECREE_IO_DATA_FILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef DECREE_IO_SPARE_FILE_H
 #define DECREE_IO_SPARE_FILE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define SPARE_FILE_NAME "spare"

@@ -146,11 +146,10 @@ static void channel_read_alert(struct channel_tls *tls)
 
 /* ---- reading the socket ---- */
 
-static void channel_on_allocate(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
+static void channel_on_allocate(uv_handle_t *handle, size_t, uv_buf_t *ret_buffer)
 {
     struct channel_tls *tls = ((struct channel *)handle)->tls;
 
-    (void)suggested;
     *ret_buffer = uv_buf_init((char *)tls->group->received, tls->phase == CHANNEL_OPEN
                                                                 ? CHANNEL_READ_BYTES
                                                                 : CHANNEL_HANDSHAKE_READ_BYTES);

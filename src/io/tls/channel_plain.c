@@ -47,21 +47,18 @@ void channel_close(struct channel *channel, uv_close_cb closed)
     uv_close((uv_handle_t *)channel, closed);
 }
 
-const char *channel_error_text(const struct channel *channel, int error)
+const char *channel_error_text(const struct channel *, int error)
 {
-    (void)channel;
     return uv_strerror(error);
 }
 
-bool channel_handshake_failed(const struct channel *channel)
+bool channel_handshake_failed(const struct channel *)
 {
-    (void)channel;
     return false;
 }
 
-bool channel_may_be_truncated(const struct channel *channel)
+bool channel_may_be_truncated(const struct channel *)
 {
-    (void)channel;
     return false;
 }
 

@@ -69,11 +69,8 @@ static int wire_on_write(BIO *bio, const char *bytes, size_t size, size_t *ret_s
     return !wire->output->failed;
 }
 
-static long wire_on_control(BIO *bio, int command, long number, void *pointer)
+static long wire_on_control(BIO *, int command, long, void *)
 {
-    (void)bio;
-    (void)number;
-    (void)pointer;
     return command == BIO_CTRL_FLUSH;
 }
 

@@ -3,7 +3,6 @@
 #ifndef DECREE_TLS_TLS_CERTIFICATE_H
 #define DECREE_TLS_TLS_CERTIFICATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <openssl/x509.h>

@@ -13,7 +13,6 @@
 #ifndef DECREE_TLS_TLS_CONTEXT_H
 #define DECREE_TLS_TLS_CONTEXT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "logger.h"

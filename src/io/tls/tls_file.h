@@ -3,8 +3,6 @@
 #ifndef DECREE_TLS_TLS_FILE_H
 #define DECREE_TLS_TLS_FILE_H
 
-#include <stdbool.h>
-
 #include <openssl/buffer.h>
 
 #define TLS_FILE_BYTES_MAX (16u << 20)

@@ -3,7 +3,6 @@
  * size. */
 #include "tls_form.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include <openssl/core_names.h>

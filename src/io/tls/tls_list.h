@@ -3,7 +3,6 @@
 #ifndef DECREE_TLS_TLS_LIST_H
 #define DECREE_TLS_TLS_LIST_H
 
-#include <stdbool.h>
 #include <string.h>
 
 /* The buffer for one entry is longer than any valid name, so a truncated entry matches nothing. */

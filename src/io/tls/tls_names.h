@@ -11,8 +11,6 @@
 #ifndef DECREE_TLS_TLS_NAMES_H
 #define DECREE_TLS_TLS_NAMES_H
 
-#include <stdbool.h>
-
 #include <openssl/x509.h>
 
 bool tls_names_is_ascii(const ASN1_STRING *string);

@@ -131,12 +131,11 @@ const struct tls_session *tls_session_state(const SSL *session)
     return session_state(session);
 }
 
-static int session_verify(X509_STORE_CTX *store, void *argument)
+static int session_verify(X509_STORE_CTX *store, void *)
 {
     SSL *session = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct tls_session *state = session_state(session);
 
-    (void)argument;
     if (!SSL_is_server(session) && SSL_version(session) == TLS1_2_VERSION)
         (void)tls_certificate_allow_signing(X509_STORE_CTX_get0_cert(store));
     if (SSL_get_verify_mode(session) == SSL_VERIFY_NONE) {
@@ -163,9 +162,8 @@ static bool protocol_is_offered(const unsigned char *protocol, const unsigned ch
  * chosen protocol. */
 static int session_choose_protocol(SSL *session, const unsigned char **ret_name,
                                    unsigned char *ret_size, const unsigned char *offers,
-                                   unsigned size, void *argument)
+                                   unsigned size, void *)
 {
-    (void)argument;
     if (!session_state(session)->offers_http2 || !protocol_is_offered(protocol_h2, offers, size))
         return SSL_TLSEXT_ERR_NOACK;
     *ret_name = protocol_h2 + 1;
@@ -173,9 +171,8 @@ static int session_choose_protocol(SSL *session, const unsigned char **ret_name,
     return SSL_TLSEXT_ERR_OK;
 }
 
-static int session_certificate_wanted(SSL *session, void *argument)
+static int session_certificate_wanted(SSL *session, void *)
 {
-    (void)argument;
     session_state(session)->was_asked_for_certificate = true;
     return 1;
 }

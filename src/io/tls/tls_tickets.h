@@ -9,7 +9,6 @@
 #ifndef DECREE_TLS_TLS_TICKETS_H
 #define DECREE_TLS_TLS_TICKETS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <openssl/ssl.h>

@@ -43,7 +43,6 @@
 #ifndef DECREE_KV_COMMAND_H
 #define DECREE_KV_COMMAND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

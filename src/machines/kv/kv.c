@@ -23,9 +23,8 @@
 #define LEASES_FREED 4096u
 #define SLABS_FREED 4u
 
-static void *libc_resize(void *context, void *memory, size_t size)
+static void *libc_resize(void *, void *memory, size_t size)
 {
-    (void)context;
     if (size > 0)
         return realloc(memory, size);
     free(memory);

@@ -36,7 +36,6 @@
 #ifndef DECREE_KV_KV_H
 #define DECREE_KV_KV_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

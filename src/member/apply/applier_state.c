@@ -56,11 +56,10 @@ static void *local_begin(void *context)
     return applier;
 }
 
-static int local_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
+static int local_next(void *context, void *, uint8_t *data, size_t size, size_t *ret_size)
 {
     const struct applier *applier = context;
 
-    (void)save;
     assert(size >= APPLIER_HEAD_BYTES);
     *ret_size = 0;
     if (applier->syncs > 0)
@@ -81,24 +80,22 @@ static void *local_load_begin(void *context)
     return context;
 }
 
-static int local_load_next(void *context, void *load, const uint8_t *data, size_t size)
+static int local_load_next(void *context, void *, const uint8_t *data, size_t size)
 {
     struct applier *applier = context;
 
-    (void)load;
     if (size > APPLIER_HEAD_BYTES - applier->head_at)
         return DECREE_VERSION;
     applier->head_at += copy_some(applier->head + applier->head_at, size, data, size);
     return 0;
 }
 
-static int local_load_end(void *context, void *load, bool accept)
+static int local_load_end(void *context, void *, bool accept)
 {
     struct applier *applier = context;
     struct decree_position position;
     int error = accept ? head_read(applier->head, applier->head_at, &position) : 0;
 
-    (void)load;
     if (!accept || error != 0)
         return error;
     if (applier->view->is_started &&
@@ -138,14 +135,13 @@ static void *stream_begin(struct applier *applier, enum stream_state state)
 /* Begins to send the state to a peer. This fails while the machine's files are ahead of the log.
  * The peer needs the state at the slot that the Paxos core has reached, and the machine is past
  * that slot. */
-static void *give_begin(void *context, const struct exchange_hint *hint)
+static void *give_begin(void *context, const struct exchange_hint *)
 {
     struct applier *applier = context;
     struct applier_stream *stream = applier->lacks_state || applier->found.slot != 0
                                         ? NULL
                                         : stream_begin(applier, STREAM_GIVE_WAITS);
 
-    (void)hint;
     if (stream == NULL)
         return NULL;
     head_write(applier->last, stream->head);
@@ -180,17 +176,15 @@ static int give_next(void *context, void *give, uint8_t *data, size_t size, size
     return stream->state == STREAM_GIVEN ? EXCHANGE_DONE : EXCHANGE_WAIT;
 }
 
-static uint64_t give_size(void *context, void *give)
+static uint64_t give_size(void *, void *give)
 {
     const struct applier_stream *stream = give;
 
-    (void)context;
     return stream->bytes == 0 ? 0 : stream->bytes + APPLIER_HEAD_BYTES;
 }
 
-static void give_end(void *context, void *give)
+static void give_end(void *, void *give)
 {
-    (void)context;
     ((struct applier_stream *)give)->is_ended = true;
 }
 

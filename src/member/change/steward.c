@@ -299,12 +299,10 @@ static void change_on_effect(struct steward *steward, struct change_request *req
         request->deadline_ns = until_ns;
 }
 
-static void change_on_decided(void *argument, int error, decree_slot slot, void *result)
+static void change_on_decided(void *argument, int error, decree_slot, void *)
 {
     struct steward *steward = argument;
 
-    (void)slot;
-    (void)result;
     assert(steward->proposing);
     steward->proposing = steward->begins_switch = false;
     steward->out->wants |= WANT_TURN;
@@ -317,12 +315,10 @@ static void change_on_decided(void *argument, int error, decree_slot slot, void 
         change_on_effect(steward, steward->requests);
 }
 
-static void change_on_read(void *argument, int error, decree_slot slot, void *result)
+static void change_on_read(void *argument, int error, decree_slot, void *)
 {
     struct steward *steward = argument;
 
-    (void)slot;
-    (void)result;
     assert(steward->reading);
     steward->reading = false;
     steward->out->wants |= WANT_TURN;

@@ -16,7 +16,6 @@
 #ifndef DECREE_NODE_LSN_MAP_H
 #define DECREE_NODE_LSN_MAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LSN_RUNS_MAX 512u /* a power of two */

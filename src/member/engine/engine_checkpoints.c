@@ -101,12 +101,11 @@ static void engine_tell_machine_of_checkpoint(struct engine *engine)
         engine->exchange.on_checkpoint(engine->exchange.context);
 }
 
-void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *what)
+void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *)
 {
     struct engine *engine = context;
     const struct saving *saving = &engine->saver.saving;
 
-    (void)what;
     engine->view.is_writing = false;
     if (engine->transfer.begun) {
         transfer_on_written(&engine->transfer, bytes, error);

@@ -13,8 +13,6 @@
 #ifndef DECREE_NODE_CLUSTER_SPEC_H
 #define DECREE_NODE_CLUSTER_SPEC_H
 
-#include <stdbool.h>
-
 #include <decree/paxos.h>
 
 #include "roster.h"

@@ -356,11 +356,10 @@ static void take_in(struct line_connection *connection, const uint8_t *data, siz
 
 /* ---- reading ---- */
 
-static void on_allocate(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
+static void on_allocate(uv_handle_t *handle, size_t, uv_buf_t *buffer)
 {
     struct line_connection *connection = handle->data;
 
-    (void)suggested;
     *buffer = uv_buf_init((char *)connection->server->read_buffer, LINE_READ_BYTES);
 }
 

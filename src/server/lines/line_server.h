@@ -20,7 +20,6 @@
 #ifndef DECREE_SERVER_LINE_SERVER_H
 #define DECREE_SERVER_LINE_SERVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -102,17 +102,15 @@ static void *save_begin(void *context)
     return NULL;
 }
 
-static int save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
+static int save_next(void *, void *save, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct log_reading *reading = save;
 
-    (void)context;
     return reading->is_lost ? DECREE_LOST : log_save_next(reading->save, data, size, ret_size);
 }
 
-static void save_end(void *context, void *save)
+static void save_end(void *, void *save)
 {
-    (void)context;
     log_reading_end(save);
     free(save);
 }
@@ -278,11 +276,10 @@ int log_backend_propose(struct log_backend *backend, struct decree_value *comman
     return engine == NULL ? DECREE_FULL : engine_propose(engine, command, done, argument);
 }
 
-static void limited(void *argument, int error, decree_slot slot, void *result)
+static void limited(void *argument, int error, decree_slot, void *result)
 {
     assert(argument == NULL);
     assert(error != 0 || result != NULL);
-    (void)slot;
 }
 
 void log_backend_limit(struct log_backend *backend)

@@ -232,11 +232,10 @@ bool log_session_retry(struct log_session *session)
     return true;
 }
 
-static void note_change(void *argument, int error, decree_node_id added, const char *text)
+static void note_change(void *argument, int error, decree_node_id, const char *text)
 {
     struct log_request *request = argument;
 
-    (void)added;
     request->ready = true;
     if (error == DECREE_INVALID)
         request->code = LOG_ERROR_SYNTAX;

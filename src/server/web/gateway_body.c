@@ -163,11 +163,7 @@ static void bodies_sweep(struct gateway *gateway, size_t moved_bytes)
 
 /* This callback has nothing to do. bodies_add() also calls http_call_keep(), so a later
  * http_call_resume() shows that the client has gone. */
-static void body_on_gone(struct http_call *call, void *context)
-{
-    (void)call;
-    (void)context;
-}
+static void body_on_gone(struct http_call *, void *) {}
 
 /* ---- the queue ---- */
 

@@ -88,11 +88,10 @@ static void large_on_turn(void *context)
     large_end(large);
 }
 
-static void large_on_writable(struct http_call *call, void *context)
+static void large_on_writable(struct http_call *, void *context)
 {
     struct gateway_large *large = context;
 
-    (void)call;
     loop_part_stay_awake(&large->part, true);
 }
 

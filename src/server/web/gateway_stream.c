@@ -84,11 +84,10 @@ static int on_message(void *context, const uint8_t *message, size_t size)
     return is_taken ? 0 : DECREE_FULL;
 }
 
-static int on_line_piece(void *context, struct grpc_call *sender, const struct grpc_piece *piece)
+static int on_line_piece(void *context, struct grpc_call *, const struct grpc_piece *piece)
 {
     struct gateway_stream *stream = context;
 
-    (void)sender;
     send_head_once(stream, GRPC_OK);
     return gateway_pieces_write(&stream->pieces, stream->gateway, stream->call, piece);
 }

@@ -206,13 +206,11 @@ static void note(struct examination *examination, const char *reason)
 
 static void go_on(struct examination *examination);
 
-static void on_read(void *context, enum grpc_status status, const char *text,
-                    const uint8_t *message, size_t size)
+static void on_read(void *context, enum grpc_status status, const char *text, const uint8_t *,
+                    size_t)
 {
     struct examination *examination = context;
 
-    (void)message;
-    (void)size;
     if (!http_call_resume(examination->call)) {
         free(examination);
         return;

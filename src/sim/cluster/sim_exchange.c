@@ -54,9 +54,8 @@ static struct sim_stream *stream_new(struct sim_node *node)
     return stream;
 }
 
-static void stream_free(void *context, void *stream)
+static void stream_free(void *, void *stream)
 {
-    (void)context;
     byte_buffer_release(&((struct sim_stream *)stream)->state);
     free(stream);
 }
@@ -96,11 +95,10 @@ static int give_next(void *context, void *give, uint8_t *data, size_t size, size
     return *ret_size == left && prng_below(&node->prng, 2) == 0 ? EXCHANGE_DONE : draw_step(node);
 }
 
-static uint64_t give_size(void *context, void *give)
+static uint64_t give_size(void *, void *give)
 {
     const struct sim_stream *stream = give;
 
-    (void)context;
     return stream->state.size - stream->known;
 }
 
@@ -134,11 +132,10 @@ static int take_next(void *context, void *take, const uint8_t *data, size_t size
     return draw_step(node);
 }
 
-static int take_finish(void *context, void *take)
+static int take_finish(void *context, void *)
 {
     struct sim_node *node = context;
 
-    (void)take;
     return prng_below(&node->prng, 2) == 0 ? EXCHANGE_DONE : draw_step(node);
 }
 

@@ -118,7 +118,7 @@ static void owner_poll(struct sim_journal *journal)
 
 static void on_job_end(void *context, uint64_t number, void *memory);
 
-static void on_wake(void *context, uint64_t number, void *memory)
+static void on_wake(void *context, uint64_t number, void *)
 {
     struct sim_journal *journal = context;
     struct sim_executor *executor = journal->executor;
@@ -127,7 +127,6 @@ static void on_wake(void *context, uint64_t number, void *memory)
     uint64_t now_ns = journal->world->now_ns, at_ns;
     const struct job *job;
 
-    (void)memory;
     if (number / WORKERS_END != journal->life)
         return;
     if (executor->timer_ns[worker] <= now_ns)

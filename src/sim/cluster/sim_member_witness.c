@@ -102,11 +102,10 @@ static bool member_deserves(const struct sim_node *node, enum engine_fate fate)
     return false;
 }
 
-static void member_on_exit(void *context, uint64_t life, void *memory)
+static void member_on_exit(void *context, uint64_t life, void *)
 {
     struct sim_node *node = context;
 
-    (void)memory;
     if (life != node->life)
         return;
     sim_journal_close(&node->journal);

@@ -122,13 +122,12 @@ static void node_check_rest(struct sim_node *node, bool rests)
     world_stop(cluster->world);
 }
 
-static void node_turn(void *context, uint64_t life, void *memory)
+static void node_turn(void *context, uint64_t life, void *)
 {
     struct sim_node *node = context;
     const struct sim_guest *guest = node->cluster->options->guest;
     uint64_t now_ns = node->cluster->world->now_ns, wake_ns, guest_ns = UINT64_MAX;
 
-    (void)memory;
     if (life != node->life)
         return;
     while (node->turn_event_count > 0 && node->turn_events[node->turn_event_count - 1] <= now_ns)
@@ -224,11 +223,10 @@ static void node_on_synced(void *context)
         sim_svg_mark(cluster->trace->svg, cluster->world->now_ns, node->id, SIM_MARK_SYNCED, "");
 }
 
-static void node_on_fatal_later(void *context, uint64_t life, void *memory)
+static void node_on_fatal_later(void *context, uint64_t life, void *)
 {
     struct sim_node *node = context;
 
-    (void)memory;
     if (life != node->life)
         return;
     sim_node_crash(node, prng_below(&node->prng, 2) == 0);
@@ -236,12 +234,11 @@ static void node_on_fatal_later(void *context, uint64_t life, void *memory)
 }
 
 /* Simulates the end of the process after a failed sync. The node is restarted later. */
-static void node_on_fatal(void *context, const char *text)
+static void node_on_fatal(void *context, const char *)
 {
     struct sim_node *node = context;
     struct sim_cluster *cluster = node->cluster;
 
-    (void)text;
     cluster->disk_errors++;
     sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "SYNC FAILS");
     world_at(cluster->world, cluster->world->now_ns, node_on_fatal_later, node, node->life, NULL);
@@ -261,11 +258,10 @@ static void node_release_machines(struct sim_node *node)
         guest->stop(guest->context, node);
 }
 
-static void node_on_restart(void *context, uint64_t life, void *memory)
+static void node_on_restart(void *context, uint64_t life, void *)
 {
     struct sim_node *node = context;
 
-    (void)memory;
     if (life == node->life)
         sim_node_restart(node);
 }
@@ -460,13 +456,7 @@ void sim_node_wake(struct sim_node *node)
     sim_node_turn_soon(node);
 }
 
-static void on_configured(void *argument, int error, decree_slot slot, void *result)
-{
-    (void)argument;
-    (void)error;
-    (void)slot;
-    (void)result;
-}
+static void on_configured(void *, int, decree_slot, void *) {}
 
 void sim_node_configure(struct sim_node *node, struct decree_members *members)
 {

@@ -343,11 +343,10 @@ static int node_restore(void *context, const struct decree_record *record)
  * The run fails if the start finds damage that no fault has made. Otherwise a repair could hide
  * a bug in the journal.
  */
-static void node_on_start_event(void *context, enum start_event event, uint64_t count)
+static void node_on_start_event(void *context, enum start_event event, uint64_t)
 {
     struct sim_node *node = node_of(context);
 
-    (void)count;
     if (event == START_LOADED)
         sim_tally_on_loaded(node);
     if (event != START_SETS_DAMAGE_ASIDE && event != START_SETS_ALL_ASIDE)

@@ -87,28 +87,25 @@ static int save_next(void *context, void *save, uint8_t *data, size_t size, size
     return bytes->at < bytes->size;
 }
 
-static void save_end(void *context, void *save)
+static void save_end(void *, void *save)
 {
     struct sim_bytes *bytes = save;
 
-    (void)context;
     free(bytes->data);
     free(bytes);
 }
 
 /* ---- loading ---- */
 
-static void *load_begin(void *context)
+static void *load_begin(void *)
 {
-    (void)context;
     return calloc(1, sizeof(struct byte_buffer));
 }
 
-static int load_next(void *context, void *load, const uint8_t *data, size_t size)
+static int load_next(void *, void *load, const uint8_t *data, size_t size)
 {
     struct byte_buffer *bytes = load;
 
-    (void)context;
     byte_buffer_append(bytes, data, size);
     assert(!bytes->failed);
     return 0;

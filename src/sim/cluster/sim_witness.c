@@ -142,12 +142,11 @@ void sim_witness_transfer(void *context, decree_node_id from, decree_slot slot, 
     judge(cluster);
 }
 
-void sim_witness_trouble(void *context, int system_errno, const char *what)
+void sim_witness_trouble(void *context, int system_errno, const char *)
 {
     struct sim_node *node = context;
     struct sim_cluster *cluster = node->cluster;
 
-    (void)what;
     cluster->disk_errors += system_errno != 0;
     sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "%s",
                   system_errno == 0        ? "disk works"

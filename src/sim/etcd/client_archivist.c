@@ -133,13 +133,12 @@ static bool archivist_receive(struct etcd_client *client, const uint8_t *message
     return true;
 }
 
-static void archivist_ended(struct etcd_client *client, enum grpc_status status, const char *text)
+static void archivist_ended(struct etcd_client *client, enum grpc_status status, const char *)
 {
     struct archivist *archivist = (struct archivist *)client;
     struct saved_snapshot saved = {{archivist->file, archivist->size}, archivist->is_native, 0};
     struct kv *kv;
 
-    (void)text;
     if (status != GRPC_OK || client_stream_member(client)->is_stopping ||
         client_stream_member(client)->is_halted)
         return; /* A member that stops drops the pieces that it has not sent. */

@@ -455,10 +455,8 @@ static uint64_t administrator_act(struct etcd_client *client)
 
 /* Makes the administrator act again at once, as long as the users are not set up. That way, most
  * of a run has users. */
-static void administrator_answered(struct etcd_client *client, const uint8_t *message, size_t size)
+static void administrator_answered(struct etcd_client *client, const uint8_t *, size_t)
 {
-    (void)message;
-    (void)size;
     if (client->clients->options->users != 0 && !((struct administrator *)client)->has_set_up)
         client_rest(client, SIM_MICROSECOND);
 }

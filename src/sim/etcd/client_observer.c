@@ -73,9 +73,8 @@ static void observer_rests(struct etcd_client *client, int64_t revision)
 
 /* Returns false. The observer keeps its stream open to the end, but the run does not wait for
  * it. */
-static bool observer_waits(const struct etcd_client *client)
+static bool observer_waits(const struct etcd_client *)
 {
-    (void)client;
     return false;
 }
 

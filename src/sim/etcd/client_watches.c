@@ -455,9 +455,8 @@ static void watcher_rests(struct etcd_client *client, int64_t revision)
 
 /* Returns false. A watcher still gets events after it has closed its side, so its stream must not
  * end. */
-static bool watcher_may_end(const struct etcd_client *client)
+static bool watcher_may_end(const struct etcd_client *)
 {
-    (void)client;
     return false;
 }
 

@@ -52,9 +52,8 @@ static bool is_voter(const struct exchange *exchange, const struct roster_member
     return is_new(exchange, member) && (member->flags & ROSTER_VOTER) != 0;
 }
 
-static bool has_two_urls(const struct exchange *exchange, const struct roster_member *member)
+static bool has_two_urls(const struct exchange *, const struct roster_member *member)
 {
-    (void)exchange;
     return member != NULL && strstr(member->contact.urls, ",https://[::1]:9") != NULL;
 }
 

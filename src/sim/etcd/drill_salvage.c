@@ -178,7 +178,7 @@ static const char *line_field(struct drill *drill, const char *line, const char 
     return model_string(&drill->heap, at, strcspn(at, "\" "));
 }
 
-static void salvage_on_log(void *context, enum decree_log_level level, const char *event,
+static void salvage_on_log(void *context, enum decree_log_level, const char *event,
                            const char *line)
 {
     struct salvage *salvage = context;
@@ -188,7 +188,6 @@ static void salvage_on_log(void *context, enum decree_log_level level, const cha
     int64_t first = strtoll(line_field(drill, line, "revision="), NULL, 10);
     int64_t last = strtoll(line_field(drill, line, "last_revision="), NULL, 10);
 
-    (void)level;
     sim_trace_put(drill->cluster->trace, drill_now(drill), 0, "%s %s", event, line);
     if (strcmp(event, "write_lost") == 0)
         salvage_on_loss(salvage, &(struct kv_loss){.first = first,

@@ -332,12 +332,10 @@ static struct grpc_local_request client_request(struct etcd_client *client, cons
                                        .context = client};
 }
 
-static void client_end_pause(void *context, uint64_t number, void *memory)
+static void client_end_pause(void *context, uint64_t, void *)
 {
     struct etcd_client *client = context;
 
-    (void)number;
-    (void)memory;
     if (client->local == NULL || client->paused_call == NULL)
         return;
     grpc_local_piece_writable(client->paused_call);
@@ -465,12 +463,10 @@ static int client_on_message(void *context, const uint8_t *message, size_t size)
 }
 
 /* Gathers the pieces of a large message. A client that does not read refuses the last piece. */
-static int client_on_stream_piece(void *context, struct grpc_call *call,
-                                  const struct grpc_piece *piece)
+static int client_on_stream_piece(void *context, struct grpc_call *, const struct grpc_piece *piece)
 {
     struct etcd_client *client = context;
 
-    (void)call;
     client->pieces.size = piece->at;
     byte_buffer_append(&client->pieces, piece->data, piece->size);
     if (client->pieces.size < piece->message_bytes)
@@ -616,13 +612,12 @@ static bool client_give_up(struct etcd_client *client)
 
 /* Runs a client's next action. A client that is still waiting for a lock gives that up, but only
  * during ETCD_PHASE_WORK. In later phases it waits without a limit. */
-static void client_act(void *context, uint64_t turn, void *memory)
+static void client_act(void *context, uint64_t turn, void *)
 {
     struct etcd_client *client = context;
     struct etcd_clients *clients = client->clients;
     uint64_t pause_ns = clients->options->heartbeat;
 
-    (void)memory;
     if (turn != client->turn)
         return;
     if (client->stream != NULL && client->stream_call.op != NULL) {

@@ -12,20 +12,18 @@
 
 /* ---- a leader that is deposed and does not know it ---- */
 
-static void members_mend(void *context, uint64_t id, void *memory)
+static void members_mend(void *context, uint64_t id, void *)
 {
     struct etcd_members *members = context;
 
-    (void)memory;
     for (unsigned other = 1; other <= members->cluster->node_count && !members->are_healed; other++)
         network_mend_both(&members->cluster->network, (unsigned)id, other, NETWORK_CUT_SCRIPT);
 }
 
-static void members_elect(void *context, uint64_t id, void *memory)
+static void members_elect(void *context, uint64_t id, void *)
 {
     struct etcd_members *members = context;
 
-    (void)memory;
     if (!members->are_healed && etcd_member_serves(&members->all[id]))
         sim_node_campaign(members->all[id].node);
 }
@@ -116,7 +114,7 @@ static void members_plan(struct etcd_members *members, enum member_fault fault)
                  members_on_fault, members, fault, NULL);
 }
 
-static void members_on_fault(void *context, uint64_t fault, void *memory)
+static void members_on_fault(void *context, uint64_t fault, void *)
 {
     struct etcd_members *members = context;
     struct sim_cluster *cluster = members->cluster;
@@ -127,7 +125,6 @@ static void members_on_fault(void *context, uint64_t fault, void *memory)
         &members->all[id != 0 ? id : random_between(&members->prng, 1, cluster->node_count)];
     int64_t jump_ms = (int64_t)random_magnitude(&members->prng, 100, JUMP_MS_MAX);
 
-    (void)memory;
     if (members->are_healed)
         return;
     members_plan(members, (enum member_fault)fault);

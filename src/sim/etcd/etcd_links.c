@@ -51,12 +51,11 @@ static void links_check(struct etcd_links *links, unsigned from, unsigned to, bo
     sim_node_turn_soon(node);
 }
 
-static void links_on_check(void *context, uint64_t number, void *memory)
+static void links_on_check(void *context, uint64_t number, void *)
 {
     struct etcd_links *links = context;
     struct sim_cluster *cluster = links->cluster;
 
-    (void)memory;
     for (unsigned from = 1; from <= cluster->node_count; from++)
         for (unsigned to = 1; to <= cluster->node_count; to++)
             for (unsigned lane = 0; lane < 2 && from != to; lane++)
@@ -84,12 +83,11 @@ static void links_kill(struct etcd_links *links)
                   is_urgent ? "urgent link" : "link", to);
 }
 
-static void links_on_fault(void *context, uint64_t kills, void *memory)
+static void links_on_fault(void *context, uint64_t kills, void *)
 {
     struct etcd_links *links = context;
     struct world *world = links->cluster->world;
 
-    (void)memory;
     if (links->are_spared)
         return;
     if (kills != 0)

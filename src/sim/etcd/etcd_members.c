@@ -52,11 +52,10 @@ static bool port_random(void *context, void *bytes, size_t size)
     return true;
 }
 
-static void port_add_job(void *context, enum auth_job_kind kind, struct auth_job *job)
+static void port_add_job(void *context, enum auth_job_kind, struct auth_job *job)
 {
     struct etcd_member *member = context;
 
-    (void)kind;
     if (list_alone(&member->jobs))
         member->job_ms = port_now_ms(member) + random_magnitude(&member->prng, 0, JOB_MS_MAX);
     list_init(&job->link);
@@ -74,15 +73,13 @@ static void member_end_job(struct etcd_member *member, bool stops)
     job->done(job, runs ? AUTH_JOB_DONE : stops ? AUTH_JOB_STOPPED : AUTH_JOB_SKIPPED);
 }
 
-static void port_audit(void *context, const struct audit_entry *entry)
+static void port_audit(void *, const struct audit_entry *entry)
 {
-    (void)context;
     assert(entry->event != NULL);
 }
 
-static void *port_resize(void *context, void *block, size_t size)
+static void *port_resize(void *, void *block, size_t size)
 {
-    (void)context;
     if (size > 0)
         return realloc(block, size);
     free(block);
@@ -671,21 +668,19 @@ static void member_check_term(struct etcd_member *member)
     member->term = term;
 }
 
-static void member_restart(void *context, uint64_t life, void *memory)
+static void member_restart(void *context, uint64_t life, void *)
 {
     struct sim_node *node = context;
 
-    (void)memory;
     if (life == node->life)
         sim_node_restart(node);
 }
 
-static void member_exit(void *context, uint64_t life, void *memory)
+static void member_exit(void *context, uint64_t life, void *)
 {
     struct etcd_member *member = context;
     struct sim_node *node = member->node;
 
-    (void)memory;
     if (life != node->life)
         return;
     sim_node_crash(node, false);

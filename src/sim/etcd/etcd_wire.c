@@ -202,11 +202,7 @@ static void *pb_allocate(void *heap, size_t size)
     return model_new(heap, size);
 }
 
-static void pb_keep(void *heap, void *memory)
-{
-    (void)heap;
-    (void)memory;
-}
+static void pb_keep(void *, void *) {}
 
 void *pb_read(struct model_heap *heap, const ProtobufCMessageDescriptor *descriptor,
               const uint8_t *message, size_t size)

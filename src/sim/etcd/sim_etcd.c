@@ -28,11 +28,10 @@ uint64_t etcd_run_limit_ns(const struct etcd_run *etcd)
            8 * options->timeout;
 }
 
-static void run_on_probe(void *argument, int error, decree_slot slot, void *result)
+static void run_on_probe(void *argument, int error, decree_slot slot, void *)
 {
     struct etcd_run *etcd = argument;
 
-    (void)result;
     etcd->is_probing = false;
     etcd->probed = error == 0 ? slot : 0;
 }

@@ -144,12 +144,11 @@ static void admin_tend(struct admin *admin, struct sim_node *node)
     }
 }
 
-static void admin_on_time(void *context, uint64_t number, void *memory)
+static void admin_on_time(void *context, uint64_t number, void *)
 {
     struct admin *admin = context;
     struct sim_cluster *cluster = admin->cluster;
 
-    (void)memory;
     if (!admin->tends)
         return;
     for (unsigned id = 1; id <= cluster->node_count; id++)

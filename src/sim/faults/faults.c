@@ -44,12 +44,10 @@ static void fault_stall(struct faults *faults)
                           faults_time(faults, faults->cluster->options->stall_time));
 }
 
-static void on_space(void *context, uint64_t number, void *memory)
+static void on_space(void *context, uint64_t, void *)
 {
     struct sim_node *node = context;
 
-    (void)number;
-    (void)memory;
     disk_faults(node->disk)->full = false;
 }
 
@@ -86,12 +84,10 @@ static void faults_set_disks(struct faults *faults, bool calm)
 
 /* ---- partitions, and single links that fall silent ---- */
 
-static void on_partition_over(void *context, uint64_t number, void *memory)
+static void on_partition_over(void *context, uint64_t, void *)
 {
     struct faults *faults = context;
 
-    (void)number;
-    (void)memory;
     if (faults->ended)
         return;
     network_mend_all(&faults->cluster->network, NETWORK_CUT_PARTITION);
@@ -182,11 +178,10 @@ static void fault_partition(struct faults *faults)
     end_partition_later(faults);
 }
 
-static void on_unclog(void *context, uint64_t number, void *memory)
+static void on_unclog(void *context, uint64_t number, void *)
 {
     struct faults *faults = context;
 
-    (void)memory;
     network_mend(&faults->cluster->network, (unsigned)(number / 16), (unsigned)(number % 16),
                  NETWORK_CUT_CLOG);
 }
@@ -222,11 +217,10 @@ static struct sim_node *node_in_life(struct faults *faults, uint64_t life)
     return !faults->ended && life_of(node) == life ? node : NULL;
 }
 
-static void on_restart(void *context, uint64_t life, void *memory)
+static void on_restart(void *context, uint64_t life, void *)
 {
     struct sim_node *node = node_in_life(context, life);
 
-    (void)memory;
     if (node != NULL)
         sim_node_restart(node);
 }
@@ -260,11 +254,10 @@ static void fault_crash(struct faults *faults)
 
 static void blink(struct faults *faults, struct sim_node *node);
 
-static void on_blink(void *context, uint64_t life, void *memory)
+static void on_blink(void *context, uint64_t life, void *)
 {
     struct sim_node *node = node_in_life(context, life);
 
-    (void)memory;
     if (node != NULL)
         blink(context, node);
 }
@@ -301,13 +294,12 @@ static void fault_power(struct faults *faults)
         crash(faults, sim_cluster_node(faults->cluster, id), true);
 }
 
-static void on_promise_crash(void *context, uint64_t life, void *memory)
+static void on_promise_crash(void *context, uint64_t life, void *)
 {
     struct faults *faults = context;
     struct sim_node *node = node_in_life(faults, life);
     uint64_t down_ns = faults_time(faults, faults->cluster->options->heartbeat / 4);
 
-    (void)memory;
     if (node != NULL)
         crash_for(faults, node, true, down_ns);
 }
@@ -379,11 +371,10 @@ static void on_transfer(void *context, struct sim_node *node)
         faults_isolate_pair(faults, node);
 }
 
-static void on_thaw(void *context, uint64_t life, void *memory)
+static void on_thaw(void *context, uint64_t life, void *)
 {
     struct sim_node *node = node_in_life(context, life);
 
-    (void)memory;
     if (node != NULL)
         sim_node_thaw(node);
 }
@@ -437,12 +428,11 @@ static void fault_hand_over(struct faults *faults)
                            (unsigned)random_between(&faults->prng, 1, faults->cluster->node_count));
 }
 
-static void on_leader_loss(void *context, uint64_t life, void *memory)
+static void on_leader_loss(void *context, uint64_t life, void *)
 {
     struct faults *faults = context;
     struct sim_node *node = node_in_life(faults, life);
 
-    (void)memory;
     if (node == NULL)
         return;
     if (prng_below(&faults->prng, 2) == 0) {
@@ -774,12 +764,11 @@ static void fault_old_copy(struct faults *faults)
 
 /* ---- a job handles the files of one running node, or of all at once ---- */
 
-static void on_files_back(void *context, uint64_t life, void *memory)
+static void on_files_back(void *context, uint64_t life, void *)
 {
     struct faults *faults = context;
     struct sim_node *node = sim_cluster_node(faults->cluster, (unsigned)(life % 16));
 
-    (void)memory;
     if (life_of(node) != life)
         return;
     sim_trace_put(faults->cluster->trace, faults_now(faults), node->id, "files back");
@@ -871,11 +860,10 @@ static uint64_t kind_every_ns(const struct faults *faults, size_t kind)
                                              fault_kinds[kind].every);
 }
 
-static void on_fault(void *context, uint64_t kind, void *memory)
+static void on_fault(void *context, uint64_t kind, void *)
 {
     struct faults *faults = context;
 
-    (void)memory;
     assert(kind < KIND_COUNT);
     if (faults->ended)
         return;

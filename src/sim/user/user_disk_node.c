@@ -374,13 +374,12 @@ static uint64_t guest_clock_ns(void *context)
 
 /* ---- the runner ---- */
 
-static void runner_on_time(void *context, uint64_t life, void *memory)
+static void runner_on_time(void *context, uint64_t life, void *)
 {
     struct sim_node *node = context;
     struct user_disk_node *disk = &guest_of(node)->disk;
     struct sim_cluster *cluster = node->cluster;
 
-    (void)memory;
     if (life != node->life)
         return;
     if (node->state == SIM_NODE_FROZEN) {

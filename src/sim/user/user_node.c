@@ -289,15 +289,13 @@ static bool guest_expect_step(struct user_machine *machine, decree_slot slot, bo
     return !user_failed(machine->sim);
 }
 
-static int guest_convert(void *context, uint32_t from, uint32_t to,
-                         const struct decree_position *position)
+static int guest_convert(void *context, uint32_t from, uint32_t to, const struct decree_position *)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
     struct decree_sim *sim = machine->sim;
     const struct sim_node *node = sim_cluster_node(sim->cluster, machine->node);
     decree_slot slot = engine_applied(node->engine) + 1;
 
-    (void)position;
     if (user_failed(sim))
         return 0;
     user_machine_enter(machine);

@@ -4,7 +4,6 @@
 #ifndef DECREE_SIM_DISK_FILE_H
 #define DECREE_SIM_DISK_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -39,14 +39,13 @@ static struct network_packet *control_end(struct packet_control *control,
     return packet;
 }
 
-static void control_on_due(void *context, uint64_t id, void *memory)
+static void control_on_due(void *context, uint64_t id, void *)
 {
     struct packet_control *control = context;
     struct packet_flight *flight = packet_control_find(control, id);
     struct network_packet *packet;
     bool is_cut;
 
-    (void)memory;
     if (flight == NULL || flight->due_ns != control->network->world->now_ns)
         return;
     is_cut = network_is_cut(control->network, flight->packet->from, flight->packet->to);

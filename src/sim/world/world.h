@@ -12,7 +12,6 @@
 #ifndef DECREE_SIM_WORLD_H
 #define DECREE_SIM_WORLD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -121,12 +121,11 @@ static void change_some(struct kv *kv, uint64_t seed, int64_t compacted_max)
     }
 }
 
-static void members_agree_in_random_histories(void **state)
+static void members_agree_in_random_histories(void **)
 {
     struct kv *first = kv_new(NULL), *second = kv_new(&small_steps);
     unsigned confirmed_across_compactions = 0;
 
-    (void)state;
     prng_init(&prng, 1);
     (void)put(first, "x", "");
     (void)put(second, "x", "");
@@ -169,12 +168,11 @@ static struct kv *fork_with(const char *key)
     return kv;
 }
 
-static void a_fork_differs_also_when_a_compaction_has_removed_the_difference(void **state)
+static void a_fork_differs_also_when_a_compaction_has_removed_the_difference(void **)
 {
     struct kv *own = fork_with("a"), *same = fork_with("a"), *other = fork_with("b");
     struct claim claim = claim_of(own);
 
-    (void)state;
     compact(same, claim.revision);
     compact(other, claim.revision);
     tidy(same);
@@ -187,13 +185,12 @@ static void a_fork_differs_also_when_a_compaction_has_removed_the_difference(voi
     kv_free(other);
 }
 
-static void a_digest_for_an_untrimmed_compaction_can_only_confirm(void **state)
+static void a_digest_for_an_untrimmed_compaction_can_only_confirm(void **)
 {
     struct kv *own = fork_with("a"), *same = fork_with("a"), *other = fork_with("b");
     struct claim claim = {5, 2, 0};
     uint64_t total = total_at(own, claim.revision);
 
-    (void)state;
     compact(own, claim.compacted);
     compact(same, claim.compacted);
     compact(other, claim.compacted);
@@ -207,13 +204,12 @@ static void a_digest_for_an_untrimmed_compaction_can_only_confirm(void **state)
     kv_free(other);
 }
 
-static void the_oldest_notes_go_first(void **state)
+static void the_oldest_notes_go_first(void **)
 {
     struct kv *kv = kv_new(NULL);
     struct claim claims[20];
     char key[8];
 
-    (void)state;
     for (unsigned i = 0; i < 20; i++) {
         (void)snprintf(key, sizeof(key), "k%u", i % 3);
         (void)put(kv, key, "");
@@ -228,11 +224,10 @@ static void the_oldest_notes_go_first(void **state)
 }
 
 /* Backups store the digest, so it must be the same in later releases and on all processors. */
-static void a_digest_never_changes(void **state)
+static void a_digest_never_changes(void **)
 {
     struct kv *kv = fork_with("a");
 
-    (void)state;
     assert_int_equal(claim_of(kv).digest, UINT64_C(0xae66f4efdbbcf17c));
     kv_free(kv);
 }

@@ -208,10 +208,8 @@ static size_t read_source(void *context, uint8_t *data, size_t size)
     return size;
 }
 
-static bool is_there(void *context, uint64_t file, const struct backup_full *full)
+static bool is_there(void *, uint64_t file, const struct backup_full *)
 {
-    (void)context;
-    (void)full;
     return file == 1;
 }
 
@@ -263,11 +261,10 @@ static struct outcome at_revision(const struct bed *bed, int64_t revision)
 
 /* ---- cases ---- */
 
-static void test_every_moment(void **state)
+static void test_every_moment(void **)
 {
     struct bed bed;
 
-    (void)state;
     bed_begin(&bed);
     sample_commands(SAMPLE_KEYS | SAMPLE_LEASES | SAMPLE_USERS, take_command, &bed);
     for (size_t i = 0; i <= bed.step; i++) {
@@ -288,12 +285,11 @@ static void test_every_moment(void **state)
     bed_end(&bed);
 }
 
-static void test_a_snapshot_that_is_ahead_of_its_file(void **state)
+static void test_a_snapshot_that_is_ahead_of_its_file(void **)
 {
     struct bed bed;
     size_t first;
 
-    (void)state;
     bed_begin(&bed);
     sample_commands(SAMPLE_LEASES, take_command, &bed);
     take_snapshot(&bed);
@@ -321,13 +317,12 @@ static void assert_is_last_before(const struct bed *bed, const struct outcome *o
                      bed->after[step + (outcome->moment.place.end > bed->after[step].end)].all);
 }
 
-static void test_every_cut_and_flip(void **state)
+static void test_every_cut_and_flip(void **)
 {
     const struct backup_wish latest = {.kind = WISH_LATEST};
     struct outcome outcome;
     struct bed bed;
 
-    (void)state;
     bed_begin(&bed);
     sample_commands(SAMPLE_KEYS | SAMPLE_USERS, take_command, &bed);
     for (size_t byte = 0; byte < bed.file.size; byte++) {
@@ -347,14 +342,13 @@ static void test_every_cut_and_flip(void **state)
     bed_end(&bed);
 }
 
-static void test_a_gap_has_its_revisions_but_no_times(void **state)
+static void test_a_gap_has_its_revisions_but_no_times(void **)
 {
     struct feed_position left;
     uint64_t stand_ins = 0;
     size_t gap;
     struct bed bed;
 
-    (void)state;
     bed_begin(&bed);
     sample_commands(SAMPLE_KEYS, take_command, &bed);
     left = bed.feed.at;
@@ -425,24 +419,21 @@ static void check_compaction_ahead_of_the_backup(bool is_connected)
     bed_end(&bed);
 }
 
-static void test_a_lag_moves_no_compaction_into_the_past(void **state)
+static void test_a_lag_moves_no_compaction_into_the_past(void **)
 {
-    (void)state;
     check_compaction_ahead_of_the_backup(true);
 }
 
-static void test_a_gap_moves_no_compaction_into_the_past(void **state)
+static void test_a_gap_moves_no_compaction_into_the_past(void **)
 {
-    (void)state;
     check_compaction_ahead_of_the_backup(false);
 }
 
-static void test_a_time_is_not_restored_from_a_later_snapshot(void **state)
+static void test_a_time_is_not_restored_from_a_later_snapshot(void **)
 {
     struct bed bed;
     int64_t before_ms;
 
-    (void)state;
     bed_begin(&bed);
     put_until(&bed, 4);
     before_ms = (int64_t)bed.step * STEP_MS;
@@ -453,11 +444,10 @@ static void test_a_time_is_not_restored_from_a_later_snapshot(void **state)
     bed_end(&bed);
 }
 
-static void test_a_feed_that_always_lags_reports_compactions(void **state)
+static void test_a_feed_that_always_lags_reports_compactions(void **)
 {
     struct bed bed;
 
-    (void)state;
     bed_begin(&bed);
     bed.lags = true;
     for (int64_t revision = 1; revision < 12; revision++) {
@@ -491,11 +481,10 @@ static void take_command_and_reconnect(void *context, const uint8_t *data, size_
     connect_feed(bed, left);
 }
 
-static void test_the_digest_of_each_position_is_confirmed(void **state)
+static void test_the_digest_of_each_position_is_confirmed(void **)
 {
     struct bed bed;
 
-    (void)state;
     bed_begin(&bed);
     sample_commands(SAMPLE_KEYS | SAMPLE_LEASES, take_command_and_reconnect, &bed);
     bed_end(&bed);
@@ -515,7 +504,7 @@ static int64_t followed_ms(const struct bed *bed)
     return ms;
 }
 
-static void test_a_wrong_clock_makes_nothing_older(void **state)
+static void test_a_wrong_clock_makes_nothing_older(void **)
 {
     enum { YEAR = 365 * 86400 };
     static const struct {
@@ -529,7 +518,6 @@ static void test_a_wrong_clock_makes_nothing_older(void **state)
                   {YEAR, true, 5000},      {YEAR + 1, false, 6000}};
     struct bed bed;
 
-    (void)state;
     bed_begin(&bed);
     for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
         bed.step = checks[i].second;
@@ -540,11 +528,10 @@ static void test_a_wrong_clock_makes_nothing_older(void **state)
     bed_end(&bed);
 }
 
-static void test_a_time_that_comes_twice_is_noticed(void **state)
+static void test_a_time_that_comes_twice_is_noticed(void **)
 {
     struct bed bed;
 
-    (void)state;
     bed_begin(&bed);
     sample_commands(SAMPLE_KEYS, take_command, &bed);
     bed.step = 1;
@@ -556,11 +543,10 @@ static void test_a_time_that_comes_twice_is_noticed(void **state)
     bed_end(&bed);
 }
 
-static void test_a_torn_mark_counts_as_none(void **state)
+static void test_a_torn_mark_counts_as_none(void **)
 {
     uint8_t bytes[BACKUP_MARK_BYTES];
 
-    (void)state;
     backup_mark_write(bytes, &(struct backup_mark){7, 5120, 1042});
     assert_int_equal(backup_mark_read(bytes).end, 5120);
     for (size_t i = 0; i < sizeof(bytes); i++) {
@@ -570,11 +556,10 @@ static void test_a_torn_mark_counts_as_none(void **state)
     }
 }
 
-static void test_two_changes_in_one_millisecond_are_no_jump_of_the_clock(void **state)
+static void test_two_changes_in_one_millisecond_are_no_jump_of_the_clock(void **)
 {
     struct bed bed;
 
-    (void)state;
     bed_begin(&bed);
     put_until(&bed, 2);
     bed.step = 0;
@@ -614,11 +599,10 @@ static void assert_without_first_snapshot(const struct bed *bed, int64_t revisio
     byte_buffer_release(&reader.buffer);
 }
 
-static void test_a_lost_snapshot_is_missed_until_it_is_replaced(void **state)
+static void test_a_lost_snapshot_is_missed_until_it_is_replaced(void **)
 {
     struct bed bed;
 
-    (void)state;
     bed_begin(&bed);
     put_until(&bed, 3);
     assert_without_first_snapshot(&bed, 3, false, 1);

@@ -33,12 +33,11 @@ static void set_zone(const char *zone)
 
 /* A time of day without a date gets its date from the time zone that it names. So the present
  * time of day must parse as the present, at each hour and in each zone. */
-static void a_time_of_day_has_the_date_of_its_zone(void **state)
+static void a_time_of_day_has_the_date_of_its_zone(void **)
 {
     static const char *const zones[] = {"UTC0", "EAST-13", "WEST+11"};
     char text[32];
 
-    (void)state;
     for (size_t i = 0; i < sizeof(zones) / sizeof(zones[0]); i++) {
         set_zone(zones[i]);
         for (int hour = 0; hour < 24; hour++) {
@@ -54,7 +53,7 @@ static void a_time_of_day_has_the_date_of_its_zone(void **state)
     assert_int_equal(time_of("13:00", MIDNIGHT_MS + 60000), MIDNIGHT_MS);
 }
 
-static void white_space_does_not_count(void **state)
+static void white_space_does_not_count(void **)
 {
     static const char *const times[] = {"14:00Z\r",
                                         " 14:00 UTC ",
@@ -66,7 +65,6 @@ static void white_space_does_not_count(void **state)
     struct backup_wish wish;
     int64_t ms;
 
-    (void)state;
     set_zone("UTC0");
     for (size_t i = 0; i < sizeof(times) / sizeof(times[0]); i++)
         assert_int_equal(time_of(times[i], MIDNIGHT_MS + 15 * HOUR_MS), MIDNIGHT_MS + 14 * HOUR_MS);

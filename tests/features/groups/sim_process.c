@@ -58,9 +58,8 @@ static void unlock(struct sharing *sharing)
     ((struct sim_process *)sharing)->is_locked = false;
 }
 
-static uint64_t now(struct sharing *sharing)
+static uint64_t now(struct sharing *)
 {
-    (void)sharing;
     return world.now_ns;
 }
 
@@ -69,15 +68,13 @@ static void wake_centre(struct sharing *sharing)
     wake_within(&((struct sim_process *)sharing)->centre_ns, MS);
 }
 
-static void wake_group(struct sharing *sharing, struct group *group)
+static void wake_group(struct sharing *, struct group *group)
 {
-    (void)sharing;
     wake_within(&((struct sim_group *)group)->turn_ns, MS);
 }
 
-static void wake_disk(struct sharing *sharing, struct group_journal *journal)
+static void wake_disk(struct sharing *, struct group_journal *journal)
 {
-    (void)sharing;
     wake_within(&list_owner(journal, struct sim_group, journal)->disk_ns, 20 * MS);
 }
 
@@ -91,14 +88,10 @@ static void on_trouble(struct sharing *sharing)
     (void)sharing; /* nothing to do: process_work() checks for trouble itself */
 }
 
-static void driver_needs_no_lock(struct journal_driver *driver)
-{
-    (void)driver;
-}
+static void driver_needs_no_lock(struct journal_driver *) {}
 
-static uint64_t driver_now(struct journal_driver *driver)
+static uint64_t driver_now(struct journal_driver *)
 {
-    (void)driver;
     return world.now_ns;
 }
 
@@ -109,10 +102,7 @@ static void driver_wake(struct journal_driver *driver, enum worker worker)
     wake_within(worker == WORKER_OWNER ? &process->centre_ns : &process->writer_ns, 5 * MS);
 }
 
-static void flush_nothing(struct transport *transport)
-{
-    (void)transport;
-}
+static void flush_nothing(struct transport *) {}
 
 /* ---- the machine ---- */
 
@@ -167,9 +157,8 @@ static void *take_zeros(size_t size)
     return calloc(1, size);
 }
 
-static void give_zeros(void *memory, size_t size)
+static void give_zeros(void *memory, size_t)
 {
-    (void)size;
     free(memory);
 }
 
@@ -217,9 +206,8 @@ static int salvage(void *context, const struct decree_record *record)
     return engine_salvage(((struct opening *)context)->member->engine, record);
 }
 
-static int load(void *context, const uint8_t *data, size_t size, uint64_t bytes)
+static int load(void *context, const uint8_t *data, size_t size, uint64_t)
 {
-    (void)bytes;
     return engine_load(((struct opening *)context)->member->engine, data, size);
 }
 
@@ -228,9 +216,8 @@ static int restore(void *context, const struct decree_record *record)
     return engine_restore(((struct opening *)context)->member->engine, record);
 }
 
-static void on_event(void *context, enum start_event event, uint64_t count)
+static void on_event(void *context, enum start_event event, uint64_t)
 {
-    (void)count;
     if (event == START_SALVAGED)
         ((struct opening *)context)->is_repaired = true;
 }

@@ -29,10 +29,7 @@ static bool is_pinned[GROUPS];
 static unsigned moves;
 static uint64_t now_ns;
 
-static void ignore_mail(struct local_group *local)
-{
-    (void)local;
-}
+static void ignore_mail(struct local_group *) {}
 
 static void set_leader(unsigned group, unsigned leader)
 {
@@ -94,11 +91,10 @@ static void expect_leads(unsigned first, unsigned least)
         assert_in_range(processes[at].links.leads, least, least + 1);
 }
 
-static void test_a_pile_spreads_with_few_moves_and_then_rests(void **state)
+static void test_a_pile_spreads_with_few_moves_and_then_rests(void **)
 {
     unsigned before;
 
-    (void)state;
     run_for(12);
     expect_leads(0, GROUPS / PROCESSES);
     assert_int_equal(moves, GROUPS - 13);
@@ -107,9 +103,8 @@ static void test_a_pile_spreads_with_few_moves_and_then_rests(void **state)
     assert_int_equal(moves, before);
 }
 
-static void test_several_givers_do_not_flood_a_new_process(void **state)
+static void test_several_givers_do_not_flood_a_new_process(void **)
 {
-    (void)state;
     for (unsigned group = 0; group < GROUPS; group++)
         set_leader(group, group % (PROCESSES - 1));
     run_for(200);
@@ -117,9 +112,8 @@ static void test_several_givers_do_not_flood_a_new_process(void **state)
     assert_int_equal(moves, GROUPS / PROCESSES);
 }
 
-static void test_chosen_leaders_stay_and_count(void **state)
+static void test_chosen_leaders_stay_and_count(void **)
 {
-    (void)state;
     for (unsigned group = 0; group < 40; group++) {
         is_pinned[group] = true;
         set_leader(group, 0);
@@ -130,9 +124,8 @@ static void test_chosen_leaders_stay_and_count(void **state)
         assert_int_equal(processes[at].links.leads, 6);
 }
 
-static void test_a_process_that_resigns_gets_no_leads_for_a_while(void **state)
+static void test_a_process_that_resigns_gets_no_leads_for_a_while(void **)
 {
-    (void)state;
     lead_spread_decline(&processes[4].spread, &processes[4].links, now_ns);
     run_for(59);
     assert_int_equal(processes[4].links.leads, 0);
@@ -140,9 +133,8 @@ static void test_a_process_that_resigns_gets_no_leads_for_a_while(void **state)
     expect_leads(0, GROUPS / PROCESSES);
 }
 
-static void test_a_process_that_keeps_failing_waits_longer(void **state)
+static void test_a_process_that_keeps_failing_waits_longer(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 8; i++) {
         processes[4].is_down = false;
         run_for(i < 3 ? 2 : 10);
@@ -156,12 +148,11 @@ static void test_a_process_that_keeps_failing_waits_longer(void **state)
 }
 
 /* The first process leads all groups. */
-static int setup(void **state)
+static int setup(void **)
 {
     static const struct shared_links_limits limits = {1, ELECTION_NS, 1000, 1000, 1000, 1000};
     struct route_wish wishes[PROCESSES];
 
-    (void)state;
     memset(processes, 0, sizeof(processes));
     memset(is_pinned, 0, sizeof(is_pinned));
     moves = 0;
@@ -183,9 +174,8 @@ static int setup(void **state)
     return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < PROCESSES * GROUPS; i++)
         shared_links_leave(&processes[i / GROUPS].links,
                            &processes[i / GROUPS].local_groups[i % GROUPS]);

@@ -9,13 +9,12 @@
 
 #include "log_fold.h"
 
-static void a_group_that_repeats_its_line_is_counted_once(void **state)
+static void a_group_that_repeats_its_line_is_counted_once(void **)
 {
     static const char *const names[] = {"a", "b", "c", "b", "a", "c"};
     static struct log_fold log = {.election_ns = 1000};
     struct fold fold;
 
-    (void)state;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         struct group_line line = {DECREE_LOG_WARN, "leader_lost", "node=n1", names[i], "/data"};
 

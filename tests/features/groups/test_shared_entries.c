@@ -19,11 +19,10 @@ static bool is_accepted(const uint8_t *data, size_t size)
 }
 
 /* Missing fields are read as 0, and an entry of zeros voids the records of all groups. */
-static void test_a_cut_entry_voids_nothing(void **state)
+static void test_a_cut_entry_voids_nothing(void **)
 {
     uint8_t data[SHARED_VOID_BYTES];
 
-    (void)state;
     shared_entry_void_all(data);
     for (size_t size = 0; size <= sizeof(data); size++)
         assert_int_equal(is_accepted(data, size), size == sizeof(data));
@@ -43,9 +42,8 @@ static bool head_is_accepted(uint64_t first, uint64_t count, uint64_t size)
     return is_accepted(data, sizeof(data));
 }
 
-static void test_the_numbers_of_a_head_must_fit(void **state)
+static void test_the_numbers_of_a_head_must_fit(void **)
 {
-    (void)state;
     assert_true(head_is_accepted(INT64_MAX, 0, 0));
     assert_false(head_is_accepted((uint64_t)INT64_MAX + 1, 0, 0));
     assert_false(head_is_accepted(1, 1, 0));

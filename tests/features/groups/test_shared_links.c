@@ -18,10 +18,7 @@ static struct shared_links here, there;
 static struct local_group group;
 static uint64_t now_ns;
 
-static void ignore_mail(struct local_group *local)
-{
-    (void)local;
-}
+static void ignore_mail(struct local_group *) {}
 
 static void beat(unsigned times, bool arrives)
 {
@@ -53,9 +50,8 @@ static void expect_news(unsigned news, bool is_up)
     byte_buffer_release(&inbox);
 }
 
-static void test_a_process_that_refuses_is_down_at_once_and_until_it_is_heard(void **state)
+static void test_a_process_that_refuses_is_down_at_once_and_until_it_is_heard(void **)
 {
-    (void)state;
     for (int i = 0; i < 2; i++) {
         shared_links_on_refused(&here, there.self);
         expect_news(ROUTE_REFUSED, false);
@@ -66,9 +62,8 @@ static void test_a_process_that_refuses_is_down_at_once_and_until_it_is_heard(vo
     }
 }
 
-static void test_silence_is_reported_once_and_an_own_pause_is_no_silence(void **state)
+static void test_silence_is_reported_once_and_an_own_pause_is_no_silence(void **)
 {
-    (void)state;
     now_ns += 1000;
     beat(2, false);
     expect_news(0, true);
@@ -78,9 +73,8 @@ static void test_silence_is_reported_once_and_an_own_pause_is_no_silence(void **
     expect_news(0, false);
 }
 
-static void test_a_lost_bundle_and_a_restart_stir_the_group(void **state)
+static void test_a_lost_bundle_and_a_restart_stir_the_group(void **)
 {
-    (void)state;
     beat(ELECTION_NS, true);
     expect_news(0, true);
     beat(1, false);
@@ -91,9 +85,8 @@ static void test_a_lost_bundle_and_a_restart_stir_the_group(void **state)
     expect_news(ROUTE_STIRRED, true);
 }
 
-static void test_a_link_outlasts_its_last_route_for_a_while(void **state)
+static void test_a_link_outlasts_its_last_route_for_a_while(void **)
 {
-    (void)state;
     for (int i = 0; i < 2; i++) {
         assert_int_equal(shared_links_route(&here, &group, &WISH, 1), 0);
         beat(10 * ELECTION_NS, true);
@@ -108,11 +101,10 @@ static void test_a_link_outlasts_its_last_route_for_a_while(void **state)
     assert_int_equal(there.neighbour_count, 1); /* A kept link needs no route. */
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
     static const struct shared_links_limits limits = {1, ELECTION_NS, 1000, 1000, 1000, 1000};
 
-    (void)state;
     now_ns = 1;
     group = (struct local_group){.key.hash = 1, .self = 1};
     shared_links_init(&here, &limits, ignore_mail, "here", 1);
@@ -125,9 +117,8 @@ static int setup(void **state)
     return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-    (void)state;
     shared_links_leave(&here, &group);
     shared_links_release(&here);
     shared_links_release(&there);

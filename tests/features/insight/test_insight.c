@@ -2,7 +2,6 @@
 /* test_insight.c -- the pure parts behind diagnose, top, du and events. */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -35,13 +34,12 @@ static bool is_text(struct kv_bytes bytes, const char *text)
 
 /* ---- counters ---- */
 
-static void a_heavy_label_keeps_its_row_among_any_number_of_others(void **state)
+static void a_heavy_label_keeps_its_row_among_any_number_of_others(void **)
 {
     static struct top_k table;
     const struct amounts one = {{1}};
     char label[2 * TOP_K_LABEL_BYTES];
 
-    (void)state;
     memset(label, 'x', sizeof(label));
     for (unsigned i = 0; i < 10000; i++) {
         memcpy(label, &i, sizeof(i));
@@ -59,7 +57,7 @@ static void a_heavy_label_keeps_its_row_among_any_number_of_others(void **state)
     assert_int_equal(table.count, 0);
 }
 
-static void a_request_gives_its_key_and_never_its_value(void **state)
+static void a_request_gives_its_key_and_never_its_value(void **)
 {
     /* These are encoded requests whose value comes before the key. The txn also compares a
      * value. */
@@ -68,7 +66,6 @@ static void a_request_gives_its_key_and_never_its_value(void **state)
                               "\x12\x0c\x12\x0a\x12\003###\x0a\003key";
     const struct kv_bytes messages[] = {bytes_of(PUT), bytes_of(TXN)};
 
-    (void)state;
     for (size_t i = 0; i < 2; i++) {
         for (size_t size = 1; size <= messages[i].size; size++) {
             struct request_keys keys = request_keys_find(i == 0 ? METHOD_HAS_KEY : METHOD_HAS_TXN,
@@ -84,12 +81,11 @@ static void a_request_gives_its_key_and_never_its_value(void **state)
     assert_true(is_text(key_prefix(bytes_of("session:ab")), "session:"));
 }
 
-static void the_keys_of_any_bytes_lie_within_them(void **state)
+static void the_keys_of_any_bytes_lie_within_them(void **)
 {
     static const uint8_t LIKELY[] = {0x0a, 0x12, 0x1a, 0x22, 0x08, 0, 1, 2, 4, 6, 0x80, 0xff};
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 1);
     for (unsigned round = 0; round < 20000; round++) {
         size_t size = 1 + (size_t)prng_below(&prng, 24);
@@ -108,12 +104,11 @@ static void the_keys_of_any_bytes_lie_within_them(void **state)
     }
 }
 
-static void a_users_text_stays_text(void **state)
+static void a_users_text_stays_text(void **)
 {
     uint8_t noise[1000];
     char copy[6];
 
-    (void)state;
     assert_string_equal(shown_text("a\033[2J\n\"\\`\xc3\xa4\xc2\x9b\xe2\x80\xae\xff").text,
                         "a\\x1b[2J\\x0a\\x22\\x5c\\x60\xc3\xa4\\xc2\\x9b\\xe2\\x80\\xae\\xff");
     memset(noise, 0, sizeof(noise));
@@ -233,9 +228,8 @@ static struct usage_scan *scan_of(const char *prefix, uint32_t limit)
     return scan;
 }
 
-static int model_open(void **state)
+static int model_open(void **)
 {
-    (void)state;
     memset(&model, 0, sizeof(model));
     model.kv = kv_new(NULL);
     prng_init(&model.prng, 7);
@@ -245,18 +239,16 @@ static int model_open(void **state)
     return model.kv == NULL;
 }
 
-static int model_close(void **state)
+static int model_close(void **)
 {
-    (void)state;
     kv_free(model.kv);
     return 0;
 }
 
 /* The keys below "c/" change during the scan, so the scan's result for them is not compared. All
  * other prefixes must match the model. */
-static void a_scan_equals_the_model_while_the_store_changes(void **state)
+static void a_scan_equals_the_model_while_the_store_changes(void **)
 {
-    (void)state;
     for (unsigned round = 0; round < 8; round++) {
         struct usage_scan *scan = scan_of("", round < 4 ? 100 : 9);
         unsigned steps = 0;
@@ -288,11 +280,10 @@ static void a_scan_equals_the_model_while_the_store_changes(void **state)
     }
 }
 
-static void a_compaction_within_the_history_of_a_key_does_not_hide_it(void **state)
+static void a_compaction_within_the_history_of_a_key_does_not_hide_it(void **)
 {
     struct usage_scan *scan = scan_of("", 10);
 
-    (void)state;
     for (unsigned i = 0; i < 200; i++)
         change_key(0, true);
     assert_true(usage_scan_step(scan, model.kv));
@@ -303,12 +294,11 @@ static void a_compaction_within_the_history_of_a_key_does_not_hide_it(void **sta
     usage_scan_free(scan);
 }
 
-static void pages_list_each_name_of_a_level_once(void **state)
+static void pages_list_each_name_of_a_level_once(void **)
 {
     char next[8] = "";
     unsigned seen = 0;
 
-    (void)state;
     for (unsigned i = 0; i < KEYS; i++)
         change_key(i, true);
     do {
@@ -352,9 +342,8 @@ static size_t load(size_t size)
     return event_log_list(&loaded, events);
 }
 
-static void damage_costs_only_the_places_that_it_hits(void **state)
+static void damage_costs_only_the_places_that_it_hits(void **)
 {
-    (void)state;
     memset(&written, 0, sizeof(written));
     for (unsigned i = 0; i < 3; i++)
         remember("kind", i, 1000 + i);
@@ -382,9 +371,8 @@ static void damage_costs_only_the_places_that_it_hits(void **state)
     }
 }
 
-static void a_flood_of_events_pushes_out_no_other_kind(void **state)
+static void a_flood_of_events_pushes_out_no_other_kind(void **)
 {
-    (void)state;
     memset(&written, 0, sizeof(written));
     remember("rare", 0, 1);
     for (unsigned i = 0; i < 100; i++)
@@ -397,11 +385,10 @@ static void a_flood_of_events_pushes_out_no_other_kind(void **state)
     assert_string_equal(events[0]->kind, "rare");
 }
 
-static void each_kind_of_event_has_a_sentence(void **state)
+static void each_kind_of_event_has_a_sentence(void **)
 {
     struct member_event event = {.node = "n1", .peer = "n \"2\"", .text = "a=$b", .number = 7};
 
-    (void)state;
     for (event.kind = MEMBER_STARTED; event.kind < MEMBER_EVENT_KINDS; event.kind++) {
         memset(&written, 0, sizeof(written));
         event_log_tell(&written, 1, &event);
@@ -413,11 +400,10 @@ static void each_kind_of_event_has_a_sentence(void **state)
     }
 }
 
-static void a_leader_that_is_found_again_is_news_only_after_a_loss(void **state)
+static void a_leader_that_is_found_again_is_news_only_after_a_loss(void **)
 {
     const struct member_event leads = {MEMBER_LEADER_CHANGED, .peer = "n2", .number = 2};
 
-    (void)state;
     memset(&written, 0, sizeof(written));
     event_log_tell(&written, 1, &leads);
     event_log_tell(&written, 2, &leads);
@@ -433,11 +419,8 @@ static struct monitor monitor;
 static struct monitor_reading reading;
 static unsigned changes[MONITOR_STALLED + 1];
 
-static void on_change(void *context, enum monitor_change change, uint32_t seat, uint64_t ms)
+static void on_change(void *, enum monitor_change change, uint32_t, uint64_t)
 {
-    (void)context;
-    (void)seat;
-    (void)ms;
     changes[change]++;
 }
 
@@ -453,9 +436,8 @@ static void pass(unsigned ticks, bool link_works, uint64_t sync_ms)
     }
 }
 
-static void an_ended_connection_is_a_break_but_a_pause_is_not(void **state)
+static void an_ended_connection_is_a_break_but_a_pause_is_not(void **)
 {
-    (void)state;
     memset(changes, 0, sizeof(changes));
     monitor = (struct monitor){.on_change = on_change};
     monitor_init(&monitor, 100, 1000);
@@ -494,9 +476,8 @@ static void an_ended_connection_is_a_break_but_a_pause_is_not(void **state)
     assert_int_equal(changes[MONITOR_LEADER_LOST], 1);
 }
 
-static void commands_are_undecided_only_under_a_leader(void **state)
+static void commands_are_undecided_only_under_a_leader(void **)
 {
-    (void)state;
     monitor = (struct monitor){.on_change = on_change};
     monitor_init(&monitor, 100, 1000);
     reading = (struct monitor_reading){.has_quorum = true, .node.has_proposals = true};
@@ -535,15 +516,13 @@ static int probed_propose(struct backend *backend, struct decree_value *command,
     return probed.refusal;
 }
 
-static const struct kv *probed_kv(struct backend *backend)
+static const struct kv *probed_kv(struct backend *)
 {
-    (void)backend;
     return probed.kv;
 }
 
-static const struct roster *probed_roster(struct backend *backend)
+static const struct roster *probed_roster(struct backend *)
 {
-    (void)backend;
     return NULL;
 }
 
@@ -552,15 +531,13 @@ static void probed_status(struct backend *backend, struct backend_status *ret_st
     *ret_status = (struct backend_status){.leader_id = backend->member_id};
 }
 
-static uint64_t probed_time(void *context)
+static uint64_t probed_time(void *)
 {
-    (void)context;
     return 1000;
 }
 
-static bool probed_random(void *context, void *bytes, size_t size)
+static bool probed_random(void *, void *bytes, size_t size)
 {
-    (void)context;
     memset(bytes, 7, size);
     return true;
 }
@@ -583,7 +560,7 @@ static uint64_t probe(struct etcd *etcd, int refusal)
     return insight_of(etcd_services(etcd))->monitor.probe_ms;
 }
 
-static void a_probe_that_has_failed_waits_no_longer(void **state)
+static void a_probe_that_has_failed_waits_no_longer(void **)
 {
     static const struct backend_ops OPS = {.propose = probed_propose,
                                            .kv = probed_kv,
@@ -599,7 +576,6 @@ static void a_probe_that_has_failed_waits_no_longer(void **state)
         .settings = {SETTINGS_DEFAULTS}};
     struct etcd *etcd;
 
-    (void)state;
     probed.kv = kv_new(NULL);
     options.feature_ports[service_feature_place(&insight_services)] = &PORT;
     assert_int_equal(etcd_new(&etcd, &options), 0);
@@ -613,9 +589,8 @@ static void a_probe_that_has_failed_waits_no_longer(void **state)
     kv_free(probed.kv);
 }
 
-static void a_member_gets_time_to_catch_up_after_a_full_disk(void **state)
+static void a_member_gets_time_to_catch_up_after_a_full_disk(void **)
 {
-    (void)state;
     monitor = (struct monitor){.on_change = on_change};
     monitor_init(&monitor, 100, 1000);
     reading = (struct monitor_reading){
@@ -638,9 +613,8 @@ static void a_member_gets_time_to_catch_up_after_a_full_disk(void **state)
     assert_false(monitor_may_catch_up(&monitor));
 }
 
-static void an_election_gets_its_time_after_the_quorum_is_back(void **state)
+static void an_election_gets_its_time_after_the_quorum_is_back(void **)
 {
-    (void)state;
     monitor = (struct monitor){.on_change = on_change};
     monitor_init(&monitor, 100, 1000);
     reading = (struct monitor_reading){.has_quorum = false};
@@ -652,9 +626,8 @@ static void an_election_gets_its_time_after_the_quorum_is_back(void **state)
     assert_true(monitor_election_is_overdue(&monitor));
 }
 
-static void a_replaced_connection_counts_only_while_heartbeats_pass(void **state)
+static void a_replaced_connection_counts_only_while_heartbeats_pass(void **)
 {
-    (void)state;
     monitor = (struct monitor){.on_change = on_change};
     monitor_init(&monitor, 100, 1000);
     reading = (struct monitor_reading){.peers[1] = 1, .heard = 2};
@@ -678,9 +651,8 @@ static bool all_calls_are_grave(const char *path, uint32_t status)
            call_failures_are_grave(&failures, CALL_REFUSED, 5000);
 }
 
-static void no_status_hides_that_all_puts_fail(void **state)
+static void no_status_hides_that_all_puts_fail(void **)
 {
-    (void)state;
     for (uint32_t status = 0; status < GRPC_STATUSES; status++)
         assert_int_equal(all_calls_are_grave("/etcdserverpb.KV/Put", status), status != GRPC_OK);
     for (uint32_t status = 0; status < GRPC_STATUSES; status++)
@@ -691,14 +663,13 @@ static void no_status_hides_that_all_puts_fail(void **state)
     assert_false(all_calls_are_grave("/etcdserverpb.Lease/LeaseRevoke", GRPC_NOT_FOUND));
 }
 
-static void failures_are_grave_until_calls_are_served_again(void **state)
+static void failures_are_grave_until_calls_are_served_again(void **)
 {
     struct grpc_method_counters method = {
         .path = "/etcdserverpb.KV/Put",
         .handled = {[GRPC_OK] = 100000, [GRPC_PERMISSION_DENIED] = 50}};
     struct call_failures failures = {.period = 0};
 
-    (void)state;
     call_failures_take(&failures, &method, false, 1000);
     assert_false(call_failures_are_grave(&failures, CALL_FAILED, 1000));
     method.handled[GRPC_CANCELLED] = 3;
@@ -713,9 +684,8 @@ static void failures_are_grave_until_calls_are_served_again(void **state)
     assert_int_equal(call_failures_count(&failures, CALL_FAILED), 0);
 }
 
-static void numbers_read_well(void **state)
+static void numbers_read_well(void **)
 {
-    (void)state;
     assert_string_equal(shown_size(UINT64_C(34359738368)).text, "32 GiB");
     assert_string_equal(shown_size(1023).text, "1.0 KiB");
     assert_string_equal(shown_size(10188).text, "9.9 KiB");
@@ -726,12 +696,11 @@ static void numbers_read_well(void **state)
 
 #define WITH_MODEL(test) cmocka_unit_test_setup_teardown(test, model_open, model_close)
 
-static void a_trouble_that_returns_is_dated_from_its_return(void **state)
+static void a_trouble_that_returns_is_dated_from_its_return(void **)
 {
     static struct insight insight;
     const struct finding head = {"trouble", "", SEVERITY_WARNING, .subject = 1};
 
-    (void)state;
     insight.findings.insight = &insight;
     insight.known[0] = (struct known_finding){.kind = "trouble", .subject = 1, .since_ms = 500};
     findings_add(&insight.findings, &head, "The disk has no room.");
@@ -743,7 +712,7 @@ static void a_trouble_that_returns_is_dated_from_its_return(void **state)
     assert_int_equal(insight.findings.list[0].since_ms, 0);
 }
 
-static void only_the_same_finding_inherits_an_age(void **state)
+static void only_the_same_finding_inherits_an_age(void **)
 {
     static struct insight insight;
     static const struct finding HEADS[] = {{"link_flaps", .subject = 1, .other = 2},
@@ -751,7 +720,6 @@ static void only_the_same_finding_inherits_an_age(void **state)
                                            {"link_flaps", .subject = 3, .other = 2},
                                            {"peer_lost", .subject = 1, .other = 2}};
 
-    (void)state;
     insight.findings.insight = &insight;
     insight.known[5] = (struct known_finding){"link_flaps", 1, 2, .since_ms = 500};
     findings_end_episodes(&insight);
@@ -761,12 +729,11 @@ static void only_the_same_finding_inherits_an_age(void **state)
     }
 }
 
-static void a_full_list_drops_its_mildest_finding(void **state)
+static void a_full_list_drops_its_mildest_finding(void **)
 {
     static struct insight insight;
     struct findings *findings = &insight.findings;
 
-    (void)state;
     findings->insight = &insight;
     for (unsigned i = 0; i <= FINDINGS_MAX; i++)
         findings_add(findings, &(struct finding){"mild", "", SEVERITY_NOTICE, .subject = i},
@@ -778,14 +745,13 @@ static void a_full_list_drops_its_mildest_finding(void **state)
         assert_int_equal(findings->list[i].subject, i - 1);
 }
 
-static void the_search_for_a_key_ends_after_four_levels_of_txns(void **state)
+static void the_search_for_a_key_ends_after_four_levels_of_txns(void **)
 {
     /* The innermost txn reads the range from a to b. Each txn around it compares the key c, and has
      * the next one in either of its branches. */
     uint8_t txn[64] = "\x12\x08\x0a\x06\x0a\001a\x12\001b";
     size_t size = 10;
 
-    (void)state;
     for (unsigned levels = 1; levels <= 5; levels++) {
         struct request_keys keys = request_keys_find(METHOD_HAS_TXN, (struct kv_bytes){txn, size});
         const uint8_t branch = levels % 2 == 0 ? 0x12 : 0x1a, inner = (uint8_t)size;
@@ -808,9 +774,8 @@ static void begin_healthy(void)
     pass(50, true, 1);
 }
 
-static void a_busy_machine_is_neither_paused_nor_a_slow_disk(void **state)
+static void a_busy_machine_is_neither_paused_nor_a_slow_disk(void **)
 {
-    (void)state;
     begin_healthy();
     for (unsigned i = 1; i <= 100; i++) {
         reading.now_ms += i % 10 == 0 ? 200 : 10;
@@ -843,9 +808,8 @@ static void wait_for_processor(uint64_t delay_ms, uint64_t waited_ms, uint64_t s
     }
 }
 
-static void waits_for_a_processor_neither_blame_nor_hide_a_disk(void **state)
+static void waits_for_a_processor_neither_blame_nor_hide_a_disk(void **)
 {
-    (void)state;
     begin_healthy();
     wait_for_processor(50, 60, 80);
     assert_true(monitor_host_is_busy(&monitor));
@@ -860,9 +824,8 @@ static void waits_for_a_processor_neither_blame_nor_hide_a_disk(void **state)
     assert_int_equal(monitor_noise_us(&monitor), 0);
 }
 
-static void a_restart_explains_its_break_and_its_election(void **state)
+static void a_restart_explains_its_break_and_its_election(void **)
 {
-    (void)state;
     begin_healthy();
     for (unsigned i = 0; i < 4; i++) {
         reading.node.leader_changes++;
@@ -875,9 +838,8 @@ static void a_restart_explains_its_break_and_its_election(void **state)
     }
 }
 
-static void a_peer_is_stuck_if_it_lacks_slots_and_applies_none(void **state)
+static void a_peer_is_stuck_if_it_lacks_slots_and_applies_none(void **)
 {
-    (void)state;
     begin_healthy();
     assert_false(monitor_peer_is_stuck(&monitor, &monitor.peers[1]));
     reading.node.decided = 5;
@@ -888,9 +850,8 @@ static void a_peer_is_stuck_if_it_lacks_slots_and_applies_none(void **state)
     assert_false(monitor_peer_is_stuck(&monitor, &monitor.peers[1]));
 }
 
-static void one_stall_is_no_series_of_pauses(void **state)
+static void one_stall_is_no_series_of_pauses(void **)
 {
-    (void)state;
     begin_healthy();
     reading.now_ms += 9000;
     for (unsigned i = 0; i < 6; i++) {
@@ -903,9 +864,8 @@ static void one_stall_is_no_series_of_pauses(void **state)
     assert_int_not_equal(monitor_paused_percent(&monitor), 0);
 }
 
-static void a_burst_on_a_busy_disk_leaves_no_warning(void **state)
+static void a_burst_on_a_busy_disk_leaves_no_warning(void **)
 {
-    (void)state;
     begin_healthy();
     pass(50, true, 60);
     pass(50, true, 22);

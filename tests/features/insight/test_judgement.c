@@ -154,9 +154,8 @@ static void expect_true_margin(void)
     assert_int_equal(is_stopped_by_one_more, judgement.margin.works);
 }
 
-static void the_margin_of_three_is_true_for_all_cuts(void **state)
+static void the_margin_of_three_is_true_for_all_cuts(void **)
 {
-    (void)state;
     for (uint32_t cuts = 0; cuts < 64; cuts++) {
         begin(3, "");
         for (uint32_t link = 0; link < 6; link++)
@@ -165,11 +164,10 @@ static void the_margin_of_three_is_true_for_all_cuts(void **state)
     }
 }
 
-static void the_margin_of_four_and_five_is_true_for_random_cuts(void **state)
+static void the_margin_of_four_and_five_is_true_for_random_cuts(void **)
 {
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 46);
     for (uint32_t round = 0; round < 24; round++) {
         begin(4 + (round % 3 != 0), "");
@@ -182,11 +180,10 @@ static void the_margin_of_four_and_five_is_true_for_random_cuts(void **state)
     }
 }
 
-static void a_large_cluster_is_never_promised_too_much(void **state)
+static void a_large_cluster_is_never_promised_too_much(void **)
 {
     struct margin_links links = {.needed = 16, .voters = UINT32_MAX >> 1};
 
-    (void)state;
     for (uint32_t i = 0; i < 31; i++)
         links.hears[i] = UINT32_MAX;
     links.hears[0] &= ~2u;
@@ -206,9 +203,8 @@ static void expect_only(const char *kind, const char *text, const char *seen_by)
     assert_string_equal(judgement.list[0].seen_by, seen_by);
 }
 
-static void a_cut_link_is_one_finding_with_its_direction(void **state)
+static void a_cut_link_is_one_finding_with_its_direction(void **)
 {
-    (void)state;
     begin(3, "23 32");
     judge(7);
     assert_string_equal(
@@ -231,9 +227,8 @@ static void a_cut_link_is_one_finding_with_its_direction(void **state)
                 "n1,n2,n3");
 }
 
-static void a_member_is_down_only_if_nobody_hears_it(void **state)
+static void a_member_is_down_only_if_nobody_hears_it(void **)
 {
-    (void)state;
     begin(3, "31 32");
     judge(3);
     expect_only("peer_lost", "peer_lost", "n1,n2");
@@ -245,9 +240,8 @@ static void a_member_is_down_only_if_nobody_hears_it(void **state)
                 "n2");
 }
 
-static void a_margin_from_too_few_views_says_so(void **state)
+static void a_margin_from_too_few_views_says_so(void **)
 {
-    (void)state;
     begin(3, "23 32");
     judge(1);
     assert_int_equal(judgement.margin.survives, 1);
@@ -257,9 +251,8 @@ static void a_margin_from_too_few_views_says_so(void **state)
     assert_string_equal(judgement.assumption, "");
 }
 
-static void a_voter_that_is_heard_but_does_not_work_counts_as_failed(void **state)
+static void a_voter_that_is_heard_but_does_not_work_counts_as_failed(void **)
 {
-    (void)state;
     begin(3, "");
     tell_finding(0, "disk_stuck", 0, 600);
     judge(7);
@@ -290,9 +283,8 @@ static void expect_states(const char *first, const char *second, const char *thi
     assert_string_equal(judgement.stop, stop);
 }
 
-static void the_verdict_has_the_state_of_each_member_and_the_cause_of_a_stop(void **state)
+static void the_verdict_has_the_state_of_each_member_and_the_cause_of_a_stop(void **)
 {
-    (void)state;
     begin(3, "31 32 13 23");
     judge(3);
     expect_states("runs", "runs", "down", "");
@@ -313,9 +305,8 @@ static void the_verdict_has_the_state_of_each_member_and_the_cause_of_a_stop(voi
     assert_int_equal(judgement.failed_disks, 3);
 }
 
-static void a_leader_may_go_on_where_no_election_could_succeed(void **state)
+static void a_leader_may_go_on_where_no_election_could_succeed(void **)
 {
-    (void)state;
     begin(5, "31 41 51 32 42 52");
     world.told[0].diagnosis.leader_id = world.told[1].diagnosis.leader_id = 1;
     world.told[0].quorum.needed_by_leader = 3;
@@ -337,9 +328,8 @@ static void a_leader_may_go_on_where_no_election_could_succeed(void **state)
 }
 
 /* n1 needs no other vote, and is cut off. Its peers hear more members, but know no leader. */
-static void a_leader_counts_although_only_its_own_diagnosis_names_it(void **state)
+static void a_leader_counts_although_only_its_own_diagnosis_names_it(void **)
 {
-    (void)state;
     begin(3, "12 13 21 31");
     for (uint32_t i = 0; i < world.count; i++)
         world.told[i].quorum.needed = 3;
@@ -358,9 +348,8 @@ static void lead(uint32_t leader)
     }
 }
 
-static void a_follower_whose_own_writes_stall_still_votes(void **state)
+static void a_follower_whose_own_writes_stall_still_votes(void **)
 {
-    (void)state;
     begin(3, "21 23");
     lead(0);
     tell_finding(2, "undecided", 2, 50000);
@@ -377,12 +366,11 @@ static void a_follower_whose_own_writes_stall_still_votes(void **state)
     assert_string_equal(judgement.stop, "undecided");
 }
 
-static void a_decision_after_the_trouble_proves_that_writes_work(void **state)
+static void a_decision_after_the_trouble_proves_that_writes_work(void **)
 {
     static const char *const KINDS[] = {"undecided", "disk_stuck", "disk_full"};
     Decree__V1__Diagnosis *leader = &world.told[0].diagnosis;
 
-    (void)state;
     for (size_t i = 0; i < sizeof(KINDS) / sizeof(KINDS[0]); i++) {
         begin(3, "");
         lead(0);
@@ -398,9 +386,8 @@ static void a_decision_after_the_trouble_proves_that_writes_work(void **state)
     }
 }
 
-static void a_leader_behind_a_stuck_link_may_decide_now_and_then(void **state)
+static void a_leader_behind_a_stuck_link_may_decide_now_and_then(void **)
 {
-    (void)state;
     begin(3, "21 23");
     lead(0);
     tell_finding(0, "undecided", 0, 3000);
@@ -444,9 +431,8 @@ static bool advises_recovery(void)
     return false;
 }
 
-static void a_member_that_serves_through_others_is_not_cut_off(void **state)
+static void a_member_that_serves_through_others_is_not_cut_off(void **)
 {
-    (void)state;
     begin(5, "12 21 13 31 14 41 23 32 24 42 34 43");
     lead(4);
     tell_no_quorum();
@@ -464,9 +450,8 @@ static void a_member_that_serves_through_others_is_not_cut_off(void **state)
     assert_int_equal(judgement.indirect, 31);
 }
 
-static void only_a_lack_of_running_voters_leads_to_a_recovery(void **state)
+static void only_a_lack_of_running_voters_leads_to_a_recovery(void **)
 {
-    (void)state;
     begin(3, "12 21 13 31 23 32");
     tell_no_quorum();
     judge(7);
@@ -486,9 +471,8 @@ static void only_a_lack_of_running_voters_leads_to_a_recovery(void **state)
     assert_false(advises_recovery());
 }
 
-static void a_member_that_only_its_peers_reach_is_a_warning(void **state)
+static void a_member_that_only_its_peers_reach_is_a_warning(void **)
 {
-    (void)state;
     begin(3, "");
     judge(3);
     judgement_add_silence(&judgement, 2, false); /* it has answered at another address */
@@ -508,9 +492,8 @@ static void a_member_that_only_its_peers_reach_is_a_warning(void **state)
     expect_only("peer_unfit", "peer_unfit", "n1");
 }
 
-static void voters_that_differ_leave_no_spare_failure(void **state)
+static void voters_that_differ_leave_no_spare_failure(void **)
 {
-    (void)state;
     begin(3, "");
     tell_finding(0, "states_differ", 2, 9000);
     tell_finding(1, "undecided", 1, 3000);
@@ -520,9 +503,8 @@ static void voters_that_differ_leave_no_spare_failure(void **state)
     expect_only("states_differ", "states_differ", "n1");
 }
 
-static void no_spare_failure_depends_on_an_unfit_voter(void **state)
+static void no_spare_failure_depends_on_an_unfit_voter(void **)
 {
-    (void)state;
     begin(5, "");
     for (uint32_t i = 0; i < 5; i++) {
         world.told[0].views[i].is_unfit = true;
@@ -538,9 +520,8 @@ static void no_spare_failure_depends_on_an_unfit_voter(void **state)
         "3 of 3 voters run, but n2 may be unable to vote or to apply writes: one more failure may stop the cluster.");
 }
 
-static void a_symptom_has_no_cause_until_a_member_finds_one(void **state)
+static void a_symptom_has_no_cause_until_a_member_finds_one(void **)
 {
-    (void)state;
     begin(3, "31");
     judge(7);
     assert_non_null(strstr(judgement.list[0].advice, "not known"));
@@ -563,9 +544,8 @@ static void a_symptom_has_no_cause_until_a_member_finds_one(void **state)
     assert_int_equal(judgement.cut_count, 1);
 }
 
-static void a_slow_answer_is_no_wrong_clock(void **state)
+static void a_slow_answer_is_no_wrong_clock(void **)
 {
-    (void)state;
     begin(2, ""); /* Their times differ by 100 s. */
     world.told[0].diagnosis.answered_ms = 1;
     world.told[1].diagnosis.answered_ms = 100000;
@@ -576,11 +556,10 @@ static void a_slow_answer_is_no_wrong_clock(void **state)
     expect_only("clocks_differ", "The clocks of n2 and n1 differ by about 20 s.", "");
 }
 
-static void a_backup_has_stopped_only_if_it_can_follow_no_other_member(void **state)
+static void a_backup_has_stopped_only_if_it_can_follow_no_other_member(void **)
 {
     static Decree__V1__MemberSetting setting = DECREE__V1__MEMBER_SETTING__INIT, *list = &setting;
 
-    (void)state;
     begin(3, "");
     world.told[0].diagnosis.backup_at_ms = 1;
     for (uint32_t i = 0; i < 3;
@@ -597,11 +576,10 @@ static void a_backup_has_stopped_only_if_it_can_follow_no_other_member(void **st
     assert_int_equal(judgement.count, 0);
 }
 
-static void a_member_of_another_cluster_is_no_cut_link(void **state)
+static void a_member_of_another_cluster_is_no_cut_link(void **)
 {
     struct told *third = &world.told[2];
 
-    (void)state;
     begin(3, "13 31 23 32");
     third->diagnosis.cluster_id = 7;
     judge(7);
@@ -631,9 +609,8 @@ static void a_member_of_another_cluster_is_no_cut_link(void **state)
     assert_int_equal(judgement.margin.running, 2);
 }
 
-static void of_two_healthy_clusters_with_equal_ids_the_one_with_more_answers_counts(void **state)
+static void of_two_healthy_clusters_with_equal_ids_the_one_with_more_answers_counts(void **)
 {
-    (void)state;
     for (uint32_t odd = 0; odd < 3; odd++) {
         begin(3, "");
         for (uint32_t i = 0; i < 3; i++)
@@ -654,11 +631,10 @@ static const char *advice_about(const char *kind)
     return "no such finding";
 }
 
-static void a_logged_cause_is_never_called_unknown(void **state)
+static void a_logged_cause_is_never_called_unknown(void **)
 {
     Decree__V1__Finding *logged = &world.told[2].findings[0];
 
-    (void)state;
     begin(3, "31");
     assert_non_null(strstr(advice_about("link_cut"), CAUSE_UNKNOWN));
     tell_finding(1, "no_leader", 1, 0);
@@ -676,12 +652,11 @@ static void a_logged_cause_is_never_called_unknown(void **state)
     assert_non_null(strstr(advice_about("link_cut"), "another finding"));
 }
 
-static void only_changes_of_leader_that_nobody_requested_count(void **state)
+static void only_changes_of_leader_that_nobody_requested_count(void **)
 {
     Decree__V1__Diagnosis *witness = &world.told[0].diagnosis, *former = &world.told[1].diagnosis;
     uint64_t seen[] = {5, 6, 7, 8}, moved[] = {2, 6, 8};
 
-    (void)state;
     begin(3, "");
     tell_finding(0, "leader_changes", 0, 0);
     former->moved_rounds = moved;
@@ -699,11 +674,10 @@ static void only_changes_of_leader_that_nobody_requested_count(void **state)
     assert_int_equal(judgement.count, 1);
 }
 
-static void a_copy_does_not_speak_for_its_member(void **state)
+static void a_copy_does_not_speak_for_its_member(void **)
 {
     Decree__V1__Finding *logged = &world.told[0].findings[0];
 
-    (void)state;
     begin(3, "13 23");
     tell_finding(2, "no_quorum", 2, 0);
     tell_finding(0, "logged", 0, 0);

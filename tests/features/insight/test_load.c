@@ -43,34 +43,28 @@ static uint64_t read_ns(void *context)
     return read_ms(context) * 1000000;
 }
 
-static const struct kv *kv_of(struct backend *backend)
+static const struct kv *kv_of(struct backend *)
 {
-    (void)backend;
     return world.kv;
 }
 
-static const struct channel_peer *peer_of(const struct grpc_call *call)
+static const struct channel_peer *peer_of(const struct grpc_call *)
 {
-    (void)call;
     return &world.peer;
 }
 
-static void on_line(void *context, enum decree_log_level level, const char *event,
-                    const char *details)
+static void on_line(void *, enum decree_log_level, const char *event, const char *details)
 {
-    (void)context;
-    (void)level;
     world.lines++;
     (void)snprintf(world.last_line, sizeof(world.last_line), "%s %s", event, details);
 }
 
-static int open_world(void **state)
+static int open_world(void **)
 {
     static const struct backend_ops OPS = {.kv = kv_of};
     static const struct logger LOGGER = {NULL, DECREE_LOG_WARN, on_line};
     static const struct settings SETTINGS = {.slow_keys_ms = SLOW_MS, .slow_call_ms = 300};
 
-    (void)state;
     world = (struct world){.now_ms = 1000,
                            .kv = kv_new(NULL),
                            .backend.ops = &OPS,
@@ -87,9 +81,8 @@ static int open_world(void **state)
     return 0;
 }
 
-static int close_world(void **state)
+static int close_world(void **)
 {
-    (void)state;
     growth_release(&world.insight->growth);
     free(world.insight);
     kv_free(world.kv);
@@ -185,13 +178,12 @@ static void expect_only(enum severity severity, const char *words)
 
 /* ---- calls ---- */
 
-static void calls_count_for_a_minute(void **state)
+static void calls_count_for_a_minute(void **)
 {
     const struct load_meter *meter = &world.insight->meter;
     const struct amounts both = {{5, 45, 700, 8}};
     struct amounts total;
 
-    (void)state;
     calls(ANN, "KV/Range", 3, 100, 2);
     pass(31000);
     calls(BOB, "KV/Put", 2, 200, 1);
@@ -207,11 +199,10 @@ static void calls_count_for_a_minute(void **state)
     assert_memory_equal(&meter->sums, &both, sizeof(both));
 }
 
-static void samples_estimate_a_flood_and_miss_no_large_or_slow_call(void **state)
+static void samples_estimate_a_flood_and_miss_no_large_or_slow_call(void **)
 {
     struct amounts total;
 
-    (void)state;
     calls(ANN, "KV/Put", 10000, 0, 0);
     calls(BOB, "KV/Range", 1, 70000, 0);
     calls(BOB, "KV/Range", 1, 0, 50);
@@ -231,11 +222,10 @@ static unsigned slowest_times(uint32_t age)
     return set & ~1u;
 }
 
-static void each_period_keeps_its_eight_slowest_calls(void **state)
+static void each_period_keeps_its_eight_slowest_calls(void **)
 {
     static const uint64_t TIMES[] = {9, 3, 11, 5, 10, 6, 8, 7, 4, 2};
 
-    (void)state;
     for (size_t i = 0; i < sizeof(TIMES) / sizeof(TIMES[0]); i++)
         calls(ANN, "KV/Put", 1, 0, TIMES[i]);
     pass(PERIOD_MS);
@@ -246,9 +236,8 @@ static void each_period_keeps_its_eight_slowest_calls(void **state)
     assert_int_equal(slowest_times(0) | slowest_times(1), 0);
 }
 
-static void one_slow_client_leaves_room_for_others_in_the_log(void **state)
+static void one_slow_client_leaves_room_for_others_in_the_log(void **)
 {
-    (void)state;
     calls(ANN, "KV/Put", 1, 0, SLOW_MS - 1);
     calls(ANN, "Lease/LeaseGrant", 1, 0, SLOW_MS); /* A call without keys may take longer. */
     assert_int_equal(world.lines + judge(), 0);
@@ -271,7 +260,7 @@ static void one_slow_client_leaves_room_for_others_in_the_log(void **state)
     assert_int_equal(judge(), 0);
 }
 
-static void a_client_is_named_only_for_a_heavy_load(void **state)
+static void a_client_is_named_only_for_a_heavy_load(void **)
 {
     static const struct {
         const char *method;
@@ -297,7 +286,6 @@ static void a_client_is_named_only_for_a_heavy_load(void **state)
         {"KV/Put", 11000, 10, 0, SEVERITY_WARNING, "calls KV/Put"},
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof(LOADS) / sizeof(LOADS[0]); i++) {
         forget();
         calls(ANN, LOADS[i].method, LOADS[i].count, LOADS[i].bytes, LOADS[i].ms);
@@ -310,9 +298,8 @@ static void a_client_is_named_only_for_a_heavy_load(void **state)
     expect_only(SEVERITY_NOTICE, "The client ann calls KV/Put");
 }
 
-static void the_clients_of_a_proxy_are_not_one_that_polls(void **state)
+static void the_clients_of_a_proxy_are_not_one_that_polls(void **)
 {
-    (void)state;
     calls("proxy:1", "KV/Range", 11000, 200000, 0);
     expect_only(SEVERITY_NOTICE, "The client proxy calls KV/Range");
     expect_words(world.insight->findings.list[0].advice, "many clients");
@@ -328,9 +315,8 @@ static void the_clients_of_a_proxy_are_not_one_that_polls(void **state)
 
 /* ---- keys ---- */
 
-static void a_key_grows_after_seven_rises_in_a_row(void **state)
+static void a_key_grows_after_seven_rises_in_a_row(void **)
 {
-    (void)state;
     pass(TICK_MS);
     for (unsigned i = 0; i < 10; i++)
         write_key("list", 1024);
@@ -346,9 +332,8 @@ static void a_key_grows_after_seven_rises_in_a_row(void **state)
     assert_int_equal(judge(), 0);
 }
 
-static void the_replay_of_the_journal_is_no_growth(void **state)
+static void the_replay_of_the_journal_is_no_growth(void **)
 {
-    (void)state;
     for (size_t round = 0; round < 2; round++) {
         for (unsigned i = 0; i < 130; i++)
             write_key("app/state", 16000);
@@ -360,9 +345,8 @@ static void the_replay_of_the_journal_is_no_growth(void **state)
     assert_int_equal(judge(), 0);
 }
 
-static void a_prefix_may_grow_while_compactions_keep_up(void **state)
+static void a_prefix_may_grow_while_compactions_keep_up(void **)
 {
-    (void)state;
     forget();
     write_folder("logs/", 130);
     expect_only(SEVERITY_WARNING,
@@ -380,11 +364,10 @@ static void a_prefix_may_grow_while_compactions_keep_up(void **state)
     assert_int_equal(growth_horizon_ms(&world.insight->growth), 60000);
 }
 
-static void a_full_store_is_blamed_on_what_came_last(void **state)
+static void a_full_store_is_blamed_on_what_came_last(void **)
 {
     char said[GROWTH_TEXT_BYTES];
 
-    (void)state;
     pass(TICK_MS);
     assert_false(growth_name_culprit(&world.insight->growth, said));
     write_folder("old/", 180);
@@ -423,12 +406,11 @@ static struct finding logged_after(uint64_t ms, const char *event, const char *d
     return findings->count > 0 ? findings->list[0] : (struct finding){.kind = NULL};
 }
 
-static void any_warning_that_is_repeated_is_a_finding(void **state)
+static void any_warning_that_is_repeated_is_a_finding(void **)
 {
     static const char LINE[] = "key=\"k\" reason=\"it is \033wet\" hint=\"dry it\" suppressed=3";
     const struct finding *first = world.insight->findings.list;
 
-    (void)state;
     memset(&history, 0, sizeof(history));
     world.insight->findings.audience = AUDIENCE_ROOT;
     world.insight->first_reading_ms = world.now_ms;
@@ -450,9 +432,8 @@ static void any_warning_that_is_repeated_is_a_finding(void **state)
     assert_null(logged_after(10000, NULL, NULL).kind);
 }
 
-static void a_flood_of_reasons_hides_no_other_warning(void **state)
+static void a_flood_of_reasons_hides_no_other_warning(void **)
 {
-    (void)state;
     memset(&history, 0, sizeof(history));
     (void)logged_after(0, "rain", "reason=\"1 mm\"");
     (void)logged_after(10000, "rain", "reason=\"25 mm\"");

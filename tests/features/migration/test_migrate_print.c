@@ -17,9 +17,8 @@
 static Decree__V1__MigrationReport report;
 static Decree__V1__MigrationProgress progress;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     decree__v1__migration_report__init(&report);
     decree__v1__migration_progress__init(&progress);
     report.progress = &progress;
@@ -52,9 +51,8 @@ static const char *output_of(void (*print)(const Decree__V1__MigrationReport *))
     return text;
 }
 
-static void the_status_has_a_line_only_for_what_has_happened(void **state)
+static void the_status_has_a_line_only_for_what_has_happened(void **)
 {
-    (void)state;
     report.phase = WORDS("serving");
     assert_string_equal(output_of(print_status), "decree serves.\n");
     progress.equal_revision = 90;
@@ -84,9 +82,8 @@ static void assert_progress(const char *wanted)
     assert_string_equal(line, wanted);
 }
 
-static void the_progress_says_how_far_the_other_side_is_behind(void **state)
+static void the_progress_says_how_far_the_other_side_is_behind(void **)
 {
-    (void)state;
     report.phase = WORDS("returning");
     assert_progress("returning");
     progress.etcd_revision = 107;
@@ -110,9 +107,8 @@ static void the_progress_says_how_far_the_other_side_is_behind(void **state)
     assert_non_null(strstr(output_of(print_status), "\nnow:     sending; it tries again"));
 }
 
-static void scripts_get_every_field_as_json(void **state)
+static void scripts_get_every_field_as_json(void **)
 {
-    (void)state;
     report.attempt = 1;
     report.phase = WORDS("returning");
     report.serves = WORDS("decree");

@@ -4,11 +4,10 @@
 #include "mover_inside.h"
 #include "mover_tests.h"
 
-static void renewals_that_are_owed_outlast_the_leader(void **state)
+static void renewals_that_are_owed_outlast_the_leader(void **)
 {
     struct move_actor actor;
 
-    (void)state;
     open_world_serving();
     grant_many_leases(600);
     assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
@@ -22,9 +21,8 @@ static void renewals_that_are_owed_outlast_the_leader(void **state)
     close_world();
 }
 
-static void renewals_can_be_owed_with_users(void **state)
+static void renewals_can_be_owed_with_users(void **)
 {
-    (void)state;
     open_world(MOVE_FAULT_NONE, 0);
     move_add_users(&world);
     move_run_until(&world, true);
@@ -38,11 +36,10 @@ static void renewals_can_be_owed_with_users(void **state)
 }
 
 /* One call of each batch reaches etcd late. It must not repeat a revision that etcd already has. */
-static void a_long_tail_arrives_in_order(void **state)
+static void a_long_tail_arrives_in_order(void **)
 {
     char key[8];
 
-    (void)state;
     open_world_serving();
     for (unsigned i = 0; i < 1500; i++) {
         (void)snprintf(key, sizeof(key), "t%u", (unsigned)prng_below(&world.prng, 300));
@@ -58,12 +55,11 @@ static void a_long_tail_arrives_in_order(void **state)
 }
 
 /* 200 writers with a sync of 400 ms make 500 revisions a second in etcd alone. */
-static void a_slow_sync_does_not_limit_the_replay(void **state)
+static void a_slow_sync_does_not_limit_the_replay(void **)
 {
     static const uint8_t value[10000];
     char key[8];
 
-    (void)state;
     for (size_t size = 100; size <= sizeof(value); size *= 100) {
         unsigned revisions = size == 100 ? 3600 : 500;
         uint64_t began_ms;
@@ -85,11 +81,10 @@ static void a_slow_sync_does_not_limit_the_replay(void **state)
 }
 
 /* The fewer keys there are, the sooner a key is deleted after its creation. */
-static void calls_in_any_order_make_each_revision_once(void **state)
+static void calls_in_any_order_make_each_revision_once(void **)
 {
     char key[8];
 
-    (void)state;
     for (unsigned run = 0; run < 12; run++) {
         open_world_serving();
         for (unsigned i = 0; i < 600; i++) {
@@ -109,11 +104,10 @@ static void calls_in_any_order_make_each_revision_once(void **state)
     }
 }
 
-static void a_new_access_remembers_that_etcd_was_changed(void **state)
+static void a_new_access_remembers_that_etcd_was_changed(void **)
 {
     struct move_actor actor;
 
-    (void)state;
     for (unsigned cancels_at_once = 0; cancels_at_once < 2; cancels_at_once++) {
         open_world_serving();
         assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
@@ -138,11 +132,10 @@ static void a_new_access_remembers_that_etcd_was_changed(void **state)
 /* The operator cancels the migration back, but the mover now reaches a wrong etcd, which refuses
  * it. The cancellation must not complete, because the right etcd is still locked and has no
  * fence yet. */
-static void a_refusal_of_another_etcd_ends_no_recall(void **state)
+static void a_refusal_of_another_etcd_ends_no_recall(void **)
 {
     struct move_actor actor;
 
-    (void)state;
     open_world_serving();
     assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
     move_actor_init(&world, &actor);
@@ -171,9 +164,8 @@ static void rename_root(struct byte_buffer *snapshot)
 
 /* While etcd is locked, its users and roles may be in a state that decree's store would refuse
  * to load. In this test, root is missing. */
-static void the_hash_of_a_snapshot_ignores_its_users(void **state)
+static void the_hash_of_a_snapshot_ignores_its_users(void **)
 {
-    (void)state;
     open_world_serving();
     world.on_snapshot = rename_root;
     move_run_until(&world, false);
@@ -190,12 +182,11 @@ static void write_amid_the_replay(void *first_revision)
         write_to_model((struct command){.op = COMMAND_PUT, .u.put.key = TEXT("foreign")});
 }
 
-static void a_foreign_write_to_etcd_ends_the_way_back(void **state)
+static void a_foreign_write_to_etcd_ends_the_way_back(void **)
 {
     struct move_actor actor;
     int64_t first_revision;
 
-    (void)state;
     open_world_serving();
     first_revision = kv_revision(world.backend.kv);
     for (unsigned i = 0; i < 3000; i++)
@@ -259,9 +250,8 @@ static void go_back_to_old_leases(enum move_voter further, const char *words)
     assert_int_not_equal(alarm_count, 0);
 }
 
-static void etcd_gets_a_new_leader_if_its_leases_have_run_out(void **state)
+static void etcd_gets_a_new_leader_if_its_leases_have_run_out(void **)
 {
-    (void)state;
     for (leading_voter = 0; leading_voter <= MOVE_FURTHER_VOTERS; leading_voter++) {
         go_back_to_old_leases(MOVE_VOTER_EQUAL, "so it has got a new leader");
         assert_false(leases_have_run_out);
@@ -270,9 +260,8 @@ static void etcd_gets_a_new_leader_if_its_leases_have_run_out(void **state)
     }
 }
 
-static void a_sole_etcd_whose_leases_have_run_out_needs_a_restart(void **state)
+static void a_sole_etcd_whose_leases_have_run_out_needs_a_restart(void **)
 {
-    (void)state;
     leading_voter = 0;
     go_back_to_old_leases(MOVE_VOTER_NONE, "restart etcd, which renews them");
     assert_true(leases_have_run_out);

@@ -2,11 +2,10 @@
 /* test_mover_clients.c -- tests how a cut-over finds out whether etcd still has clients of its own. */
 #include "mover_tests.h"
 
-static void a_silent_watcher_of_etcd_prevents_the_cut_over(void **state)
+static void a_silent_watcher_of_etcd_prevents_the_cut_over(void **)
 {
     struct move_actor actor;
 
-    (void)state;
     open_world(MOVE_FAULT_NONE, 0);
     world.has_other_client = true;
     move_actor_init(&world, &actor);
@@ -25,9 +24,8 @@ static void a_silent_watcher_of_etcd_prevents_the_cut_over(void **state)
 /* The mover looks for other clients in etcd's metrics. etcd counts each of decree's own calls in
  * two metrics, and a page may show it in only one of them. Such a brief difference must not be
  * taken for another client. */
-static void a_count_that_passes_is_no_client(void **state)
+static void a_count_that_passes_is_no_client(void **)
 {
-    (void)state;
     open_world(MOVE_FAULT_NONE, 0);
     world.has_high_pages = true;
     move_run_until(&world, true);
@@ -35,9 +33,8 @@ static void a_count_that_passes_is_no_client(void **state)
 }
 
 /* A page can also show too few calls. The next page is right again, and that rise is no client. */
-static void a_count_that_was_too_low_is_no_client(void **state)
+static void a_count_that_was_too_low_is_no_client(void **)
 {
-    (void)state;
     for (unsigned low_page = 1; low_page <= 8; low_page++) {
         struct move_actor actor;
 

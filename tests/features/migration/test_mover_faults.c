@@ -28,11 +28,10 @@ static unsigned run(enum move_fault fault, unsigned fault_at)
     return calls;
 }
 
-static void one_side_serves_after_a_fault_at_any_step(void **state)
+static void one_side_serves_after_a_fault_at_any_step(void **)
 {
     unsigned calls = run(MOVE_FAULT_NONE, 0);
 
-    (void)state;
     print_message("%u calls\n", calls);
     for (enum move_fault fault = MOVE_FAULT_KILL; fault < MOVE_FAULTS; fault++)
         for (unsigned at = 1; at <= calls; at++)
@@ -69,9 +68,8 @@ static void exchange_and_garble(void *context, struct link_call *const *calls, s
     byte_buffer_append(&calls[0]->answer, "\xff", 1);
 }
 
-static void a_malformed_answer_delays_the_move(void **state)
+static void a_malformed_answer_delays_the_move(void **)
 {
-    (void)state;
     expect_passing_trouble(exchange_and_garble, "the answer is malformed");
 }
 
@@ -83,21 +81,19 @@ static void exchange_and_use_up_memory(void *context, struct link_call *const *c
     ((struct move_actor *)context)->mover->batch.failed = true;
 }
 
-static void a_lack_of_memory_delays_the_move(void **state)
+static void a_lack_of_memory_delays_the_move(void **)
 {
-    (void)state;
     expect_passing_trouble(exchange_and_use_up_memory, "out of memory");
 }
 
 /* The real link fails before it calls etcd, so it needs no connection. */
-static void a_folder_that_cannot_keep_the_snapshot_is_named(void **state)
+static void a_folder_that_cannot_keep_the_snapshot_is_named(void **)
 {
     struct etcd_link *link = etcd_link_new("/dev/null/folder");
     char reason[LINK_TEXT_BYTES] = "";
     struct link_port port;
     struct bolt_file file;
 
-    (void)state;
     assert_non_null(link);
     port = etcd_link_port(link);
     assert_false(port.snapshot(port.context, "", NULL, NULL, &file, reason));

@@ -3,11 +3,10 @@
  * changes that pass a lock. */
 #include "mover_tests.h"
 
-static void a_cluster_that_is_recovered_in_the_pause_lets_etcd_serve(void **state)
+static void a_cluster_that_is_recovered_in_the_pause_lets_etcd_serve(void **)
 {
     struct move_actor actor;
 
-    (void)state;
     open_world(MOVE_FAULT_RECOVER, 6);
     world.fault_phase = MIGRATION_FENCED;
     assert_true(move_order(&world, MIGRATION_FOLLOW) == KV_OK &&
@@ -34,9 +33,8 @@ static Decree__V1__MigrationProgress *present_note(void)
     return decree__v1__migration_progress__unpack(NULL, note.size, note.data);
 }
 
-static void end_the_lease_and_die_after_the_commit(void *owner)
+static void end_the_lease_and_die_after_the_commit(void *)
 {
-    (void)owner;
     end_a_lease_in_etcd();
     world.fault = MOVE_FAULT_KILL;
     world.after_fault = NULL;
@@ -56,11 +54,10 @@ static Decree__V1__MigrationProgress *note_of_a_new_leader(void)
 
 /* A change happens in etcd although etcd is locked. decree must either get the whole change, or
  * get none of it and report that. The mover dies just after the commit. */
-static void a_change_that_passes_the_lock_is_copied_or_reported(void **state)
+static void a_change_that_passes_the_lock_is_copied_or_reported(void **)
 {
     unsigned reported = 0, taken_back = 0;
 
-    (void)state;
     for (unsigned at = 1;; at++) {
         Decree__V1__MigrationProgress *note;
         struct kv_lease lease;
@@ -93,11 +90,10 @@ static void a_change_that_passes_the_lock_is_copied_or_reported(void **state)
     assert_in_range(reported, 1, 2);
 }
 
-static void a_guard_that_etcd_does_not_let_in_says_so(void **state)
+static void a_guard_that_etcd_does_not_let_in_says_so(void **)
 {
     Decree__V1__MigrationProgress *note;
 
-    (void)state;
     open_world_with_old_etcd();
     move_run_until(&world, true);
     world.is_stranger = true;
@@ -138,9 +134,8 @@ static void step_as_leader(struct move_actor *actor, bool is_new)
     assert_true(mover_step(actor->mover));
 }
 
-static void a_cancelled_return_forgets_nothing_about_etcd(void **state)
+static void a_cancelled_return_forgets_nothing_about_etcd(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 8; i++) {
         bool is_replaced = (i & 1) != 0, changes_leader = (i & 2) != 0, is_repeated = (i & 4) != 0;
         Decree__V1__MigrationProgress *note;

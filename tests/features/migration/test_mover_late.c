@@ -13,9 +13,8 @@ static enum kv_error enter(uint64_t attempt, enum migration_phase next)
 
 /* The commit of an earlier attempt must be refused. etcd has accepted writes since that attempt,
  * so its mover's knowledge is out of date. */
-static void a_commit_of_an_earlier_try_is_void(void **state)
+static void a_commit_of_an_earlier_try_is_void(void **)
 {
-    (void)state;
     open_world(MOVE_FAULT_NONE, 0);
     assert_true(move_order(&world, MIGRATION_FOLLOW) == KV_OK &&
                 move_order(&world, MIGRATION_CUT_OVER) == KV_OK);
@@ -40,11 +39,10 @@ static void take_and_release_locks(void)
     write_to_decree((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
 }
 
-static void a_late_call_changes_nothing(void **state)
+static void a_late_call_changes_nothing(void **)
 {
     static const char *const methods[] = {"/Txn", "/AuthEnable", "/LeaseGrant"};
 
-    (void)state;
     for (unsigned i = 0; i < 3 * (MOVE_HOLDS - 1); i++) {
         struct kv_lease lease;
 
@@ -103,11 +101,10 @@ static bool run_with_txn_of_dead_mover(unsigned steps_before)
 /* The next mover must not send txns while a txn of the dead mover can still arrive. Only
  * delaying the hand-over would not be enough: if the late txn came after the next mover's own
  * copy of it, etcd would make the same revision twice. */
-static void a_successor_sends_nothing_while_a_late_txn_can_arrive(void **state)
+static void a_successor_sends_nothing_while_a_late_txn_can_arrive(void **)
 {
     unsigned steps = 0;
 
-    (void)state;
     while (run_with_txn_of_dead_mover(steps))
         steps++;
     assert_int_not_equal(steps, 0);
@@ -115,9 +112,8 @@ static void a_successor_sends_nothing_while_a_late_txn_can_arrive(void **state)
 
 /* A call to etcd gets no answer. etcd must stay locked while that call may still take effect
  * (REMOTE_DOUBT_MS). After that time it must be unlocked. */
-static void a_call_without_an_answer_is_waited_for_only_once(void **state)
+static void a_call_without_an_answer_is_waited_for_only_once(void **)
 {
-    (void)state;
     open_world_with_old_etcd();
     world.held_method = "/UserRevokeRole";
     world.hold = MOVE_HOLD_IN_NETWORK;
@@ -130,9 +126,8 @@ static void a_call_without_an_answer_is_waited_for_only_once(void **state)
 
 /* etcd hashes a password before it proposes the change, which can take long. So for such a call,
  * the wait of REMOTE_DOUBT_MS begins only when the call has failed. */
-static void a_password_without_an_answer_is_waited_for_longer(void **state)
+static void a_password_without_an_answer_is_waited_for_longer(void **)
 {
-    (void)state;
     open_world_with_old_etcd();
     world.held_method = "/UserChangePassword";
     world.hold = MOVE_HOLD_IN_NETWORK;

@@ -21,9 +21,8 @@ static void assert_the_lock_can_end(void)
     world.fault_at = world.calls + 1;
 }
 
-static void end_the_lock(void *owner)
+static void end_the_lock(void *)
 {
-    (void)owner;
     assert_the_lock_can_end();
     if (--calls_to_the_end == 0)
         end_a_lease_in_etcd();
@@ -32,9 +31,8 @@ static void end_the_lock(void *owner)
 /* A client's lock in etcd ends while the mover copies it. Its key must never have an endless
  * lease in decree, not even briefly. If etcd were lost at that moment, decree would keep the
  * lock for ever. */
-static void a_copied_key_never_has_a_lease_without_an_end(void **state)
+static void a_copied_key_never_has_a_lease_without_an_end(void **)
 {
-    (void)state;
     for (unsigned calls = 1; calls < 40; calls++) {
         struct move_actor actor;
 
@@ -57,9 +55,8 @@ static void a_copied_key_never_has_a_lease_without_an_end(void **state)
     }
 }
 
-static void hand_the_lock_on(void *owner)
+static void hand_the_lock_on(void *)
 {
-    (void)owner;
     assert_the_lock_can_end();
     if (--calls_to_the_end == 0)
         end_a_lease_in_etcd();
@@ -68,9 +65,8 @@ static void hand_the_lock_on(void *owner)
 }
 
 /* The lease ends, and its id is granted again just after the mover has found it missing. */
-static void a_lease_that_comes_back_at_once_has_an_end(void **state)
+static void a_lease_that_comes_back_at_once_has_an_end(void **)
 {
-    (void)state;
     for (unsigned calls = 1; calls < 40; calls++) {
         struct move_actor actor;
 
@@ -108,9 +104,8 @@ static void write_before_the_move(struct command command)
     assert_int_equal(move_apply(&world, world.truth, &command), KV_OK);
 }
 
-static void a_lease_that_was_granted_again_returns_with_its_new_time(void **state)
+static void a_lease_that_was_granted_again_returns_with_its_new_time(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 16; i++) {
         bool had_key = (i & 1) != 0, has_key = (i & 2) != 0, is_under_way = (i & 4) != 0;
         uint64_t seconds = (i & 8) != 0 ? 50 : 600;
@@ -140,20 +135,18 @@ static void a_lease_that_was_granted_again_returns_with_its_new_time(void **stat
     }
 }
 
-static void grant_again_in_etcd(void *owner)
+static void grant_again_in_etcd(void *)
 {
-    (void)owner;
     write_before_the_move((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
     grant_with_key(write_before_the_move, 600, true);
 }
 
 /* Among many leases, one is granted again long before the cut-over, and another at its last
  * moment. */
-static void a_lease_that_was_granted_again_arrives_with_its_new_time(void **state)
+static void a_lease_that_was_granted_again_arrives_with_its_new_time(void **)
 {
     struct move_actor actor;
 
-    (void)state;
     open_world(MOVE_FAULT_OF_TEST, 1);
     world.fault_phase = MIGRATION_FENCED;
     world.after_fault = grant_again_in_etcd;
@@ -197,11 +190,10 @@ static void grant_many_in_etcd(int64_t count, bool have_keys)
 
 static bool gets_key, is_granted_again;
 
-static void grant_again_unless_fenced(void *owner)
+static void grant_again_unless_fenced(void *)
 {
     size_t alarm_count;
 
-    (void)owner;
     (void)kv_alarms(world.backend.kv, &alarm_count);
     is_granted_again = alarm_count == 0;
     if (!is_granted_again)
@@ -227,9 +219,8 @@ static int64_t time_after_the_cut_over(unsigned fault_at, enum migration_phase f
     return lease.granted;
 }
 
-static void a_lease_may_be_granted_again_at_any_call_before_the_fence(void **state)
+static void a_lease_may_be_granted_again_at_any_call_before_the_fence(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         gets_key = (i & 1) != 0;
         is_granted_again = true;
@@ -248,9 +239,8 @@ static void a_lease_may_be_granted_again_at_any_call_before_the_fence(void **sta
 }
 
 /* Asking for all of these leases would take 785 ms. */
-static void leases_with_keys_do_not_lengthen_the_pause(void **state)
+static void leases_with_keys_do_not_lengthen_the_pause(void **)
 {
-    (void)state;
     open_world(MOVE_FAULT_OF_TEST, 0);
     world.round_ms = 4;
     gets_key = false;
@@ -261,20 +251,18 @@ static void leases_with_keys_do_not_lengthen_the_pause(void **state)
     close_world();
 }
 
-static void lose_etcd_once_the_key_is_copied(void *owner)
+static void lose_etcd_once_the_key_is_copied(void *)
 {
-    (void)owner;
     world.is_etcd_lost |= kv_lease_has_keys(world.decree, 99);
     world.fault_at = world.calls + 1;
 }
 
 /* The history in etcd's snapshot names a lease that has ended, so the copy has it without a TTL. */
-static void a_lease_of_the_history_gets_its_time_before_a_new_key(void **state)
+static void a_lease_of_the_history_gets_its_time_before_a_new_key(void **)
 {
     struct move_actor actor;
     struct kv_lease lease;
 
-    (void)state;
     open_world(MOVE_FAULT_OF_TEST, 0);
     world.is_quiet = true;
     grant_with_key(write_before_the_move, 100, true);
@@ -312,9 +300,8 @@ static void follow_a_lease(struct move_actor *actor, bool has_key)
 
 /* No cut-over is ordered, and no poll finds the id missing. If etcd is lost, decree serves what it
  * has. */
-static void a_key_of_a_followed_etcd_never_has_the_time_of_an_earlier_lease(void **state)
+static void a_key_of_a_followed_etcd_never_has_the_time_of_an_earlier_lease(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 8; i++) {
         bool had_key = (i & 1) != 0, key_leaves = (i & 2) != 0, is_one_batch = (i & 4) != 0;
         struct move_actor actor;
@@ -355,9 +342,8 @@ static unsigned calls_to_follow_puts(int64_t lease)
     return calls;
 }
 
-static void a_lease_that_keeps_its_keys_costs_etcd_no_calls(void **state)
+static void a_lease_that_keeps_its_keys_costs_etcd_no_calls(void **)
 {
-    (void)state;
     assert_int_equal(calls_to_follow_puts(99), calls_to_follow_puts(0));
 }
 
@@ -399,11 +385,10 @@ static unsigned calls_for_a_queue(uint64_t seconds)
     return calls;
 }
 
-static void a_lease_with_many_keys_and_another_time_costs_few_calls(void **state)
+static void a_lease_with_many_keys_and_another_time_costs_few_calls(void **)
 {
     unsigned usual = calls_for_a_queue(100);
 
-    (void)state;
     assert_in_range(calls_for_a_queue(600), 0, usual + 40);
     assert_in_range(calls_for_a_queue(50), 0, usual + 40);
 }

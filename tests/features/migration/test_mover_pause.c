@@ -4,9 +4,8 @@
 
 /* The mover must never ask etcd for a hash. While etcd computes one, it stops its writers, and
  * during the migration back it would let its leases run out. */
-static void etcd_is_not_asked_for_a_hash(void **state)
+static void etcd_is_not_asked_for_a_hash(void **)
 {
-    (void)state;
     open_world(MOVE_FAULT_NONE, 0);
     move_run_until(&world, true);
     move_run_until(&world, false);
@@ -32,11 +31,10 @@ static void add_many_users(void (*apply)(struct command command))
     }
 }
 
-static void a_return_that_does_not_fit_into_the_pause_is_refused(void **state)
+static void a_return_that_does_not_fit_into_the_pause_is_refused(void **)
 {
     struct move_actor actor;
 
-    (void)state;
     for (unsigned has_users = 0; has_users < 2; has_users++) {
         struct kv_bytes failure;
 
@@ -83,9 +81,8 @@ static bool cut_over_from_slow_etcd(uint64_t hash_ms, uint64_t role_ms)
     return serves;
 }
 
-static void a_lock_is_opened_again_within_the_pause(void **state)
+static void a_lock_is_opened_again_within_the_pause(void **)
 {
-    (void)state;
     assert_true(cut_over_from_slow_etcd(100, 2));
     assert_true(cut_over_from_slow_etcd(250, 0));
     assert_false(cut_over_from_slow_etcd(100, 4));
@@ -95,12 +92,11 @@ static void a_lock_is_opened_again_within_the_pause(void **state)
     assert_int_equal(world.pauses, 0);
 }
 
-static void the_pause_of_the_way_back_counts_a_new_login(void **state)
+static void the_pause_of_the_way_back_counts_a_new_login(void **)
 {
     Decree__V1__MigrationProgress *note;
     struct kv_bytes bytes;
 
-    (void)state;
     open_world(MOVE_FAULT_NONE, 0);
     move_add_users(&world);
     move_run_until(&world, true);
@@ -117,12 +113,11 @@ static void the_pause_of_the_way_back_counts_a_new_login(void **state)
 
 /* The limit on decree's writers stays while a few calls to etcd fail. It is lifted if etcd stays
  * unreachable for long. */
-static void fast_writers_are_limited_while_decree_waits_for_etcd(void **state)
+static void fast_writers_are_limited_while_decree_waits_for_etcd(void **)
 {
     struct move_actor actor;
     uint64_t began_ms;
 
-    (void)state;
     open_world_serving();
     world.is_etcd_lost = true;
     assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
@@ -145,9 +140,8 @@ static void fast_writers_are_limited_while_decree_waits_for_etcd(void **state)
 /* A write that the rate limit is delaying when the hand-over begins must also wait for the
  * hand-over's pause, which may take all of --max-pause. Both waits together must stay below two
  * seconds. */
-static void no_limited_write_waits_two_seconds(void **state)
+static void no_limited_write_waits_two_seconds(void **)
 {
-    (void)state;
     open_world_serving();
     world.writes_in_rest = 600;
     assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);

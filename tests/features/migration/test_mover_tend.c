@@ -7,18 +7,16 @@ enum { LONG_LEASE = 100, SHORT_LEASE, OTHER_LEASE };
 
 static struct move_actor actor;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-    (void)state;
     open_world(MOVE_FAULT_NONE, 0);
     world.is_quiet = true;
     move_actor_init(&world, &actor);
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     move_actor_release(&actor);
     close_world();
     return 0;
@@ -44,9 +42,8 @@ static unsigned count_renewals(int64_t id, uint64_t seconds)
     return count;
 }
 
-static void a_lease_in_a_fenced_etcd_is_renewed_after_a_quarter_of_its_time(void **state)
+static void a_lease_in_a_fenced_etcd_is_renewed_after_a_quarter_of_its_time(void **)
 {
-    (void)state;
     grant_in_etcd(LONG_LEASE, 400);
     grant_in_etcd(SHORT_LEASE, 40);
     move_run_until(&world, true);
@@ -84,9 +81,8 @@ static void revoke_in_decree(int64_t id)
     apply_to_decree((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = id});
 }
 
-static void tend_once_etcd_is_locked(void *owner)
+static void tend_once_etcd_is_locked(void *)
 {
-    (void)owner;
     if (kv_auth_is_enabled(world.backend.kv))
         assert_int_equal(count_renewals(LONG_LEASE, 1), 1);
     else
@@ -158,43 +154,38 @@ static void shorten_unnoticed(bool is_missed, bool has_long_keys)
     world.is_renewed[OTHER_LEASE] = false;
 }
 
-static void a_lease_that_the_way_back_shortens_is_renewed_sooner(void **state)
+static void a_lease_that_the_way_back_shortens_is_renewed_sooner(void **)
 {
-    (void)state;
     shorten_unnoticed(false, false);
     assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
     assert_false(world.is_renewed[OTHER_LEASE]);
 }
 
-static void a_lease_that_comes_back_between_two_lists_is_renewed_sooner(void **state)
+static void a_lease_that_comes_back_between_two_lists_is_renewed_sooner(void **)
 {
-    (void)state;
     shorten_unnoticed(true, false);
     assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
     assert_false(world.is_renewed[OTHER_LEASE]);
 }
 
-static void a_lease_that_comes_back_after_a_large_deletion_is_renewed_sooner(void **state)
+static void a_lease_that_comes_back_after_a_large_deletion_is_renewed_sooner(void **)
 {
-    (void)state;
     shorten_unnoticed(true, true);
     assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
 }
 
-static void a_new_access_hides_no_shortened_lease(void **state)
+static void a_new_access_hides_no_shortened_lease(void **)
 {
-    (void)state;
     shorten_unnoticed(false, false);
     world.has_new_access = true;
     assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
     assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
 }
 
-static void the_note_of_a_new_leader_hides_no_shortened_lease(void **state)
+static void the_note_of_a_new_leader_hides_no_shortened_lease(void **)
 {
     struct move_actor leader;
 
-    (void)state;
     shorten_unnoticed(false, false);
     grant_shorter_in_decree();
     move_actor_init(&world, &leader);
@@ -202,11 +193,10 @@ static void the_note_of_a_new_leader_hides_no_shortened_lease(void **state)
     assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
 }
 
-static void a_member_may_miss_a_whole_way_back(void **state)
+static void a_member_may_miss_a_whole_way_back(void **)
 {
     struct move_actor leader;
 
-    (void)state;
     grant_in_etcd(LONG_LEASE, 400);
     move_run_until(&world, true);
     assert_int_equal(count_renewals(LONG_LEASE, 1), 1);
@@ -223,11 +213,10 @@ static void a_member_may_miss_a_whole_way_back(void **state)
     assert_int_equal(count_renewals(LONG_LEASE, 35), 4);
 }
 
-static void a_lease_that_the_next_leader_grants_again_is_renewed_sooner(void **state)
+static void a_lease_that_the_next_leader_grants_again_is_renewed_sooner(void **)
 {
     struct move_actor leader;
 
-    (void)state;
     begin_way_back(&leader);
     revoke_in_decree(LONG_LEASE);
     step_until_etcd_has(&leader, 0);
@@ -239,11 +228,10 @@ static void a_lease_that_the_next_leader_grants_again_is_renewed_sooner(void **s
 }
 
 /* The mover cannot remember each lease that it has revoked. */
-static void a_lease_that_comes_back_after_many_others_is_renewed_sooner(void **state)
+static void a_lease_that_comes_back_after_many_others_is_renewed_sooner(void **)
 {
     struct move_actor leader;
 
-    (void)state;
     begin_way_back(&leader);
     revoke_in_decree(LONG_LEASE);
     step_until_etcd_has(&leader, 0);
@@ -260,9 +248,8 @@ static void a_lease_that_comes_back_after_many_others_is_renewed_sooner(void **s
 }
 
 /* An etcd without the fence may be a new one at the same addresses. */
-static void leases_are_left_alone_in_an_etcd_without_the_fence(void **state)
+static void leases_are_left_alone_in_an_etcd_without_the_fence(void **)
 {
-    (void)state;
     grant_in_etcd(SHORT_LEASE, 40);
     move_run_until(&world, true);
     assert_int_equal(count_renewals(SHORT_LEASE, 1), 1);
@@ -270,9 +257,8 @@ static void leases_are_left_alone_in_an_etcd_without_the_fence(void **state)
     assert_int_equal(count_renewals(SHORT_LEASE, 30), 0);
 }
 
-static void leases_are_left_to_their_clients_while_etcd_serves(void **state)
+static void leases_are_left_to_their_clients_while_etcd_serves(void **)
 {
-    (void)state;
     grant_in_etcd(SHORT_LEASE, 40);
     assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
     assert_int_equal(count_renewals(SHORT_LEASE, 30), 0);
@@ -294,9 +280,8 @@ static void begin_hand_over_that_owes_renewals(void)
     assert_true(kv_migration(world.decree)->owes_renewals);
 }
 
-static void a_hand_over_that_is_taken_back_owes_no_renewals(void **state)
+static void a_hand_over_that_is_taken_back_owes_no_renewals(void **)
 {
-    (void)state;
     move_run_until(&world, true);
     assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
     begin_hand_over_that_owes_renewals();
@@ -321,11 +306,10 @@ static uint64_t time_one_round(void)
 }
 
 /* An etcd that comes back may have an obsolete fence, which blocks its clients until it is lifted. */
-static void an_absent_etcd_is_asked_again_soon_and_a_refusing_one_seldom(void **state)
+static void an_absent_etcd_is_asked_again_soon_and_a_refusing_one_seldom(void **)
 {
     uint64_t usual_ms;
 
-    (void)state;
     assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
     usual_ms = time_one_round();
     world.is_etcd_lost = true;
@@ -343,7 +327,7 @@ static void assert_call_goes_to(struct remote *remote, const char *url)
     assert_string_equal(remote->urls[remote->at], url);
 }
 
-static void the_call_after_a_lost_answer_goes_to_the_next_member(void **state)
+static void the_call_after_a_lost_answer_goes_to_the_next_member(void **)
 {
     char first[] = "http://a:2379", second[] = "http://b:2379", third[] = "http://c:2379";
     char *urls[] = {first, second, third};
@@ -353,7 +337,6 @@ static void the_call_after_a_lost_answer_goes_to_the_next_member(void **state)
     int64_t revision;
     size_t size;
 
-    (void)state;
     source.urls = urls;
     source.n_urls = 3;
     size = decree__v1__migration_source__pack(&source, bytes);

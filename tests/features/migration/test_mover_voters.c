@@ -33,9 +33,8 @@ static enum migration_phase try_move(bool cuts_over)
     return move_phase(&world);
 }
 
-static void only_equal_voters_let_a_move_end(void **state)
+static void only_equal_voters_let_a_move_end(void **)
 {
-    (void)state;
     for (enum move_voter one = MOVE_VOTER_EQUAL; one <= MOVE_VOTER_MISSED_WRITE; one++) {
         for (enum move_voter other = MOVE_VOTER_EQUAL; other <= one; other++) {
             bool differs = one > MOVE_VOTER_DOWN;
@@ -55,9 +54,8 @@ static void only_equal_voters_let_a_move_end(void **state)
     }
 }
 
-static void the_copy_stops_until_the_voter_is_removed(void **state)
+static void the_copy_stops_until_the_voter_is_removed(void **)
 {
-    (void)state;
     open_voters(MOVE_VOTER_EQUAL, MOVE_VOTER_OTHER_VALUE);
     assert_int_equal(try_move(false), MIGRATION_PASSING);
     assert_true(has_words(kv_migration(world.decree)->failure, "data of voter2 (id 2) are not"));
@@ -66,9 +64,8 @@ static void the_copy_stops_until_the_voter_is_removed(void **state)
     close_world();
 }
 
-static void the_copy_must_come_from_a_voter_that_was_compared(void **state)
+static void the_copy_must_come_from_a_voter_that_was_compared(void **)
 {
-    (void)state;
     open_voters(MOVE_VOTER_OTHER_VALUE, MOVE_VOTER_OTHER_VALUE);
     world.hides_first_voter = world.is_quiet = true;
     assert_int_equal(try_move(true), MIGRATION_FOLLOWING);
@@ -77,9 +74,8 @@ static void the_copy_must_come_from_a_voter_that_was_compared(void **state)
 }
 
 /* The cut-over trusts nothing that the copy has found out about the voters or the hash. */
-static void each_step_takes_one_snapshot_and_compares_all_values(void **state)
+static void each_step_takes_one_snapshot_and_compares_all_values(void **)
 {
-    (void)state;
     for (unsigned differs = 0; differs < 2; differs++) {
         struct move_actor actor;
 
@@ -102,15 +98,13 @@ static void each_step_takes_one_snapshot_and_compares_all_values(void **state)
     }
 }
 
-static void miss_a_write(void *owner)
+static void miss_a_write(void *)
 {
-    (void)owner;
     world.voters[0] = MOVE_VOTER_MISSED_WRITE;
 }
 
-static void a_write_that_is_missed_at_the_last_moment_is_found(void **state)
+static void a_write_that_is_missed_at_the_last_moment_is_found(void **)
 {
-    (void)state;
     open_voters(MOVE_VOTER_EQUAL, MOVE_VOTER_EQUAL);
     world.fault = MOVE_FAULT_OF_TEST;
     world.fault_at = 1;
@@ -121,9 +115,8 @@ static void a_write_that_is_missed_at_the_last_moment_is_found(void **state)
     close_world();
 }
 
-static void decree_goes_on_serving_if_a_voter_misses_a_write_of_the_way_back(void **state)
+static void decree_goes_on_serving_if_a_voter_misses_a_write_of_the_way_back(void **)
 {
-    (void)state;
     for (unsigned differs = 0; differs < 2; differs++) {
         enum migration_phase end = differs ? MIGRATION_SERVING : MIGRATION_PASSING;
         struct move_actor actor;
@@ -162,12 +155,11 @@ static bool differs_in_pages_of_one_key(void)
     return comparison.differs;
 }
 
-static void no_key_falls_between_two_pages(void **state)
+static void no_key_falls_between_two_pages(void **)
 {
     static const uint8_t letters[] = {0, 1, 0xff};
     static uint8_t keys[81][4];
 
-    (void)state;
     open_voters(MOVE_VOTER_OTHER_VALUE, MOVE_VOTER_NONE);
     world.is_quiet = true;
     assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
@@ -219,9 +211,8 @@ static uint64_t preferred_voter(size_t count)
     return id;
 }
 
-static void calls_go_to_a_leader_that_was_given_and_answers(void **state)
+static void calls_go_to_a_leader_that_was_given_and_answers(void **)
 {
-    (void)state;
     open_voters(MOVE_VOTER_EQUAL, MOVE_VOTER_EQUAL);
     assert_int_equal(preferred_voter(3), 2);
     assert_int_equal(preferred_voter(2), 1);
@@ -241,11 +232,10 @@ static bool connect_by_turns(void *context, const Decree__V1__MigrationSource *s
     return is_connected;
 }
 
-static void a_load_balancer_before_the_voters_is_named(void **state)
+static void a_load_balancer_before_the_voters_is_named(void **)
 {
     struct move_actor actor;
 
-    (void)state;
     open_voters(MOVE_VOTER_EQUAL, MOVE_VOTER_EQUAL);
     assert_int_equal(move_order(&world, MIGRATION_FOLLOW), KV_OK);
     move_actor_init(&world, &actor);

@@ -47,19 +47,17 @@ static uint64_t run(struct pace *pace, uint64_t writers, uint64_t free_rate, uin
     return now_ms / 1000;
 }
 
-static void many_writers_are_limited_until_etcd_has_caught_up(void **state)
+static void many_writers_are_limited_until_etcd_has_caught_up(void **)
 {
     struct pace pace = {0};
 
-    (void)state;
     assert_in_range(run(&pace, 200, FREE_RATE, 600), 50, 120);
     assert_false(pace.is_hopeless);
     assert_in_range(pace.written, 250, 350);
 }
 
-static void every_estimate_is_about_right(void **state)
+static void every_estimate_is_about_right(void **)
 {
-    (void)state;
     for (uint64_t etcd_rate = 500; etcd_rate <= 4000; etcd_rate += 500) {
         uint64_t took_ms = 1000 * run(&(struct pace){0}, 200, FREE_RATE, etcd_rate);
 
@@ -68,20 +66,18 @@ static void every_estimate_is_about_right(void **state)
     }
 }
 
-static void slow_writers_stay_free(void **state)
+static void slow_writers_stay_free(void **)
 {
     struct pace pace = {0};
 
-    (void)state;
     assert_in_range(run(&pace, 10, 300, 600), 30, 35);
     assert_int_equal(pace.gap_us, 0);
 }
 
-static void the_shown_limit_is_the_rate_that_writers_get(void **state)
+static void the_shown_limit_is_the_rate_that_writers_get(void **)
 {
     struct pace few = {0}, many = {0}, slow = {0};
 
-    (void)state;
     (void)run(&few, 200, FREE_RATE, 600);
     assert_in_range(pace_limit(&few), 290, 350);
     /* The gap shrinks when etcd has nearly caught up. */
@@ -93,18 +89,16 @@ static void the_shown_limit_is_the_rate_that_writers_get(void **state)
     assert_int_equal(pace_limit(&slow), 0);
 }
 
-static void it_gives_up_early_if_no_limit_helps(void **state)
+static void it_gives_up_early_if_no_limit_helps(void **)
 {
     struct pace pace = {0};
 
-    (void)state;
     assert_in_range(run(&pace, 1000, FREE_RATE, 600), 0, 35);
     assert_true(pace.is_hopeless);
 }
 
-static void the_last_delay_and_the_pause_stay_below_two_seconds(void **state)
+static void the_last_delay_and_the_pause_stay_below_two_seconds(void **)
 {
-    (void)state;
     for (uint64_t pause_ms = 1; pause_ms <= 1800; pause_ms++) {
         uint64_t longest_ms = pause_ms / 3 * 2, last_ms = pace_last_delay_ms(pause_ms, longest_ms);
 

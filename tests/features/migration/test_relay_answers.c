@@ -22,20 +22,18 @@ enum { COPIED_LEASE = 100, ABSENT_LEASE, FORMER_LEASE };
 
 static struct move_world world;
 
-static int open_world(void **state)
+static int open_world(void **)
 {
     const struct command grant = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {COPIED_LEASE, 100}};
 
-    (void)state;
     move_world_init(&world);
     world.is_quiet = true;
     assert_int_equal(move_apply(&world, world.backend.kv, &grant), KV_OK);
     return 0;
 }
 
-static int close_world(void **state)
+static int close_world(void **)
 {
-    (void)state;
     move_world_release(&world);
     assert_false(world.verdict.failed);
     return 0;
@@ -56,14 +54,13 @@ static enum relayed_verdict judge_write(const char *path, int64_t number, int64_
     return relayed_answer_judge(&answer, world.decree);
 }
 
-static void an_accepted_write_is_repeated_unless_decree_has_copied_it(void **state)
+static void an_accepted_write_is_repeated_unless_decree_has_copied_it(void **)
 {
     const char *put = "/etcdserverpb.KV/Put", *compact = "/etcdserverpb.KV/Compact";
     const char *grant = "/etcdserverpb.Lease/LeaseGrant";
     const char *revoke = "/etcdserverpb.Lease/LeaseRevoke";
     int64_t last, compacted;
 
-    (void)state;
     move_run_until(&world, true);
     last = kv_revision(world.decree);
     compacted = kv_compacted(world.decree);
@@ -83,11 +80,10 @@ static void an_accepted_write_is_repeated_unless_decree_has_copied_it(void **sta
 }
 
 /* Under a lock, the copied lease can end in etcd, and a client can grant its id again. */
-static void a_grant_is_repeated_if_decree_has_its_id_with_another_time(void **state)
+static void a_grant_is_repeated_if_decree_has_its_id_with_another_time(void **)
 {
     const struct command grant = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {FORMER_LEASE, 600}};
 
-    (void)state;
     assert_int_equal(move_apply(&world, world.backend.kv, &grant), KV_OK);
     move_run_until(&world, true);
     assert_int_equal(judge_write("/etcdserverpb.Lease/LeaseGrant", FORMER_LEASE, 1),
@@ -103,12 +99,11 @@ static void enter(enum migration_phase phase)
     assert_int_equal(move_apply(&world, world.decree, &step), KV_OK);
 }
 
-static void in_a_pause_a_refusal_is_repeated_and_a_success_waits(void **state)
+static void in_a_pause_a_refusal_is_repeated_and_a_success_waits(void **)
 {
     struct relayed_answer refused = {.path = "/etcdserverpb.KV/Put",
                                      .refusal = "etcdserver: permission denied"};
 
-    (void)state;
     assert_true(move_order(&world, MIGRATION_FOLLOW) == KV_OK &&
                 move_order(&world, MIGRATION_CUT_OVER) == KV_OK);
     enter(MIGRATION_FOLLOWING);
@@ -136,28 +131,22 @@ static struct relayed_call watch;
 static unsigned cancels;
 static uint8_t event[MIB];
 
-static uint64_t read_clock(void *context)
+static uint64_t read_clock(void *)
 {
-    (void)context;
     return 1;
 }
 
-static void cancel_in_etcd(struct upstream_call *call)
+static void cancel_in_etcd(struct upstream_call *)
 {
-    (void)call;
     cancels++;
 }
 
-static void read_nothing(struct task *task)
-{
-    (void)task;
-}
+static void read_nothing(struct task *) {}
 
-static int open_watch(void **state)
+static int open_watch(void **)
 {
     static const struct services services = {.tasks = &tasks};
 
-    (void)state;
     cancels = 0;
     tasks_init(&tasks, &(struct task_clock){.now_ms = read_clock, .now_ns = read_clock}, 0);
     relay = (struct relay){.services = &services, .port.cancel = cancel_in_etcd};
@@ -166,9 +155,8 @@ static int open_watch(void **state)
     return 0;
 }
 
-static int close_watch(void **state)
+static int close_watch(void **)
 {
-    (void)state;
     relayed_drop_queue(&watch);
     assert_int_equal(relay.queued_bytes, 0);
     return 0;
@@ -182,9 +170,8 @@ static void assert_client_must_resume(void)
     assert_int_equal(cancels, 1);
 }
 
-static void a_watch_ends_when_too_many_events_wait(void **state)
+static void a_watch_ends_when_too_many_events_wait(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < 8; i++)
         relayed_on_message(&watch, event, MIB);
     assert_false(watch.has_end);
@@ -192,9 +179,8 @@ static void a_watch_ends_when_too_many_events_wait(void **state)
     assert_client_must_resume();
 }
 
-static void one_huge_event_may_wait_but_no_second(void **state)
+static void one_huge_event_may_wait_but_no_second(void **)
 {
-    (void)state;
     for (unsigned i = 1; i <= 10; i++)
         relayed_on_piece(&watch, event, MIB, i == 10);
     assert_false(watch.has_end);
@@ -203,11 +189,10 @@ static void one_huge_event_may_wait_but_no_second(void **state)
     assert_int_equal(watch.spools.bytes, 10 * MIB);
 }
 
-static void a_full_relay_ends_only_a_watch_that_is_behind(void **state)
+static void a_full_relay_ends_only_a_watch_that_is_behind(void **)
 {
     const size_t bytes_of_others = 33 * MIB;
 
-    (void)state;
     relay.queued_bytes += bytes_of_others;
     relayed_on_message(&watch, event, 1);
     watch.taken = watch.cleared = watch.queue.size;
@@ -232,9 +217,8 @@ static void lose_answer_of(const char *path)
     relayed_on_message(&watch, event, 1);
 }
 
-static void a_write_without_room_for_its_answer_is_not_to_be_repeated(void **state)
+static void a_write_without_room_for_its_answer_is_not_to_be_repeated(void **)
 {
-    (void)state;
     lose_answer_of("/etcdserverpb.KV/Range");
     assert_int_equal(watch.status, GRPC_UNAVAILABLE);
     lose_answer_of("/etcdserverpb.KV/Txn");

@@ -71,13 +71,12 @@ static void change(struct command_auth change)
     assert_int_equal(kv_build_auth(users, &change, 0), KV_OK);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
     const struct auth_permission granted[] = {{AUTH_READ, TEXT("r"), TEXT("s")},
                                               {AUTH_WRITE, TEXT("w"), TEXT("x")},
                                               {AUTH_READ_WRITE, TEXT("b"), TEXT("c")}};
 
-    (void)state;
     users = kv_new(NULL);
     change((struct command_auth){AUTH_USER_ADD, TEXT("root"), .no_password = true});
     change((struct command_auth){AUTH_USER_GRANT_ROLE, TEXT("root"), .role = TEXT("root")});
@@ -91,17 +90,15 @@ static int set_up(void **state)
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     free(leases.ids);
     kv_free(users);
     return 0;
 }
 
-static void test_keys(void **state)
+static void test_keys(void **)
 {
-    (void)state;
     assert_true(allows(RANGE(.key = key("r"), .range_end = key("s"))));
     assert_false(allows(RANGE(.key = key("r"), .range_end = key("t"))));
     assert_false(allows(RANGE(.key = key("w"))));
@@ -133,12 +130,11 @@ static unsigned places_that_allow(Etcdserverpb__RequestOp *op)
     return count;
 }
 
-static void test_all_parts_of_a_txn(void **state)
+static void test_all_parts_of_a_txn(void **)
 {
     Etcdserverpb__Compare *compare = REQUEST(Etcdserverpb__Compare, etcdserverpb__compare,
                                              .key = key("r"));
 
-    (void)state;
     assert_int_equal(places_that_allow(OP(RANGE, .request_range = RANGE(.key = key("r")))), 6);
     assert_int_equal(places_that_allow(OP(RANGE, .request_range = RANGE(.key = key("w")))), 0);
     assert_int_equal(places_that_allow(OP(PUT, .request_put = PUT(.key = key("r")))), 0);
@@ -152,7 +148,7 @@ static void test_all_parts_of_a_txn(void **state)
     assert_false(allows(TXN(.n_compare = 1, .compare = &compare)));
 }
 
-static void test_watches_and_leases(void **state)
+static void test_watches_and_leases(void **)
 {
     Etcdserverpb__WatchCreateRequest *create = REQUEST(
         Etcdserverpb__WatchCreateRequest, etcdserverpb__watch_create_request, .key = key("r"));
@@ -163,7 +159,6 @@ static void test_watches_and_leases(void **state)
     const struct kv_bytes keys = TEXT(
         "\x2a\x01w\x2a\x01r"); /* an answer of LeaseTimeToLive with the keys w and r */
 
-    (void)state;
     assert_true(allows(watch));
     create->range_end = key("t");
     assert_false(allows(watch));
@@ -186,9 +181,8 @@ static void test_watches_and_leases(void **state)
                                           (struct kv_bytes){keys.data, 5}));
 }
 
-static void test_locks_and_elections(void **state)
+static void test_locks_and_elections(void **)
 {
-    (void)state;
     for (const char *const *name = (const char *const[]){"r", "w", "b", NULL}; *name != NULL;
          name++) {
         V3electionpb__LeaderKey *leader = REQUEST(V3electionpb__LeaderKey, v3electionpb__leader_key,
@@ -212,12 +206,11 @@ static void test_locks_and_elections(void **state)
     }
 }
 
-static void test_other_requests_need_root(void **state)
+static void test_other_requests_need_root(void **)
 {
     const void *compaction = REQUEST(Etcdserverpb__CompactionRequest,
                                      etcdserverpb__compaction_request, .revision = 1);
 
-    (void)state;
     assert_false(allows(compaction));
     assert_int_equal(judge_for("root", compaction), ETCD_OK);
     assert_int_equal(judge_for("stranger", RANGE(.key = key("r"))), ETCD_PERMISSION_DENIED);
@@ -225,11 +218,10 @@ static void test_other_requests_need_root(void **state)
 
 /* The relay must strip repeated and unknown fields from a request. decree has not checked the
  * rights for them, but etcd might act on them. */
-static void test_etcd_gets_only_what_was_judged(void **state)
+static void test_etcd_gets_only_what_was_judged(void **)
 {
     struct byte_buffer message = {0};
 
-    (void)state;
     byte_buffer_append(&message, "\x0a\x01x\x0a\x01w\x7a\x01?", 9);
     assert_int_equal(relay_rights_judge(users, caller_of("alice"),
                                         &etcdserverpb__put_request__descriptor, &message, &leases),

@@ -60,16 +60,14 @@ static enum refusal_kind decide(uint32_t count, bool is_alone_for_long)
                                                                         : plan.refusal.kind;
 }
 
-static int all_are_writes(void **state)
+static int all_are_writes(void **)
 {
-    (void)state;
     writes = UINT32_MAX;
     return 0;
 }
 
-static void a_majority_waits_for_the_last_voter_but_not_for_a_learner(void **state)
+static void a_majority_waits_for_the_last_voter_but_not_for_a_learner(void **)
 {
-    (void)state;
     stop(0, 3, 4, 4, 4);
     stop(1, 3, 5, 5, 5);
     assert_int_equal(decide(2, true), REFUSAL_NONE);
@@ -82,18 +80,16 @@ static void a_majority_waits_for_the_last_voter_but_not_for_a_learner(void **sta
     assert_int_equal(plan.step, TAKEOVER_JOIN);
 }
 
-static void the_latest_folder_knows_the_members(void **state)
+static void the_latest_folder_knows_the_members(void **)
 {
-    (void)state;
     stop(0, 2, 4, 4, 4);
     stop(1, 3, 9, 9, 9);
     assert_int_equal(decide(2, false), REFUSAL_NONE);
     assert_true(plan.step == TAKEOVER_HEAR && plan.awaited == 4);
 }
 
-static void writes_of_a_crashed_member_count_only_if_no_database_has_them(void **state)
+static void writes_of_a_crashed_member_count_only_if_no_database_has_them(void **)
 {
-    (void)state;
     stop(0, 3, 2, 5, 6);
     assert_int_equal(decide(1, false), REFUSAL_NONE);
     assert_int_equal(decide(1, true), REFUSAL_ETCD_WRITES_MISSING);
@@ -111,9 +107,8 @@ static void writes_of_a_crashed_member_count_only_if_no_database_has_them(void *
     assert_int_equal(plan.dropped, 2);
 }
 
-static void the_overruled_entries_of_a_former_leader_do_not_count(void **state)
+static void the_overruled_entries_of_a_former_leader_do_not_count(void **)
 {
-    (void)state;
     stop(0, 3, 3, 3, 12)->last_term = 1;
     stop(1, 3, 6, 6, 6)->last_term = 2;
     stop(2, 3, 6, 6, 8)->last_term = 2;
@@ -121,7 +116,7 @@ static void the_overruled_entries_of_a_former_leader_do_not_count(void **state)
     assert_int_equal(decide(3, false), REFUSAL_NONE);
 }
 
-static void a_name_that_decree_cannot_use_becomes_the_id(void **state)
+static void a_name_that_decree_cannot_use_becomes_the_id(void **)
 {
     static const char *const names[][2] = {
         {"twin", "1"}, {"twin", "2"}, {"", "3"}, {"with blank", "4"}, {"fine", "fine"}};
@@ -129,7 +124,6 @@ static void a_name_that_decree_cannot_use_becomes_the_id(void **state)
     uint64_t ids[DECREE_MEMBERS_MAX];
     struct cluster_spec cluster;
 
-    (void)state;
     for (size_t i = 0; i < 5; i++)
         (void)snprintf(view->members[i].contact.name, ROSTER_NAME_BYTES, "%s", names[i][0]);
     takeover_founders(view, &cluster, ids);
@@ -137,9 +131,8 @@ static void a_name_that_decree_cannot_use_becomes_the_id(void **state)
         assert_string_equal(cluster.members[i].name, names[i][1]);
 }
 
-static void fewer_revisions_from_the_same_entries_are_a_difference(void **state)
+static void fewer_revisions_from_the_same_entries_are_a_difference(void **)
 {
-    (void)state;
     stop(0, 3, 5, 5, 5);
     stop(1, 3, 5, 5, 5);
     stop(2, 3, 6, 6, 6)->compares = true;
@@ -274,11 +267,10 @@ static bool run_seed(uint64_t seed)
     return !world.processes[0].is_refused;
 }
 
-static void no_order_of_starts_loses_an_acknowledged_write(void **state)
+static void no_order_of_starts_loses_an_acknowledged_write(void **)
 {
     unsigned founded = 0;
 
-    (void)state;
     for (uint64_t seed = 0; seed < 3000; seed++)
         founded += run_seed(seed);
     assert_in_range(founded, 1000, 2900);

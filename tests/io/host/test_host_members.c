@@ -90,9 +90,8 @@ static void state_save_end(void *context, void *save)
     (void)context, (void)save;
 }
 
-static int state_load(void *context, void *load, const uint8_t *data, size_t size)
+static int state_load(void *, void *load, const uint8_t *data, size_t size)
 {
-    (void)context;
     *(uint8_t *)load = data[size - 1];
     return 0;
 }
@@ -330,9 +329,8 @@ static int set_up(void **state)
     return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     for (struct node *node = nodes; node < nodes + NODES; node++) {
         stop(node);
         (void)uv_run(&node->loop, UV_RUN_DEFAULT);
@@ -344,7 +342,7 @@ static int tear_down(void **state)
 
 /* ---- tests ---- */
 
-static void a_change_behind_a_stuck_one_is_refused(void **state)
+static void a_change_behind_a_stuck_one_is_refused(void **)
 {
     struct roster_change add = {.kind = ROSTER_ADD,
                                 .learner = true,
@@ -352,7 +350,6 @@ static void a_change_behind_a_stuck_one_is_refused(void **state)
                                 .contacts = {{.name = "late", .host = "127.0.0.1", .port = 1}}};
     static int ends[2];
 
-    (void)state;
     found(2);
     stop(n2);
     for (size_t i = 0; i < 2; i++) {
@@ -365,12 +362,11 @@ static void a_change_behind_a_stuck_one_is_refused(void **state)
     assert_int_equal(ends[0], INT32_MAX);
 }
 
-static void a_sole_member_gets_an_address_and_grows(void **state)
+static void a_sole_member_gets_an_address_and_grows(void **)
 {
     struct roster_change add = {
         .kind = ROSTER_ADD, .auto_promote = true, .count = 1, .contacts = {{.host = "127.0.0.1"}}};
 
-    (void)state;
     n1->options.cluster.members[0].port = 0;
     found(1);
     stop(n1);
@@ -396,11 +392,10 @@ static void a_sole_member_gets_an_address_and_grows(void **state)
     propose(n2);
 }
 
-static void a_member_that_was_removed_in_its_absence_ends(void **state)
+static void a_member_that_was_removed_in_its_absence_ends(void **)
 {
     static int error;
 
-    (void)state;
     found(3);
     stop(n3);
     change(&(struct roster_change){.kind = ROSTER_REMOVE, .target = 3});
@@ -418,11 +413,10 @@ static void a_member_that_was_removed_in_its_absence_ends(void **state)
     assert_non_null(strstr(n3->text, "the member has been permanently removed from the cluster"));
 }
 
-static void a_removed_member_can_be_switched_off_at_once(void **state)
+static void a_removed_member_can_be_switched_off_at_once(void **)
 {
     uint64_t asked_ns;
 
-    (void)state;
     found(2);
     asked_ns = uv_hrtime();
     change(&(struct roster_change){.kind = ROSTER_REMOVE, .target = 2});
@@ -431,9 +425,8 @@ static void a_removed_member_can_be_switched_off_at_once(void **state)
     propose(n1);
 }
 
-static void an_emptied_member_is_refused_and_replaced(void **state)
+static void an_emptied_member_is_refused_and_replaced(void **)
 {
-    (void)state;
     found(3);
     for (uint32_t i = 0; i < NODES; i++)
         stop(&nodes[i]);
@@ -453,9 +446,8 @@ static void an_emptied_member_is_refused_and_replaced(void **state)
     assert_true(host_self(n2->host) > ROSTER_SEATS);
 }
 
-static void a_damaged_member_repairs_itself(void **state)
+static void a_damaged_member_repairs_itself(void **)
 {
-    (void)state;
     found(3);
     for (int i = 0; i < 4; i++)
         propose(n2);
@@ -474,9 +466,8 @@ static bool is_troubled_by(const struct node *node, const char *words)
     return host_trouble(node->host) != NULL && strstr(host_trouble(node->host), words) != NULL;
 }
 
-static void a_repair_names_the_member_that_it_waits_for(void **state)
+static void a_repair_names_the_member_that_it_waits_for(void **)
 {
-    (void)state;
     found(3);
     for (int i = 0; i < 4; i++)
         propose(n2);
@@ -490,9 +481,8 @@ static void a_repair_names_the_member_that_it_waits_for(void **state)
 }
 
 /* Only n1 and n2 have voted for the last commands, and both lose the same vote. */
-static void a_repair_fails_if_no_member_has_a_command(void **state)
+static void a_repair_fails_if_no_member_has_a_command(void **)
 {
-    (void)state;
     found(3);
     stop(n3);
     for (int i = 0; i < 4; i++)
@@ -523,12 +513,11 @@ static void count_checkpoint_warning(void *context, enum decree_log_level level,
                            strstr(details, "cannot save its state") != NULL;
 }
 
-static void a_machine_that_cannot_save_for_a_minute_is_reported(void **state)
+static void a_machine_that_cannot_save_for_a_minute_is_reported(void **)
 {
     static const struct logger logger = {NULL, DECREE_LOG_WARN, count_checkpoint_warning};
     struct saver *saver;
 
-    (void)state;
     refuses_to_save = true;
     n1->options.machine.save_begin = state_begin_or_refuse;
     n1->options.journal_bytes = 1;
@@ -543,9 +532,8 @@ static void a_machine_that_cannot_save_for_a_minute_is_reported(void **state)
     UNTIL(has_checkpoint(n1));
 }
 
-static void a_damaged_sole_member_needs_a_recovery(void **state)
+static void a_damaged_sole_member_needs_a_recovery(void **)
 {
-    (void)state;
     found(1);
     propose(n1);
     stop(n1);
@@ -580,9 +568,8 @@ static void expect_recovery(struct node *node, uint32_t commands)
     assert_int_equal(node->commands, commands + 1);
 }
 
-static void recoveries_keep_the_damaged_files(void **state)
+static void recoveries_keep_the_damaged_files(void **)
 {
-    (void)state;
     found(1);
     propose(n1);
     for (size_t round = 1; round <= 2; round++) {
@@ -615,15 +602,13 @@ static void refuse_n2_and_repair_it(void)
     UNTIL(host_trouble(n2->host) == NULL && is_settled(n2, 3) && n2->commands == 1);
 }
 
-static void a_founder_without_its_base_is_not_recovered(void **state)
+static void a_founder_without_its_base_is_not_recovered(void **)
 {
-    (void)state;
     refuse_n2_and_repair_it();
 }
 
-static void a_refused_folder_without_a_standing_is_repaired(void **state)
+static void a_refused_folder_without_a_standing_is_repaired(void **)
 {
-    (void)state;
     for (uint32_t i = 0; i < NODES; i++)
         nodes[i].options.members.can_change = false;
     refuse_n2_and_repair_it();
@@ -650,9 +635,8 @@ static void found_and_add(void)
     stop(n1);
 }
 
-static void survivors_need_no_file_of_members(void **state)
+static void survivors_need_no_file_of_members(void **)
 {
-    (void)state;
     found_and_add();
     assert_int_equal(unlink(path_of(n2, "members")), 0);
     assert_int_equal(try_start(n2), DECREE_CORRUPT);
@@ -663,9 +647,8 @@ static void survivors_need_no_file_of_members(void **state)
     expect_recovery(n2, 2);
 }
 
-static void a_repair_that_has_lost_its_standing_is_recovered(void **state)
+static void a_repair_that_has_lost_its_standing_is_recovered(void **)
 {
-    (void)state;
     found(2);
     propose(n2);
     stop(n1);
@@ -677,17 +660,15 @@ static void a_repair_that_has_lost_its_standing_is_recovered(void **state)
     expect_recovery(n2, 1);
 }
 
-static void commands_outlive_the_roster_that_added_their_member(void **state)
+static void commands_outlive_the_roster_that_added_their_member(void **)
 {
-    (void)state;
     found_and_add();
     damage_text(n1, "latecomer", true);
     expect_recovery(n1, 2);
 }
 
-static void commands_outlive_all_rosters_with_their_member(void **state)
+static void commands_outlive_all_rosters_with_their_member(void **)
 {
-    (void)state;
     found_and_add();
     damage_text(n1, "latecomer", true);
     damage_text(n1, "latecomer", false);
@@ -715,17 +696,15 @@ static void recover_n2(uint32_t known_members)
     assert_int_equal(n2->commands, 2);
 }
 
-static void a_recovered_cluster_supersedes_the_old_one(void **state)
+static void a_recovered_cluster_supersedes_the_old_one(void **)
 {
-    (void)state;
     recover_n2(3);
     start(n1);
     UNTIL(n1->fate == ENGINE_FATE_SUPERSEDED);
 }
 
-static void a_folder_without_a_standing_is_recovered(void **state)
+static void a_folder_without_a_standing_is_recovered(void **)
 {
-    (void)state;
     for (uint32_t i = 0; i < NODES; i++)
         nodes[i].options.members.can_change = false;
     recover_n2(0);
@@ -734,9 +713,8 @@ static void a_folder_without_a_standing_is_recovered(void **state)
     UNTIL(n1->fate == ENGINE_FATE_SUPERSEDED);
 }
 
-static void folders_without_a_standing_get_one(void **state)
+static void folders_without_a_standing_get_one(void **)
 {
-    (void)state;
     for (uint32_t i = 0; i < NODES; i++)
         nodes[i].options.members.can_change = false;
     found(3);
@@ -755,9 +733,8 @@ static void folders_without_a_standing_get_one(void **state)
     assert_int_equal(host_roster(n1->host)->flags & ROSTER_FRESH, 0);
 }
 
-static void a_folder_without_a_standing_joins_no_new_cluster(void **state)
+static void a_folder_without_a_standing_joins_no_new_cluster(void **)
 {
-    (void)state;
     for (uint32_t i = 0; i < NODES; i++)
         nodes[i].options.members.can_change = false;
     found(3);
@@ -775,9 +752,8 @@ static void a_folder_without_a_standing_joins_no_new_cluster(void **state)
     assert_int_equal(n1->commands, 1);
 }
 
-static void a_founder_starts_for_the_first_time_after_an_upgrade(void **state)
+static void a_founder_starts_for_the_first_time_after_an_upgrade(void **)
 {
-    (void)state;
     n1->options.members.can_change = n2->options.members.can_change = false;
     start(n1);
     start(n2);
@@ -795,12 +771,11 @@ static struct engine_progress n2_at_n1(void)
     return engine_progress(host_engine(n1->host), 2);
 }
 
-static void a_peer_before_0_4_counts_as_down_until_it_is_upgraded(void **state)
+static void a_peer_before_0_4_counts_as_down_until_it_is_upgraded(void **)
 {
     struct greeting greeting;
     struct member_message note = {.type = MEMBER_GREETING, .from = 2, .to = 1};
 
-    (void)state;
     found(2);
     UNTIL(n2_at_n1().heard);
     greeting = host_engine(n1->host)->peers.all[0].greeting;
@@ -815,15 +790,14 @@ static void a_peer_before_0_4_counts_as_down_until_it_is_upgraded(void **state)
     assert_false(n2_at_n1().is_old_release);
 }
 
-static void note_reply(void *argument, int error, const struct decree_register_message *reply)
+static void note_reply(void *argument, int error, const struct decree_register_message *)
 {
-    (void)reply;
     *(int *)argument = error;
 }
 
 /* A member that has just started must not answer a proposer from outside the cluster at once.
  * Its data directory might be an old copy, which only a peer can reveal. */
-static void an_outside_proposer_waits_for_the_peers_after_a_start(void **state)
+static void an_outside_proposer_waits_for_the_peers_after_a_start(void **)
 {
     struct decree_register_message prepare = {.type = DECREE_REGISTER_PREPARE,
                                               .key = {.data = (const uint8_t *)"k", .size = 1},
@@ -832,7 +806,6 @@ static void an_outside_proposer_waits_for_the_peers_after_a_start(void **state)
     int error = 1;
     const int *outcome = &error; /* a turn of the loops changes `error` */
 
-    (void)state;
     found(2);
     stop(n2);
     stop(n1);
@@ -844,14 +817,13 @@ static void an_outside_proposer_waits_for_the_peers_after_a_start(void **state)
     UNTIL(*outcome == 0);
 }
 
-static void an_incomplete_first_start_is_harmless(void **state)
+static void an_incomplete_first_start_is_harmless(void **)
 {
     struct disk_journal_options options = {
         .directory = n1->folder, .member_name = "n1", .member_id = 68};
     struct store_error error;
     struct disk_journal *disk;
 
-    (void)state;
     assert_int_equal(disk_journal_open(&disk, &options, &error), 0);
     disk_journal_close(disk);
     found(1);

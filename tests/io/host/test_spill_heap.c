@@ -23,14 +23,13 @@ static void assert_filled(const uint8_t *block, size_t size, unsigned number)
         assert_int_equal(block[at], (uint8_t)number);
 }
 
-static void blocks_keep_their_contents(void **state)
+static void blocks_keep_their_contents(void **)
 {
     struct spill_heap *heap = spill_heap_new("/tmp", BOUND_BYTES, SPILL_FAILS);
     uint8_t *blocks[BLOCKS] = {0};
     size_t sizes[BLOCKS] = {0};
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 1);
     for (unsigned step = 0; step < 5000; step++) {
         unsigned i = (unsigned)prng_below(&prng, BLOCKS);
@@ -53,12 +52,11 @@ static void blocks_keep_their_contents(void **state)
     spill_heap_free(heap); /* asserts that nothing is left */
 }
 
-static void a_class_takes_several_files(void **state)
+static void a_class_takes_several_files(void **)
 {
     struct spill_heap *heap = spill_heap_new("/tmp", 0, SPILL_FAILS);
     uint8_t *blocks[BLOCKS];
 
-    (void)state;
     for (unsigned round = 0; round < 2; round++) {
         for (unsigned i = 0; i < BLOCKS; i++)
             blocks[i] = memset(spill_heap_resize(heap, NULL, 10000), (int)i, 10000);
@@ -70,13 +68,12 @@ static void a_class_takes_several_files(void **state)
     spill_heap_free(heap);
 }
 
-static void without_files_the_last_resort_counts(void **state)
+static void without_files_the_last_resort_counts(void **)
 {
     struct spill_heap *strict = spill_heap_new("/nonexistent", 100, SPILL_FAILS);
     struct spill_heap *lenient = spill_heap_new("/nonexistent", 100, SPILL_TAKES_MEMORY);
     void *block = spill_heap_resize(lenient, NULL, 1000);
 
-    (void)state;
     assert_null(spill_heap_resize(strict, NULL, 1000));
     assert_true(spill_heap_memory_bytes(lenient) >= 1000);
     (void)spill_heap_resize(lenient, block, 0);
@@ -84,12 +81,11 @@ static void without_files_the_last_resort_counts(void **state)
     spill_heap_free(lenient);
 }
 
-static void a_value_moves_to_a_file(void **state)
+static void a_value_moves_to_a_file(void **)
 {
     struct spill_heap *heap = spill_heap_new("/tmp", BOUND_BYTES, SPILL_FAILS);
     struct decree_value *value = decree_value_copy("tea", 3), *copy = spilled_value(heap, value);
 
-    (void)state;
     decree_value_unref(value);
     assert_true(spill_heap_file_bytes(heap) > 0);
     assert_memory_equal(copy->data, "tea", copy->size);

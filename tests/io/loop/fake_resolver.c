@@ -57,13 +57,11 @@ static void fill_answer(struct answer *answer, int kind)
     }
 }
 
-int getaddrinfo(const char *restrict host, const char *restrict service,
-                const struct addrinfo *restrict hints, struct addrinfo **restrict ret_found)
+int getaddrinfo(const char *restrict, const char *restrict, const struct addrinfo *restrict hints,
+                struct addrinfo **restrict ret_found)
 {
     struct answer *answer;
 
-    (void)host;
-    (void)service;
     if (atomic_exchange(&is_paused, false)) {
         uv_sem_post(&has_begun);
         uv_sem_wait(&may_answer);

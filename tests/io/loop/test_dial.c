@@ -53,14 +53,13 @@ static void assert_connected_to(uv_os_sock_t connection, const struct sockaddr_s
     close(connection);
 }
 
-static void test_next_address_after_silence(void **state)
+static void test_next_address_after_silence(void **)
 {
     struct address_list known = {.count = 2};
     int listener = listen_on_free_port(&known.list[1], 8);
     struct silent_address silent;
     struct outcome outcome;
 
-    (void)state;
     silent_address_open(&silent, &known.list[0]);
     outcome = dial_all(&known);
     assert_int_equal(outcome.error, 0);
@@ -69,7 +68,7 @@ static void test_next_address_after_silence(void **state)
     close(listener);
 }
 
-static void test_next_address_after_refusal(void **state)
+static void test_next_address_after_refusal(void **)
 {
     struct address_list known = {.count = 3};
     int first = listen_on_free_port(&known.list[0], -1),
@@ -77,7 +76,6 @@ static void test_next_address_after_refusal(void **state)
     int listener = listen_on_free_port(&known.list[2], 8);
     struct outcome outcome = dial_all(&known);
 
-    (void)state;
     assert_int_equal(outcome.error, 0);
     assert_connected_to(outcome.socket, &known.list[2]);
     close(first);
@@ -85,28 +83,26 @@ static void test_next_address_after_refusal(void **state)
     close(listener);
 }
 
-static void test_all_refuse(void **state)
+static void test_all_refuse(void **)
 {
     struct address_list known = {.count = 2};
     int first = listen_on_free_port(&known.list[0], -1),
         second = listen_on_free_port(&known.list[1], -1);
     struct outcome outcome = dial_all(&known);
 
-    (void)state;
     assert_int_equal(outcome.error, UV_ECONNREFUSED);
     assert_int_equal(outcome.socket, -1);
     close(first);
     close(second);
 }
 
-static void test_names_are_looked_up_and_remembered(void **state)
+static void test_names_are_looked_up_and_remembered(void **)
 {
     struct address_list known = {0}, addresses = {.count = 2};
     int refusing = listen_on_free_port(&addresses.list[0], -1);
     int listener = listen_on_free_port(&addresses.list[1], 8);
     struct outcome outcome;
 
-    (void)state;
     fake_resolver_set(&addresses);
     outcome = dial_all(&known);
     assert_int_equal(outcome.error, 0);
@@ -116,22 +112,20 @@ static void test_names_are_looked_up_and_remembered(void **state)
     close(listener);
 }
 
-static void test_unknown_name(void **state)
+static void test_unknown_name(void **)
 {
     struct outcome outcome;
 
-    (void)state;
     fake_resolver_set(&(struct address_list){0});
     outcome = dial_all(NULL);
     assert_int_equal(outcome.error, UV_EAI_NONAME);
     assert_int_equal(outcome.socket, -1);
 }
 
-static void test_localhost_needs_no_entry_in_the_resolver(void **state)
+static void test_localhost_needs_no_entry_in_the_resolver(void **)
 {
     struct address_list found, loopback;
 
-    (void)state;
     fake_resolver_set(&(struct address_list){0});
     assert_true(address_list_parse(&loopback, "127.0.0.1", 2379));
     assert_int_equal(address_list_look_up(&found, "localhost", 2379), 0);
@@ -139,7 +133,7 @@ static void test_localhost_needs_no_entry_in_the_resolver(void **state)
     assert_memory_equal(&found.list[0], &loopback.list[0], sizeof(struct sockaddr_in));
 }
 
-static void test_cancelled_while_connecting(void **state)
+static void test_cancelled_while_connecting(void **)
 {
     struct address_list known = {.count = 1};
     struct silent_address silent;
@@ -147,7 +141,6 @@ static void test_cancelled_while_connecting(void **state)
     struct dial *dial;
     uv_loop_t loop;
 
-    (void)state;
     silent_address_open(&silent, &known.list[0]);
     assert_int_equal(uv_loop_init(&loop), 0);
     dial = dial_start(&loop, "unused", 1, &known, on_done, &outcome);
@@ -163,13 +156,12 @@ static void test_cancelled_while_connecting(void **state)
 }
 
 /* The lookup goes on in its thread, and neither the dial nor the loop waits for it. */
-static void test_cancelled_while_no_name_server_answers(void **state)
+static void test_cancelled_while_no_name_server_answers(void **)
 {
     struct outcome outcome = {0};
     struct dial *dial;
     uv_loop_t loop;
 
-    (void)state;
     fake_resolver_pause();
     assert_int_equal(uv_loop_init(&loop), 0);
     dial = dial_start(&loop, "name.test", 1, NULL, on_done, &outcome);
@@ -193,7 +185,7 @@ static void on_check(uv_check_t *check)
 
 /* on_check() cancels the dial in the same turn in which the connection succeeds. libuv runs it
  * after waiting for I/O, and before it closes handles. */
-static void test_cancelled_when_just_connected(void **state)
+static void test_cancelled_when_just_connected(void **)
 {
     struct address_list known = {.count = 1};
     int listener = listen_on_free_port(&known.list[0], 8);
@@ -203,7 +195,6 @@ static void test_cancelled_when_just_connected(void **state)
     char byte;
     int accepted;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(uv_check_init(&loop, &check), 0);
     check.data = dial_start(&loop, "unused", 1, &known, on_done, &outcome);

@@ -41,12 +41,11 @@ static void on_timer(void *context)
 static const struct loop_part_calls CALLS = {on_turn, on_timer};
 
 /* The loop does not wait for the timer while the part is awake. */
-static void test_turns_then_timer_then_end(void **state)
+static void test_turns_then_timer_then_end(void **)
 {
     struct owner owner = {0};
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_part_start(&owner.part, &loop, &CALLS, &owner);
     loop_part_set_timer(&owner.part, 60000, 0);
@@ -62,12 +61,11 @@ static void test_turns_then_timer_then_end(void **state)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-static void test_closed_waits_for_every_hold(void **state)
+static void test_closed_waits_for_every_hold(void **)
 {
     struct owner owner = {0};
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_part_start(&owner.part, &loop, &CALLS, &owner);
     loop_part_hold(&owner.part);
@@ -82,13 +80,12 @@ static void test_closed_waits_for_every_hold(void **state)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-static void test_closed_waits_for_inner_part(void **state)
+static void test_closed_waits_for_inner_part(void **)
 {
     struct owner outer = {0};
     struct loop_part inner;
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_part_start(&outer.part, &loop, &CALLS, &outer);
     loop_part_start(&inner, &loop, &CALLS, &outer);

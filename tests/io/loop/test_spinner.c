@@ -24,11 +24,10 @@ static struct spin_policy busy_policy(void)
     return policy;
 }
 
-static void test_an_idle_leader_sleeps_although_heartbeats_are_answered_at_once(void **state)
+static void test_an_idle_leader_sleeps_although_heartbeats_are_answered_at_once(void **)
 {
     struct spin_policy policy = {0};
 
-    (void)state;
     for (int beat = 0; beat < 1000; beat++) {
         spin_policy_note_wait(&policy, 100 * MS, LIMIT);
         for (int peer = 0; peer < 6; peer++) {
@@ -38,11 +37,10 @@ static void test_an_idle_leader_sleeps_although_heartbeats_are_answered_at_once(
     }
 }
 
-static void test_a_busy_loop_polls_until_several_waits_were_long(void **state)
+static void test_a_busy_loop_polls_until_several_waits_were_long(void **)
 {
     struct spin_policy policy = busy_policy();
 
-    (void)state;
     spin_policy_note_wait(&policy, MS, LIMIT);
     assert_true(spin_policy_spins(&policy, 0));
     for (int i = 0; i < 10; i++)
@@ -50,13 +48,12 @@ static void test_a_busy_loop_polls_until_several_waits_were_long(void **state)
     assert_false(spin_policy_spins(&policy, 0));
 }
 
-static void test_a_loop_that_shares_its_core_hardly_ever_polls(void **state)
+static void test_a_loop_that_shares_its_core_hardly_ever_polls(void **)
 {
     struct spin_policy policy = busy_policy();
     uint64_t now_ns = 0;
     int spins = 0;
 
-    (void)state;
     for (; now_ns < 10000 * MS; now_ns += 100 * US) {
         if (!spin_policy_spins(&policy, now_ns))
             continue;
@@ -77,12 +74,11 @@ static void test_a_loop_that_shares_its_core_hardly_ever_polls(void **state)
 
 /* On a busy host, a loop may sleep for some time after a pause in its polling has ended. That
  * time must not count as time in which the core was free, so the pauses must keep growing. */
-static void test_sleeping_does_not_show_that_the_core_is_free(void **state)
+static void test_sleeping_does_not_show_that_the_core_is_free(void **)
 {
     struct spin_policy policy = busy_policy();
     uint64_t now_ns = 0;
 
-    (void)state;
     for (int i = 0; i < 12; i++) {
         now_ns = policy.paused_until_ns + 50 * MS;
         spin_policy_note_yield(&policy, 3 * MS, now_ns);
@@ -134,9 +130,8 @@ static uint32_t polling_percent(struct clients clients)
     return polled_steps * 100 / STEPS;
 }
 
-static void test_a_loop_polls_for_a_client_that_calls_again_at_once(void **state)
+static void test_a_loop_polls_for_a_client_that_calls_again_at_once(void **)
 {
-    (void)state;
     assert_in_range(polling_percent((struct clients){.think_steps = 3}), 99, 100);
     assert_in_range(polling_percent((struct clients){.think_steps = 24}), 99, 100);
     assert_in_range(polling_percent((struct clients){3, .random_per_second = 100}), 95, 100);
@@ -145,27 +140,24 @@ static void test_a_loop_polls_for_a_client_that_calls_again_at_once(void **state
 /* The client pauses for longer than the limit between its calls. But a late vote wakes the loop
  * during each pause, so each single wait is shorter than the limit. The loop must sleep
  * nevertheless. */
-static void test_a_loop_sleeps_for_a_client_that_pauses_between_its_calls(void **state)
+static void test_a_loop_sleeps_for_a_client_that_pauses_between_its_calls(void **)
 {
-    (void)state;
     assert_int_equal(polling_percent((struct clients){.think_steps = 26}), 0);
 }
 
-static void test_a_loop_sleeps_for_calls_that_come_at_random_at_any_rate(void **state)
+static void test_a_loop_sleeps_for_calls_that_come_at_random_at_any_rate(void **)
 {
-    (void)state;
     for (uint32_t rate = 100; rate < 60000; rate *= 2)
         assert_in_range(polling_percent((struct clients){.random_per_second = rate}), 0, 2);
 }
 
 /* A follower hears of each decision only with the next write, so it always has one call open. It
  * must measure the time between calls from its own last write to the disk instead. */
-static void test_a_follower_counts_the_time_between_calls_from_its_own_write(void **state)
+static void test_a_follower_counts_the_time_between_calls_from_its_own_write(void **)
 {
     struct spin_policy policy = busy_policy();
     uint64_t now_ns = 0, slot = 0;
 
-    (void)state;
     while (slot < 100) {
         spin_policy_note_calls(&policy, ++slot, 1, now_ns += LIMIT - US, LIMIT);
         spin_policy_note_calls(&policy, slot, 1, now_ns += LIMIT - US, LIMIT);
@@ -187,14 +179,13 @@ static void on_tick(uv_timer_t *timer)
 }
 
 /* Each spin would last an hour if it ignored the timer. */
-static void test_a_spin_ends_when_a_timer_is_due_and_the_spinner_lets_the_loop_end(void **state)
+static void test_a_spin_ends_when_a_timer_is_due_and_the_spinner_lets_the_loop_end(void **)
 {
     struct spinner spinner;
     uv_timer_t timer;
     uv_loop_t loop;
     int ticks = 0;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     spinner_start(&spinner, &loop);
     spinner_set_limit(&spinner, 3600000 * MS);
@@ -219,22 +210,20 @@ static bool third_look_has_news(void *context)
     return *looks == 3;
 }
 
-static void on_no_wake(uv_async_t *async)
+static void on_no_wake(uv_async_t *)
 {
-    (void)async;
     fail();
 }
 
 /* No event ever comes. So only the callback of spinner_set_look() can end the spin, which would
  * otherwise last an hour. */
-static void test_news_that_a_look_finds_end_the_spin(void **state)
+static void test_news_that_a_look_finds_end_the_spin(void **)
 {
     struct spinner spinner;
     uv_async_t async;
     uv_loop_t loop;
     int looks = 0;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     spinner_start(&spinner, &loop);
     assert_int_equal(uv_async_init(&loop, &async, on_no_wake), 0);
@@ -252,11 +241,10 @@ static void test_news_that_a_look_finds_end_the_spin(void **state)
 
 /* A loop that does not poll must not yield its core, because another program would keep the core
  * for a whole time slice. */
-static void test_only_a_loop_that_polls_offers_its_core(void **state)
+static void test_only_a_loop_that_polls_offers_its_core(void **)
 {
     struct spinner spinner = {.policy = busy_policy()};
 
-    (void)state;
     assert_false(spinner_offer(&spinner));
     spinner_set_limit(&spinner, LIMIT);
     assert_true(spinner_offer(&spinner));

@@ -241,12 +241,11 @@ static void a_peer_that_talks_over_tcp_is_logged_once(void **state)
 
 /* ---- both kinds ---- */
 
-static void http_and_grpc_understand_each_other(void **state)
+static void http_and_grpc_understand_each_other(void **)
 {
     struct loop_node a, b;
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     open_patient(&a, http_transport_open, &loop, 1);
     open_patient(&b, grpc_transport_open, &loop, 2);
@@ -320,9 +319,8 @@ static void a_connection_without_stream_ids_is_replaced(void **state)
 
 /* ---- names ---- */
 
-static void networks_have_names(void **state)
+static void networks_have_names(void **)
 {
-    (void)state;
     assert_int_equal(peer_network_find("tcp"), PEER_NETWORK_TCP);
     assert_int_equal(peer_network_find("http"), PEER_NETWORK_HTTP);
     assert_int_equal(peer_network_find("grpc"), PEER_NETWORK_GRPC);

@@ -108,11 +108,10 @@ static void proxy_accept(int near)
                                                .back = {.from = far, .to = near}};
 }
 
-static void on_proxy_tick(uv_timer_t *timer)
+static void on_proxy_tick(uv_timer_t *)
 {
     int near;
 
-    (void)timer;
     proxy.ticks++;
     while ((near = accept(proxy.listener, NULL, NULL)) >= 0)
         proxy_accept(near);
@@ -161,9 +160,8 @@ static int open_all(void **state)
     return 0;
 }
 
-static int close_all(void **state)
+static int close_all(void **)
 {
-    (void)state;
     uv_close((uv_handle_t *)&proxy.timer, NULL);
     for (struct pipe *pipe = proxy.pipes; pipe < proxy.pipes + proxy.count; pipe++) {
         assert_int_equal(close(pipe->forth.from), 0);
@@ -202,9 +200,8 @@ static void expect_replacement(bool loses_forth, bool loses_back)
 
 /* ---- tests ---- */
 
-static void idle_connections_that_lead_nowhere_are_replaced(void **state)
+static void idle_connections_that_lead_nowhere_are_replaced(void **)
 {
-    (void)state;
     expect_command_to_arrive(10);
     run_timeouts(1);
     expect_replacement(true, true);
@@ -216,17 +213,15 @@ static void idle_connections_that_lead_nowhere_are_replaced(void **state)
     assert_int_equal(caller.unreachable, 0);
 }
 
-static void idle_connections_that_work_stay(void **state)
+static void idle_connections_that_work_stay(void **)
 {
-    (void)state;
     run_timeouts(4);
     assert_int_equal(proxy.count, 2);
     assert_int_equal(loop_node_counters(&caller).messages_sent, 0);
 }
 
-static void a_message_may_wait_in_a_slow_proxy_for_many_timeouts(void **state)
+static void a_message_may_wait_in_a_slow_proxy_for_many_timeouts(void **)
 {
-    (void)state;
     proxy.slow_bytes = 200;
     expect_command_to_arrive(200 * 4 * TICKS_PER_TIMEOUT);
     assert_int_equal(proxy.count, 2);
@@ -234,11 +229,10 @@ static void a_message_may_wait_in_a_slow_proxy_for_many_timeouts(void **state)
 
 /* The test sends the message again whenever a replaced connection has lost it, as the protocols
  * do. */
-static void a_call_that_waits_in_a_slow_proxy_is_answered_in_the_end(void **state)
+static void a_call_that_waits_in_a_slow_proxy_is_answered_in_the_end(void **)
 {
     struct decree_message run = message_run(1, 1, 40000);
 
-    (void)state;
     expect_command_to_arrive(10);
     RUN_UNTIL(loop_node_counters(&caller).messages_sent == 1);
     proxy.slow_bytes = 200;
@@ -256,11 +250,10 @@ static void a_call_that_waits_in_a_slow_proxy_is_answered_in_the_end(void **stat
 
 /* Heartbeats must not pass to a peer that commands cannot reach. Otherwise a leader whose
  * commands are all lost would keep the lead. */
-static void heartbeats_pass_only_where_commands_do(void **state)
+static void heartbeats_pass_only_where_commands_do(void **)
 {
     uint32_t before;
 
-    (void)state;
     proxy.loses_commands = true;
     RUN_UNTIL(proxy.count >= 4);
     before = called.messages;
@@ -284,12 +277,11 @@ static unsigned last_check(struct link_silence *silence, struct link_facts facts
     return 0;
 }
 
-static void a_busy_peer_keeps_its_ordinary_connection(void **state)
+static void a_busy_peer_keeps_its_ordinary_connection(void **)
 {
     struct link_facts facts = {.is_urgent = true};
     struct link_silence ordinary = {0};
 
-    (void)state;
     assert_int_equal(last_check(&(struct link_silence){0}, facts), LINK_CHECKS + 1);
     facts.is_urgent = false;
     assert_int_equal(last_check(&ordinary, facts), 0);
@@ -297,12 +289,11 @@ static void a_busy_peer_keeps_its_ordinary_connection(void **state)
     assert_int_equal(last_check(&ordinary, facts), 3);
 }
 
-static void only_large_calls_get_time_and_only_while_the_line_is_slow(void **state)
+static void only_large_calls_get_time_and_only_while_the_line_is_slow(void **)
 {
     const uint64_t large = 1u << 20;
     struct link_pace pace = {0};
 
-    (void)state;
     link_pace_note_call(&pace, 1000);
     link_pace_note_timeout(&pace, large); /* this backlog consists of many small calls */
     link_pace_note_call(&pace, large);
@@ -320,7 +311,7 @@ static void only_large_calls_get_time_and_only_while_the_line_is_slow(void **sta
     assert_int_equal(link_pace_delay_ms(&pace, large), 0);
 }
 
-static int open_tls(void **state)
+static int open_tls(void **)
 {
     struct tls_fixture *fixture = tls_fixture_new();
     const struct tls_identity *ca = tls_fixture_ca(fixture, "ca");
@@ -328,14 +319,12 @@ static int open_tls(void **state)
     char error_text[SENTENCE_BYTES];
     int error = tls_context_open(&tls, &settings, error_text);
 
-    (void)state;
     tls_fixture_free(fixture);
     return error;
 }
 
-static int close_tls(void **state)
+static int close_tls(void **)
 {
-    (void)state;
     tls_context_free(tls);
     return 0;
 }

@@ -301,9 +301,8 @@ static void a_peer_that_was_removed_is_not_listened_to(void **state)
     loop_end(&loop);
 }
 
-static struct decree_value *no_roster(void *context)
+static struct decree_value *no_roster(void *)
 {
-    (void)context;
     return NULL;
 }
 

@@ -35,13 +35,12 @@ static struct tls_context *context_of(const struct tls_identity *own, const stru
     return context;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
     struct tls_request request = {.common_name = "named", .hosts = "peer.test", .is_server = true};
     struct tls_fixture *fixture = tls_fixture_new();
     const struct tls_identity *ca = tls_fixture_ca(fixture, "ca");
 
-    (void)state;
     good = context_of(tls_fixture_leaf(fixture, ca, "good"), ca);
     foreign = context_of(tls_fixture_leaf(fixture, tls_fixture_ca(fixture, "other"), "foreign"),
                          ca);
@@ -50,9 +49,8 @@ static int set_up(void **state)
     return uv_loop_init(&loop);
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-    (void)state;
     loop_end(&loop);
     tls_context_free(good);
     tls_context_free(foreign);

@@ -46,39 +46,35 @@ static void assert_talks(const char *listen_host, const char *connect_host)
     loop_end(&loop);
 }
 
-static void addresses_and_names_are_understood(void **state)
+static void addresses_and_names_are_understood(void **)
 {
-    (void)state;
     assert_talks("127.0.0.1", "127.0.0.1");
     assert_talks("", "127.0.0.1");
     assert_talks("127.1", "127.1"); /* It is looked up like a name, and needs no /etc/hosts. */
 }
 
-static void localhost_is_understood(void **state)
+static void localhost_is_understood(void **)
 {
-    (void)state;
     need_localhost();
     assert_talks("127.0.0.1",
                  "localhost"); /* localhost may resolve to ::1 first, where nothing listens */
     assert_talks("localhost", "localhost");
 }
 
-static void ipv6_is_understood(void **state)
+static void ipv6_is_understood(void **)
 {
-    (void)state;
     need_ipv6();
     assert_talks("::1", "::1");
     assert_talks("", "::1");
 }
 
-static void a_port_in_use_is_an_error_with_a_text(void **state)
+static void a_port_in_use_is_an_error_with_a_text(void **)
 {
     struct peer_links_config config = {.self = 2};
     char error_text[PEER_LINKS_ERROR_BYTES] = "";
     struct loop_node first, second;
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_node_open(&first, tcp_open, &loop, &(struct peer_links_config){.self = 1});
     config.listen_port = first.port;
@@ -95,15 +91,14 @@ static void a_port_in_use_is_an_error_with_a_text(void **state)
 
 /* ---- hellos ---- */
 
-static struct decree_value *no_roster(void *context)
+static struct decree_value *no_roster(void *)
 {
-    (void)context;
     return NULL;
 }
 
 /* Large frames from an unlisted sender are normal, because the peers of a member that has ended
  * go on sending commands to its address. They are rejected without a warning. */
-static void a_large_frame_of_a_guest_causes_no_warning(void **state)
+static void a_large_frame_of_a_guest_causes_no_warning(void **)
 {
     static const uint8_t bytes[DECREE_NOTES_MAX + 8192];
     struct value_source source = {NULL, no_roster, NULL};
@@ -114,7 +109,6 @@ static void a_large_frame_of_a_guest_causes_no_warning(void **state)
     struct loop_node member, guest;
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_node_open(&member, tcp_open, &loop,
                    &(struct peer_links_config){.self = 1, .roster = &source});
@@ -131,12 +125,11 @@ static void a_large_frame_of_a_guest_causes_no_warning(void **state)
     loop_end(&loop);
 }
 
-static void a_peer_with_another_name_gets_no_messages(void **state)
+static void a_peer_with_another_name_gets_no_messages(void **)
 {
     struct loop_node a, b;
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_node_open(&a, tcp_open, &loop, &(struct peer_links_config){.self = 1});
     /* node a expects the id 2 here */
@@ -240,14 +233,13 @@ static bool sees_acknowledged_bytes(void)
 }
 
 /* The peer's process is stopped, so its kernel accepts bytes only until its buffer is full. */
-static void a_peer_that_takes_nothing_more_is_connected_anew(void **state)
+static void a_peer_that_takes_nothing_more_is_connected_anew(void **)
 {
     struct decree_message run = message_run(1, 6, 10000);
     struct fake_peer peer;
     struct loop_node node;
     uv_loop_t loop;
 
-    (void)state;
     need(sees_acknowledged_bytes(), "qemu and the POSIX form do not report acknowledged bytes");
     fake_peer_open(&peer, 4096);
     assert_int_equal(uv_loop_init(&loop), 0);
@@ -269,7 +261,7 @@ static void a_peer_that_takes_nothing_more_is_connected_anew(void **state)
 /* A frame of many pieces takes several system calls. If the connection ends between two of them,
  * the rest of the frame must not be sent on the next connection, where the receiver could not
  * parse it. */
-static void a_connection_begins_with_a_whole_frame(void **state)
+static void a_connection_begins_with_a_whole_frame(void **)
 {
     struct decree_message run = message_run(1, 600, 1100);
     uint8_t data[FRAME_HEADER_BYTES];
@@ -279,7 +271,6 @@ static void a_connection_begins_with_a_whole_frame(void **state)
     ssize_t size = 0;
     uv_loop_t loop;
 
-    (void)state;
     fake_peer_open(&peer, 0);
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_node_open(&node, tcp_open, &loop,
@@ -403,9 +394,8 @@ static void voting_close(struct voting *voting)
 /* A node may send a vote back on a connection that the peer has opened, but only if the peer's
  * hello asks for that. Earlier releases do not ask, and would close the connection if a vote
  * arrived on it. */
-static void a_vote_travels_back_only_if_the_hello_has_asked(void **state)
+static void a_vote_travels_back_only_if_the_hello_has_asked(void **)
 {
-    (void)state;
     for (int asks = 0; asks < 2; asks++) {
         struct voting voting;
 
@@ -429,13 +419,12 @@ static void read_row_of_votes(const struct voting *voting, int connection, uint6
         assert_int_equal(data[i], voting->vote[(*read_bytes)++ % voting->vote_size]);
 }
 
-static void votes_pass_a_connection_that_is_full_and_none_is_torn(void **state)
+static void votes_pass_a_connection_that_is_full_and_none_is_torn(void **)
 {
     uint64_t sent_bytes = 0, back_bytes = 0, urgent_bytes = 0;
     struct peer_message vote = message_of(&a_vote);
     struct voting voting;
 
-    (void)state;
     voting_open(&voting, true);
     while (!has_bytes(voting.peer.urgent, 1)) {
         for (int i = 0; i < 1000; i++, sent_bytes += voting.vote_size)
@@ -453,14 +442,13 @@ static void votes_pass_a_connection_that_is_full_and_none_is_torn(void **state)
     voting_close(&voting);
 }
 
-static void votes_that_come_back_are_read_however_they_are_cut(void **state)
+static void votes_that_come_back_are_read_however_they_are_cut(void **)
 {
     uint8_t stream[100 * 64];
     struct voting voting;
     uint32_t sent = 0;
     size_t size = 0;
 
-    (void)state;
     voting_open(&voting, true);
     for (int i = 0; i < 100; i++)
         size += encode(&a_vote, stream + size);
@@ -479,12 +467,11 @@ static void votes_that_come_back_are_read_however_they_are_cut(void **state)
     voting_close(&voting);
 }
 
-static void anything_else_that_comes_back_ends_the_connection(void **state)
+static void anything_else_that_comes_back_ends_the_connection(void **)
 {
     enum { HEARTBEAT, WRONG_BIT, TOO_LARGE, NO_FRAME, FAULTS };
     struct decree_message beat = message_beat(2, 1, 1);
 
-    (void)state;
     for (int fault = 0; fault < FAULTS; fault++) {
         struct voting voting;
         uint8_t data[64];
@@ -502,13 +489,12 @@ static void anything_else_that_comes_back_ends_the_connection(void **state)
     }
 }
 
-static void the_sink_may_close_the_transport_between_two_votes(void **state)
+static void the_sink_may_close_the_transport_between_two_votes(void **)
 {
     struct voting voting;
     uint8_t data[2 * 64];
     size_t size = encode(&a_vote, data);
 
-    (void)state;
     size += encode(&a_vote, data + size);
     voting_open(&voting, true);
     voting.node.close_when_called = true;

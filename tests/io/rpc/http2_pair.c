@@ -101,10 +101,7 @@ static void side_release(struct pair_side *side)
 
 /* ---- decree's server ---- */
 
-static void ours_ignore(struct http2_stream *stream)
-{
-    (void)stream;
-}
+static void ours_ignore(struct http2_stream *) {}
 
 static void ours_on_header(struct http2_stream *stream, const uint8_t *name, size_t name_size,
                            const uint8_t *value, size_t value_size)
@@ -120,10 +117,7 @@ static int ours_on_request(struct http2_stream *stream)
     return 0;
 }
 
-static void ours_on_closed(void *context)
-{
-    (void)context;
-}
+static void ours_on_closed(void *) {}
 
 static void ours_open(void)
 {
@@ -196,13 +190,12 @@ static int theirs_on_data(nghttp2_session *session, uint8_t flags, int32_t id, c
 }
 
 static ssize_t theirs_echo(nghttp2_session *session, int32_t id, uint8_t *target, size_t room,
-                           uint32_t *flags, nghttp2_data_source *source, void *context)
+                           uint32_t *flags, nghttp2_data_source *source, void *)
 {
     struct byte_buffer *body = source->ptr;
     size_t size = body->size < room ? body->size : room;
     nghttp2_nv trailer = theirs_field(&TRAILER);
 
-    (void)context;
     memcpy(target, body->data, size);
     body->size -= size;
     memmove(body->data, body->data + size, body->size);
@@ -213,14 +206,13 @@ static ssize_t theirs_echo(nghttp2_session *session, int32_t id, uint8_t *target
     return (ssize_t)size;
 }
 
-static int theirs_on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *context)
+static int theirs_on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *)
 {
     nghttp2_nv headers[] = {theirs_field(&HEADERS[0]), theirs_field(&HEADERS[1])};
     nghttp2_nv trailer = theirs_field(&TRAILER);
     int32_t id = frame->hd.stream_id;
     nghttp2_data_provider echo = {.source.ptr = &pair.bodies[id], .read_callback = theirs_echo};
 
-    (void)context;
     if (frame->hd.type > NGHTTP2_HEADERS || (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0)
         return 0;
     side_deliver(&pair.theirs, id, &pair.bodies[id]);

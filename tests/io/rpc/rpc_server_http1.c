@@ -124,11 +124,10 @@ static void flood_writable(struct http_call *call, void *context)
     write_flood(call, context);
 }
 
-static void flood_gone(struct http_call *call, void *context)
+static void flood_gone(struct http_call *, void *context)
 {
     struct flood *flood = context;
 
-    (void)call;
     flood->server->gone++;
     free(flood);
 }

@@ -84,7 +84,7 @@ static void assert_ends(struct owner *owner, const char *reason)
     assert_int_equal(uv_loop_close(&owner->loop), 0);
 }
 
-static void test_second_address_when_the_first_is_silent(void **state)
+static void test_second_address_when_the_first_is_silent(void **)
 {
     struct address_list addresses = {.count = 2};
     int listener = listen_on_free_port(&addresses.list[1], 8);
@@ -92,7 +92,6 @@ static void test_second_address_when_the_first_is_silent(void **state)
     struct owner *owner;
     int accepted;
 
-    (void)state;
     silent_address_open(&silent, &addresses.list[0]);
     fake_resolver_set(&addresses);
     owner = start("name.test", NULL);
@@ -108,14 +107,13 @@ static void test_second_address_when_the_first_is_silent(void **state)
     close(listener);
 }
 
-static void test_reasons_when_nothing_connects(void **state)
+static void test_reasons_when_nothing_connects(void **)
 {
     struct sockaddr_storage address;
     int refusing = listen_on_free_port(&address, -1);
     struct silent_address silent;
     struct owner *owner;
 
-    (void)state;
     assert_ends(start("127.0.0.1", &address), "connection refused");
     fake_resolver_set(&(struct address_list){0});
     assert_ends(start("name.test", NULL), "unknown node or service");
@@ -131,7 +129,7 @@ static void test_reasons_when_nothing_connects(void **state)
     close(refusing);
 }
 
-static void test_written_when_the_kernel_has_all(void **state)
+static void test_written_when_the_kernel_has_all(void **)
 {
     static char bytes[65536];
     struct sockaddr_storage address;
@@ -139,7 +137,6 @@ static void test_written_when_the_kernel_has_all(void **state)
     struct owner *owner = start("127.0.0.1", &address);
     size_t read_bytes = 0;
 
-    (void)state;
     while (owner->connected == 0)
         uv_run(&owner->loop, UV_RUN_ONCE);
     accepted = accept(listener, NULL, NULL);

@@ -119,18 +119,16 @@ static const char *endless(const char *beginning, char filler)
     return input;
 }
 
-static void answers_of_members_are_read(void **state)
+static void answers_of_members_are_read(void **)
 {
-    (void)state;
     expect_trace(LAST "content-length: 4\r\n\r\na\r\nb", "|200:a\r\nb.");
     expect_trace("HTTP/1.1 503 No\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", "|503.");
     expect_end(endless(LAST "Content-Length: 999999\r\n\r\n", 'x'),
                HTTP1_READ_INVALID); /* the answer is well-formed, but cut off */
 }
 
-static void broken_answers_are_refused(void **state)
+static void broken_answers_are_refused(void **)
 {
-    (void)state;
     expect_end("Hello\r\n", HTTP1_READ_INVALID);
     expect_end("HTTP/1.1 2000 OK\r\nContent-Length: 0\r\n\r\n", HTTP1_READ_INVALID);
     expect_end(OK "Content-Len", HTTP1_READ_INVALID);
@@ -141,34 +139,30 @@ static void broken_answers_are_refused(void **state)
     expect_end(endless(OK "a: ", 'b'), HTTP1_READ_TOO_LONG);
 }
 
-static void callbacks_stop_the_reader(void **state)
+static void callbacks_stop_the_reader(void **)
 {
-    (void)state;
     expect_end("HTTP/1.1 418 No\r\nContent-Length: 0\r\n\r\n", HTTP1_READ_STOPPED);
     expect_end(OK "Content-Length: 2\r\n\r\na!", HTTP1_READ_STOPPED);
 }
 
 #ifndef ROSTER_PARSER
-static void answers_have_any_framing(void **state)
+static void answers_have_any_framing(void **)
 {
-    (void)state;
     expect_trace(OK "\r\nabc", "|200:abc.");
     expect_trace("HTTP/1.1 100 Go\r\n\r\n" OK CHUNKED "1;a=b\r\nx\r\n0\r\nc: d\r\n\r\n",
                  "|100,|200:x,");
     expect_trace("HTTP/1.1 304 Same\r\nContent-Length: 3\r\n\r\n", "|304,");
 }
 
-static void requests_are_read(void **state)
+static void requests_are_read(void **)
 {
-    (void)state;
     expect_trace(GET "a:\r\nb: c\r\n\r\n\r\nPUT /b?c HTTP/1.0\r\n\r\n", "^/ a= b=c|GET,^/b?c|PUT.");
     expect_trace(GET "Connection: upgrade\r\nUpgrade: h2c\r\nContent-Length: 1\r\n\r\nx" GET "\r\n",
                  "^/ Connection=upgrade Upgrade=h2c Content-Length=1|GET:x,^/|GET,");
 }
 
-static void only_the_lines_of_a_head_may_end_with_lf(void **state)
+static void only_the_lines_of_a_head_may_end_with_lf(void **)
 {
-    (void)state;
     expect_trace("PUT / HTTP/1.1\na:\nContent-Length: 1\n\nxGET / HTTP/1.0\n\n",
                  "^/ a= Content-Length=1|PUT:x,^/|GET.");
     expect_end(GET CHUNKED "1\nx\r\n0\r\n\r\n", HTTP1_READ_INVALID);
@@ -176,9 +170,8 @@ static void only_the_lines_of_a_head_may_end_with_lf(void **state)
     expect_end("GET / HTTP/1.1\ra: b\r\n\r\n", HTTP1_READ_INVALID);
 }
 
-static void all_framing_is_bounded(void **state)
+static void all_framing_is_bounded(void **)
 {
-    (void)state;
     expect_end(endless("", '\n'), HTTP1_READ_TOO_LONG);
     expect_end(endless(GET "a:", ' '), HTTP1_READ_TOO_LONG);
     expect_end(endless(GET CHUNKED "1;", 'a'), HTTP1_READ_TOO_LONG);

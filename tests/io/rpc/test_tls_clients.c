@@ -29,21 +29,17 @@ static void on_call_done(struct grpc_client_call *call)
     grpc_client_close(grpc, "answered");
 }
 
-static void on_grpc_ready(void *context)
+static void on_grpc_ready(void *)
 {
     static const uint8_t body[] = {0, 0, 0, 0, 1, 'x'};
     static struct grpc_client_call call = {
         .path = "/test.Test/Say", .body = body, .body_size = sizeof(body), .done = on_call_done};
 
-    (void)context;
     grpc_client_start(grpc, &call);
 }
 
-static void on_answer(void *context, unsigned status, const uint8_t *body, size_t size)
+static void on_answer(void *, unsigned status, const uint8_t *, size_t)
 {
-    (void)context;
-    (void)body;
-    (void)size;
     http1_client_close(http1, status == 200 ? "answered" : "other");
 }
 
@@ -108,34 +104,30 @@ static void expect_outcome(const struct outcome *outcome, bool handshake_failed,
     assert_int_equal(outcome->handshake_failed, handshake_failed);
 }
 
-static void both_clients_are_answered(void **state)
+static void both_clients_are_answered(void **)
 {
-    (void)state;
     serve_and_ask(&bed.server, bed.client);
     expect_outcome(&of_grpc, false, "answered");
     expect_outcome(&of_http1, false, "answered");
 }
 
-static void the_server_refuses_the_certificate(void **state)
+static void the_server_refuses_the_certificate(void **)
 {
-    (void)state;
     bed_revoke_alice();
     serve_and_ask(&bed.server, bed.client);
     expect_outcome(&of_grpc, true, "revoked");
     expect_outcome(&of_http1, true, "revoked");
 }
 
-static void the_server_has_no_tls(void **state)
+static void the_server_has_no_tls(void **)
 {
-    (void)state;
     serve_and_ask(NULL, bed.client);
     expect_outcome(&of_grpc, true, "its port uses TLS");
     expect_outcome(&of_http1, true, "its port uses TLS");
 }
 
-static void the_client_has_no_tls(void **state)
+static void the_client_has_no_tls(void **)
 {
-    (void)state;
     serve_and_ask(&bed.server, NULL);
     expect_outcome(&of_grpc, true, "use https://");
     expect_outcome(&of_http1, true, "use https://");

@@ -18,11 +18,10 @@ static void side_go_on(struct side *side)
         side->then(side);
 }
 
-static void side_on_allocate(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
+static void side_on_allocate(uv_handle_t *handle, size_t, uv_buf_t *ret_buffer)
 {
     static char bytes[ROOM_BYTES];
 
-    (void)suggested;
     assert_false(uv_is_closing(handle));
     *ret_buffer = uv_buf_init(bytes, ((struct side *)handle)->room);
 }
@@ -179,10 +178,7 @@ struct tls_status bed_status(void)
     return status;
 }
 
-static void bed_on_tick(uv_timer_t *tick)
-{
-    (void)tick;
-}
+static void bed_on_tick(uv_timer_t *) {}
 
 void bed_turn(void)
 {
@@ -196,21 +192,17 @@ void bed_revoke_alice(void)
     assert_true(tls_context_reload(bed.server.context));
 }
 
-static void bed_on_log(void *context, enum decree_log_level level, const char *event,
-                       const char *details)
+static void bed_on_log(void *, enum decree_log_level, const char *event, const char *details)
 {
-    (void)context;
-    (void)level;
     (void)snprintf(bed.last_warning, sizeof(bed.last_warning), "%s %s", event, details);
 }
 
-int bed_set_up(void **state)
+int bed_set_up(void **)
 {
     static const struct logger logger = {.level = DECREE_LOG_WARN, .write = bed_on_log};
     struct tls_settings settings;
     char error_text[SENTENCE_BYTES];
 
-    (void)state;
     (void)signal(SIGPIPE, SIG_IGN);
     memset(&bed, 0, offsetof(struct bed, pattern));
     for (size_t i = 0; i < PATTERN_BYTES && bed.pattern[i] == 0; i++)
@@ -231,9 +223,8 @@ int bed_set_up(void **state)
     return 0;
 }
 
-int bed_tear_down(void **state)
+int bed_tear_down(void **)
 {
-    (void)state;
     for (unsigned i = 0; i < bed.pair_count; i++) {
         side_close(&bed.pairs[i].client);
         side_close(&bed.pairs[i].server);

@@ -6,11 +6,10 @@
 
 #define RECORD_OVERHEAD_BYTES 22
 
-static void large_writes_cross_and_a_shutdown_follows_them(void **state)
+static void large_writes_cross_and_a_shutdown_follows_them(void **)
 {
     struct pair *pair = pair_open();
 
-    (void)state;
     side_write(&pair->client, 0, PATTERN_BYTES);
     side_write(&pair->server, 0, PATTERN_BYTES);
     assert_int_equal(side_try(&pair->client, 0, 1), UV_EAGAIN);
@@ -24,13 +23,12 @@ static void large_writes_cross_and_a_shutdown_follows_them(void **state)
     assert_int_equal(pair->server.write_status, 0);
 }
 
-static void small_buffers_share_a_record(void **state)
+static void small_buffers_share_a_record(void **)
 {
     struct pair *pair = pair_open();
     uv_buf_t buffers[100];
     int arrived;
 
-    (void)state;
     for (size_t i = 0; i < 100; i++)
         buffers[i] = uv_buf_init(bed.pattern + 10 * i, 10);
     assert_int_equal(channel_try_write(&pair->client.channel, buffers, 100), 1000);
@@ -39,11 +37,10 @@ static void small_buffers_share_a_record(void **state)
     RUN_UNTIL(pair->server.received == 1000);
 }
 
-static void a_close_after_a_full_socket_loses_nothing(void **state)
+static void a_close_after_a_full_socket_loses_nothing(void **)
 {
     static const size_t sizes[] = {1, 5000};
 
-    (void)state;
     for (size_t i = 0; i < 2; i++) {
         struct pair *pair = pair_open();
         size_t at = 0;
@@ -61,11 +58,10 @@ static void a_close_after_a_full_socket_loses_nothing(void **state)
     }
 }
 
-static void input_that_is_left_over_comes_later_and_before_the_end(void **state)
+static void input_that_is_left_over_comes_later_and_before_the_end(void **)
 {
     struct pair *pair = pair_open(), *other = pair_open();
 
-    (void)state;
     pair->server.room = 100;
     pair->server.then = side_stop;
     assert_int_equal(side_try(&pair->client, 0, 40000), 40000);
@@ -82,11 +78,10 @@ static void input_that_is_left_over_comes_later_and_before_the_end(void **state)
     assert_int_equal(pair->server.received, 40000);
 }
 
-static void a_close_while_reading_cancels_requests(void **state)
+static void a_close_while_reading_cancels_requests(void **)
 {
     struct pair *pair = pair_open();
 
-    (void)state;
     side_write(&pair->server, 0, PATTERN_BYTES);
     side_shut(&pair->server);
     pair->server.room = 10;
@@ -99,22 +94,20 @@ static void a_close_while_reading_cancels_requests(void **state)
     assert_true(pair->client.write_status < 0);
 }
 
-static void an_end_without_close_notify_is_marked(void **state)
+static void an_end_without_close_notify_is_marked(void **)
 {
     struct pair *pair = pair_open();
 
-    (void)state;
     assert_int_equal(shutdown(channel_socket(pair->client.channel.tls), SHUT_WR), 0);
     side_expect_error(&pair->server, "end of file");
     assert_true(channel_may_be_truncated(&pair->server.channel));
 }
 
-static void a_damaged_record_fails_after_the_good_ones(void **state)
+static void a_damaged_record_fails_after_the_good_ones(void **)
 {
     static const uint8_t record[37] = {23, 3, 3, 0, 32};
     struct pair *pair = pair_open();
 
-    (void)state;
     assert_int_equal(side_try(&pair->client, 0, 10), 10);
     assert_int_equal(send(channel_socket(pair->client.channel.tls), record, sizeof(record), 0),
                      sizeof(record));
@@ -133,11 +126,10 @@ static void update_keys(struct side *side, unsigned count)
     channel_flush(side->channel.tls);
 }
 
-static void key_updates_work_on_a_full_socket_and_are_bounded(void **state)
+static void key_updates_work_on_a_full_socket_and_are_bounded(void **)
 {
     struct pair *pair = pair_open();
 
-    (void)state;
     side_write(&pair->server, 0, PATTERN_BYTES);
     update_keys(&pair->client, 3);
     side_write(&pair->client, 0, 10);
@@ -149,11 +141,10 @@ static void key_updates_work_on_a_full_socket_and_are_bounded(void **state)
     side_expect_error(&pair->server, "records without data");
 }
 
-static void a_reload_closes_only_revoked_connections(void **state)
+static void a_reload_closes_only_revoked_connections(void **)
 {
     struct pair *pair = pair_open();
 
-    (void)state;
     tls_fixture_crl(bed.fixture, "list", bed.ca, tls_fixture_leaf(bed.fixture, bed.ca, "bob"));
     assert_true(tls_context_reload(bed.server.context));
     assert_int_equal(side_try(&pair->server, 0, 10), 10);
@@ -166,11 +157,10 @@ static void a_reload_closes_only_revoked_connections(void **state)
     side_expect_error(&pair->client, "end of file");
 }
 
-static void plain_connections_pass_only_if_allowed(void **state)
+static void plain_connections_pass_only_if_allowed(void **)
 {
     struct pair *pair = pair_accept();
 
-    (void)state;
     side_write(&pair->client, 0, 10);
     side_expect_error(&pair->server, "expects TLS");
     assert_int_equal(pair->server.received, 0);

@@ -18,9 +18,8 @@ static struct pair *pair_half_done(void)
     return pair;
 }
 
-static void a_refused_client_learns_why_by_reading_or_by_writing(void **state)
+static void a_refused_client_learns_why_by_reading_or_by_writing(void **)
 {
-    (void)state;
     bed_revoke_alice();
     for (unsigned writes = 0; writes < 2; writes++) {
         struct pair *pair = pair_connect();
@@ -36,22 +35,20 @@ static void a_refused_client_learns_why_by_reading_or_by_writing(void **state)
     assert_int_equal(bed_status().handshakes_refused, 2);
 }
 
-static void a_certificate_that_is_revoked_during_its_handshake_is_refused(void **state)
+static void a_certificate_that_is_revoked_during_its_handshake_is_refused(void **)
 {
     struct pair *pair = pair_connect();
 
-    (void)state;
     RUN_UNTIL(pair->server.channel.tls->session != NULL);
     bed_revoke_alice();
     side_expect_error(&pair->server, "revoked");
     assert_int_equal(bed_status().handshakes, 0);
 }
 
-static void a_channel_may_close_while_the_pool_has_its_session(void **state)
+static void a_channel_may_close_while_the_pool_has_its_session(void **)
 {
     struct pair *early = pair_connect(), *pair = pair_connect();
 
-    (void)state;
     assert_true(early->client.channel.tls->is_in_job);
     side_close(&early->client);
     RUN_UNTIL(pair->server.channel.tls->session != NULL);
@@ -62,21 +59,19 @@ static void a_channel_may_close_while_the_pool_has_its_session(void **state)
     assert_string_equal(bed.last_warning, "");
 }
 
-static void a_channel_may_close_when_it_is_connected(void **state)
+static void a_channel_may_close_when_it_is_connected(void **)
 {
     struct pair *pair = pair_connect();
 
-    (void)state;
     pair->client.then = side_close;
     RUN_UNTIL(pair->client.closed && pair->server.error != 0);
     assert_true(pair->client.connected);
 }
 
-static void only_handshakes_have_a_time_limit(void **state)
+static void only_handshakes_have_a_time_limit(void **)
 {
     struct pair *open = pair_open(), *half = pair_half_done(), *silent = pair_accept();
 
-    (void)state;
     bed.limits->handshake_ms = 1;
     side_expect_error(&half->server, "within 1 ms");
     side_expect_error(&silent->server, "within 1 ms");
@@ -84,9 +79,8 @@ static void only_handshakes_have_a_time_limit(void **state)
     assert_int_equal(side_try(&open->server, 0, 10), 10);
 }
 
-static void the_oldest_silent_connection_makes_way(void **state)
+static void the_oldest_silent_connection_makes_way(void **)
 {
-    (void)state;
     bed.limits->handshakes_max = 4;
     bed.limits->sessions_max = 2;
     for (unsigned i = 0; i < 10; i++)
@@ -98,11 +92,10 @@ static void the_oldest_silent_connection_makes_way(void **state)
     }
 }
 
-static void the_oldest_half_done_handshake_makes_way_after_its_grace(void **state)
+static void the_oldest_half_done_handshake_makes_way_after_its_grace(void **)
 {
     struct pair *first = pair_half_done(), *second = pair_half_done(), *honest = pair_connect();
 
-    (void)state;
     bed.limits->sessions_max = 2;
     bed.limits->grace_ms = UINT32_MAX;
     RUN_UNTIL(honest->server.channel.tls->phase != CHANNEL_NEW);
@@ -113,9 +106,8 @@ static void the_oldest_half_done_handshake_makes_way_after_its_grace(void **stat
     assert_int_equal(second->server.error, 0);
 }
 
-static void a_burst_of_more_clients_than_sessions_loses_none(void **state)
+static void a_burst_of_more_clients_than_sessions_loses_none(void **)
 {
-    (void)state;
     bed.limits->sessions_max = 20;
     bed.limits->grace_ms = UINT32_MAX;
     for (unsigned i = 0; i < PAIRS_MAX; i++)

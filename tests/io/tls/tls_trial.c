@@ -24,13 +24,11 @@ void trial_advance(int64_t seconds)
     clock_offset += seconds;
 }
 
-static void trial_log(void *context, enum decree_log_level level, const char *event,
-                      const char *details)
+static void trial_log(void *context, enum decree_log_level, const char *event, const char *details)
 {
     struct trial *trial = context;
     size_t used = strlen(trial->log);
 
-    (void)level;
     (void)snprintf(trial->log + used, sizeof(trial->log) - used, "%s %s\n", event, details);
 }
 

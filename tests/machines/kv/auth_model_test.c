@@ -121,13 +121,12 @@ static void ask_everything(const struct kv *kv, const struct model *model, enum 
     }
 }
 
-static void the_store_answers_as_the_model_does(void **state)
+static void the_store_answers_as_the_model_does(void **)
 {
     struct kv *kv = locked_store();
     struct model model = {0};
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 1);
     for (unsigned role = 0; role < ROLES; role++)
         OK(change(kv, AUTH_ROLE_ADD, "", numbered(role)));

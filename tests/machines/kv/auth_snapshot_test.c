@@ -71,13 +71,12 @@ static void check_and_free(struct kv *kv)
     kv_free(kv);
 }
 
-static void both_hold_the_users_of_their_beginning(void **state)
+static void both_hold_the_users_of_their_beginning(void **)
 {
     struct kv *kv = locked_store();
     struct snapshot_writer *snapshot;
     struct image_writer *image;
 
-    (void)state;
     OK(as_server(
         kv, (struct command){
                 .op = COMMAND_AUTH,
@@ -95,12 +94,11 @@ static void both_hold_the_users_of_their_beginning(void **state)
     kv_free(kv);
 }
 
-static void the_version_rises_with_the_first_change(void **state)
+static void the_version_rises_with_the_first_change(void **)
 {
     static const uint8_t zeros[32];
     struct kv *kv = kv_new(NULL), *copy;
 
-    (void)state;
     OK(change(kv, AUTH_DISABLE, "", ""));
     (void)finish_snapshot(snapshot_writer_new(kv));
     assert_int_equal(bytes[8], 1);
@@ -128,7 +126,7 @@ static void mend_checksums(size_t size)
     }
 }
 
-static void damage_behind_right_checksums_leaves_no_store_without_root(void **state)
+static void damage_behind_right_checksums_leaves_no_store_without_root(void **)
 {
     uint8_t *entries = bytes + SNAPSHOT_HEADER_BYTES + SNAPSHOT_CHUNK_HEAD_BYTES;
     struct kv *kv = locked_store();
@@ -136,7 +134,6 @@ static void damage_behind_right_checksums_leaves_no_store_without_root(void **st
     struct chunk_head head;
     size_t size, loaded = 0;
 
-    (void)state;
     OK(grant(kv, "staff", AUTH_READ, "a", "b"));
     root = caller_of(kv, "root");
     size = finish_snapshot(snapshot_writer_new(kv));
@@ -156,13 +153,12 @@ static void damage_behind_right_checksums_leaves_no_store_without_root(void **st
 
 /* The bits of all entries are flipped in turn, and the checksums are made to fit. The store has no
  * users or roles, because their entries have unused fields, which a store does not keep. */
-static void an_entry_is_refused_or_kept_but_never_dropped(void **state)
+static void an_entry_is_refused_or_kept_but_never_dropped(void **)
 {
     struct kv *kv = kv_new(NULL);
     uint8_t whole[SNAPSHOT_UNIT], flipped[SNAPSHOT_UNIT];
     struct chunk_head head;
 
-    (void)state;
     OK(put(kv, "a", "1").error);
     OK(as_server(
         kv, (struct command){.op = COMMAND_MEMBER, .u.member = {.id = 7, .name = text("n1")}}));
@@ -203,9 +199,8 @@ static bool is_auth_entry(struct command command, uint64_t since, uint64_t revis
     return snapshot_auth_read(&reader, revision, &command.u.auth, &since);
 }
 
-static void only_commands_that_build_users_and_roles_are_entries(void **state)
+static void only_commands_that_build_users_and_roles_are_entries(void **)
 {
-    (void)state;
     for (enum auth_action action = AUTH_ENABLE; action < AUTH_LOGIN; action++) {
         struct command auth = {.op = COMMAND_AUTH,
                                .u.auth = {.action = action, .permission.access = AUTH_READ}};

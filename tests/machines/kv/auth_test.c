@@ -23,7 +23,7 @@ static enum kv_error as_user(struct kv *kv, const char *user, struct command com
     return error;
 }
 
-static void changes_have_the_errors_and_revisions_of_etcd(void **state)
+static void changes_have_the_errors_and_revisions_of_etcd(void **)
 {
     static const struct {
         enum auth_action action;
@@ -64,7 +64,6 @@ static void changes_have_the_errors_and_revisions_of_etcd(void **state)
     };
     struct kv *kv = kv_new(NULL);
 
-    (void)state;
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         assert_int_equal(change(kv, steps[i].action, steps[i].user, steps[i].role), steps[i].error);
         assert_int_equal(kv_auth_revision(kv), steps[i].revision);
@@ -73,7 +72,7 @@ static void changes_have_the_errors_and_revisions_of_etcd(void **state)
     kv_free(kv);
 }
 
-static void the_bytes_of_a_change_and_its_caller(void **state)
+static void the_bytes_of_a_change_and_its_caller(void **)
 {
     static const uint8_t whole[] = {'K', 15, 0x80, 10,  1, 'u', 1, 'r', 1,   's',
                                     1,   2,  1,    'a', 1, 'b', 1, 1,   'c', 7};
@@ -90,7 +89,6 @@ static void the_bytes_of_a_change_and_its_caller(void **state)
                                          {AUTH_WRITE, text("a"), text("b")}}};
     uint8_t data[sizeof(whole)];
 
-    (void)state;
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         command_encode(&command, data, sizeof(data));
         assert_memory_equal(data, whole, sizeof(whole));
@@ -103,7 +101,7 @@ static void the_bytes_of_a_change_and_its_caller(void **state)
     assert_false(command_decode(inner_caller, sizeof(inner_caller), &command));
 }
 
-static void commands_of_clients_need_a_caller(void **state)
+static void commands_of_clients_need_a_caller(void **)
 {
     const struct {
         struct command command;
@@ -125,7 +123,6 @@ static void commands_of_clients_need_a_caller(void **state)
     };
     struct kv *kv = locked_store();
 
-    (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         assert_int_equal(apply(kv, &cases[i].command).error, KV_USER_EMPTY);
         assert_int_equal(as_user(kv, "stranger", cases[i].command), cases[i].stranger);
@@ -147,12 +144,11 @@ static void expect_everywhere(struct kv *kv, struct command op, enum kv_error er
     assert_int_equal(as_user(kv, "alice", TXN(.failure = &not_taken, .failure_count = 1)), error);
 }
 
-static void an_op_needs_the_same_rights_in_any_branch(void **state)
+static void an_op_needs_the_same_rights_in_any_branch(void **)
 {
     struct command_compare compare = {.key = text("a"), .range_end = text("c")};
     struct kv *kv = locked_store();
 
-    (void)state;
     OK(grant(kv, "staff", AUTH_READ, "a", "c"));
     OK(grant(kv, "staff", AUTH_WRITE, "b", "d"));
     expect_everywhere(kv, PUT("a", .ignore_value = true), KV_PERMISSION_DENIED);
@@ -177,14 +173,13 @@ static void an_op_needs_the_same_rights_in_any_branch(void **state)
     kv_free(kv);
 }
 
-static void queries_are_judged(void **state)
+static void queries_are_judged(void **)
 {
     struct command range = RANGE("a", ""), txn = TXN(.success = &range, .success_count = 1);
     struct kv *kv = locked_store();
     struct kv_result result;
     uint8_t data[64];
 
-    (void)state;
     txn.caller = caller_of(kv, "alice");
     command_encode(&txn, data, command_size(&txn));
     kv_query(kv, data, command_size(&txn), &result);
@@ -196,13 +191,12 @@ static void queries_are_judged(void **state)
     kv_free(kv);
 }
 
-static void a_proof_ends_with_its_password_or_user(void **state)
+static void a_proof_ends_with_its_password_or_user(void **)
 {
     struct kv *kv = locked_store();
     struct command login = {
         .op = COMMAND_AUTH, .caller = caller_of(kv, "alice"), .u.auth.action = AUTH_LOGIN};
 
-    (void)state;
     OK(change(kv, AUTH_USER_SET_PASSWORD, "root", ""));
     OK(apply(kv, &login).error);
     login.caller = caller_of(kv, "alice");
@@ -216,11 +210,10 @@ static void a_proof_ends_with_its_password_or_user(void **state)
     kv_free(kv);
 }
 
-static void one_foreign_key_is_found_anywhere_in_a_large_lease(void **state)
+static void one_foreign_key_is_found_anywhere_in_a_large_lease(void **)
 {
     struct kv *kv = locked_store();
 
-    (void)state;
     for (unsigned i = 0; i < 400; i++) {
         OK(grant(kv, "staff", AUTH_WRITE, numbered(i), ""));
         OK(as_user(kv, "alice", PUT(numbered(i), .lease = 1)));
@@ -233,11 +226,10 @@ static void one_foreign_key_is_found_anywhere_in_a_large_lease(void **state)
     kv_free(kv);
 }
 
-static void keys_of_an_unfinished_deletion_do_not_guard_a_lease(void **state)
+static void keys_of_an_unfinished_deletion_do_not_guard_a_lease(void **)
 {
     struct kv *kv = locked_store();
 
-    (void)state;
     OK(grant(kv, "staff", AUTH_WRITE, "a", ""));
     for (unsigned i = 0; i < 20; i++)
         OK(as_user(kv, "root", PUT(numbered(i), .lease = 1)));
@@ -249,11 +241,10 @@ static void keys_of_an_unfinished_deletion_do_not_guard_a_lease(void **state)
     kv_free(kv);
 }
 
-static void numbers_are_limited(void **state)
+static void numbers_are_limited(void **)
 {
     struct kv *kv = locked_store();
 
-    (void)state;
     OK(as_server(kv, (struct command){.op = COMMAND_ALARM, .u.alarm = {1, ALARM_NOSPACE, true}}));
     for (unsigned i = 0; i <= AUTH_NAMES_MAX; i++) {
         assert_int_equal(change(kv, AUTH_USER_ADD, numbered(i), ""),
@@ -271,12 +262,11 @@ static void numbers_are_limited(void **state)
     kv_free(kv);
 }
 
-static void bytes_are_limited(void **state)
+static void bytes_are_limited(void **)
 {
     char key[8192 - 64 - 5 + 1] = "";
     struct kv *kv = locked_store();
 
-    (void)state;
     memset(key, 'k', AUTH_NAME_BYTES_MAX);
     OK(change(kv, AUTH_USER_ADD, key, ""));
     key[AUTH_NAME_BYTES_MAX] = 'k';

@@ -81,15 +81,13 @@ static void write_slowly(bool by_lease)
     kv_free(kv);
 }
 
-static void a_range_is_deleted_a_bit_at_a_time(void **state)
+static void a_range_is_deleted_a_bit_at_a_time(void **)
 {
-    (void)state;
     write_slowly(false);
 }
 
-static void keys_of_a_lease_are_deleted_a_bit_at_a_time(void **state)
+static void keys_of_a_lease_are_deleted_a_bit_at_a_time(void **)
 {
-    (void)state;
     write_slowly(true);
 }
 
@@ -102,12 +100,11 @@ static void put_leased(struct kv *kv, const char *key, int64_t lease)
 }
 
 /* A deletion detaches keys from their lease only later, when it writes their tombstones. */
-static void a_key_that_is_put_again_keeps_its_new_lease(void **state)
+static void a_key_that_is_put_again_keeps_its_new_lease(void **)
 {
     struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = LEASE};
     struct kv *kv = kv_new(NULL);
 
-    (void)state;
     fill(kv, LEASE);
     delete_all(kv, false);
     assert_int_equal(keys_of_lease(kv, LEASE), 0);
@@ -123,13 +120,12 @@ static void a_key_that_is_put_again_keeps_its_new_lease(void **state)
 }
 
 /* A lease ends while a deletion of its keys is being written, and a new lease gets the same id. */
-static void a_lease_may_end_before_its_deleted_keys_leave_it(void **state)
+static void a_lease_may_end_before_its_deleted_keys_leave_it(void **)
 {
     struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = LEASE};
     struct command grant = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {LEASE, 60}};
     struct kv *kv = kv_new(NULL);
 
-    (void)state;
     fill(kv, LEASE);
     delete_all(kv, false);
     put_leased(kv, "key/000007", LEASE);
@@ -143,7 +139,7 @@ static void a_lease_may_end_before_its_deleted_keys_leave_it(void **state)
 
 /* Keys without the ending lease lie between the keys that have it. The test varies how many of
  * them there are. */
-static void the_end_of_a_lease_spares_keys_of_others(void **state)
+static void the_end_of_a_lease_spares_keys_of_others(void **)
 {
     static const uint32_t every[] = {2, 3, 64, 97, 1000};
     struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = LEASE};
@@ -152,7 +148,6 @@ static void the_end_of_a_lease_spares_keys_of_others(void **state)
     struct kv_range_result result;
     char key[32], expected[64];
 
-    (void)state;
     for (size_t i = 0; i < sizeof(every) / sizeof(every[0]); i++) {
         struct kv *kv = kv_new(NULL);
         uint32_t others = (MANY + every[i] - 1) / every[i];

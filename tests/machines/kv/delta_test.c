@@ -206,9 +206,8 @@ static const char *take_delta(struct kv *kv, const uint8_t *data, size_t size, b
     return fault;
 }
 
-static void a_store_catches_up_again_and_again(void **state)
+static void a_store_catches_up_again_and_again(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 12; seed++) {
         struct kv *sender, *receiver;
 
@@ -256,13 +255,12 @@ static void put_many(struct kv *kv, unsigned count, unsigned step)
     }
 }
 
-static void a_delta_has_about_what_was_missed_despite_a_deletion_and_a_compaction(void **state)
+static void a_delta_has_about_what_was_missed_despite_a_deletion_and_a_compaction(void **)
 {
     struct kv *sender = store_new(0), *receiver = store_new(0);
     struct byte_buffer delta = {0};
     struct kv_stats stats;
 
-    (void)state;
     put_many(sender, 4000, 1);
     put_many(receiver, 4000, 1);
     assert_int_equal(delete_range(sender, "k2", "k4").deleted, 2000);
@@ -281,9 +279,8 @@ static void a_delta_has_about_what_was_missed_despite_a_deletion_and_a_compactio
     kv_free(receiver);
 }
 
-static void a_store_with_another_past_refuses_a_delta(void **state)
+static void a_store_with_another_past_refuses_a_delta(void **)
 {
-    (void)state;
     for (unsigned compacts = 0; compacts < 2; compacts++) {
         struct kv *sender = store_new(0), *receiver = store_new(0);
         struct byte_buffer delta = {0};
@@ -308,14 +305,13 @@ static void a_store_with_another_past_refuses_a_delta(void **state)
 
 /* A key was created at the revisions 2 and 4, and the tombstone between them is lost. Only the
  * sender still has the first put. */
-static void a_compacted_put_without_its_tombstone_does_not_count(void **state)
+static void a_compacted_put_without_its_tombstone_does_not_count(void **)
 {
     struct kv *sender = store_new(0), *receiver = store_new(0);
     const struct kv_change first = {.pair = {text("a"), text("one"), 2, 2, 1, 0}};
     const struct kv_change second = {.pair = {text("a"), text("two"), 4, 4, 1, 0}};
     struct byte_buffer delta = {0};
 
-    (void)state;
     kv_build_begin(sender, 4, 4);
     kv_build_begin(receiver, 4, 4);
     assert_null(kv_build_loose_change(sender, &first));
@@ -332,7 +328,7 @@ static void a_compacted_put_without_its_tombstone_does_not_count(void **state)
 
 /* The reader's first slice runs after the delta's records were added, but before they become
  * visible. */
-static void a_reader_in_slices_keeps_its_moment(void **state)
+static void a_reader_in_slices_keeps_its_moment(void **)
 {
     struct kv *sender = store_new(0), *receiver = store_new(2);
     struct kv_range_request request = {.key = text("k"), .range_end = text("l")};
@@ -342,7 +338,6 @@ static void a_reader_in_slices_keeps_its_moment(void **state)
     struct kv_range_result range;
     struct kv_reader reader;
 
-    (void)state;
     put_many(sender, 10, 1);
     put_many(receiver, 10, 1);
     put_many(sender, 12, 1);
@@ -364,14 +359,13 @@ static void a_reader_in_slices_keeps_its_moment(void **state)
 }
 
 /* The member serves its clients between the calls, however many bytes have arrived at once. */
-static void a_delta_is_taken_in_slices(void **state)
+static void a_delta_is_taken_in_slices(void **)
 {
     struct kv *sender = store_new(0), *receiver = store_new(10);
     struct byte_buffer delta = {0};
     struct delta_loader *loader;
     unsigned adds = 0, switches = 0;
 
-    (void)state;
     put_many(sender, 300, 1);
     put_many(receiver, 300, 1);
     put_many(sender, 300, 2);

@@ -80,9 +80,8 @@ static void differ(struct kv *kv, unsigned kind, bool other)
     OK(as_server(kv, commands[kind]));
 }
 
-static void test_each_difference_changes_the_digest(void **state)
+static void test_each_difference_changes_the_digest(void **)
 {
-    (void)state;
     for (unsigned kind = 0; kind < 9; kind++) {
         struct kv *one = locked_store(), *same = locked_store(), *other = locked_store();
 
@@ -98,11 +97,10 @@ static void test_each_difference_changes_the_digest(void **state)
 }
 
 /* Members of different releases compare their digests. If this one changes, KV_DIGEST_KIND must rise. */
-static void test_the_digest_of_a_known_store_stays_the_same(void **state)
+static void test_the_digest_of_a_known_store_stays_the_same(void **)
 {
     struct kv *kv = locked_store();
 
-    (void)state;
     for (unsigned kind = 0; kind < 9; kind++)
         differ(kv, kind, true);
     OK(as_server(kv, (struct command){.op = COMMAND_LEASE_RENEW}));
@@ -111,11 +109,10 @@ static void test_the_digest_of_a_known_store_stays_the_same(void **state)
     kv_free(kv);
 }
 
-static void test_each_flipped_bit_of_a_slab_is_found_and_reaches_no_image(void **state)
+static void test_each_flipped_bit_of_a_slab_is_found_and_reaches_no_image(void **)
 {
     struct kv *kv = kv_new(NULL);
 
-    (void)state;
     OK(put(kv, "key", "first").error);
     OK(put(kv, "key", "second").error);
     OK(delete_range(kv, "key", "").error);
@@ -143,12 +140,11 @@ static void test_each_flipped_bit_of_a_slab_is_found_and_reaches_no_image(void *
     }
 }
 
-static void test_a_compaction_gives_rot_no_new_checksum(void **state)
+static void test_a_compaction_gives_rot_no_new_checksum(void **)
 {
     struct kv *kv = filled_store();
     struct command compact = {.op = COMMAND_COMPACT};
 
-    (void)state;
     kv->store.slabs[0].bytes[20] ^= 1; /* in the first value */
     for (unsigned i = 1; i < 3000; i++)
         OK(put(kv, numbered(i), "new").error);
@@ -159,12 +155,11 @@ static void test_a_compaction_gives_rot_no_new_checksum(void **state)
     kv_free(kv);
 }
 
-static void test_rot_in_the_index_is_found(void **state)
+static void test_rot_in_the_index_is_found(void **)
 {
     struct kv *kv = filled_store();
     struct index_cursor cursor;
 
-    (void)state;
     assert_true(index_seek(&kv->index, text(numbered(1500)), &cursor));
     index_at(&kv->index, &cursor)->word ^= KEY_INDEX_DELETED;
     assert_string_equal(scrub_all(kv), "the index does not match the records");

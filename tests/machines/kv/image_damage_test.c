@@ -114,9 +114,8 @@ static void check_empty_receiver(struct member *sender)
     member_free(receiver);
 }
 
-static void a_value_stays_damaged_at_the_receiver_until_it_is_mended(void **state)
+static void a_value_stays_damaged_at_the_receiver_until_it_is_mended(void **)
 {
-    (void)state;
     for_each_damaged_sender(check_empty_receiver);
 }
 
@@ -131,9 +130,8 @@ static void check_receiver_with_a_copy(struct member *sender)
     member_free(receiver);
 }
 
-static void a_receiver_keeps_its_own_whole_copy(void **state)
+static void a_receiver_keeps_its_own_whole_copy(void **)
 {
-    (void)state;
     for_each_damaged_sender(check_receiver_with_a_copy);
 }
 
@@ -159,9 +157,8 @@ static void check_receiver_with_commands(struct member *sender)
     expect_whole_state(member_new(2, LIMITS), sender, 0);
 }
 
-static void a_receiver_takes_the_value_from_a_command_that_it_has_not_applied(void **state)
+static void a_receiver_takes_the_value_from_a_command_that_it_has_not_applied(void **)
 {
-    (void)state;
     for_each_damaged_sender(check_receiver_with_commands);
 }
 
@@ -179,7 +176,7 @@ static void check_last_command(const struct command *command)
     member_free(sender);
 }
 
-static void the_value_may_be_in_either_branch_of_a_nested_txn(void **state)
+static void the_value_may_be_in_either_branch_of_a_nested_txn(void **)
 {
     static const uint8_t value[200] = {7};
     struct command put = {.op = COMMAND_PUT,
@@ -187,15 +184,13 @@ static void the_value_may_be_in_either_branch_of_a_nested_txn(void **state)
     struct command inner = {.op = COMMAND_TXN, .u.txn = {.success = &put, .success_count = 1}};
     struct command_compare fails = {.key = text("a"), .number = 5};
 
-    (void)state;
     check_last_command(&(struct command){
         .op = COMMAND_TXN,
         .u.txn = {.compares = &fails, .compare_count = 1, .failure = &inner, .failure_count = 1}});
 }
 
-static void a_value_that_a_put_has_kept_comes_from_the_old_store(void **state)
+static void a_value_that_a_put_has_kept_comes_from_the_old_store(void **)
 {
-    (void)state;
     check_last_command(&(struct command){.op = COMMAND_PUT,
                                          .u.put = {.key = text("key0001"), .ignore_value = true}});
 }
@@ -207,9 +202,8 @@ static void check_receiver_without_files(struct member *sender)
     assert_int_equal(pass_state(sender, image_loader_new(NULL), &kv), SNAPSHOT_DAMAGED);
 }
 
-static void a_receiver_that_cannot_mark_the_value_refuses_the_image(void **state)
+static void a_receiver_that_cannot_mark_the_value_refuses_the_image(void **)
 {
-    (void)state;
     for_each_damaged_sender(check_receiver_without_files);
 }
 

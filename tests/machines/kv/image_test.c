@@ -150,22 +150,20 @@ static void grant(struct kv *kv, int64_t id)
 
 /* ---- edge cases ---- */
 
-static void an_empty_store(void **state)
+static void an_empty_store(void **)
 {
     struct kv *kv = not_null(kv_new(NULL));
 
-    (void)state;
     assert_true(check_copy(kv) < 1024);
     grant(kv, 7);
     (void)check_copy(kv);
     kv_free(kv);
 }
 
-static void nothing_but_tombstones(void **state)
+static void nothing_but_tombstones(void **)
 {
     struct kv *kv = not_null(kv_new(NULL));
 
-    (void)state;
     for (uint64_t i = 0; i < 500; i++)
         put_number(kv, i, 10);
     assert_int_equal(delete_range(kv, "0", "g").deleted, 500);
@@ -182,11 +180,10 @@ static void nothing_but_tombstones(void **state)
 
 /* One key has more revisions than fit into a leaf of the image, and has other keys on both
  * sides. */
-static void one_key_with_a_long_history(void **state)
+static void one_key_with_a_long_history(void **)
 {
     struct kv *kv = not_null(kv_new(NULL));
 
-    (void)state;
     (void)put(kv, "a", "1");
     (void)put(kv, "c", "1");
     for (int i = 0; i < 20000; i++) {
@@ -206,11 +203,10 @@ static void one_key_with_a_long_history(void **state)
     kv_free(kv);
 }
 
-static void values_larger_than_a_slab(void **state)
+static void values_larger_than_a_slab(void **)
 {
     struct kv *kv = not_null(kv_new(NULL));
 
-    (void)state;
     for (uint64_t i = 0; i < 6; i++) {
         put_number(kv, i, ((size_t)1 << 20) - 100 + 50 * (size_t)i);
         put_number(kv, 100 + i, 5);
@@ -222,13 +218,12 @@ static void values_larger_than_a_slab(void **state)
     kv_free(kv);
 }
 
-static void keys_of_all_kinds(void **state)
+static void keys_of_all_kinds(void **)
 {
     struct kv *kv = not_null(kv_new(NULL));
     uint8_t key[600];
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 5);
     for (int i = 0; i < 256; i++) {
         key[0] = (uint8_t)i;
@@ -251,12 +246,11 @@ static void keys_of_all_kinds(void **state)
 
 /* The image is only as large as what the compaction has left, although the store has not freed
  * the rest yet. */
-static void it_has_nothing_that_compaction_gave_up(void **state)
+static void it_has_nothing_that_compaction_gave_up(void **)
 {
     struct kv *kv = not_null(kv_new(NULL));
     size_t before, after;
 
-    (void)state;
     for (uint64_t round = 0; round < 10; round++)
         for (uint64_t i = 0; i < 5000; i++)
             put_number(kv, i, 200);
@@ -287,12 +281,11 @@ static unsigned slices_of_image(const struct kv *kv)
 }
 
 /* The search for compacted records visits every key, so only an unfinished compaction needs it. */
-static void a_finished_compaction_does_not_slow_it_down(void **state)
+static void a_finished_compaction_does_not_slow_it_down(void **)
 {
     struct kv *kv = not_null(kv_new(NULL));
     unsigned usual;
 
-    (void)state;
     for (uint64_t i = 0; i < 20000; i++)
         put_number(kv, i, 1);
     usual = slices_of_image(kv);
@@ -324,7 +317,7 @@ static struct kv *large_store(void)
     return kv;
 }
 
-static void it_is_of_one_moment_whatever_happens_meanwhile(void **state)
+static void it_is_of_one_moment_whatever_happens_meanwhile(void **)
 {
     struct kv *kv = large_store(), *copy;
     struct bytes expected = write_snapshot(kv), bytes = {0};
@@ -332,7 +325,6 @@ static void it_is_of_one_moment_whatever_happens_meanwhile(void **state)
     struct command revoke = {.op = COMMAND_LEASE_REVOKE};
     uint64_t slices = 0;
 
-    (void)state;
     for (; !image_writer_is_done(writer); slices++) {
         read_some(writer, &bytes);
         for (uint64_t i = 0; i < 500; i++)
@@ -357,13 +349,12 @@ static void it_is_of_one_moment_whatever_happens_meanwhile(void **state)
 
 /* The deletion's tombstones are written after the image has begun, and must still be in the
  * image. */
-static void it_begins_amid_a_large_deletion(void **state)
+static void it_begins_amid_a_large_deletion(void **)
 {
     struct kv *kv = kv_new(NULL), *twin = kv_new(NULL), *copy;
     struct image_writer *writer;
     struct bytes bytes = {0}, expected;
 
-    (void)state;
     for (uint64_t i = 0; i < 20000; i++) {
         put_number(kv, i, 20);
         put_number(twin, i, 20);
@@ -409,13 +400,12 @@ static void assert_same_counts(const struct kv *a, const struct kv *b)
 }
 
 /* The same commands, on the store and on its copy, have the same results; compactions too. */
-static void the_copy_lives_on_like_the_original(void **state)
+static void the_copy_lives_on_like_the_original(void **)
 {
     struct kv *kv = large_store(), *copy;
     struct bytes bytes = write_image(kv);
     struct prng prng;
 
-    (void)state;
     prng_init(&prng, 9);
     copy = load_with(&bytes, NULL);
     free(bytes.data);
@@ -467,7 +457,7 @@ static void the_copy_lives_on_like_the_original(void **state)
 
 /* The disk is as slow as possible: a job of the slab files runs only when the loader waits for
  * it. */
-static void memory_is_bounded_if_the_disk_is_slow(void **state)
+static void memory_is_bounded_if_the_disk_is_slow(void **)
 {
     const struct slab_limits limits = {
         .held = 2 << 20, .most = 13 << 20, .file = 2 << 20, .block = 4096};
@@ -477,7 +467,6 @@ static void memory_is_bounded_if_the_disk_is_slow(void **state)
     struct bytes bytes, expected;
     struct kv_stats stats;
 
-    (void)state;
     for (uint64_t i = 0; i < 40; i++)
         put_number(kv, i, (size_t)1000 << 10);
     bytes = write_image(kv);
@@ -519,13 +508,12 @@ static void expect_flip(struct bytes bytes, size_t at, enum snapshot_error error
     bytes.data[at] ^= 1;
 }
 
-static void damage_is_called_by_name_and_place(void **state)
+static void damage_is_called_by_name_and_place(void **)
 {
     struct kv *kv = not_null(kv_new(NULL));
     struct bytes bytes;
     size_t slab = IMAGE_HEADER_BYTES + IMAGE_CHUNK_HEAD_BYTES + SNAPSHOT_UNIT, records, end;
 
-    (void)state;
     (void)put(kv, "a", "1");
     (void)put(kv, "b", "2");
     bytes = write_image(kv);
@@ -578,13 +566,12 @@ static void sum_again(struct bytes bytes)
     }
 }
 
-static void contradictions_are_found_though_the_checksums_are_right(void **state)
+static void contradictions_are_found_though_the_checksums_are_right(void **)
 {
     struct kv *kv = not_null(kv_new(NULL));
     uint8_t *contents;
     struct bytes bytes;
 
-    (void)state;
     (void)put(kv, "a", "1"); /* its record is six bytes: the flags, 02, 01 'a', 02, 01 '1' */
     (void)put(kv, "b", "2");
     bytes = write_image(kv);

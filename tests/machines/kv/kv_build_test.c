@@ -164,12 +164,11 @@ static int64_t first_leased(const struct story *story)
     return (int64_t)at + 2;
 }
 
-static void the_bulk_acts_as_single_changes_do(void **state)
+static void the_bulk_acts_as_single_changes_do(void **)
 {
     static struct story story;
     unsigned refused_in_bulk = 0, whole_in_bulk = 0, continued = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct kv *single, *bulk;
         struct prng prng;
@@ -277,12 +276,11 @@ static enum outcome outcome_with_index(struct kv *kv, const struct story *story)
     return has_obsolete_change(story) ? HAS_OBSOLETE : SKIPPED;
 }
 
-static void the_index_is_skipped_only_if_it_would_change_nothing(void **state)
+static void the_index_is_skipped_only_if_it_would_change_nothing(void **)
 {
     static struct story story;
     unsigned counts[OUTCOMES] = {0};
 
-    (void)state;
     for (uint64_t seed = 1; seed <= 2 * SEEDS; seed++) {
         int64_t leases = LEASES - (seed % 3 == 0);
         size_t bytes_max = seed % 4 == 0 ? (size_t)seed : 1u << 20, count;

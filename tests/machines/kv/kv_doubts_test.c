@@ -287,11 +287,10 @@ static void assert_copies_load(struct story *story)
     }
 }
 
-static void each_key_is_as_before_or_named(void **state)
+static void each_key_is_as_before_or_named(void **)
 {
     static struct story story;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= 2000; seed++) {
         bool is_one_byte = seed % 2 == 0, has_copy = false;
         uint64_t lost;
@@ -334,7 +333,7 @@ static void each_key_is_as_before_or_named(void **state)
     }
 }
 
-static void a_put_that_lacks_its_lease_after_a_gap_is_named(void **state)
+static void a_put_that_lacks_its_lease_after_a_gap_is_named(void **)
 {
     static struct story story;
     struct kv_doubts doubts = {.name = note_doubt, .context = &story};
@@ -343,7 +342,6 @@ static void a_put_that_lacks_its_lease_after_a_gap_is_named(void **state)
     struct kv_result result;
     uint8_t data[64];
 
-    (void)state;
     command_encode(&put, data, command_size(&put));
     kv_doubts_apply(&doubts, kv, data, command_size(&put), &result);
     assert_false(story.is_named[0]);
@@ -356,7 +354,7 @@ static void a_put_that_lacks_its_lease_after_a_gap_is_named(void **state)
 
 /* The gap had the revocation of the lease, so the put has failed originally. A loss of records
  * hides no revocation. */
-static void a_put_that_finds_its_lease_after_a_gap_is_named(void **state)
+static void a_put_that_finds_its_lease_after_a_gap_is_named(void **)
 {
     static struct story story;
     struct kv_doubts doubts = {.name = note_doubt, .context = &story};
@@ -365,7 +363,6 @@ static void a_put_that_finds_its_lease_after_a_gap_is_named(void **state)
     struct kv_result result;
     uint8_t data[64];
 
-    (void)state;
     (void)apply(kv, &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {1, 60}});
     command_encode(&put, data, command_size(&put));
     kv_doubts_note_loss(&doubts, kv);
@@ -379,13 +376,12 @@ static void a_put_that_finds_its_lease_after_a_gap_is_named(void **state)
 }
 
 /* The gap had a renewal that made the expiry void. Without it, the expiry deletes the key. */
-static void the_keys_of_a_lease_that_expires_after_a_gap_are_named(void **state)
+static void the_keys_of_a_lease_that_expires_after_a_gap_are_named(void **)
 {
     static struct story story;
     struct kv_doubts doubts = {.name = note_doubt, .context = &story};
     struct kv *kv = kv_new(NULL);
 
-    (void)state;
     for (unsigned key = 0; key < 2; key++) {
         struct command expiry = {.op = COMMAND_LEASE_EXPIRE, .u.lease_expire = {1, key + 1}};
         struct kv_result result;
@@ -406,7 +402,7 @@ static void the_keys_of_a_lease_that_expires_after_a_gap_are_named(void **state)
 }
 
 /* The gap gave alice the right to revoke the lease. Without that right, its two keys survive. */
-static void the_keys_of_a_lease_whose_revocation_fails_after_a_gap_are_named(void **state)
+static void the_keys_of_a_lease_whose_revocation_fails_after_a_gap_are_named(void **)
 {
     static struct story story;
     struct kv_doubts doubts = {.name = note_doubt, .context = &story};
@@ -416,7 +412,6 @@ static void the_keys_of_a_lease_whose_revocation_fails_after_a_gap_are_named(voi
     struct kv_result result;
     uint8_t data[64];
 
-    (void)state;
     for (unsigned key = 0; key < 3; key++)
         OK(as_server(kv, (struct command){.op = COMMAND_PUT,
                                           .u.put = {.key = key_at(key), .lease = key < 2}}));
@@ -435,7 +430,7 @@ static void the_keys_of_a_lease_whose_revocation_fails_after_a_gap_are_named(voi
 
 /* alice may use a lease only if she may write all its keys. A lost key of the lease may have
  * refused her commands. */
-static void the_keys_of_a_lease_that_a_lost_key_has_protected_are_named(void **state)
+static void the_keys_of_a_lease_that_a_lost_key_has_protected_are_named(void **)
 {
     static struct story story;
     struct kv_doubts doubts = {.name = note_doubt, .context = &story};
@@ -445,7 +440,6 @@ static void the_keys_of_a_lease_that_a_lost_key_has_protected_are_named(void **s
     struct kv_result result;
     uint8_t data[64];
 
-    (void)state;
     OK(grant(kv, "staff", AUTH_WRITE, "a", "c"));
     OK(as_server(kv, (struct command){.op = COMMAND_PUT, .u.put = {.key = key_at(0), .lease = 1}}));
     kv_doubts_note_loss(&doubts, kv);
@@ -462,13 +456,12 @@ static void the_keys_of_a_lease_that_a_lost_key_has_protected_are_named(void **s
 }
 
 /* The entry of the second key points to the third key's record, which reads well. */
-static void a_damaged_offset_does_not_pass_one_key_off_as_another(void **state)
+static void a_damaged_offset_does_not_pass_one_key_off_as_another(void **)
 {
     static struct story story;
     const struct disk_names *names;
     uint8_t *entry;
 
-    (void)state;
     story.whole = kv_new(NULL);
     story.kv = kv_new(&(struct kv_options){.folder = slab_bed_start(&story.bed, LIMITS)});
     for (unsigned key = 0; key < KEYS; key++) {
@@ -491,12 +484,11 @@ static void a_damaged_offset_does_not_pass_one_key_off_as_another(void **state)
 
 /* The lost record is the deletion of a revoked lease's key, so the key and its lease come back. The
  * journal has a put that had failed for lack of that lease. */
-static void a_put_whose_lease_a_loss_has_revived_is_named(void **state)
+static void a_put_whose_lease_a_loss_has_revived_is_named(void **)
 {
     static struct story story;
     struct command leased = {.op = COMMAND_PUT, .u.put = {.key = text("leased"), .lease = 1}};
 
-    (void)state;
     story.kv = kv_new(&(struct kv_options){.folder = slab_bed_start(&story.bed, LIMITS)});
     OK(apply(story.kv, &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {1, 60}})
            .error);
@@ -517,12 +509,11 @@ static void a_put_whose_lease_a_loss_has_revived_is_named(void **state)
 }
 
 /* The lease that comes back counts as granted at that moment. Only an expiry from then on ends it. */
-static void a_revived_lease_outlives_an_earlier_expiry(void **state)
+static void a_revived_lease_outlives_an_earlier_expiry(void **)
 {
     static struct story story;
     struct command leased = {.op = COMMAND_PUT, .u.put = {.key = text("leased"), .lease = 1}};
 
-    (void)state;
     story.kv = kv_new(&(struct kv_options){.folder = slab_bed_start(&story.bed, LIMITS)});
     OK(as_server(story.kv, (struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {1, 60}}));
     OK(as_server(story.kv, leased));
@@ -542,7 +533,7 @@ static void a_revived_lease_outlives_an_earlier_expiry(void **state)
 }
 
 /* A gap may have shifted the compacted revision, and so decide whether such a txn fails. */
-static void a_put_beside_a_read_of_the_past_is_named_only_after_a_gap(void **state)
+static void a_put_beside_a_read_of_the_past_is_named_only_after_a_gap(void **)
 {
     static struct story story;
     struct kv_doubts doubts = {.name = note_doubt, .context = &story};
@@ -553,7 +544,6 @@ static void a_put_beside_a_read_of_the_past_is_named_only_after_a_gap(void **sta
     struct kv_result result;
     uint8_t data[128];
 
-    (void)state;
     command_encode(&txn, data, command_size(&txn));
     kv_doubts_apply(&doubts, kv, data, command_size(&txn), &result);
     assert_false(story.is_named[0]);

@@ -166,20 +166,19 @@ static unsigned damage_each_byte(struct member *member, struct byte_buffer *save
     return most;
 }
 
-static void a_damaged_list_loses_no_key_and_names_the_one_that_returns(void **state)
+static void a_damaged_list_loses_no_key_and_names_the_one_that_returns(void **)
 {
     struct member *member = member_with_a_dead_put();
     struct report report;
     struct record record;
 
-    (void)state;
     assert_int_equal(damage_each_byte(member, &member->durable, false), 1);
     assert_int_equal(salvage(member, (struct kv_bytes){NULL, 0}, false, &report), 1);
     assert_true(report.is_named[3] && !find(member->plain, 3, &record));
     end(member);
 }
 
-static void a_damaged_file_without_its_list_loses_only_what_is_reported(void **state)
+static void a_damaged_file_without_its_list_loses_only_what_is_reported(void **)
 {
     struct member *member = member_with_a_dead_put();
     const struct disk_names *names = disk_flush(member->bed.disk);
@@ -187,7 +186,6 @@ static void a_damaged_file_without_its_list_loses_only_what_is_reported(void **s
     uint64_t flips = 0, cheap_flips = 0;
     struct report report;
 
-    (void)state;
     for (unsigned i = 0; i < names->count; i++) {
         struct disk_file *file = names->names[i].file;
 
@@ -201,13 +199,12 @@ static void a_damaged_file_without_its_list_loses_only_what_is_reported(void **s
     end(member);
 }
 
-static void a_file_whose_only_value_is_damaged_loses_its_key(void **state)
+static void a_file_whose_only_value_is_damaged_loses_its_key(void **)
 {
     struct member *member = member_new(1, LIMITS);
     struct report report;
     struct kv_bytes list;
 
-    (void)state;
     put_number(member, 0, SLAB_NEAR_VALUE_BYTES_MAX + 1, 0);
     checkpoint(member);
     cut_power(member);
@@ -273,19 +270,17 @@ static void damage_image(struct member *member)
     end(member);
 }
 
-static void a_damaged_image_loses_only_what_is_reported(void **state)
+static void a_damaged_image_loses_only_what_is_reported(void **)
 {
-    (void)state;
     damage_image(member_without_files(false));
     damage_image(member_without_files(true));
 }
 
-static void a_damaged_snapshot_loses_only_what_is_reported(void **state)
+static void a_damaged_snapshot_loses_only_what_is_reported(void **)
 {
     struct member *member = member_without_files(false);
     struct report report;
 
-    (void)state;
     save_snapshot(member->plain, &member->durable);
     assert_int_not_equal(damage_each_byte(member, &member->durable, true), 0);
     (void)salvage(member, (struct kv_bytes){member->durable.data, member->durable.size - 1}, true,
@@ -294,13 +289,12 @@ static void a_damaged_snapshot_loses_only_what_is_reported(void **state)
     end(member);
 }
 
-static void a_damaged_record_is_reported_between_its_neighbours(void **state)
+static void a_damaged_record_is_reported_between_its_neighbours(void **)
 {
     struct member *member = member_new(1, LIMITS);
     struct report report;
     uint8_t *table;
 
-    (void)state;
     for (unsigned i = 0; i < KEYS; i++)
         put_number(member, i, 5, 0);
     checkpoint(member);
@@ -321,14 +315,13 @@ static void a_damaged_record_is_reported_between_its_neighbours(void **state)
 }
 
 /* A client stores another store's slab file as a value. More slabs follow in the same file. */
-static void a_table_inside_a_value_gives_no_records(void **state)
+static void a_table_inside_a_value_gives_no_records(void **)
 {
     struct member *other = member_new(2, LIMITS), *member;
     struct slab_limits limits = LIMITS;
     struct kv_bytes value;
     struct report report;
 
-    (void)state;
     limits.file = 1 << 20;
     member = member_new(1, limits);
     put_number(other, 1, 5, 0);

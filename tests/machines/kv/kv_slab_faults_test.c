@@ -37,9 +37,8 @@ static int read_again(void *context, uint64_t number, const uint8_t *bytes, size
     return 0;
 }
 
-static void keep_event(void *context, const struct slab_event *event)
+static void keep_event(void *, const struct slab_event *event)
 {
-    (void)context;
     unread.event = *event;
 }
 
@@ -51,12 +50,11 @@ static struct slab_file *use_failing_reads(struct member *member)
     return slab_folder_next(&member->bed.folder, NULL);
 }
 
-static void a_read_that_fails_once_is_repeated_wherever_it_is(void **state)
+static void a_read_that_fails_once_is_repeated_wherever_it_is(void **)
 {
     struct member *member = member_with_a_file();
     const struct slab_file *file = use_failing_reads(member);
 
-    (void)state;
     for (uint64_t at = 0; at + sizeof(unread.lost) <= file->size; at += 3) {
         for (int is_scrubbed = 0; is_scrubbed <= 1; is_scrubbed++) {
             fail_to_read(file->mapped + at, 0);
@@ -71,9 +69,8 @@ static void a_read_that_fails_once_is_repeated_wherever_it_is(void **state)
     member_free(member);
 }
 
-static void a_read_error_keeps_its_errno_and_ends_with_its_cause(void **state)
+static void a_read_error_keeps_its_errno_and_ends_with_its_cause(void **)
 {
-    (void)state;
     for (int is_rotten = 0; is_rotten <= 1; is_rotten++) {
         struct member *member = member_with_a_file();
         const struct slab_file *file = use_failing_reads(member);
@@ -109,11 +106,10 @@ static void fail_with_outcome(const uint8_t *bytes, int outcome)
         memset(unread.lost, 0, sizeof(unread.lost));
 }
 
-static void each_check_tells_a_read_error_from_damage(void **state)
+static void each_check_tells_a_read_error_from_damage(void **)
 {
     static const int outcomes[] = {0, EIO, SLAB_BAD_SOURCE};
 
-    (void)state;
     for (size_t i = 0; i < sizeof(outcomes) / sizeof(outcomes[0]); i++) {
         struct member *member = member_with_a_file();
         const struct slab_file *file = use_failing_reads(member);
@@ -140,12 +136,11 @@ static void fail_at_loss(void *context, const struct kv_loss *loss)
     fail();
 }
 
-static void what_the_disk_cannot_read_is_not_given_up(void **state)
+static void what_the_disk_cannot_read_is_not_given_up(void **)
 {
     struct member *member = member_with_a_file();
     const struct slab_file *file;
 
-    (void)state;
     cut_power(member);
     only_file(member)->cache[SLAB_FILE_HEADER_BYTES + 3] ^= 1;
     start(member);
@@ -170,13 +165,12 @@ static int create_and_rot(void *context, uint64_t number, uint64_t size, bool fr
     return create_plainly(context, number, size, frees_space, ret_file);
 }
 
-static void a_rewrite_checks_what_it_copies(void **state)
+static void a_rewrite_checks_what_it_copies(void **)
 {
     struct member *member = member_with_a_file();
     struct slab_file *file = use_failing_reads(member);
     uint8_t *last = (uint8_t *)(uintptr_t)file->mapped + file->size - 1;
 
-    (void)state;
     create_plainly = member->bed.slabs.disk.create;
     member->bed.slabs.disk.create = create_and_rot;
     byte_to_rot = last;
@@ -197,14 +191,13 @@ static void a_rewrite_checks_what_it_copies(void **state)
 /* A page that cannot be read turns into zeros. If that happens while an image is written, the
  * image must fail. Otherwise its checksums would be computed over the zeros, and the peer would
  * accept them. */
-static void an_image_fails_if_a_page_has_turned_into_zeros_meanwhile(void **state)
+static void an_image_fails_if_a_page_has_turned_into_zeros_meanwhile(void **)
 {
     struct member *member = member_with_a_file();
     struct image_writer *writer = image_writer_new(member->kv);
     uint8_t data[4096];
     size_t size;
 
-    (void)state;
     member->bed.folder.damaged_reads++;
     assert_true(kv_is_unreadable(member->kv));
     while (image_writer_read(writer, data, sizeof(data), &size))
@@ -216,14 +209,13 @@ static void an_image_fails_if_a_page_has_turned_into_zeros_meanwhile(void **stat
 
 /* ---- a disk that is nearly full ---- */
 
-static void a_tight_disk_frees_small_values_with_the_room_that_it_has(void **state)
+static void a_tight_disk_frees_small_values_with_the_room_that_it_has(void **)
 {
     struct member *member = member_new(
         1, (struct slab_limits){.held = 1 << 20, .file = 1 << 20, .slack = 1 << 16, .block = 64});
     struct slab_folder *folder = &member->bed.folder;
     uint64_t before;
 
-    (void)state;
     for (unsigned i = 0; i < 800; i++) {
         put_number(member, i, 100, 0);
         if (i % 200 == 199)
@@ -255,12 +247,11 @@ static void a_tight_disk_frees_small_values_with_the_room_that_it_has(void **sta
     member_free(member);
 }
 
-static void a_list_is_wanted_until_one_that_began_later_is_durable(void **state)
+static void a_list_is_wanted_until_one_that_began_later_is_durable(void **)
 {
     struct member *member = member_with_a_file();
     struct slab_folder *folder = &member->bed.folder;
 
-    (void)state;
     assert_false(slab_folder_wants_list(folder));
     folder->wants_list = true;
     for (int attempt = 0; attempt < 2; attempt++) {
@@ -277,12 +268,11 @@ static void a_list_is_wanted_until_one_that_began_later_is_durable(void **state)
 }
 
 /* The member writes nothing after its start, as on a disk that such files have filled. */
-static void a_start_deletes_the_files_that_no_checkpoint_names(void **state)
+static void a_start_deletes_the_files_that_no_checkpoint_names(void **)
 {
     struct member *member = member_with_a_file();
     uint64_t before = folder_bytes(member);
 
-    (void)state;
     put_number(member, 9, 200, 0);
     for (; !member->is_saved; rest(member))
         save_some(member);

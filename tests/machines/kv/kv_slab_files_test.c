@@ -63,11 +63,10 @@ static void step(struct member *member)
     }
 }
 
-static void no_answer_depends_on_files_or_power_cuts(void **state)
+static void no_answer_depends_on_files_or_power_cuts(void **)
 {
     uint64_t punched = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= 40; seed++) {
         struct slab_limits limits = LIMITS;
         struct member *member;
@@ -93,9 +92,8 @@ static void no_answer_depends_on_files_or_power_cuts(void **state)
 
 /* ---- new numbers for slabs ---- */
 
-static bool count_change(void *context, const struct kv_change *change)
+static bool count_change(void *context, const struct kv_change *)
 {
-    (void)change;
     ++*(unsigned *)context;
     return true;
 }
@@ -119,9 +117,8 @@ static void assert_same_past(struct member *member)
 }
 
 /* Slabs are tiny here, so they get new numbers while jobs run, and while the scrub reads them. */
-static void no_answer_depends_on_the_numbers_of_slabs(void **state)
+static void no_answer_depends_on_the_numbers_of_slabs(void **)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 12; seed++) {
         struct slab_limits limits = LIMITS;
         struct member *member;
@@ -199,11 +196,10 @@ static void assert_same_index(struct member *member)
     }
 }
 
-static void a_start_sorts_any_keys(void **state)
+static void a_start_sorts_any_keys(void **)
 {
     struct member *member = member_new(1, LIMITS);
 
-    (void)state;
     for (int64_t id = 1; id <= 2; id++)
         apply_both(member, &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, 60}});
     for (unsigned round = 0; round < 5; round++) {
@@ -223,13 +219,12 @@ static void a_start_sorts_any_keys(void **state)
 /* ---- costs ---- */
 
 /* No holes are punched into files here, so only rewrites free space. */
-static void random_updates_are_written_little_more_than_once(void **state)
+static void random_updates_are_written_little_more_than_once(void **)
 {
     struct member *member = member_new(1, LIMITS);
     int64_t before = 2;
     uint64_t written = 0;
 
-    (void)state;
     member->bed.slabs.lacks_holes = true;
     for (unsigned i = 0; i < 3600; i++) {
         put_number(member, i < 300 ? i : prng_below(&member->prng, 300), 4000, 0);
@@ -295,14 +290,13 @@ static uint32_t most_chores(unsigned puts)
     return most;
 }
 
-static void more_holes_are_made_at_a_time_only_while_the_folder_grows(void **state)
+static void more_holes_are_made_at_a_time_only_while_the_folder_grows(void **)
 {
-    (void)state;
     assert_int_equal(most_chores(0), 1);
     assert_in_range(most_chores(40), 4, SLAB_CHORES_MAX);
 }
 
-static void a_flush_rests_less_as_the_memory_fills(void **state)
+static void a_flush_rests_less_as_the_memory_fills(void **)
 {
     struct member *member = member_new(
         1, (struct slab_limits){.held = 4 << 20, .file = 1 << 20, .block = 64});
@@ -310,7 +304,6 @@ static void a_flush_rests_less_as_the_memory_fills(void **state)
     uint32_t rests = SLAB_RESTS_MAX;
     unsigned falls = 0;
 
-    (void)state;
     for (unsigned i = 0; rests > 0; i++) {
         put_number(member, i, 4000, 0);
         if (store->flush == NULL)
@@ -331,9 +324,8 @@ static bool is_always_cold(void *context)
     return context != NULL;
 }
 
-static void note_advice(void *context, const uint8_t *bytes, size_t size)
+static void note_advice(void *, const uint8_t *bytes, size_t size)
 {
-    (void)context;
     advised = (struct kv_bytes){bytes, size};
 }
 
@@ -352,7 +344,7 @@ static bool check_no_advice(void *context, const struct kv_change *change)
     return true;
 }
 
-static void a_cold_get_reads_little_more_than_its_value(void **state)
+static void a_cold_get_reads_little_more_than_its_value(void **)
 {
     struct member *member = member_new(
         1, (struct slab_limits){.held = 1 << 20, .file = 1 << 20, .block = 64});
@@ -360,7 +352,6 @@ static void a_cold_get_reads_little_more_than_its_value(void **state)
     unsigned seen = 0;
     char key[24];
 
-    (void)state;
     for (unsigned i = 0; i < 100; i++)
         put_number(member, i, 4000, 0);
     checkpoint(member);
@@ -386,15 +377,13 @@ static void a_cold_get_reads_little_more_than_its_value(void **state)
 
 static uint64_t disk_reads, disk_reads_per_look;
 
-static uint64_t count_disk_reads(void *context)
+static uint64_t count_disk_reads(void *)
 {
-    (void)context;
     return disk_reads += disk_reads_per_look;
 }
 
-static void count_pair(void *context, const struct kv_pair *pair)
+static void count_pair(void *context, const struct kv_pair *)
 {
-    (void)pair;
     ++*(unsigned *)context;
 }
 
@@ -444,11 +433,10 @@ static struct slice_counts slices_for_1000_keys(bool is_cold)
     return slices;
 }
 
-static void long_work_has_short_slices_while_it_reads_the_disk(void **state)
+static void long_work_has_short_slices_while_it_reads_the_disk(void **)
 {
     struct slice_counts warm = slices_for_1000_keys(false), cold = slices_for_1000_keys(true);
 
-    (void)state;
     assert_true(warm.list <= 2 && warm.hash <= 2 && warm.deletion <= 2 && warm.compaction <= 10);
     assert_in_range(cold.list, 50, 70);
     assert_in_range(cold.hash, 50, 70);
@@ -456,12 +444,11 @@ static void long_work_has_short_slices_while_it_reads_the_disk(void **state)
     assert_in_range(cold.compaction, 50, 140);
 }
 
-static void slabs_stay_within_their_bound_and_in_memory_on_a_full_disk(void **state)
+static void slabs_stay_within_their_bound_and_in_memory_on_a_full_disk(void **)
 {
     struct member *member = member_new(1,
                                        (struct slab_limits){1 << 20, 2 << 20, 1 << 20, 0, 0, 64});
 
-    (void)state;
     disk_faults(member->bed.disk)->full = true;
     for (unsigned i = 0; i < 1000; i++)
         put_number(member, i, 4000, 0);
@@ -480,11 +467,10 @@ static void slabs_stay_within_their_bound_and_in_memory_on_a_full_disk(void **st
     member_free(member);
 }
 
-static void a_failed_list_is_not_repeated_before_its_file_is_written(void **state)
+static void a_failed_list_is_not_repeated_before_its_file_is_written(void **)
 {
     struct member *member = member_new(1, LIMITS);
 
-    (void)state;
     for (unsigned i = 0; i < 100; i++)
         put_number(member, i, 4000, 0);
     assert_false(kv_files_lag(member->kv));
@@ -529,12 +515,11 @@ static enum kv_mend_result mend(struct kv *kv, const struct kv *sender)
     return result;
 }
 
-static void each_flipped_bit_is_harmless_or_found_and_mended(void **state)
+static void each_flipped_bit_is_harmless_or_found_and_mended(void **)
 {
     struct member *member = member_with_a_file();
     uint64_t size = only_file(member)->size, values = 0, tables = 0;
 
-    (void)state;
     member_free(member);
     for (uint64_t at = 0; at < size; at++) {
         struct kv_damage damage;
@@ -561,7 +546,7 @@ static void each_flipped_bit_is_harmless_or_found_and_mended(void **state)
     assert_true(tables > 200);
 }
 
-static void a_command_waits_for_a_damaged_value_and_a_copy_fails(void **state)
+static void a_command_waits_for_a_damaged_value_and_a_copy_fails(void **)
 {
     struct member *member = member_with_a_file();
     struct command keep = {.op = COMMAND_PUT,
@@ -572,7 +557,6 @@ static void a_command_waits_for_a_damaged_value_and_a_copy_fails(void **state)
     uint8_t data[4096];
     size_t size;
 
-    (void)state;
     cut_power(member);
     file = only_file(member);
     file->cache[file->size - 1] ^= 1;
@@ -595,7 +579,7 @@ static void a_command_waits_for_a_damaged_value_and_a_copy_fails(void **state)
     member_free(member);
 }
 
-static void a_damaged_value_is_compared_by_its_sum_and_forgotten_with_its_record(void **state)
+static void a_damaged_value_is_compared_by_its_sum_and_forgotten_with_its_record(void **)
 {
     struct member *member = member_with_a_file();
     uint8_t value[130];
@@ -604,7 +588,6 @@ static void a_damaged_value_is_compared_by_its_sum_and_forgotten_with_its_record
     struct command txn = {.op = COMMAND_TXN, .u.txn = {.compares = &compare, .compare_count = 1}};
     struct kv_damage damage;
 
-    (void)state;
     cut_power(member);
     only_file(member)->cache[only_file(member)->size - 1] ^= 1;
     start(member);
@@ -628,13 +611,12 @@ static void a_damaged_value_is_compared_by_its_sum_and_forgotten_with_its_record
 }
 
 /* The record's sum decides a comparison for equality, but not one for order. */
-static void a_comparison_for_equality_meets_damage_only_if_the_caller_counts_it(void **state)
+static void a_comparison_for_equality_meets_damage_only_if_the_caller_counts_it(void **)
 {
     struct member *member = member_with_a_file();
     struct command_compare compare = {.target = COMPARE_VALUE, .key = text("key0000")};
     struct command txn = {.op = COMMAND_TXN, .u.txn = {.compares = &compare, .compare_count = 1}};
 
-    (void)state;
     cut_power(member);
     only_file(member)->cache[only_file(member)->size - 1] ^= 1;
     start(member);
@@ -646,13 +628,12 @@ static void a_comparison_for_equality_meets_damage_only_if_the_caller_counts_it(
     member_free(member);
 }
 
-static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void **state)
+static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void **)
 {
     struct member *member = member_with_a_file(), *peer = member_with_a_file();
     struct fs *fs = disk_fs(member->bed.disk);
     char path[FS_PATH_MAX];
 
-    (void)state;
     sim_slabs_path(&member->bed.slabs, slab_folder_next(&member->bed.folder, NULL)->number, path);
     cut_power(member);
     assert_int_equal(fs->ops->unlink(fs, path), 0);
@@ -668,12 +649,11 @@ static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void *
 
 /* Repairing a slab moves its records to new positions. The sorted batches from which the index
  * is being built would still have the old positions. */
-static void no_slab_is_mended_while_the_index_is_built(void **state)
+static void no_slab_is_mended_while_the_index_is_built(void **)
 {
     struct member *member = member_new(1, LIMITS);
     struct disk_file *file;
 
-    (void)state;
     for (unsigned i = 0; i < 400; i++)
         put_number(member, i * 7 % 300, 5, 0);
     store_seal(&member->kv->store);
@@ -699,7 +679,7 @@ static void no_slab_is_mended_while_the_index_is_built(void **state)
 
 /* The checksums of the chunks are recomputed, so that the loader has to check the entries
  * themselves. */
-static void a_list_of_any_bytes_is_refused_or_loaded(void **state)
+static void a_list_of_any_bytes_is_refused_or_loaded(void **)
 {
     struct member *member = member_with_a_file();
     uint8_t *data = member->durable.data;
@@ -708,7 +688,6 @@ static void a_list_of_any_bytes_is_refused_or_loaded(void **state)
     unsigned refused = 0;
     struct kv *kv;
 
-    (void)state;
     for (size_t bit = 0; bit < 8 * size; bit++) {
         uint64_t sum = image_get_u64(data + IMAGE_HEADER_BYTES + IMAGE_CHUNK_SUMMED);
 

@@ -133,9 +133,8 @@ static struct bytes save(struct ordered_log *log, struct prng *prng, uint64_t ru
     return bytes;
 }
 
-static void test_a_loaded_log_goes_on_as_the_saved_one(void **state)
+static void test_a_loaded_log_goes_on_as_the_saved_one(void **)
 {
-    (void)state;
     for (uint64_t run = 1; run <= 40; run++) {
         struct ordered_log *log = ordered_log_new(), *loaded, *reference = ordered_log_new();
         struct prng prng;
@@ -167,7 +166,7 @@ static void test_a_loaded_log_goes_on_as_the_saved_one(void **state)
     }
 }
 
-static void test_damaged_bytes_are_refused(void **state)
+static void test_damaged_bytes_are_refused(void **)
 {
     struct ordered_log *log = ordered_log_new();
     struct prng prng;
@@ -175,7 +174,6 @@ static void test_damaged_bytes_are_refused(void **state)
     uint64_t next = 0;
     int error;
 
-    (void)state;
     prng_init(&prng, 1);
     for (; next < 3000; next++) {
         apply(log, 5, next);
@@ -224,11 +222,10 @@ static void limit(struct ordered_log *log, uint64_t items, uint64_t bytes)
     assert_int_equal(ordered_log_apply(log, data, log_limits_encode(&limits, data)).error, 0);
 }
 
-static void test_limits_drop_the_oldest_and_ids_stay(void **state)
+static void test_limits_drop_the_oldest_and_ids_stay(void **)
 {
     struct ordered_log *log = ordered_log_new();
 
-    (void)state;
     limit(log, 3, 0);
     for (uint64_t i = 1; i <= 10; i++)
         assert_int_equal(enter(log, i, "text"), i);
@@ -245,7 +242,7 @@ static void test_limits_drop_the_oldest_and_ids_stay(void **state)
 
 /* The log gets more items than it remembers request ids. Its memory stays bounded, and so does
  * its state. */
-static void test_memory_is_freed(void **state)
+static void test_memory_is_freed(void **)
 {
     struct ordered_log *log = ordered_log_new(), *loaded;
     struct ordered_log_stats early, late;
@@ -254,7 +251,6 @@ static void test_memory_is_freed(void **state)
     uint64_t next = 1;
     int error;
 
-    (void)state;
     limit(log, 1000, 0);
     for (; next <= DECREE_LOG_WINDOW + 100000; next++)
         enter(log, next, "text");
@@ -287,7 +283,7 @@ static const char *scrub_all(struct ordered_log *log)
     return slice.rot;
 }
 
-static void test_a_scrub_finds_rot_and_nothing_else(void **state)
+static void test_a_scrub_finds_rot_and_nothing_else(void **)
 {
     static uint8_t data[1 << 20];
     struct ordered_log *log = ordered_log_new();
@@ -296,7 +292,6 @@ static void test_a_scrub_finds_rot_and_nothing_else(void **state)
     uint32_t size;
     int result;
 
-    (void)state;
     for (uint64_t i = 0; i < 5000; i++) {
         (void)apply(log, 3, i);
         ordered_log_sweep(log, UINT64_MAX);

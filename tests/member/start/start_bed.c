@@ -9,9 +9,8 @@ char sentence[SENTENCE_BYTES];
 
 /* ---- the port ---- */
 
-bool ask(void *context, struct start_peers *peers, unsigned attempt)
+bool ask(void *, struct start_peers *peers, unsigned attempt)
 {
-    (void)context;
     if (attempt > 0)
         return false;
     peers->error = bed.heard.error;
@@ -30,7 +29,7 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     return NULL;
 }
 
-static int open_engine(void *context)
+static int open_engine(void *)
 {
     static const decree_node_id alone = 1;
     struct roster_contact contact = {.name = "n1"};
@@ -42,13 +41,11 @@ static int open_engine(void *context)
                                    .members = bed.settings.can_change ? &members : NULL,
                                    .machine = {.apply = apply}};
 
-    (void)context;
     return engine_open(&bed.engine, &config);
 }
 
-static int salvage(void *context, const struct decree_record *record)
+static int salvage(void *, const struct decree_record *record)
 {
-    (void)context;
     return engine_salvage(bed.engine, record);
 }
 
@@ -60,9 +57,8 @@ static int load(void *context, const uint8_t *data, size_t size, uint64_t bytes)
     return bed.can_load ? 0 : DECREE_VERSION;
 }
 
-static int restore(void *context, const struct decree_record *record)
+static int restore(void *, const struct decree_record *record)
 {
-    (void)context;
     return engine_restore(bed.engine, record);
 }
 
@@ -79,9 +75,8 @@ void list_members(const char *list)
     bed.settings.quorums = roster_quorum_sizes((struct roster_quorums){0, 0}, bed.cluster.count);
 }
 
-int set_up(void **state)
+int set_up(void **)
 {
-    (void)state;
     memset(&bed, 0, sizeof(bed));
     assert_int_equal(disk_new(&bed.disk, 1), 0);
     bed.ops = *disk_fs(bed.disk)->ops;
@@ -107,9 +102,8 @@ void stop(void)
     bed.journal = NULL;
 }
 
-int tear_down(void **state)
+int tear_down(void **)
 {
-    (void)state;
     stop();
     disk_journal_close(bed.rival);
     disk_free(bed.disk);

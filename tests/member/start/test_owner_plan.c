@@ -25,9 +25,8 @@ static struct folder_members members_of(const char *list, const char *name)
 
 /* Sets up member b of three, which starts on an empty folder. Each source of members uses
  * different port numbers, so the ports in a plan show which source it has used. */
-static int begin(void **state)
+static int begin(void **)
 {
-    (void)state;
     flags = (struct owner_flags){.given_name = "b",
                                  .name = "b",
                                  .name_for_dns = "b",
@@ -46,9 +45,8 @@ static void expect(uint32_t count, uint16_t own_port, bool joins)
     assert_int_equal(plan.join, joins);
 }
 
-static void test_a_new_folder_goes_by_the_flags(void **state)
+static void test_a_new_folder_goes_by_the_flags(void **)
 {
-    (void)state;
     expect(3, 12, false);
     flags.joins = flags.list_is_exact = true;
     expect(3, 12, true);
@@ -59,9 +57,8 @@ static void test_a_new_folder_goes_by_the_flags(void **state)
     assert_int_equal(owner_plan_make(&plan, &flags, &folder), OWNER_IS_REPLICA);
 }
 
-static void test_a_folder_with_members_joins_them_and_needs_no_list(void **state)
+static void test_a_folder_with_members_joins_them_and_needs_no_list(void **)
 {
-    (void)state;
     folder.known = members_of("a=h:21,b=h:22", "b");
     folder.known.have_identity = true;
     expect(3, 12, true);
@@ -75,9 +72,8 @@ static void test_a_folder_with_members_joins_them_and_needs_no_list(void **state
 /* A member's own settings must match its folder, as long as the cluster's members have never
  * changed. This is the only check that exposes a wrong folder if the member joins, because its
  * flags are not compared with the folder then. */
-static void test_own_options_must_fit_until_the_members_change(void **state)
+static void test_own_options_must_fit_until_the_members_change(void **)
 {
-    (void)state;
     folder.known = members_of("a=h:21,b=h:22", "b");
     folder.known.have_identity = flags.has_own_founder_flags = true;
     expect(3, 12, false);
@@ -86,9 +82,8 @@ static void test_own_options_must_fit_until_the_members_change(void **state)
     assert_true(plan.prefers_advertised);
 }
 
-static void test_a_new_name_is_public_and_that_of_another_member_is_not(void **state)
+static void test_a_new_name_is_public_and_that_of_another_member_is_not(void **)
 {
-    (void)state;
     folder.known = members_of("x=h:21,y=h:22", "y");
     folder.known.have_identity = true;
     expect(2, 22, true);
@@ -101,9 +96,8 @@ static void test_a_new_name_is_public_and_that_of_another_member_is_not(void **s
     assert_string_equal(plan.cluster.members[1].name, "x");
 }
 
-static void test_a_restore_counts_as_the_first_start(void **state)
+static void test_a_restore_counts_as_the_first_start(void **)
 {
-    (void)state;
     folder.founders = members_of("a=h:31,b=h:32", "b");
     expect(2, 32, false);
     assert_true(plan.has_founders_token);
@@ -114,9 +108,8 @@ static void test_a_restore_counts_as_the_first_start(void **state)
     assert_false(plan.has_founders_token);
 }
 
-static void test_a_restore_without_members_serves_alone(void **state)
+static void test_a_restore_without_members_serves_alone(void **)
 {
-    (void)state;
     folder.awaits_members = flags.joins = flags.list_is_exact = true;
     expect(1, 12, false);
     assert_true(plan.serves_alone && !plan.join_exactly);
@@ -129,9 +122,8 @@ static void test_a_restore_without_members_serves_alone(void **state)
     assert_int_equal(owner_plan_make(&plan, &flags, &folder), OWNER_LACKS_ADDRESS);
 }
 
-static void test_only_a_folder_without_data_asks_the_dns(void **state)
+static void test_only_a_folder_without_data_asks_the_dns(void **)
 {
-    (void)state;
     flags.asks_dns = true;
     assert_int_equal(owner_plan_make(&plan, &flags, &folder), OWNER_IS_IN_DNS);
     flags.list_excludes_dns = true;
@@ -144,9 +136,8 @@ static void test_only_a_folder_without_data_asks_the_dns(void **state)
     expect(2, 22, true);
 }
 
-static void test_no_flag_counts_for_the_folder_of_an_etcd(void **state)
+static void test_no_flag_counts_for_the_folder_of_an_etcd(void **)
 {
-    (void)state;
     folder.is_inherited = folder.awaits_inheritance = flags.joins = flags.is_replica = true;
     expect(1, 99, true);
     folder.awaits_inheritance = false;

@@ -108,7 +108,7 @@ static void begin(uint32_t count, uint32_t self, bool is_restored)
     asker = (struct replica_round){.replicas = &replicas, .self = self, .is_restored = is_restored};
 }
 
-static void a_round_decides(void **state)
+static void a_round_decides(void **)
 {
     static const struct {
         uint32_t count, self;
@@ -142,7 +142,6 @@ static void a_round_decides(void **state)
         {5, 4, "m.me.", "0v1v2v4j", "", "", REPLICA_JOIN, false},
     };
 
-    (void)state;
     for (size_t i = 0; i < COUNT(cases); i++) {
         begin(cases[i].count, cases[i].self, cases[i].is_restored);
         if (play(cases[i].answers, cases[i].members, cases[i].older) != cases[i].step ||
@@ -151,11 +150,10 @@ static void a_round_decides(void **state)
     }
 }
 
-static void only_unanimous_answers_found(void **state)
+static void only_unanimous_answers_found(void **)
 {
     static const char letters[] = "e.mxf?";
 
-    (void)state;
     for (uint32_t self = 0; self < 4; self++) {
         for (uint32_t all = 0; all < 6 * 6 * 6 * 6; all++) {
             char answers[] = {letters[all % 6], letters[all / 6 % 6], letters[all / 36 % 6],
@@ -168,9 +166,8 @@ static void only_unanimous_answers_found(void **state)
     }
 }
 
-static void members_of_an_earlier_round_must_answer_too(void **state)
+static void members_of_an_earlier_round_must_answer_too(void **)
 {
-    (void)state;
     begin(3, 0, false);
     assert_int_equal(play(".em", "0v1v2v8v9v", ""), REPLICA_WAIT);
     assert_int_equal(play(".ee", "", ""), REPLICA_WAIT);
@@ -178,9 +175,8 @@ static void members_of_an_earlier_round_must_answer_too(void **state)
     assert_int_equal(play(".ee.....ee", "", ""), REPLICA_FOUND);
 }
 
-static void a_request_founds_only_while_it_lasts(void **state)
+static void a_request_founds_only_while_it_lasts(void **)
 {
-    (void)state;
     begin(3, 0, false);
     asker.needs_request = true;
     replica_round_hear_query(&asker, "founder", 7);
@@ -203,9 +199,8 @@ static void a_request_founds_only_while_it_lasts(void **state)
     assert_int_equal(play(".ee", "", ""), REPLICA_FOUND);
 }
 
-static void a_waiting_store_remembers_how_far_another_has_grown(void **state)
+static void a_waiting_store_remembers_how_far_another_has_grown(void **)
 {
-    (void)state;
     begin(3, 0, true);
     assert_int_equal(replica_round_awaited(&asker), 0);
     asker.awaited = 2;
@@ -216,9 +211,8 @@ static void a_waiting_store_remembers_how_far_another_has_grown(void **state)
     assert_int_equal(replica_round_awaited(&asker), 7);
 }
 
-static void a_requester_ends_when_a_cluster_exists(void **state)
+static void a_requester_ends_when_a_cluster_exists(void **)
 {
-    (void)state;
     begin(3, 0, false);
     asker.is_requester = true;
     assert_int_equal(play("eee", "", ""), REPLICA_WAIT);
@@ -232,9 +226,8 @@ static void a_requester_ends_when_a_cluster_exists(void **state)
     assert_int_equal(replica_round_decide(&asker, reason), REPLICA_WAIT);
 }
 
-static void a_requester_looks_before_it_requests(void **state)
+static void a_requester_looks_before_it_requests(void **)
 {
-    (void)state;
     begin(3, 0, false);
     asker.is_requester = asker.only_looks = true;
     assert_int_equal(play("eee", "", ""), REPLICA_ALL_EMPTY);
@@ -243,7 +236,7 @@ static void a_requester_looks_before_it_requests(void **state)
 }
 
 /* The asker is replica 0. The others answer with the identity 7. */
-static void a_replica_with_data_starts_beside_no_other_store(void **state)
+static void a_replica_with_data_starts_beside_no_other_store(void **)
 {
     static const struct {
         const char *own, *answers, *reason; /* without a reason, it starts */
@@ -267,7 +260,6 @@ static void a_replica_with_data_starts_beside_no_other_store(void **state)
     };
     static struct roster own;
 
-    (void)state;
     for (size_t i = 0; i < COUNT(cases); i++) {
         bool starts;
 
@@ -287,11 +279,10 @@ static void a_replica_with_data_starts_beside_no_other_store(void **state)
 }
 
 /* The asker is replica 1 of the store 9. Replica 3 always has another store. */
-static void a_majority_does_not_start_beside_another_store_of_the_first_replica(void **state)
+static void a_majority_does_not_start_beside_another_store_of_the_first_replica(void **)
 {
     static struct roster own;
 
-    (void)state;
     begin(4, 1, false);
     own = *make_roster("0v1v2v", 9);
     own.identity = 9;
@@ -331,11 +322,10 @@ static bool starts_alone(const struct roster *own, uint64_t started_store)
     return !replica_round_is_due(&asker) || play(".....", "", "") == REPLICA_JOIN;
 }
 
-static void a_recovered_store_waits_only_for_its_first_start(void **state)
+static void a_recovered_store_waits_only_for_its_first_start(void **)
 {
     static struct roster own;
 
-    (void)state;
     use_count(1);
     own = *make_roster("0v", 9);
     own.former = 5;
@@ -362,7 +352,7 @@ static void a_recovered_store_waits_only_for_its_first_start(void **state)
     assert_int_equal(replica_round_decide(&asker, reason), REPLICA_WAIT);
 }
 
-static void the_leader_plans(void **state)
+static void the_leader_plans(void **)
 {
     static const struct {
         const char *members;
@@ -381,7 +371,6 @@ static void the_leader_plans(void **state)
         {"0v1v2r2s", 0x16, 0, 0},
     };
 
-    (void)state;
     use_count(1);
     for (size_t i = 0; i < COUNT(cases); i++) {
         change = (struct roster_change){.count = 0};
@@ -404,11 +393,10 @@ static bool apply(void)
 }
 
 /* The answer "no data" may arrive after another leader has admitted the replica. */
-static void a_late_change_spares_the_successor(void **state)
+static void a_late_change_spares_the_successor(void **)
 {
     static const char *const rosters[] = {"0v1v2v", "0v1v", "0v1v2r2s"};
 
-    (void)state;
     use_count(3);
     for (size_t i = 0; i < COUNT(rosters); i++) {
         assert_true(replica_plan_change(&replicas, 2, make_roster(rosters[i], 9), 0x6, &change));
@@ -418,7 +406,7 @@ static void a_late_change_spares_the_successor(void **state)
     }
 }
 
-static void patterns_and_queries(void **state)
+static void patterns_and_queries(void **)
 {
     static const char *const wrong[] = {"",
                                         "db-{n}",
@@ -431,7 +419,6 @@ static void patterns_and_queries(void **state)
     static const char *const queries[] = {"", "replica=", "replica=10", "replica=09", "replica=9&"};
     uint32_t number;
 
-    (void)state;
     for (size_t i = 0; i < COUNT(wrong); i++)
         assert_int_equal(replicas_parse(&replicas, wrong[i], 3, reason), DECREE_INVALID);
     assert_int_equal(replicas_parse(&replicas, "n{n}=[::1]:700{n}", 11, reason), DECREE_INVALID);

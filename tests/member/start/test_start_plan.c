@@ -20,9 +20,8 @@ static struct start_facts facts;
 static struct start_plan plan;
 static char error_text[SENTENCE_BYTES];
 
-static int three_founders(void **state)
+static int three_founders(void **)
 {
-    (void)state;
     roster_init(&roster, 3, (struct roster_quorums){0, 0});
     assert_int_equal(cluster_spec_parse(&cluster, FOUNDERS, false, error_text), 0);
     roster.wire_id = cluster_spec_id(&cluster, "decree", 2, 2);
@@ -82,9 +81,8 @@ static void expect_refusal(int error, int expected, const char *words)
     assert_non_null(strstr(error_text, words));
 }
 
-static void a_founder_starts_once(void **state)
+static void a_founder_starts_once(void **)
 {
-    (void)state;
     expect_refusal(decide(FOUNDERS, 3, false), DECREE_IDENTITY, "has already been bootstrapped");
     expect_refusal(decide(FOUNDERS, 3, true), DECREE_IDENTITY, "decree member replace n3");
     assert_int_equal(decide("n1=a:1,n3=a:3", 2, false),
@@ -98,9 +96,8 @@ static void a_founder_starts_once(void **state)
     expect_refusal(decide(FOUNDERS, 3, false), DECREE_IDENTITY, "permanently removed");
 }
 
-static void a_new_member_lists_all_members(void **state)
+static void a_new_member_lists_all_members(void **)
 {
-    (void)state;
     expect_refusal(decide(FOUNDERS ",n4=a:4", 4, true), DECREE_INVALID, "member count is unequal");
     add((struct roster_contact){"", "a", 4, "http://a:4,http://[::1]:5/"}, ROSTER_VOTER);
     assert_int_equal(decide(FOUNDERS ",n4=a:4", 4, true), ADDED);
@@ -114,9 +111,8 @@ static void a_new_member_lists_all_members(void **state)
     assert_int_equal(decide(FOUNDERS ",n4=a:4", 4, true), ADDED);
 }
 
-static void a_replacement_starts_with_the_old_settings(void **state)
+static void a_replacement_starts_with_the_old_settings(void **)
 {
-    (void)state;
     roster.members[1].flags |= ROSTER_LEAVING | ROSTER_REPLACED;
     add(roster.members[1].contact, ROSTER_JOINING);
     assert_int_equal(decide(FOUNDERS, 2, false), ADDED);
@@ -125,9 +121,8 @@ static void a_replacement_starts_with_the_old_settings(void **state)
     expect_refusal(decide(FOUNDERS, 2, false), DECREE_IDENTITY, "has already been bootstrapped");
 }
 
-static void settings_give_the_addresses_of_unchanged_founders(void **state)
+static void settings_give_the_addresses_of_unchanged_founders(void **)
 {
-    (void)state;
     assert_int_equal(cluster_spec_parse(&cluster, "n3=b:3,n2=b:2,n1=b:1", false, error_text), 0);
     roster.members[1].flags |= ROSTER_PINNED;
     add((struct roster_contact){"n3", "b", 3, ""}, ROSTER_JOINING);
@@ -136,11 +131,10 @@ static void settings_give_the_addresses_of_unchanged_founders(void **state)
         assert_null(start_override(&cluster, &roster, &roster.members[i]));
 }
 
-static void a_stored_standing_is_read_only_under_the_lock(void **state)
+static void a_stored_standing_is_read_only_under_the_lock(void **)
 {
     struct start_settings settings = settings_of(FOUNDERS, 2);
 
-    (void)state;
     facts = (struct start_facts){
         .identity = {.member_name = "n2", .member_id = 2},
         .standing = {.self = 2, .doubt = 5, .diverged = STANDING_FILES_WRONG, .roster = roster}};
@@ -155,12 +149,11 @@ static void a_stored_standing_is_read_only_under_the_lock(void **state)
 }
 
 /* A member of the old cluster may still run, and have a higher epoch than the recovered cluster. */
-static void a_recovered_cluster_counts_whichever_peer_answers_first(void **state)
+static void a_recovered_cluster_counts_whichever_peer_answers_first(void **)
 {
     static struct roster recovered;
     struct start_settings settings = settings_of(FOUNDERS, 2);
 
-    (void)state;
     roster.identity = 11;
     roster.epoch = 9;
     roster_copy(&recovered, &roster);

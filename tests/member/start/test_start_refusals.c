@@ -269,9 +269,8 @@ static int identity_missing(void)
     return start();
 }
 
-static int lack_memory(void *context)
+static int lack_memory(void *)
 {
-    (void)context;
     return DECREE_NOMEM;
 }
 
@@ -681,11 +680,10 @@ static void each_case_is_refused_as_the_page_says(void **state)
     assert_int_equal(missing, 0);
 }
 
-static void each_kind_has_a_case(void **state)
+static void each_kind_has_a_case(void **)
 {
     bool has_case[REFUSAL_KINDS] = {false};
 
-    (void)state;
     for (size_t i = 0; i < ROW_COUNT; i++)
         has_case[ROWS[i].kind] = true;
     for (int kind = REFUSAL_NONE + 1; kind < REFUSAL_KINDS; kind++)
@@ -693,21 +691,19 @@ static void each_kind_has_a_case(void **state)
             fail_msg("line %d of REFUSAL_TABLE needs a case in ROWS", kind);
 }
 
-static void each_row_of_the_page_has_a_case(void **state)
+static void each_row_of_the_page_has_a_case(void **)
 {
     const char *end = strstr(page, OTHER_MESSAGES);
     size_t count = 0;
 
-    (void)state;
     assert_non_null(end);
     for (const char *at = page; (at = strstr(at + 1, "\n| ")) != NULL && at < end;)
         count += strncmp(at, "\n| message |", strlen("\n| message |")) != 0;
     assert_int_equal(count, ROW_COUNT);
 }
 
-static void a_remedy_has_the_words_of_its_program(void **state)
+static void a_remedy_has_the_words_of_its_program(void **)
 {
-    (void)state;
     assert_int_equal(emptied(), DECREE_IDENTITY);
     (void)start_refusal_write(refusal, REFUSAL_IN_LIBRARY, sentence);
     assert_non_null(strstr(
@@ -721,9 +717,8 @@ static void a_remedy_has_the_words_of_its_program(void **state)
     assert_non_null(strstr(sentence, "`decree_group_recover()`"));
 }
 
-static void data_are_printed_as_they_are(void **state)
+static void data_are_printed_as_they_are(void **)
 {
-    (void)state;
     refusal->folder = "/decree member add/{name}";
     (void)start_refuse(refusal, REFUSAL_CHANGED_MEANWHILE);
     (void)start_refusal_write(refusal, REFUSAL_IN_LIBRARY, sentence);
@@ -731,11 +726,10 @@ static void data_are_printed_as_they_are(void **state)
                         "another process has just changed /decree member add/{name}; try again");
 }
 
-static void long_data_are_cut(void **state)
+static void long_data_are_cut(void **)
 {
     static char path[4000];
 
-    (void)state;
     memset(path, 'p', sizeof(path) - 1);
     refusal->name = refusal->other = refusal->folder = refusal->detail = path;
     (void)start_refuse(refusal, REFUSAL_ETCD_WRITES_MISSING);
@@ -749,11 +743,10 @@ static void long_data_are_cut(void **state)
 /* A member with an unused folder on a failing disk must get an I/O error. It must not be told
  * that the folder belongs to another cluster, because after that exit status nobody would start
  * it again. */
-static void a_failing_disk_does_not_hide_that_a_folder_is_unused(void **state)
+static void a_failing_disk_does_not_hide_that_a_folder_is_unused(void **)
 {
     int (*list)(struct fs *, const char *, int (*)(void *, const char *), void *) = bed.ops.list;
 
-    (void)state;
     (void)run_founders();
     make_unused("decree-0000000000000007", 68);
     bed.settings.join = true;
@@ -777,9 +770,8 @@ static void cut_before_a_record_of_registers(void)
     write_checkpoint("", 2);
 }
 
-static void a_cut_journal_without_records_of_the_log_is_refused(void **state)
+static void a_cut_journal_without_records_of_the_log_is_refused(void **)
 {
-    (void)state;
     bed.settings.can_change = false;
     cut_before_a_record_of_registers();
     assert_int_equal(start(), DECREE_CORRUPT);
@@ -787,9 +779,8 @@ static void a_cut_journal_without_records_of_the_log_is_refused(void **state)
     assert_non_null(strstr(bed.run.failure.text, "records that the checkpoint needs are missing"));
 }
 
-static void with_peers_such_a_journal_is_repaired(void **state)
+static void with_peers_such_a_journal_is_repaired(void **)
 {
-    (void)state;
     cut_before_a_record_of_registers();
     start_well();
     assert_int_not_equal(bed.run.plan.standing.doubt, 0);

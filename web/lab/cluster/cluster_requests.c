@@ -39,13 +39,12 @@ static uint64_t request_number(const struct cluster_request *request)
     return CLUSTER_FIRST_REQUEST + (uint64_t)(request - request->cluster->requests);
 }
 
-static void request_on_log_answer(void *argument, int error, decree_slot slot, void *result)
+static void request_on_log_answer(void *argument, int error, decree_slot slot, void *)
 {
     const struct cluster_request *request = argument;
     const struct sim_node *node = &request->cluster->run.cluster.nodes[request->action.node];
     struct lab_answer answer = {.slot = slot};
 
-    (void)result;
     if (error != 0)
         answer = (struct lab_answer){.error = "lost"};
     else if (request->action.verb == LAB_PROPOSE)

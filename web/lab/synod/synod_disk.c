@@ -8,13 +8,12 @@ static void disk_begin_sync(struct synod_node *node);
 /* Completes a sync. The checker gets each synced record, not only the last one. A synod confirms
  * its vote to the proposer even if a later record has replaced that vote, so the vote must be
  * counted. */
-static void disk_on_synced(void *context, uint64_t sync_number, void *memory)
+static void disk_on_synced(void *context, uint64_t sync_number, void *)
 {
     struct synod_node *node = context;
     struct synod_disk *disk = &node->disk;
     struct lab *lab = node->cluster->lab;
 
-    (void)memory;
     if (sync_number != disk->sync_number)
         return;
     assert(disk->syncing_bytes > 0 && disk->syncing_bytes <= disk->unsynced.size);

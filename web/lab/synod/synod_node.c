@@ -96,12 +96,10 @@ static void node_fire_timers(struct synod_node *node)
         node_notify(node, (struct decree_synod_event){.type = DECREE_SYNOD_WAKE});
 }
 
-static void node_on_timer(void *context, uint64_t number, void *memory)
+static void node_on_timer(void *context, uint64_t, void *)
 {
     struct synod_node *node = context;
 
-    (void)number;
-    (void)memory;
     if (node->process == LAB_UP)
         node_fire_timers(node);
 }

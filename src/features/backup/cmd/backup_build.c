@@ -61,10 +61,7 @@ static int extras_give(void *opened, enum extras_stream stream, uint8_t *data, s
     return *given > 0 || (size == 0 && kept->size > 0) ? EXTRAS_MORE : 0;
 }
 
-static void extras_close(void *opened)
-{
-    (void)opened;
-}
+static void extras_close(void *) {}
 
 /* Writes the snapshot's bytes to the target. Errors: NOMEM, IO. For IO, the target has already
  * written the error text. */

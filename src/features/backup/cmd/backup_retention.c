@@ -18,9 +18,8 @@
 /* The thread scans the folder again after this time at the latest. */
 #define LOOK_MS_MAX 10000
 
-static int64_t port_steady_ms(void *context)
+static int64_t port_steady_ms(void *)
 {
-    (void)context;
     return backup_steady_ms();
 }
 

@@ -5,7 +5,6 @@
 #ifndef DECREE_CMD_BACKUP_RETENTION_H
 #define DECREE_CMD_BACKUP_RETENTION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The thread runs until the process ends, and borrows the path. Returns false if it cannot start. */

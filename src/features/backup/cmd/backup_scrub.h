@@ -9,7 +9,6 @@
 #ifndef DECREE_CMD_BACKUP_SCRUB_H
 #define DECREE_CMD_BACKUP_SCRUB_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Starts the thread that checks the files in the folder `path` for damage. The thread runs until

@@ -252,12 +252,10 @@ static void backup_work(struct task *task)
 
 /* ---- once a second ---- */
 
-static void backup_on_read(void *argument, int error, decree_slot slot, void *result)
+static void backup_on_read(void *argument, int error, decree_slot, void *)
 {
     struct backup_stream *stream = argument;
 
-    (void)slot;
-    (void)result;
     stream->is_reading = false;
     if (stream->call == NULL) {
         free(stream);

@@ -148,10 +148,7 @@ static void port_finish_later(struct journal *port, decree_lsn first_lsn, uint64
     journal_finish_if_synced(journal);
 }
 
-static void port_close_nothing(struct journal *port)
-{
-    (void)port;
-}
+static void port_close_nothing(struct journal *) {}
 
 static void ignore_persisted(void *context, decree_lsn lsn)
 {

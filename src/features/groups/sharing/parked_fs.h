@@ -13,7 +13,6 @@
 #define DECREE_GROUPS_PARKED_FS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #include "fs.h"
 

@@ -49,9 +49,8 @@ static void executor_unlock(struct sharing *sharing)
     pool_unlock(&host_of(sharing)->pool);
 }
 
-static uint64_t executor_now_ns(struct sharing *sharing)
+static uint64_t executor_now_ns(struct sharing *)
 {
-    (void)sharing;
     return uv_hrtime();
 }
 
@@ -214,22 +213,20 @@ static void host_write_folds(struct groups_host *host, uint64_t now_ns)
 
 /* ---- the centre ---- */
 
-static uint64_t host_run_housekeeping(struct pool_task *task, uint64_t now_ns)
+static uint64_t host_run_housekeeping(struct pool_task *task, uint64_t)
 {
     struct groups_host *host = list_owner(task, struct groups_host, housekeeping);
 
-    (void)now_ns;
     return housekeeping_work(&host->sharing, &host->folders);
 }
 
 /* Returns free heap memory to the system. Groups free their buffers when they fall asleep. The C
  * library would not return that memory by itself, because it lies between blocks that are still
  * in use. */
-static uint64_t host_trim(struct pool_task *task, uint64_t now_ns)
+static uint64_t host_trim(struct pool_task *task, uint64_t)
 {
     struct thread_pool *pool = &list_owner(task, struct groups_host, trim)->pool;
 
-    (void)now_ns;
     pool_unlock(pool);
     os_trim_heap();
     pool_lock(pool);
@@ -354,9 +351,8 @@ static void centre_close(void *context)
 
 /* ---- opening ---- */
 
-static struct decree_value *give_no_roster(void *context)
+static struct decree_value *give_no_roster(void *)
 {
-    (void)context;
     return NULL;
 }
 

@@ -256,9 +256,8 @@ static uint64_t group_run_turn(struct pool_task *task, uint64_t now_ns)
     return due_ns;
 }
 
-static uint64_t group_run_disk(struct pool_task *task, uint64_t now_ns)
+static uint64_t group_run_disk(struct pool_task *task, uint64_t)
 {
-    (void)now_ns;
     return group_journal_work(&list_owner(task, struct hosted_group, listed.disk)->journal, 16);
 }
 

@@ -28,10 +28,8 @@ struct status_rows {
     struct judgement judgement;
 };
 
-static enum grpc_status status_call(void *context, struct client *client,
-                                    ProtobufCMessage **ret_message)
+static enum grpc_status status_call(void *, struct client *client, ProtobufCMessage **ret_message)
 {
-    (void)context;
     return client_status(client, (Etcdserverpb__StatusResponse **)ret_message);
 }
 

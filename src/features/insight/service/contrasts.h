@@ -6,8 +6,6 @@
 #ifndef DECREE_FEATURES_CONTRASTS_H
 #define DECREE_FEATURES_CONTRASTS_H
 
-#include <stdbool.h>
-
 #include "insight.pb-c.h"
 
 #define CONTRASTS_MAX 8u

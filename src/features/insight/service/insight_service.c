@@ -346,9 +346,8 @@ int insight_judge_call(struct grpc_call *call, const uint8_t *message, size_t si
 
 /* Completes a call of Probe, which has proposed a test command. Any result of that command proves
  * that it was decided. */
-static void insight_on_probed(struct grpc_call *call, int error, const struct kv_result *result)
+static void insight_on_probed(struct grpc_call *call, int error, const struct kv_result *)
 {
-    (void)result;
     insight_of(call_services(call))->monitor.probe_ms = 0;
     if (!kept_call_resume(call, error))
         return;

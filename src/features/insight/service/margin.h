@@ -7,7 +7,6 @@
 #ifndef DECREE_INSIGHT_MARGIN_H
 #define DECREE_INSIGHT_MARGIN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define MARGIN_MEMBERS_MAX 32u

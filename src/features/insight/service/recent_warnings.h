@@ -11,7 +11,6 @@
 #ifndef DECREE_FEATURES_RECENT_WARNINGS_H
 #define DECREE_FEATURES_RECENT_WARNINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define RECENT_WARNINGS_MAX 16u

@@ -9,7 +9,6 @@
 #ifndef DECREE_INSIGHT_TOP_K_H
 #define DECREE_INSIGHT_TOP_K_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

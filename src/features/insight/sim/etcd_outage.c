@@ -95,12 +95,11 @@ static void outage_begin(struct outage *outage)
     }
 }
 
-static void outage_on_diagnosis(void *context, enum grpc_status status, const char *text,
+static void outage_on_diagnosis(void *context, enum grpc_status status, const char *,
                                 const uint8_t *message, size_t size)
 {
     struct outage *outage = context;
 
-    (void)text;
     if (status == GRPC_OK)
         outage->diagnoses[outage->count++] = pb_read(
             &outage->heap, &decree__v1__diagnosis__descriptor, message, size);

@@ -124,9 +124,8 @@ static int refuse(const struct run *run, const char *text)
 
 /* ---- the checks ---- */
 
-static void print_finding(void *context, enum finding_kind kind, const char *text)
+static void print_finding(void *, enum finding_kind kind, const char *text)
 {
-    (void)context;
     migrate_print_line(stderr,
                        kind == FINDING_OBSTACLE  ? "obstacle: "
                        : kind == FINDING_WARNING ? "warning: "

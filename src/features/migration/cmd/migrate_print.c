@@ -3,7 +3,6 @@
 #include "migrate_print.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "message_json.h"

@@ -3,7 +3,6 @@
 #ifndef DECREE_CMD_MIGRATE_PRINT_H
 #define DECREE_CMD_MIGRATE_PRINT_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "migration.pb-c.h"

@@ -8,9 +8,8 @@
 
 static const struct fence_owner ANYBODY = {.is_anybody = true};
 
-static bool always(void *actor)
+static bool always(void *)
 {
-    (void)actor;
     return true;
 }
 

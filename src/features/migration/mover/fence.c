@@ -214,11 +214,10 @@ static void look_at_note(void *argument, const struct member_view *view)
     remote_free(note);
 }
 
-static void log_breach(void *argument, const struct member_view *view)
+static void log_breach(void *argument, const struct member_view *)
 {
     const struct mover *mover = argument;
 
-    (void)view;
     log_error(
         mover->logger, "migration_fence_broken",
         "lifts=%" PRIu64 " stray_revisions=%" PRId64 " hint=\"%s\"", mover->progress.fence_lifts,

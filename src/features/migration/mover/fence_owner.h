@@ -4,7 +4,6 @@
 #ifndef DECREE_MIGRATION_FENCE_OWNER_H
 #define DECREE_MIGRATION_FENCE_OWNER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define FENCE_IDENTITY_MASK ((UINT64_C(1) << 28) - 1)

@@ -141,11 +141,10 @@ static bool work_in_phase(struct mover *mover)
     return true;
 }
 
-static void log_trouble(void *argument, const struct member_view *view)
+static void log_trouble(void *argument, const struct member_view *)
 {
     const struct mover *mover = argument;
 
-    (void)view;
     log_warn(mover->logger, "migration_trouble", "attempt=%" PRIu64 " gives_up=%d reason=\"%s\"",
              mover->attempt, mover->verdict >= MOVER_DROPS_WISH, mover->trouble);
 }

@@ -10,7 +10,6 @@
 #ifndef DECREE_MIGRATION_PACE_H
 #define DECREE_MIGRATION_PACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define PACE_MS 500u /* the least time between two calls of pace_update() */

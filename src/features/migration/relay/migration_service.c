@@ -139,9 +139,8 @@ int migration_status_call(struct grpc_call *call, const uint8_t *message, size_t
     return 0;
 }
 
-static void on_ordered(struct grpc_call *call, const struct kv_result *outcome)
+static void on_ordered(struct grpc_call *call, const struct kv_result *)
 {
-    (void)outcome;
     reply_report(call);
 }
 

@@ -99,12 +99,10 @@ static void relayed_go_home(struct relayed_call *relayed)
 
 /* ---- the backend ---- */
 
-static void relayed_on_backend(void *argument, int error, decree_slot slot, void *result)
+static void relayed_on_backend(void *argument, int error, decree_slot, void *)
 {
     struct relayed_call *relayed = argument;
 
-    (void)slot;
-    (void)result;
     relayed->is_busy = false;
     relayed->is_confirmed = error == 0;
     if (relayed->call == NULL)

@@ -53,9 +53,8 @@ static const struct kv *get_kv(struct backend *base)
     return own(base)->kv;
 }
 
-static uint64_t get_term(struct backend *base)
+static uint64_t get_term(struct backend *)
 {
-    (void)base;
     return TERM;
 }
 
@@ -75,9 +74,8 @@ static const struct roster *get_roster(struct backend *base)
     return &own(base)->roster;
 }
 
-static struct engine_progress get_progress(struct backend *base, decree_node_id member)
+static struct engine_progress get_progress(struct backend *base, decree_node_id)
 {
-    (void)member;
     return (struct engine_progress){
         .heard = true, .caught_up = true, .applied = own(base)->applied};
 }

@@ -78,9 +78,8 @@ static void link_exchange(void *context, struct link_call *const *sent, size_t c
         move_call_etcd(world, calls[early], terms->token);
 }
 
-static size_t link_calls_max(void *context)
+static size_t link_calls_max(void *)
 {
-    (void)context;
     return LINK_CALLS_MAX;
 }
 
@@ -107,14 +106,13 @@ static bool link_connect(void *context, const Decree__V1__MigrationSource *sourc
     return true;
 }
 
-static void link_watch_open(void *context, struct kv_bytes bytes, const char *token)
+static void link_watch_open(void *context, struct kv_bytes bytes, const char *)
 {
     Etcdserverpb__WatchRequest *request = etcdserverpb__watch_request__unpack(NULL, bytes.size,
                                                                               bytes.data);
     struct move_actor *actor = context;
     struct move_world *world = actor->world;
 
-    (void)token;
     actor->watch_next = request->create_request->start_revision;
     actor->is_watch_compacted = actor->watch_next < kv_compacted(world->backend.kv);
     etcdserverpb__watch_request__free_unpacked(request, NULL);

@@ -58,9 +58,8 @@ struct etcd_link {
 
 /* ---- waiting ---- */
 
-static uint64_t link_now_ms(void *context)
+static uint64_t link_now_ms(void *)
 {
-    (void)context;
     return uv_hrtime() / 1000000;
 }
 
@@ -70,10 +69,7 @@ static void on_late(uv_timer_t *timer)
     uv_stop(timer->loop);
 }
 
-static void on_wakeup(uv_async_t *wakeup)
-{
-    (void)wakeup;
-}
+static void on_wakeup(uv_async_t *) {}
 
 /* Runs the loop until the flag is set, for at most `ms`. If flag is NULL, it waits for etcd_link_bring_news(). */
 static void link_wait(struct etcd_link *link, const bool *flag, uint64_t ms)

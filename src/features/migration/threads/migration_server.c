@@ -145,12 +145,11 @@ static uint64_t host_disk_bytes(void *context)
 
 /* Prepares the host, and gives the relay the functions through which it reaches etcd. These may be
  * used after migration_host_start(). All arguments are borrowed. */
-static void migration_host_init(void *front, void *process, const struct front_parts *parts,
+static void migration_host_init(void *front, void *, const struct front_parts *parts,
                                 struct etcd_options *etcd)
 {
     struct migration_host *host = front;
 
-    (void)process;
     host->options = (struct mover_thread_options){.loop = parts->loop,
                                                   .owner = &host->part,
                                                   .backend = etcd->backend,

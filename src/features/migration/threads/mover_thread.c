@@ -109,11 +109,10 @@ static void thread_free(struct mover_thread *thread)
 
 /* Passes the result of a read or command to the mover's thread. A thread that is stopping has
  * already got LOST from mover_thread_stop(). */
-static void on_backend_done(void *argument, int error, decree_slot slot, void *result)
+static void on_backend_done(void *argument, int error, decree_slot, void *result)
 {
     struct mover_thread *thread = argument;
 
-    (void)slot;
     thread->is_at_backend = false;
     if (thread->is_closed) {
         thread_free(thread);

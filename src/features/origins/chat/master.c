@@ -117,9 +117,8 @@ static void on_deadline(uv_timer_t *deadline)
     uv_stop(deadline->loop);
 }
 
-static void master_on_signal(uv_signal_t *handle, int number)
+static void master_on_signal(uv_signal_t *handle, int)
 {
-    (void)number;
     ((struct master *)handle->data)->interrupted = true;
 }
 
@@ -209,9 +208,8 @@ static void play_all(struct master *master, struct text_lines *script)
         master_conclude(master);
 }
 
-static bool all_gone(struct master *master, void *context)
+static bool all_gone(struct master *master, void *)
 {
-    (void)context;
     for (size_t i = 0; i < master->all_count; i++)
         if (master->all[i]->handles > 0)
             return false;
@@ -440,19 +438,17 @@ static void master_on_gone(void *context, struct child *child)
 
 /* ---- questions to wait for ---- */
 
-static bool has_settled(struct master *master, void *context)
+static bool has_settled(struct master *, void *context)
 {
     const struct child *child = context;
 
-    (void)master;
     return child->state != CHILD_STARTING;
 }
 
-static bool is_gone(struct master *master, void *context)
+static bool is_gone(struct master *, void *context)
 {
     const struct child *child = context;
 
-    (void)master;
     return child->state == CHILD_GONE;
 }
 

@@ -9,7 +9,6 @@
 #ifndef DECREE_CMD_MASTER_CHILD_H
 #define DECREE_CMD_MASTER_CHILD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <uv.h>

@@ -15,7 +15,6 @@
 #ifndef DECREE_CMD_MASTER_SCRIPT_H
 #define DECREE_CMD_MASTER_SCRIPT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "sentence.h"

@@ -299,29 +299,26 @@ static void on_opened(void *context, struct line_connection *connection)
     line_set_data(connection, session);
 }
 
-static void on_closed(void *context, struct line_connection *connection)
+static void on_closed(void *, struct line_connection *connection)
 {
     struct session *session = line_data(connection);
 
-    (void)context;
     if (session == NULL)
         return;
     session->connection = NULL;
     session_unref(session);
 }
 
-static void on_too_long(void *context, struct line_connection *connection)
+static void on_too_long(void *, struct line_connection *connection)
 {
-    (void)context;
     session_reply(line_data(connection), "error", "the line is too long");
 }
 
 /* Notes that the client sends no more lines. The connection stays open while answers are due. */
-static void on_ended(void *context, struct line_connection *connection)
+static void on_ended(void *, struct line_connection *connection)
 {
     struct session *session = line_data(connection);
 
-    (void)context;
     session->ended = true;
     if (session->references == 1)
         line_finish(connection);
@@ -459,11 +456,10 @@ static void message_free(struct message *message)
     free(message);
 }
 
-static void on_decided(void *argument, int error, decree_slot slot, void *result)
+static void on_decided(void *argument, int error, decree_slot, void *result)
 {
     struct message *message = argument;
 
-    (void)slot;
     assert(error != 0 || result != NULL);
     if (error == 0) /* An error means that the process is ending, so no ack is sent. */
         session_reply(message->session, "ack", "%s %llu", message->id,
@@ -617,12 +613,10 @@ static void ask_free(struct ask *ask)
     free(ask);
 }
 
-static void on_read(void *argument, int error, decree_slot slot, void *result)
+static void on_read(void *argument, int error, decree_slot, void *)
 {
     struct ask *ask = argument;
 
-    (void)slot;
-    (void)result;
     ask->reading = false;
     if (ask->answered)
         ask_free(ask); /* Nobody waits for the answer any more. */

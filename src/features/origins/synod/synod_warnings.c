@@ -102,12 +102,11 @@ static void handle_event(struct synod_warnings *warnings, const char *event, con
 }
 
 /* Handles a log line under a mutex, because the journal's thread logs too. */
-static void on_log_event(void *context, enum decree_log_level level, const char *event,
+static void on_log_event(void *context, enum decree_log_level, const char *event,
                          const char *details)
 {
     static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
-    (void)level;
     pthread_mutex_lock(&mutex);
     handle_event(context, event, details);
     pthread_mutex_unlock(&mutex);

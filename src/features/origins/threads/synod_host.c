@@ -242,10 +242,7 @@ static void do_what_is_due(struct synod_host *host)
 
 /* Does nothing. The timer's only purpose is to make the loop run a turn. If the timer has fired
  * too early, that turn sets it again. */
-static void synod_host_on_timer(void *context)
-{
-    (void)context;
-}
+static void synod_host_on_timer(void *) {}
 
 static void set_timer(struct synod_host *host)
 {

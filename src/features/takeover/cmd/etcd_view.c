@@ -119,9 +119,8 @@ static int add_described(struct replay *replay, uint64_t id, const json_t *addre
 
 /* ---- the database's bucket "members" ---- */
 
-static bool enters_members(void *context, struct kv_bytes bucket)
+static bool enters_members(void *, struct kv_bytes bucket)
 {
-    (void)context;
     return bucket.size == strlen("members") && memcmp(bucket.data, "members", bucket.size) == 0;
 }
 

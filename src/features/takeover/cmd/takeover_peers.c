@@ -410,9 +410,8 @@ static void on_claim(void *context, unsigned status, const uint8_t *body, size_t
     }
 }
 
-static void on_version(void *context, unsigned status, const uint8_t *body, size_t size)
+static void on_version(void *context, unsigned, const uint8_t *body, size_t size)
 {
-    (void)status;
     end_call(context, size > 0 && memmem(body, size, "etcdserver", strlen("etcdserver")) != NULL
                           ? "etcd still runs there; stop it, and start decree on its folder"
                           : "another program answers there");

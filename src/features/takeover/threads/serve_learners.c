@@ -14,12 +14,10 @@ static void on_learner_added(void *argument, int error, const struct roster_outc
         learners->next++;
 }
 
-static void learners_on_read(void *argument, int error, decree_slot slot, void *result)
+static void learners_on_read(void *argument, int error, decree_slot, void *)
 {
     struct serve_learners *learners = argument;
 
-    (void)slot;
-    (void)result;
     learners->is_asking = false;
     learners->has_read = error == 0;
 }

@@ -444,7 +444,7 @@ static int grpc_on_handle(struct grpc_call *call, const uint8_t *bytes, size_t s
     return 0;
 }
 
-static int grpc_on_get_value(struct grpc_call *call, const uint8_t *bytes, size_t size)
+static int grpc_on_get_value(struct grpc_call *call, const uint8_t *bytes, size_t)
 {
     const struct call_transport *transport = grpc_context(call);
     const struct value_source *source = transport->links.config.value;
@@ -452,7 +452,6 @@ static int grpc_on_get_value(struct grpc_call *call, const uint8_t *bytes, size_
     Decree__V1__ChosenValue chosen = DECREE__V1__CHOSEN_VALUE__INIT;
 
     (void)bytes; /* the request has no fields */
-    (void)size;
     if (source == NULL) {
         grpc_fail(call, GRPC_UNIMPLEMENTED, "this node does not run a synod");
     } else if (value == NULL) {

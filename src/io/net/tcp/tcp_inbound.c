@@ -369,18 +369,17 @@ static bool take_frame(struct inbound *inbound)
     return true;
 }
 
-static void on_inbound_alloc(uv_handle_t *handle, size_t suggested_size, uv_buf_t *ret_buffer)
+static void on_inbound_alloc(uv_handle_t *handle, size_t, uv_buf_t *ret_buffer)
 {
     struct inbound *inbound = handle->data;
     size_t size = 0;
     uint8_t *data = inbox_space(&inbound->inbox, &size);
 
-    (void)suggested_size;
     /* Without memory, libuv reports ENOBUFS to on_inbound_read(). */
     *ret_buffer = (uv_buf_t){.base = (char *)data, .len = data == NULL ? 0 : size};
 }
 
-static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer)
+static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *)
 {
     struct inbound *inbound = stream->data;
     struct peer_pair *pair = peer_links_find(&inbound->tcp->links, inbound->peer);
@@ -388,7 +387,6 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
      * receipt is sent back for the hello itself. */
     bool takes_receipts = inbound->takes_receipts;
 
-    (void)buffer;
     if (inbound->is_closing || count == 0)
         return;
     if (count < 0) {

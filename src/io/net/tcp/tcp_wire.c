@@ -151,24 +151,22 @@ static void take_answer(struct tcp_link *link)
     peer_link_ready(base);
 }
 
-static void on_answer_alloc(uv_handle_t *handle, size_t suggested_size, uv_buf_t *ret_buffer)
+static void on_answer_alloc(uv_handle_t *handle, size_t, uv_buf_t *ret_buffer)
 {
     struct tcp_link *link = handle->data;
     struct votes_buffer *received = &link->received;
     size_t room = link->base.state == PEER_LINK_UP ? VOTES_BUFFER_BYTES : HELLO_FRAME_BYTES;
 
-    (void)suggested_size;
     assert(received->size < room);
     *ret_buffer = uv_buf_init((char *)received->bytes + received->size,
                               (unsigned)(room - received->size));
 }
 
-static void on_answer_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer)
+static void on_answer_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *)
 {
     struct tcp_link *link = stream->data;
     bool is_up = link->base.state == PEER_LINK_UP;
 
-    (void)buffer;
     if (count == 0)
         return;
     if ((count == UV_EOF || count == UV_ECONNRESET) && !is_up &&

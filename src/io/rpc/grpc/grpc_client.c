@@ -63,13 +63,11 @@ static void grpc_client_fail_calls(struct grpc_client *client)
 
 static int client_call_on_header(nghttp2_session *session, const nghttp2_frame *frame,
                                  const uint8_t *name, size_t name_size, const uint8_t *value,
-                                 size_t value_size, uint8_t flags, void *user)
+                                 size_t value_size, uint8_t, void *)
 {
     struct grpc_client_call *call = nghttp2_session_get_stream_user_data(session,
                                                                          frame->hd.stream_id);
 
-    (void)flags;
-    (void)user;
     if (call != NULL)
         reply_header(&call->reply, name, name_size, value, value_size);
     return 0;
@@ -113,13 +111,11 @@ static void client_call_report_messages(nghttp2_session *session, struct grpc_cl
     reply_drop(&call->reply, at);
 }
 
-static int client_call_on_data(nghttp2_session *session, uint8_t flags, int32_t stream_id,
-                               const uint8_t *data, size_t size, void *user)
+static int client_call_on_data(nghttp2_session *session, uint8_t, int32_t stream_id,
+                               const uint8_t *data, size_t size, void *)
 {
     struct grpc_client_call *call = nghttp2_session_get_stream_user_data(session, stream_id);
 
-    (void)flags;
-    (void)user;
     if (call == NULL)
         return 0;
     if (call->piece_bytes_left > 0) {
@@ -136,11 +132,10 @@ static int client_call_on_data(nghttp2_session *session, uint8_t flags, int32_t 
     return 0;
 }
 
-static int client_call_on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *user)
+static int client_call_on_frame(nghttp2_session *, const nghttp2_frame *frame, void *user)
 {
     struct grpc_client *client = user;
 
-    (void)session;
     client->has_goaway |= frame->hd.type == NGHTTP2_GOAWAY;
     if (frame->hd.type == NGHTTP2_SETTINGS && !client->is_ready && !client->socket.has_ended) {
         client->is_ready = true;
@@ -205,14 +200,12 @@ static ssize_t client_call_read_stream(struct grpc_client_call *call, uint8_t *t
 }
 
 static ssize_t client_call_read_body(nghttp2_session *session, int32_t stream_id, uint8_t *target,
-                                     size_t room, uint32_t *ret_flags, nghttp2_data_source *source,
-                                     void *user)
+                                     size_t room, uint32_t *ret_flags, nghttp2_data_source *,
+                                     void *)
 {
     struct grpc_client_call *call = nghttp2_session_get_stream_user_data(session, stream_id);
     size_t size;
 
-    (void)source;
-    (void)user;
     if (call == NULL) /* the call was cancelled meanwhile */
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     call->has_left = true;

@@ -22,7 +22,6 @@
 #ifndef DECREE_RPC_GRPC_CLIENT_H
 #define DECREE_RPC_GRPC_CLIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,7 +15,6 @@
 #ifndef DECREE_RPC_REPLY_H
 #define DECREE_RPC_REPLY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

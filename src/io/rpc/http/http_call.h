@@ -16,7 +16,6 @@
 #ifndef DECREE_RPC_HTTP_CALL_H
 #define DECREE_RPC_HTTP_CALL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -21,7 +21,6 @@
 #ifndef DECREE_RPC_HTTP1_H
 #define DECREE_RPC_HTTP1_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

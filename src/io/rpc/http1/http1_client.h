@@ -12,7 +12,6 @@
 #ifndef DECREE_RPC_HTTP1_CLIENT_H
 #define DECREE_RPC_HTTP1_CLIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -34,9 +34,8 @@ static int parser_on_url(llhttp_t *parser, const char *bytes, size_t size)
 /* Pauses llhttp after the HTTP version, so that a CR can be inserted if the request line ends
  * with LF alone. llhttp has an option to accept such a line, but that option would also accept
  * CR alone. */
-static int parser_on_version(llhttp_t *parser)
+static int parser_on_version(llhttp_t *)
 {
-    (void)parser;
     return HPE_PAUSED;
 }
 

@@ -8,7 +8,6 @@
 #ifndef DECREE_RPC_HTTP1_READER_H
 #define DECREE_RPC_HTTP1_READER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

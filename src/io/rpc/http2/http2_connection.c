@@ -187,12 +187,10 @@ static void send_frames(struct http2_connection *connection)
 
 /* ---- reading ---- */
 
-static void http2_connection_on_allocate(uv_handle_t *handle, size_t suggested,
-                                         uv_buf_t *ret_buffer)
+static void http2_connection_on_allocate(uv_handle_t *handle, size_t, uv_buf_t *ret_buffer)
 {
     struct http2_connection *connection = http2_connection_of(handle);
 
-    (void)suggested;
     *ret_buffer = uv_buf_init((char *)connection->server->read_bytes,
                               (unsigned)http2_flow_read_bytes(connection));
 }

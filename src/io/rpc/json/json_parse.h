@@ -8,7 +8,6 @@
 #ifndef DECREE_RPC_JSON_PARSE_H
 #define DECREE_RPC_JSON_PARSE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

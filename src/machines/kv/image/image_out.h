@@ -4,8 +4,6 @@
 #ifndef DECREE_KV_IMAGE_OUT_H
 #define DECREE_KV_IMAGE_OUT_H
 
-#include <stdbool.h>
-
 #include "image_format.h"
 
 #define IMAGE_WORK_NS 200000u /* A call of image_writer_read() ends after this much work. */

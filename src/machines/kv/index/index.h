@@ -13,7 +13,6 @@
 #ifndef DECREE_KV_INDEX_H
 #define DECREE_KV_INDEX_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "allocator.h"

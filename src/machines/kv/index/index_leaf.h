@@ -18,7 +18,6 @@
 #ifndef DECREE_KV_INDEX_LEAF_H
 #define DECREE_KV_INDEX_LEAF_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "allocator.h"

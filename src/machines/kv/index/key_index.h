@@ -15,7 +15,6 @@
 #ifndef DECREE_KV_KEY_INDEX_H
 #define DECREE_KV_KEY_INDEX_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "allocator.h"

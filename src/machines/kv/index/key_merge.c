@@ -17,7 +17,6 @@
  */
 #include "key_merge.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -11,7 +11,6 @@
 #ifndef DECREE_KV_LEASE_H
 #define DECREE_KV_LEASE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef DECREE_KV_LEASE_KEYS_H
 #define DECREE_KV_LEASE_KEYS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -18,7 +18,6 @@
 #ifndef DECREE_KV_KV_RECORD_H
 #define DECREE_KV_KV_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef DECREE_KV_SLAB_DISK_H
 #define DECREE_KV_SLAB_DISK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

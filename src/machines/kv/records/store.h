@@ -21,7 +21,6 @@
 #ifndef DECREE_KV_STORE_H
 #define DECREE_KV_STORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
