@@ -16,7 +16,7 @@ STAND_INS = {
     "scripts/installed": "",
     "scripts/profile-build": 'echo "pgo $PGO" >>"$CALLS"',
     "web/ui/build": 'mkdir -p "$1/lab"',
-    "bin/node": "",
+    "bin/node": "echo v26.0.0",
     "bin/npm": "mkdir -p node_modules/half",
     "bin/ninja": "",
     "bin/meson": '[ "$1" != setup ] || { mkdir -p "$2"; touch "$2/build.ninja"; }',
@@ -79,6 +79,12 @@ class InstallTest(unittest.TestCase):
         self.assertIn("pages none\n", calls)
         self.assertNotIn("install-deps lab", calls)
         self.assertIn("left out, because npm", end)
+
+    def test_an_old_node_is_named_before_anything_is_fetched(self):
+        (self.tree / "bin/node").write_text("#!/bin/sh\necho v24.9.0\n")
+        calls, end = self.make("lab", succeeds=False)
+        self.assertNotIn("npm", calls)
+        self.assertRegex(end, "Node.js 26 or later with npm, but PATH has Node.js v24.9.0.*static program")
 
     def test_pages_yes_insists(self):
         for target in ("install", "deb"):

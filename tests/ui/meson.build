@@ -10,9 +10,6 @@ endif
 
 if not with_pages
   test('ui', find_program('sh'), suite: 'ui', args: ['-c', 'echo "SKIPPED: this build has no pages; make lab builds them"; exit 77'])
-elif not find_program('node', version: '>=20', required: false).found()
-  test('ui', find_program('sh'), suite: 'ui',
-    args: ['-c', 'echo "SKIPPED: Node.js 20 or later is missing, and the tests in a browser need it"; exit 77'])
 else
   # Meson would have glibc fill all memory of Node.js with a pattern. The tests ask for that only when they start decree.
   foreach name : ['lab', 'lab-long', 'console', 'console-long'] # the projects of web/ui/playwright.config.ts
