@@ -297,7 +297,6 @@ static bool connect_within(struct client *client, uint64_t timeout_ms)
     /* Reload the certificate, which may have been renewed during a long watch. */
     if (client->own_tls != NULL && client->has_connected)
         (void)tls_context_reload(client->own_tls);
-    client->connection_count++;
     client->connection = grpc_client_open(&client->loop, &client->endpoints.items[client->at],
                                           &sink);
     if (client->connection == NULL) {

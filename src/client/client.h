@@ -168,16 +168,10 @@ enum grpc_status client_members_observe(struct client *client, uint64_t silence_
  * blob, which holds the SHA-256. Returns false to end the stream. */
 typedef bool client_blob(void *context, const Etcdserverpb__SnapshotResponse *response);
 
-enum client_snapshot_form {
-    CLIENT_SNAPSHOT_ETCD = 1,
-    CLIENT_SNAPSHOT_NAMED, /* etcd's format, with the identity of the cluster */
-    CLIENT_SNAPSHOT_NATIVE
-};
-
-/* Downloads a snapshot of one server's store. A server that lacks the requested form sends another
- * one. timeout_ms limits the wait for each message, not the whole call. */
-enum grpc_status client_snapshot(struct client *client, enum client_snapshot_form form,
-                                 uint64_t timeout_ms, client_blob *take, void *context);
+/* Downloads a snapshot of one server's store. names_cluster asks for the cluster's identity in the
+ * file. timeout_ms limits the wait for each message, not the whole call. */
+enum grpc_status client_snapshot(struct client *client, bool names_cluster, uint64_t timeout_ms,
+                                 client_blob *take, void *context);
 
 /*
  * These return the error text of the last failed call, and the server that it is about. Both are

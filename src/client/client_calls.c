@@ -195,17 +195,16 @@ static bool take_blob(void *context, const uint8_t *message, size_t size)
     return more;
 }
 
-enum grpc_status client_snapshot(struct client *client, enum client_snapshot_form form,
-                                 uint64_t timeout_ms, client_blob *take, void *context)
+enum grpc_status client_snapshot(struct client *client, bool names_cluster, uint64_t timeout_ms,
+                                 client_blob *take, void *context)
 {
     struct snapshot_receiver receiver = {.take = take, .context = context};
     Etcdserverpb__SnapshotRequest request = ETCDSERVERPB__SNAPSHOT_REQUEST__INIT;
     enum grpc_status code;
 
-    request.format = form == CLIENT_SNAPSHOT_NATIVE ? ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE
-                                                    : ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__ETCD;
+    request.wants_etcd_format = true;
     request.wants_confirmation = true;
-    request.names_cluster = form == CLIENT_SNAPSHOT_NAMED;
+    request.names_cluster = names_cluster;
     code = client_stream(client, "/etcdserverpb.Maintenance/Snapshot", &request.base, timeout_ms,
                          take_blob, &receiver);
     return receiver.is_malformed ? GRPC_INTERNAL : code;

@@ -47,7 +47,6 @@ struct client {
     struct grpc_client *connection; /* NULL: none */
     bool connection_is_ready;
     struct client_stream kept; /* see client_stream_kept() */
-    uint64_t connection_count; /* counts the connections that were opened */
     char text[REPLY_TEXT_BYTES], hint[REPLY_TEXT_BYTES];
     /* was_answered says that a server has answered the last call. request_bytes is the size of that
      * call's request. */

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: MIT
 """test_backup_doubts.py -- where a backup cannot prove something, its commands say so, and do not guess."""
-import concurrent.futures
 import contextlib
 import fcntl
 import os
@@ -11,10 +10,8 @@ import socket
 import subprocess
 import threading
 
-import grpc
 import pytest
 
-import rpc
 from needs import need_preload
 from nodes import DECREE
 from test_backup import SECONDS, Follower, begin_anew, follower, histories, put, start_with_twin  # noqa: F401
@@ -89,69 +86,6 @@ def test_undo_tells_two_histories_apart(make_cluster, follower):  # noqa: F811
         undo(follower, node, "--revision", choice)
         assert node.client.range(b"app/innocent").kvs[0].value == value
         delete(node, b"app/innocent")
-
-
-class WithoutDigests(grpc.GenericRpcHandler):
-    """A proxy that makes a member look like one of release 0.3.0, which compares no digests."""
-
-    def __init__(self, node):
-        self.node, (self.messages,) = node, rpc.load_messages("backup")
-        self.server = grpc.server(concurrent.futures.ThreadPoolExecutor(8), [self], options=[("grpc.so_reuseport", 0)])
-        self.endpoint = "127.0.0.1:%d" % self.server.add_insecure_port("127.0.0.1:0")
-        self.server.start()
-
-    def close(self):
-        self.server.stop(None)
-
-    def service(self, handler_call_details):
-        method = handler_call_details.method
-
-        def forward(request, context):
-            if method.endswith("/Follow"):
-                request = self.without(self.messages.BackupRequest, request, "digest", "compacted", "run")
-            call = self.node.client.channel.unary_stream(method)(request)
-            context.add_callback(call.cancel)
-            try:
-                for answer in call:
-                    if method.endswith("/Follow"):
-                        answer = self.without(self.messages.BackupChanges, answer, "digest", "compares_digests", "is_proven")
-                    yield answer
-            except grpc.RpcError as error:
-                context.abort(error.code(), error.details())
-        return grpc.unary_stream_rpc_method_handler(forward)
-
-    @staticmethod
-    def without(kind, data, *names):
-        message = kind.FromString(data)
-        for name in names:
-            message.ClearField(name)
-        return message.SerializeToString()
-
-
-def test_without_digests_a_hash_tells_two_histories_apart(make_cluster, follower):  # noqa: F811
-    cluster = start_with_twin(make_cluster(1))
-    node = cluster.nodes[0]
-
-    def play(value):
-        put(node, b"app/deleted", value)
-        delete(node, b"app/deleted")
-        return put(node, b"ready")
-
-    def follow(revision):
-        follower.start(old.endpoint)
-        follower.reach(revision)
-        follower.kill()
-        return histories(follower)
-
-    with contextlib.closing(WithoutDigests(node)) as old:
-        revision = play(b"first")
-        assert follow(revision) == follow(revision) == 1
-        assert "a test restore proves the history" in follower.log.read_text()
-        begin_anew(cluster)
-        assert play(b"second") == revision
-        assert "--other-cluster" in undo(follower, old, "--to", "latest", status=1)
-        assert follow(put(node, b"later")) == 2
-        assert "the cluster has another history than the backup" in follower.log.read_text()
 
 
 def test_a_dry_run_needs_the_rights_of_the_real_one(make_cluster, follower):  # noqa: F811

@@ -59,14 +59,13 @@ def test_exactly_the_old_snapshots_have_a_warning(steady, tmp_path, kind):
     cut_off(steady, lonely)
     last, address, file = put(leader, b"late"), steady.behind(kind), tmp_path / "file"
 
-    def is_old(*options):
-        warns = "may lack the latest writes" in run(address, "snapshot", "save", file, *options).stderr
+    def is_old():
+        warns = "may lack the latest writes" in run(address, "snapshot", "save", file).stderr
         assert warns == (json.loads(run(address, "snapshot", "status", file, "--json").stdout)["revision"] < last)
         return warns
 
     wait_until(is_old, 60, "the member that is cut off sends a snapshot")
     wait_until(lambda: not is_old(), 60, "another member sends one")
-    is_old("--native")
 
 
 def test_old_figures_of_du_have_a_warning(steady):

@@ -11,6 +11,7 @@ import pytest
 
 from etcd_files import database, put
 from etcd_members import Member
+from native_files import native_snapshot
 from nodes import DECREE, free_ports
 from test_from_etcd import run
 from test_takeover import members_of
@@ -161,8 +162,7 @@ def test_a_second_start_leaves_the_folder_of_a_waiting_member(one, tmp_path, has
 def test_a_conversion_into_a_descriptor_keeps_its_values_on_disk(tmp_path):
     if b"__asan_init" in pathlib.Path(DECREE).read_bytes():
         pytest.skip("a sanitizer needs more memory than the limit")
-    (tmp_path / "huge").write_bytes(database(key=[put(2 + i, b"%d" % i, bytes(1 << 20), 2 + i, 1) for i in range(80)]))
-    run(DECREE, "snapshot", "convert", "--native", tmp_path / "huge", tmp_path / "native")  # its one page exceeds the limit
+    (tmp_path / "native").write_bytes(native_snapshot({b"%d" % i: bytes(1 << 20) for i in range(80)}))
     for target in "/dev/fd/1", "/proc/self/fd/1":
         subprocess.run(["prlimit", f"--data={80 << 20}", DECREE, "snapshot", "convert", tmp_path / "native", target],
                        stdout=subprocess.DEVNULL, env=dict(os.environ, TMPDIR=str(tmp_path)), timeout=60, check=True)

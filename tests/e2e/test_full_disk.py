@@ -326,16 +326,14 @@ def test_a_link_to_a_full_disk_costs_no_snapshot_on_another(make_cluster, tiny_d
     assert sorted(file.name for file in tmp_path.glob("db-*")) == ["db-1", "db-2", "db-3"]
 
 
-@pytest.mark.parametrize(("begins", "flags"), [
-    ("restored", []), *thorough(("empty", []), ("empty", ["--native"]), ("empty, then recovered", []), ("recovered", []))])
-def test_a_full_disk_costs_no_snapshot_of_the_store_before(make_cluster, tiny_disk, begins, flags):
-    """A native snapshot does not name its cluster, like one of release 0.3.0. Only its revision protects it."""
+@pytest.mark.parametrize("begins", ["restored", *thorough("empty", "empty, then recovered", "recovered")])
+def test_a_full_disk_costs_no_snapshot_of_the_store_before(make_cluster, tiny_disk, begins):
     cluster = make_cluster(1).started()
     node = cluster.nodes[0]
 
-    def save(name, status, *more):
-        done = subprocess.run([DECREE, "snapshot", "save", name, "--rotate=db-*", "--keep=3", "--endpoints", node.endpoint,
-                               *more], cwd=tiny_disk, capture_output=True, text=True, timeout=120)
+    def save(name, status):
+        done = subprocess.run([DECREE, "snapshot", "save", name, "--rotate=db-*", "--keep=3", "--endpoints", node.endpoint],
+                              cwd=tiny_disk, capture_output=True, text=True, timeout=120)
         assert done.returncode == status, done.stderr
         assert status == 0 or "Move them away" in done.stderr
         return " ".join(sorted(file.name for file in tiny_disk.glob("db-*")))
@@ -343,7 +341,7 @@ def test_a_full_disk_costs_no_snapshot_of_the_store_before(make_cluster, tiny_di
     for _ in range(3):
         node.client.put(b"small", b"value")
     node.client.put(b"a", bytes(200000))
-    assert [save(f"db-{number}", 0, *flags) for number in (1, 2, 3)][-1] == "db-1 db-2 db-3"
+    assert [save(f"db-{number}", 0) for number in (1, 2, 3)][-1] == "db-1 db-2 db-3"
     node.terminate()
     if begins != "recovered":
         shutil.rmtree(node.data)

@@ -8,6 +8,7 @@ import pytest
 
 import rpc
 from etcd_files import database, delete, put
+from native_files import native_snapshot
 from nodes import DECREE
 from test_remedies import contents, refusal, refused_recoveries, refused_start, run
 from wait import wait_until
@@ -40,17 +41,15 @@ def pairs(node):
     return {pair.key: pair.value for pair in node.client.range(b"\0", b"\0").kvs}
 
 
-@pytest.mark.parametrize("source", ["etcd", "bumped", "decree"])
+@pytest.mark.parametrize("source", ["etcd", "bumped", "native"])
 def test_the_first_start_writes_no_value_again(make_cluster, snapshot, tmp_path, source):
     cluster = make_cluster(1)
     node = cluster.nodes[0]
     restore(cluster, snapshot, *["--bump-revision", "100", "--mark-compacted"] * (source == "bumped"))
     if source == "etcd":
         assert files(node, "base.snapshot")[0].read_bytes()[-32:].hex() == RELEASED_BASE
-    if source == "decree":
-        cluster.started()
-        run("snapshot", "save", str(tmp_path / "own"), "--endpoints", node.endpoint, "--native")
-        node.kill()
+    if source == "native":
+        (tmp_path / "own").write_bytes(native_snapshot(PAIRS))
         shutil.rmtree(node.data)
         restore(cluster, tmp_path / "own")
         assert files(node, "base.snapshot")[0].read_bytes()[-32:] == (tmp_path / "own").read_bytes()[-32:]
@@ -70,29 +69,20 @@ def readings(path, folder):
     """Returns the results of status, convert, hashkv and restore for a snapshot."""
     folder.mkdir()
     (folder / "etcdutl").symlink_to(DECREE)
-    run("snapshot", "convert", str(path), str(folder / "native"), "--native")
+    run("snapshot", "convert", str(path), str(folder / "converted"))
     run("snapshot", "restore", str(path), "--data", str(folder / "again"))
     again = next(folder.rglob("base.snapshot"))
-    return (run("snapshot", "status", str(path), "--native", "--json").stdout, (folder / "native").read_bytes(),
+    return (run("snapshot", "status", str(path), "--native", "--json").stdout, (folder / "converted").read_bytes(),
             subprocess.run([folder / "etcdutl", "hashkv", path], check=True, capture_output=True).stdout,
             run("snapshot", "status", str(again), "--native", "--json").stdout)
 
 
 @pytest.mark.parametrize("has_slab_files", [True, False])
-def test_commands_take_a_new_base_as_the_snapshot_that_it_came_from(make_cluster, snapshot, tmp_path, has_slab_files):
+def test_commands_take_a_new_base_as_the_snapshot_that_it_came_from(make_cluster, tmp_path, has_slab_files):
     """The base is the file base.snapshot that a restore writes. In release 0.3.0 it was a copy of the snapshot."""
     cluster = make_cluster(1)
     node = cluster.nodes[0]
-    if has_slab_files:
-        restore(cluster, snapshot)
-    cluster.started()
-    for value in b"first", b"second":
-        node.client.put(b"key", value)
-    run("lease", "grant", "1000", "--endpoints", node.endpoint)
-    run("compaction", "3", "--endpoints", node.endpoint)
-    run("snapshot", "save", str(tmp_path / "own"), "--endpoints", node.endpoint, "--native")
-    node.kill()
-    shutil.rmtree(node.data)
+    (tmp_path / "own").write_bytes(native_snapshot(PAIRS if has_slab_files else {b"key": b"value"}))
     restore(cluster, tmp_path / "own")
     assert bool(files(node, "*.slabs")) == has_slab_files
     before, base = contents(node.data), files(node, "base.snapshot")[0]

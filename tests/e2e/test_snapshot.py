@@ -2,7 +2,6 @@
 """test_snapshot.py -- a cluster is saved, lost, and restored as a new one: all of it, by etcdctl and decree; and what must not
 work."""
 import bz2
-import ctypes
 import errno
 import gzip
 import hashlib
@@ -10,12 +9,12 @@ import json
 import lzma
 import os
 import shutil
-import struct
 import subprocess
 
 import pytest
 
 import rpc
+from native_files import native_snapshot, of_records, varint
 from nodes import DECREE, Cluster, free_ports
 from test_etcdctl import etcdctl
 from test_lease import granted
@@ -204,10 +203,9 @@ def test_a_restored_member_does_not_start_without_its_registers(single, tmp_path
     assert "red" in decree("register", "get", "colour", "--endpoints", node.endpoint)
 
 
-def test_damage_is_named_with_its_place(single, tmp_path):
-    for i in range(100):
-        single.nodes[0].client.put(b"key/%03d" % i, VALUE)
-    data = save(single.nodes[0], tmp_path / "file", "--native")
+def test_damage_is_named_with_its_place(tmp_path):
+    data = native_snapshot({b"key/%03d" % i: VALUE for i in range(100)})
+    (tmp_path / "file").write_bytes(data)
     told = json.loads(decree("snapshot", "status", tmp_path / "file", "--json"))
     assert told["totalKey"] == 100 and told["totalSize"] == len(data) and told["sha256"] == data[-32:].hex()
     assert "| REVISION |" in decree("snapshot", "status", tmp_path / "file", "-w", "table")
@@ -239,16 +237,15 @@ def test_what_transfers_do_to_a_file(single, tmp_path):
         file.write_bytes(contents)
         return decree("snapshot", "status", file, "--native", "--json", status=status)
 
-    for options, endings in ((["--native"], []),
-                             ([], [bytes(480), bytes(512), b" " * 512, b" " * 4096, b"Snapshot saved\n" * 99])):
-        sound = save(node, file, *options)
+    for sound, endings in ((native_snapshot({b"key": b"needle"}), []),
+                           (save(node, file), [bytes(480), bytes(512), b" " * 512, b" " * 4096, b"Snapshot saved\n" * 99])):
         numbers = status(sound)
         for ending in (b"\n", b"\r\n", *endings):
             assert status(sound + ending) == numbers
             assert "damaged" in status(sound.replace(b"needle", b"noodle") + ending, 78)
         status(sound[:-1], 78)
         file.write_bytes(sound + b"\n")
-        decree("snapshot", "restore", file, "--data", tmp_path / f"restored{len(options)}")
+        decree("snapshot", "restore", file, "--data", tmp_path / f"restored{len(endings)}")
 
     for name, pack in (("gzip", gzip.compress), ("xz", lzma.compress), ("bzip2", bz2.compress)):
         assert f"packed with {name};" in status(pack(sound), 64)
@@ -274,9 +271,9 @@ def test_a_bump_tells_clients_that_have_seen_more(single, tmp_path, closing):
     with pytest.raises(Exception, match="compacted"):
         client.range(b"a", revision=11, timeout=20)
     assert client.put(b"a", b"10", timeout=20).header.revision == 1012
-    save(again.nodes[0], tmp_path / "bumped", "--native")
+    save(again.nodes[0], tmp_path / "bumped")
     told = json.loads(decree("snapshot", "status", tmp_path / "bumped", "--json"))
-    assert told["revision"] - 1 == told["compactRevision"] == 1011 and told["totalKey"] == 2  # the restored value and the new one
+    assert told["revision"] - 1 == told["compactRevision"] == 1011
     for options in (["--bump-revision", "5"], ["--mark-compacted"], ["--bump-revision", "x", "--mark-compacted"],
                     ["--bump-revision"]):
         decree("snapshot", "restore", tmp_path / "file", "--data", tmp_path / "none", *options, status=64)
@@ -284,23 +281,7 @@ def test_a_bump_tells_clients_that_have_seen_more(single, tmp_path, closing):
 
 def snapshot_with(revision=10, lease_stamp=0, auth_revision=2, version=2):
     """Returns a snapshot with one key and these counters, in the format of snapshot.h."""
-    def checksum(data, seed):
-        return xxh3(data, ctypes.c_size_t(len(data)), ctypes.c_uint64(seed))
-
-    def varint(number):
-        return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
-
-    xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
-    xxh3.restype = ctypes.c_uint64
-    data = b"decreeK\n" + struct.pack("<5Q32x2Q24x", 2, 512, revision, 10, lease_stamp, 1, auth_revision)
-    last = checksum(data, 0)
-    data += struct.pack("<Q", last)
-    record = b"\4\11\1a\3" + varint(version) + b"\1b"
-    for kind, entry in (4, record), (5, bytes(512 - len(data) - 2 * 24 - len(record))):
-        head = struct.pack("<IIQ", len(entry), 1, kind)
-        last = checksum(entry, checksum(head, last))
-        data += head + struct.pack("<Q", last) + entry
-    return data + hashlib.sha256(data).digest()
+    return of_records([b"\4\11\1a\3" + varint(version) + b"\1b"], revision, 10, lease_stamp, auth_revision)
 
 
 @pytest.mark.parametrize("counter", ["revision", "lease_stamp", "auth_revision", "version"])

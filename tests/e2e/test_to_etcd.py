@@ -110,8 +110,8 @@ def compact(at, *clients):
         call(client, "KV", "Compact", "Compaction", revision=at, physical=True)
 
 
-def hash_of(client, at=0, **fields):
-    answer = call(client, "Maintenance", "HashKV", revision=at, **fields)
+def hash_of(client, at=0):
+    answer = call(client, "Maintenance", "HashKV", revision=at)
     return answer.hash, answer.compact_revision
 
 
@@ -156,10 +156,7 @@ def test_the_same_calls_give_the_hash_of_etcd(servers):
 
     lines = run(DECREE, "hash", "--endpoints", f"{ours.endpoint},{theirs.endpoint}").stdout.splitlines()
     assert lines[0].split(", ")[1:] == lines[1].split(", ")[1:]
-    native = call(ours, "Maintenance", "Hash").hash
-    assert hash_of(ours, native=True)[0] == native != hash_of(ours)[0]
-    for words, wanted in (["--json"], hash_of(ours)[0]), (["--json", "--native"], native):
-        assert json.loads(run(DECREE, "hash", "--endpoints", node.endpoint, *words).stdout)[0]["HashKV"]["hash"] == wanted
+    assert json.loads(run(DECREE, "hash", "--endpoints", node.endpoint, "--json").stdout)[0]["HashKV"]["hash"] == hash_of(ours)[0]
 
 
 def test_etcd_restores_a_snapshot_that_names_its_cluster(servers, tmp_path):
@@ -336,13 +333,12 @@ def test_decree_as_etcdutl(servers, tmp_path, monkeypatch):
     for name in "etcdutl", "etcdctl":
         os.symlink(DECREE, name)
     run("./etcdctl", "--endpoints", node.endpoint, "--command-timeout=9s", "snapshot", "save", "backup")
-    saved(node, "native", "--native")
-    run(DECREE, "snapshot", "convert", "native", "converted")
+    run(DECREE, "snapshot", "convert", "backup", "converted")
     assert (tmp_path / "converted").read_bytes() == (tmp_path / "backup").read_bytes()
     monkeypatch.setenv("ETCDCTL_WRITE_OUT", "fields")
 
     number = hash_of(node.client)[0]
-    assert run("./etcdutl", "hashkv", "backup").stdout == run("./etcdutl", "hash", "native").stdout == f"{number}, 4, 3\n"
+    assert run("./etcdutl", "hashkv", "backup").stdout == run("./etcdutl", "hash", "converted").stdout == f"{number}, 4, 3\n"
     assert json.loads(run("./etcdutl", "-w", "json", "--rev=3", "hashkv", "backup").stdout) == {
         "hash": hash_of(node.client, 3)[0], "hashRevision": 3, "compactRevision": 3}
     assert "has been compacted" in run("./etcdutl", "hashkv", "--rev", "2", "backup", status=1).stderr

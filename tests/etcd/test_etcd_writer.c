@@ -336,7 +336,7 @@ static void test_files_and_hashes_read_each_value_once_and_only_if_they_have_it(
     slab_bed_release(&bed);
 }
 
-static struct kv *through_native_snapshot(const struct kv *kv, bool stays_released)
+static struct kv *through_native_snapshot(const struct kv *kv)
 {
     struct snapshot_writer *writer = snapshot_writer_new(kv);
     struct snapshot_loader *loader = snapshot_loader_new(NULL);
@@ -344,11 +344,9 @@ static struct kv *through_native_snapshot(const struct kv *kv, bool stays_releas
     struct kv *copy;
     size_t size;
 
-    if (stays_released)
-        snapshot_writer_stay_released(writer);
     while (snapshot_writer_measure(writer)) {}
     assert_true(snapshot_writer_read(writer, data, sizeof(data), &size));
-    assert_int_equal(data[8], stays_released ? 1 : 3);
+    assert_int_equal(data[8], 3);
     assert_int_equal(snapshot_loader_add(loader, data, size), SNAPSHOT_OK);
     assert_int_equal(snapshot_loader_finish(loader, &copy), SNAPSHOT_OK);
     snapshot_writer_free(writer);
@@ -359,7 +357,7 @@ static struct kv *through_native_snapshot(const struct kv *kv, bool stays_releas
 /* The expected hashes are those that etcd computes. */
 static void test_the_hash_covers_the_keyless_change_in_both_formats(void **)
 {
-    struct kv *kv = kv_new(NULL), *copies[3];
+    struct kv *kv = kv_new(NULL), *copies[2];
     struct byte_buffer file;
 
     assert_int_equal(etcd_hash_of(kv, NULL), 1084519789);
@@ -369,10 +367,9 @@ static void test_the_hash_covers_the_keyless_change_in_both_formats(void **)
     kv_build_keyless(kv, 1000);
     file = written(kv, NULL, NULL);
     copies[0] = loaded(&file);
-    copies[1] = through_native_snapshot(kv, false);
-    copies[2] = through_native_snapshot(kv, true);
-    for (size_t i = 0; i < 3; i++) {
-        assert_int_equal(etcd_hash_of(copies[i], NULL), i < 2 ? 3910232853 : 2587454935);
+    copies[1] = through_native_snapshot(kv);
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(etcd_hash_of(copies[i], NULL), 3910232853);
         kv_free(copies[i]);
     }
     byte_buffer_release(&file);

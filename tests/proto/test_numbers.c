@@ -69,7 +69,7 @@ static const struct {
     {&etcdserverpb__snapshot_response__descriptor,
      "header=1 remaining_bytes=2 blob=3 version=4 identity=1001 confirmation=1002 run=1003"},
     {&etcdserverpb__hash_kvresponse__descriptor,
-     "header=1 hash=2 compact_revision=3 hash_revision=4 native=1001"},
+     "header=1 hash=2 compact_revision=3 hash_revision=4"},
     {&etcdserverpb__auth_user_add_request__descriptor,
      "name=1 password=2 options=3 hashedPassword=4"},
     {&v3lockpb__lock_request__descriptor, "name=1 lease=2"},

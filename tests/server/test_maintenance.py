@@ -126,10 +126,10 @@ def test_hashes(client):
     now = hash_kv(client)
     assert (now.header.revision, now.compact_revision, now.hash_revision) == (6, -1, 6)
     assert hash_kv(client, 6).hash == now.hash != hash_kv(client, 5).hash
-    native = hash_kv(client, native=True).hash
-    assert ask(client, "Maintenance/Hash", messages.HashRequest(), messages.HashResponse).hash == native != now.hash
+    whole = ask(client, "Maintenance/Hash", messages.HashRequest(), messages.HashResponse).hash
     before = hash_kv(client, 4).hash
     client.put(b"other", b"")
+    assert ask(client, "Maintenance/Hash", messages.HashRequest(), messages.HashResponse).hash != whole != now.hash
     assert hash_kv(client, 4).hash == before
     compact(client, 3)
     then = hash_kv(client, 3)

@@ -57,57 +57,6 @@ class Snapshot:
         self.channel.close()
 
 
-def varint(data, at):
-    number = shift = 0
-    while True:
-        number |= (data[at] & 0x7f) << shift
-        shift += 7
-        at += 1
-        if data[at - 1] < 0x80:
-            return number, at
-
-
-def records(entries):
-    """The records of a chunk: (main less that of the one before, key, value; None if it was deleted)."""
-    at = 0
-    while at < len(entries):
-        flags = entries[at]
-        delta, at = varint(entries, at + 1)
-        if flags & 2:
-            _, at = varint(entries, at)
-        size, at = varint(entries, at)
-        key, at = entries[at:at + size], at + size
-        if flags & 4:
-            _, at = varint(entries, at)
-            _, at = varint(entries, at)
-        if flags & 8:
-            at += 8
-        value = None
-        if not flags & 1:
-            size, at = varint(entries, at)
-            value, at = entries[at:at + size], at + size
-        yield delta, key, value
-
-
-def parse_native(data):
-    """What src/machines/kv/snapshot/snapshot.h says, read by another: (revision, [(revision, key, value)])."""
-    magic, version, _, size, revision = struct.unpack_from("<8sIIQq", data)
-    assert magic == b"decreeK\n" and version == 1 and size == len(data) and size % 512 == 0
-    at, found, main = 128, [], 0
-    while at < len(data):
-        size, count, kind = struct.unpack_from("<IIB", data, at)
-        entries = data[at + 24:at + 24 + size]
-        at += 24 + size
-        if kind == 4:
-            before = len(found)
-            for delta, key, value in records(entries):
-                main += delta
-                found.append((main, key, value))
-            assert len(found) - before == count
-    assert kind == 5 and not any(entries)
-    return revision, found
-
-
 def entries_of(data, page):
     """Of a tree of bbolt."""
     kind, count = struct.unpack_from("<HH", data, page * 4096 + 8)
@@ -120,7 +69,7 @@ def entries_of(data, page):
 
 
 def parse(data):
-    """The same of a database of etcd."""
+    """Returns (revision, [(revision, key, value)]) of a database of etcd."""
     buckets = dict(entries_of(data, struct.unpack_from("<Q", data, 32)[0]))
     found = []
     for key, value in entries_of(data, struct.unpack_from("<Q", buckets[b"key"])[0]):
@@ -153,7 +102,7 @@ def compact(client, revision):
 
 
 def test_an_empty_store(server):
-    assert parse(take(server)) == parse_native(take(server, format="NATIVE")) == (1, [])
+    assert parse(take(server)) == (1, [])
 
 
 def test_all_that_is_kept_is_in_it_by_revision(server, client):
@@ -162,17 +111,7 @@ def test_all_that_is_kept_is_in_it_by_revision(server, client):
     assert parse(take(server)) == (revision, kept + [(revision, b"key/00003", None)])
     compact(client, revision)
     kept = [one for one in kept if one[1] != b"key/00003"] + [(revision, b"key/00003", None)]
-    assert parse(take(server)) == parse_native(take(server, format="NATIVE")) == (revision, kept)
-
-
-def test_the_program_of_earlier_releases_gets_the_native_format(server, client):
-    """gRPC's library adds to any user-agent, so the call is made by hand."""
-    client.put(b"a", b"1")
-    for agent, is_native in ("decree", True), ("decree-like", False):
-        done = subprocess.run(["curl", "-s", "--http2-prior-knowledge", "-A", agent, "-H", "content-type: application/grpc",
-                               "--data-binary", "@-", f"http://127.0.0.1:{server.port}{SNAPSHOT}"], input=bytes(5),
-                              capture_output=True, timeout=60, check=True)
-        assert (b"decreeK\n" in done.stdout) == is_native and b"a" in done.stdout
+    assert parse(take(server)) == (revision, kept)
 
 
 def test_etcdctl_saves_it(server, client, tmp_path):

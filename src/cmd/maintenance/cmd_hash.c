@@ -36,8 +36,7 @@ static const char hash_doc[] =
     "Each line has the endpoint, the hash, its revision, and the revision of the last compaction (-1: none). "
     "`decree endpoint hashkv` prints the first two, as etcdctl does.\n"
     "\n"
-    "The hash is the one that etcd has for the same history. --native asks for the hash of releases before 0.3.0. "
-    "Members give that one by themselves while a member may run such a release.\n"
+    "The hash is the one that etcd has for the same history.\n"
     "\n"
     "Exit status: 0 all servers answered; 1 a server refused; 64 wrong command line; 69 a server did not answer.";
 
@@ -55,16 +54,9 @@ static enum grpc_status hash_ask(void *context, struct client *client,
     enum grpc_status code;
 
     request.revision = arguments->revision;
-    request.native = arguments->settings.client.names_native;
     code = client_hash_kv(client, &request, &response);
     if (code != GRPC_OK)
         return code;
-    if (response->native && !request.native)
-        fprintf(
-            stderr,
-            "note: %s gives the hash of --native instead of etcd's, because a member may run a release before 0.3.0\n",
-            client_endpoint(client));
-    response->native = false;                                     /* etcdctl prints no such field */
     if (response->hash_revision == 0 && response->header != NULL) /* etcd before 3.6 leaves it 0 */
         response->hash_revision = request.revision > 0 ? request.revision
                                                        : response->header->revision;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_convert.c -- decree snapshot convert: loads a file of either format, and writes it in the one that is wanted. */
+/* snapshot_convert.c -- decree snapshot convert: loads a file of any format, and writes it in that of etcd. */
 #include <stdio.h>
 
 #include "client_options.h"
@@ -11,7 +11,6 @@
 #include "output_finish.h"
 #include "progress.h"
 #include "sha256.h"
-#include "snapshot.h"
 #include "snapshot_commands.h"
 #include "snapshot_target.h"
 
@@ -20,11 +19,9 @@
 
 static const char convert_doc[] =
     "Writes the snapshot FILE as NEW_FILE in etcd's format, so that etcd can restore a snapshot of a release before "
-    "0.3.0. With --native it writes the format of those releases instead, so that they can restore a later snapshot "
-    "or one of etcd. This needs no server. Registers and the ordered log are left out.\v"
+    "0.3.0. This needs no server. Registers and the ordered log are left out.\v"
     "Examples:\n"
     "  decree snapshot convert old-backup for-etcd\n"
-    "  decree snapshot convert --native backup for-0.2.0\n"
     "\n"
     "Exit status: 0 success; 64 FILE is not a snapshot, or wrong command line; 74 a file cannot be read or written; "
     "78 FILE is damaged, or has a later version.";
@@ -35,7 +32,6 @@ struct convert_arguments {
 };
 
 struct conversion {
-    struct snapshot_writer *native; /* Either this writer or the next one is used. */
     struct etcd_writer *writer;
     struct sha256 *sha256;
     struct snapshot_target target;
@@ -62,21 +58,12 @@ static int convert_fail_memory(void)
     return command_fail(exit_status(DECREE_NOMEM), CONVERT_COMMAND ": out of memory\n");
 }
 
-/* Makes the writer for the wanted format. Returns the size of the new file, or 0 when out of
- * memory. */
-static uint64_t convert_measure(struct conversion *conversion, const struct kv *kv, bool is_native)
+/* Makes the writer. Returns the size of the new file, or 0 when out of memory. */
+static uint64_t convert_measure(struct conversion *conversion, const struct kv *kv)
 {
-    if (!is_native) {
-        conversion->writer = etcd_writer_new(kv, NULL);
-        while (conversion->writer != NULL && etcd_writer_measure(conversion->writer) != 0) {}
-        return conversion->writer == NULL ? 0 : etcd_writer_left(conversion->writer);
-    }
-    conversion->native = snapshot_writer_new(kv);
-    if (conversion->native == NULL)
-        return 0;
-    snapshot_writer_stay_released(conversion->native);
-    while (snapshot_writer_measure(conversion->native)) {}
-    return snapshot_writer_left(conversion->native);
+    conversion->writer = etcd_writer_new(kv, NULL);
+    while (conversion->writer != NULL && etcd_writer_measure(conversion->writer) != 0) {}
+    return conversion->writer == NULL ? 0 : etcd_writer_left(conversion->writer);
 }
 
 static int convert_write(struct conversion *conversion, uint64_t bytes)
@@ -87,9 +74,7 @@ static int convert_write(struct conversion *conversion, uint64_t bytes)
     size_t size;
 
     for (; bytes > 0 && status == EXIT_OK; bytes -= size) {
-        if (conversion->native != NULL
-                ? !snapshot_writer_read(conversion->native, portion, PORTION_BYTES, &size)
-                : etcd_writer_read(conversion->writer, portion, PORTION_BYTES, &size) != 0)
+        if (etcd_writer_read(conversion->writer, portion, PORTION_BYTES, &size) != 0)
             return convert_fail_memory();
         sha256_add(conversion->sha256, portion, size);
         progress_add(&progress, size);
@@ -107,7 +92,7 @@ static int convert_file(struct conversion *conversion, const struct convert_argu
     int status, error = file_store_open(&store, arguments->files[0], arguments->files[1], sentence);
 
     if (error == 0) {
-        uint64_t bytes = convert_measure(conversion, store.kv, arguments->settings.names_native);
+        uint64_t bytes = convert_measure(conversion, store.kv);
 
         if (store.extras.has_registers || store.extras.has_log)
             fprintf(stderr, "warning: the new file lacks the registers and the ordered log\n");
@@ -118,7 +103,6 @@ static int convert_file(struct conversion *conversion, const struct convert_argu
         status = command_fail(exit_status(error), CONVERT_COMMAND ": %s\n", sentence);
     }
     sha256_free(conversion->sha256);
-    snapshot_writer_free(conversion->native);
     etcd_writer_free(conversion->writer);
     file_store_close(&store);
     return status;

@@ -367,8 +367,7 @@ static const char save_doc[] =
     "it is complete and synced. A link stays, and its target is replaced. A pipe, a character device and standard "
     "output are written through.\n"
     "\n"
-    "The file has etcd's format, so both etcd and decree restore it. --native asks for the format of releases before "
-    "0.3.0, which lacks registers and the ordered log. Servers of those releases send only that format.\v"
+    "The file has etcd's format, so both etcd and decree restore it.\v"
     "Examples:\n"
     "  decree snapshot save backup\n"
     "  decree snapshot save backup --endpoints 127.0.0.1:2381 --json\n"
@@ -392,8 +391,7 @@ struct saving {
     struct sha256 *sha256;
     uint8_t sum[SHA256_BYTES];
     bool all_came, sum_came, sum_is_right;
-    bool is_unconfirmed;  /* The server may lack writes that the cluster has acknowledged. */
-    bool is_older_server; /* Its stream does not say whether it is confirmed. */
+    bool is_unconfirmed; /* The server may lack writes that the cluster has acknowledged. */
     int write_status;
     /* A failed attempt has left its pipe open for the fallback, because the reader of a named pipe
      * takes a close for the end of the data. */
@@ -448,11 +446,6 @@ static bool take_blob(void *context, const Etcdserverpb__SnapshotResponse *respo
     const uint8_t *data = response->blob.data;
     size_t size = response->blob.len;
 
-    if (!saving->is_older_server &&
-        response->confirmation == ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__NOT_ASKED) {
-        saving->is_older_server = true;
-        return false;
-    }
     if (response->confirmation == ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__UNCONFIRMED)
         saving->is_unconfirmed = true;
     if (saving->sum_came)
@@ -481,30 +474,6 @@ static int judge(const struct saving *saving, const struct client *client, enum 
                         saving->sum_came ? "its SHA-256 checksum is wrong" : "its end is missing");
 }
 
-static enum client_snapshot_form form_of(const struct save_arguments *arguments)
-{
-    if (arguments->settings.names_native)
-        return CLIENT_SNAPSHOT_NATIVE;
-    return arguments->pattern != NULL ? CLIENT_SNAPSHOT_NAMED : CLIENT_SNAPSHOT_ETCD;
-}
-
-/* Downloads the snapshot. A release before 0.6.0 cannot confirm it in its stream, so the download
- * from such a server begins again after a linearizable read. etcd lacks that call too. */
-static enum grpc_status download(struct saving *saving, struct client *client,
-                                 enum client_snapshot_form form, uint64_t silence_ms)
-{
-    Decree__V1__MembersStatusRequest read = DECREE__V1__MEMBERS_STATUS_REQUEST__INIT;
-    enum grpc_status code;
-
-    code = client_snapshot(client, form, silence_ms, take_blob, saving);
-    if (!saving->is_older_server)
-        return code;
-    read.linearizable = true;
-    code = client_request_only(client, &read.base);
-    saving->is_unconfirmed = code != GRPC_OK && code != GRPC_UNIMPLEMENTED;
-    return client_snapshot(client, form, silence_ms, take_blob, saving);
-}
-
 static int receive(struct saving *saving, const struct save_arguments *arguments)
 {
     uint64_t silence_ms = arguments->settings.timeout_ms;
@@ -514,7 +483,9 @@ static int receive(struct saving *saving, const struct save_arguments *arguments
     if (status != EXIT_OK)
         return status;
     silence_ms = silence_ms > 0 ? silence_ms : SILENCE_MS;
-    status = judge(saving, client, download(saving, client, form_of(arguments), silence_ms));
+    status = judge(
+        saving, client,
+        client_snapshot(client, arguments->pattern != NULL, silence_ms, take_blob, saving));
     client_free(client);
     return status;
 }
@@ -605,7 +576,7 @@ static struct snapshot_origin ask_cluster(const struct save_arguments *arguments
 
     if (cluster.revision == 0 || client_connect(&arguments->settings, &client) != EXIT_OK)
         return (struct snapshot_origin){0};
-    (void)client_snapshot(client, CLIENT_SNAPSHOT_NAMED, SILENCE_MS, take_identity, &cluster);
+    (void)client_snapshot(client, true, SILENCE_MS, take_identity, &cluster);
     client_free(client);
     return cluster;
 }

@@ -254,8 +254,6 @@ static error_t client_parse_option(int key, char *argument, struct argp_state *s
         client_settle(settings, state);
     if (key == OPTION_NATIVE || key == OPTION_JSON)
         settings->native = true;
-    if (key == OPTION_NATIVE)
-        settings->names_native = true;
     if (key == OPTION_JSON)
         client_set_option('w', "json", "--json", state);
     if (key == 'd' && settings->access.is_settled)

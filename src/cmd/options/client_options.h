@@ -23,9 +23,6 @@ struct client_settings { /* A field is NULL or 0 if its option is not given. */
     uint64_t request_bytes_max, answer_bytes_max;
     enum output_format format;
     bool native; /* Print decree's own output where that of etcdctl differs. */
-    /* --native itself was given, not just --json, which also sets `native`. That selects decree's
-     * own hash and snapshot format too. */
-    bool names_native;
     bool hex, debug;
     /* This has a bit for each option that is on the command line, and so overrides its environment
      * variable. */

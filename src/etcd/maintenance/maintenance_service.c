@@ -214,16 +214,14 @@ int maintenance_defragment_call(struct grpc_call *call, const uint8_t *message, 
  *
  * Both hash this member's own store as it is at one moment. They work in slices, while the store keeps changing.
  *
- * HashKV gives etcd's number, or on request the native hash, which is decree's own function cut to 32 bits. Hash is always
- * native, because etcd's covers the layout of its file.
+ * HashKV gives etcd's number. Hash gives decree's own function cut to 32 bits, because etcd's covers the layout of its file.
  */
 
 struct hashing {
     struct deferred_call deferred;
-    struct kv_hasher *native; /* A call uses either this hasher or as_etcd. */
+    struct kv_hasher *native; /* Hash uses this hasher, and HashKV the next. */
     struct etcd_hasher *as_etcd;
     int64_t revision, compacted; /* the revisions of the store that is hashed */
-    bool all;                    /* the call is Hash, and not HashKV */
 };
 
 static void hash_reply(const struct hashing *hashing)
@@ -234,12 +232,11 @@ static void hash_reply(const struct hashing *hashing)
     Etcdserverpb__HashKVResponse response = ETCDSERVERPB__HASH_KVRESPONSE__INIT;
 
     all.header = response.header = &header;
-    response.native = hashing->native != NULL;
-    all.hash = response.hash = response.native ? (uint32_t)kv_hasher_sum(hashing->native)
-                                               : etcd_hasher_sum(hashing->as_etcd);
+    all.hash = response.hash = hashing->native != NULL ? (uint32_t)kv_hasher_sum(hashing->native)
+                                                       : etcd_hasher_sum(hashing->as_etcd);
     response.compact_revision = hashing->compacted;
     response.hash_revision = hashing->revision;
-    grpc_reply(call, hashing->all ? &all.base : &response.base);
+    grpc_reply(call, hashing->native != NULL ? &all.base : &response.base);
 }
 
 static enum deferred_state hash_step(struct deferred_call *deferred, bool stop)
@@ -258,7 +255,7 @@ static enum deferred_state hash_step(struct deferred_call *deferred, bool stop)
 }
 
 /* Begins to hash the store up to a revision; 0 means the newest. */
-static void hash_begin(struct grpc_call *call, int64_t revision, bool all, bool is_native)
+static void hash_begin(struct grpc_call *call, int64_t revision, bool is_native)
 {
     const struct kv *kv = call_kv(call);
     struct hashing *hashing = calloc(1, sizeof(*hashing));
@@ -275,7 +272,6 @@ static void hash_begin(struct grpc_call *call, int64_t revision, bool all, bool 
     hashing->deferred = (struct deferred_call){.call = call, .step = hash_step};
     hashing->revision = revision > 0 ? revision : kv_revision(kv);
     hashing->compacted = kv_compacted(kv);
-    hashing->all = all;
     grpc_keep(call);
     grpc_lift_own_deadline(call);
     deferred_call_add(&hashing->deferred);
@@ -284,7 +280,7 @@ static void hash_begin(struct grpc_call *call, int64_t revision, bool all, bool 
 int maintenance_hash_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     if (grpc_decode(call, &etcdserverpb__hash_request__descriptor, message, size) != NULL)
-        hash_begin(call, 0, true, true);
+        hash_begin(call, 0, true);
     return 0;
 }
 
@@ -296,7 +292,7 @@ int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, siz
         call, &etcdserverpb__hash_kvrequest__descriptor, message, size);
 
     if (request != NULL)
-        hash_begin(call, request->revision, false, request->native);
+        hash_begin(call, request->revision, false);
     return 0;
 }
 

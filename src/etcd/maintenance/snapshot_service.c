@@ -5,9 +5,7 @@
  *     SnapshotResponse{remaining_bytes, blob of 32 KiB, version} ... the last blob may be shorter
  *     SnapshotResponse{0, SHA-256 of all blobs}
  *
- * The blobs are a database of etcd (etcd_writer.h), or a native snapshot (machines/kv/snapshot.h).
- * The `decree` command of releases before 0.3.0 reads only native snapshots, and does not ask for a
- * format. So the server recognizes that client by its user-agent.
+ * The blobs are a database of etcd (etcd_writer.h).
  *
  * As in etcd, a snapshot needs no quorum, so it can be taken of the last member that is left.
  * The member first tries a linearizable read (rights_barrier.h). On request, the stream says whether
@@ -28,7 +26,6 @@
 #include "lessor.h"
 #include "rights.h"
 #include "rpc.pb-c.h"
-#include "snapshot.h"
 #include "snapshot_sum.h"
 
 #define SNAPSHOT_BLOB_BYTES (32u << 10)
@@ -51,11 +48,8 @@
 struct snapshot_stream {
     struct list_link link;
     struct snapshot_pump *pump; /* NULL: it has ended, or has not begun */
-    /* A stream uses either `native` or `writer`, depending on the format. Both are NULL while it
-     * waits for the remaining times of the leases. */
-    struct snapshot_writer *native;
-    struct etcd_writer *writer;
-    struct snapshot_sum *sum; /* The next blob is built in its room. */
+    struct etcd_writer *writer; /* NULL while it waits for the remaining times of the leases */
+    struct snapshot_sum *sum;   /* The next blob is built in its room. */
     size_t blob_size;
     uint64_t begun_ms, waiting_since_ms;
     uint64_t time_ms; /* the time that the snapshot may take, once it is measured */
@@ -89,9 +83,7 @@ static void snapshot_close(struct grpc_call *call)
     stream->pump->count--;
     snapshot_sum_free(stream->sum);
     stream->pump = NULL;
-    snapshot_writer_free(stream->native);
     etcd_writer_free(stream->writer);
-    stream->native = NULL;
     stream->writer = NULL;
     stream->sum = NULL;
 }
@@ -118,12 +110,6 @@ static void stream_fail(struct snapshot_stream *stream, int error)
             "decree: the member has stopped or has loaded another state during the snapshot; try again");
 }
 
-static uint64_t stream_left(const struct snapshot_stream *stream)
-{
-    return stream->native != NULL ? snapshot_writer_left(stream->native)
-                                  : etcd_writer_left(stream->writer);
-}
-
 /* Reads more of the snapshot into the next message's blob. Returns true when the blob is full, or
  * when the snapshot has no more bytes. */
 static bool fill_blob(struct snapshot_stream *stream)
@@ -132,18 +118,15 @@ static bool fill_blob(struct snapshot_stream *stream)
     size_t size = SNAPSHOT_BLOB_BYTES - stream->blob_size, got;
     int error;
 
-    if (size == 0 || stream_left(stream) == 0)
+    if (size == 0 || etcd_writer_left(stream->writer) == 0)
         return true;
-    if (stream->native != NULL)
-        error = snapshot_writer_read(stream->native, room, size, &got) ? 0 : DECREE_NOMEM;
-    else
-        error = etcd_writer_read(stream->writer, room, size, &got);
+    error = etcd_writer_read(stream->writer, room, size, &got);
     if (error != 0) {
         stream_fail(stream, error);
         return false;
     }
     stream->blob_size += got;
-    return got == size || stream_left(stream) == 0;
+    return got == size || etcd_writer_left(stream->writer) == 0;
 }
 
 static void stream_pause(struct snapshot_stream *stream)
@@ -208,7 +191,7 @@ static void stream_send_sum(struct snapshot_stream *stream)
         stream_end(stream, GRPC_OK, "");
 }
 
-/* Makes the writer for etcd's format. Only the leader knows the remaining times of the leases,
+/* Makes the writer. Only the leader knows the remaining times of the leases,
  * so a leader first waits until it has put them into the log. Snapshots of all members then have
  * the same bytes. The results are those of etcd_writer_measure(). */
 static int stream_open_writer(struct snapshot_stream *stream)
@@ -231,21 +214,17 @@ static int stream_open_writer(struct snapshot_stream *stream)
 static void stream_measure(struct snapshot_stream *stream)
 {
     uint64_t timeout_ms = stream->pump->timeout_ms;
-    int state;
+    int state = stream->writer != NULL ? etcd_writer_measure(stream->writer)
+                                       : stream_open_writer(stream);
 
-    if (stream->native != NULL)
-        state = snapshot_writer_measure(stream->native) ? EXTRAS_MORE : 0;
-    else if (stream->writer != NULL)
-        state = etcd_writer_measure(stream->writer);
-    else
-        state = stream_open_writer(stream);
     stream->measured = state == 0;
     if (state < 0)
         stream_fail(stream, state);
     else if (state == EXTRAS_WAITS)
         stream_pause(stream);
     else if (stream->measured)
-        stream->time_ms = timeout_ms + stream_left(stream) * timeout_ms / BYTES_PER_TIMEOUT;
+        stream->time_ms = timeout_ms +
+                          etcd_writer_left(stream->writer) * timeout_ms / BYTES_PER_TIMEOUT;
 }
 
 /* Does one slice of work on a snapshot, which takes less than 0.1 ms. */
@@ -257,10 +236,10 @@ static void stream_work(struct snapshot_stream *stream)
         stream_send_sum(stream);
     } else if (stream->is_sent || !snapshot_sum_make_room(stream->sum)) {
         stream_wait(stream);
-    } else if (fill_blob(stream) && stream_send_blob(stream, stream_left(stream))) {
+    } else if (fill_blob(stream) && stream_send_blob(stream, etcd_writer_left(stream->writer))) {
         snapshot_sum_grew(stream->sum, stream->blob_size);
         stream->blob_size = 0;
-        stream->is_sent = stream_left(stream) == 0;
+        stream->is_sent = etcd_writer_left(stream->writer) == 0;
     }
 }
 
@@ -410,7 +389,7 @@ static const char *stream_refusal(const struct snapshot_pump *pump)
     return NULL;
 }
 
-static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *pump, bool is_native,
+static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *pump,
                          const Etcdserverpb__SnapshotRequest *request)
 {
     const char *why_not = stream_refusal(pump);
@@ -432,14 +411,9 @@ static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *p
         stream_end(stream, GRPC_RESOURCE_EXHAUSTED, why_not);
         return;
     }
-    if (is_native)
-        stream->native = snapshot_writer_new(pump->backend->ops->kv(pump->backend));
-    else
-        lessor_checkpoint_stale(call_services(snapshot_call_of(stream))->lessor);
-    if (stream->native != NULL)
-        snapshot_writer_stay_released(stream->native);
+    lessor_checkpoint_stale(call_services(snapshot_call_of(stream))->lessor);
     stream->sum = snapshot_sum_new(pump->ports, stream_wake, stream);
-    if ((is_native && stream->native == NULL) || stream->sum == NULL)
+    if (stream->sum == NULL)
         stream_fail(stream, DECREE_NOMEM);
     else
         tasks_add(pump->tasks, &pump->work);
@@ -448,7 +422,6 @@ static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *p
 static int snapshot_call_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Etcdserverpb__SnapshotRequest *request;
-    bool is_native;
 
     if (call->has_message) {
         grpc_refuse(call, GRPC_INTERNAL, "decree: this call takes one request only");
@@ -457,12 +430,9 @@ static int snapshot_call_message(struct grpc_call *call, const uint8_t *message,
     request = grpc_decode(call, &etcdserverpb__snapshot_request__descriptor, message, size);
     if (request == NULL)
         return 0;
-    is_native = request->format == ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE ||
-                (request->format == ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__DEFAULT &&
-                 call->is_of_decree);
     if (!rights_admit(call))
         return DECREE_FULL;
-    stream_begin(snapshot_stream_of(call), call_services(call)->snapshots, is_native, request);
+    stream_begin(snapshot_stream_of(call), call_services(call)->snapshots, request);
     return 0;
 }
 

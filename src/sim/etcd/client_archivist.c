@@ -6,9 +6,7 @@
 
 #include "etcd_database.h"
 #include "etcd_fakes.h"
-#include "snapshot.h"
 
-#define SNAPSHOT_FORMAT_FIELD 1001u
 #define SNAPSHOT_CONFIRM_FIELD 1003u
 
 struct archivist {
@@ -16,7 +14,7 @@ struct archivist {
     struct saved_snapshot last;
     uint8_t *file; /* the snapshot file that is being received; NULL before its first piece */
     size_t size, received;
-    bool is_native, is_deaf;
+    bool is_deaf;
     uint64_t due_ns;
 };
 
@@ -25,27 +23,17 @@ struct archivist {
 struct kv *archivist_restore(struct etcd_client *client, struct saved_snapshot saved)
 {
     const struct kv_options options = {.leaf_keys = (uint32_t)client->clients->options->leaf_keys};
-    struct snapshot_loader *loader = saved.is_native ? snapshot_loader_new(&options) : NULL;
-    struct kv *kv = saved.is_native ? NULL : kv_new(&options);
+    struct kv *kv = kv_new(&options);
     struct etcd_database database = {.reason = ""};
-    uint64_t offset;
-    bool is_read;
 
-    assert(loader != NULL || kv != NULL);
-    if (saved.is_native)
-        is_read = snapshot_loader_add(loader, saved.bytes.data, saved.bytes.size) == SNAPSHOT_OK &&
-                  snapshot_loader_finish(loader, &kv) == SNAPSHOT_OK;
-    else
-        is_read = etcd_database_load(etcd_fake_file(&saved.bytes), &database, kv) == 0;
-    if (!is_read)
-        etcd_checks_fail(client->clients->checks, "restores",
-                         "a snapshot is refused: %s; expected that it can be restored",
-                         saved.is_native ? snapshot_loader_reason(loader, &offset)
-                                         : database.reason);
-    snapshot_loader_free(loader);
-    if (!is_read && kv != NULL)
-        kv_free(kv);
-    return is_read ? kv : NULL;
+    assert(kv != NULL);
+    if (etcd_database_load(etcd_fake_file(&saved.bytes), &database, kv) == 0)
+        return kv;
+    etcd_checks_fail(client->clients->checks, "restores",
+                     "a snapshot is refused: %s; expected that it can be restored",
+                     database.reason);
+    kv_free(kv);
+    return NULL;
 }
 
 void operator_listen(struct etcd_client *client, bool *is_deaf)
@@ -88,13 +76,10 @@ static uint64_t archivist_act(struct etcd_client *client)
     } else if (client_now(client) >= archivist->due_ns) {
         archivist->due_ns = client_now(client) +
                             random_between(&client->prng, 0, 2 * options->snapshot);
-        archivist->is_native = client_one_in(client, 3);
         archivist->is_deaf = client_one_in(client, 2);
         archivist->file = NULL;
         client_open(client, "/etcdserverpb.Maintenance/Snapshot", NULL);
         client_trace(client, client->node, "snapshot");
-        pb_number(&client->clients->out, SNAPSHOT_FORMAT_FIELD,
-                  archivist->is_native ? ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE : 0);
         pb_number(&client->clients->out, SNAPSHOT_CONFIRM_FIELD, 1);
         client_send(client);
     }
@@ -136,7 +121,7 @@ static bool archivist_receive(struct etcd_client *client, const uint8_t *message
 static void archivist_ended(struct etcd_client *client, enum grpc_status status, const char *)
 {
     struct archivist *archivist = (struct archivist *)client;
-    struct saved_snapshot saved = {{archivist->file, archivist->size}, archivist->is_native, 0};
+    struct saved_snapshot saved = {{archivist->file, archivist->size}, 0};
     struct kv *kv;
 
     if (status != GRPC_OK || client_stream_member(client)->is_stopping ||

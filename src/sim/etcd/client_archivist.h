@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* client_archivist.h -- the simulated client that saves snapshots in both formats, and restores
- * each one with the shipped readers. A feature's client can build on its snapshots. */
+/* client_archivist.h -- the simulated client that saves snapshots, and restores
+ * each one with the shipped reader. A feature's client can build on its snapshots. */
 #ifndef DECREE_SIM_CLIENT_ARCHIVIST_H
 #define DECREE_SIM_CLIENT_ARCHIVIST_H
 
@@ -8,7 +8,6 @@
 
 struct saved_snapshot {
     struct kv_bytes bytes;
-    bool is_native;
     int64_t revision; /* This is 0 if there is no snapshot. */
 };
 

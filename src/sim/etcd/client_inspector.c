@@ -18,7 +18,6 @@ struct known_hash {
     struct known_hash *next;
     int64_t revision, compacted;
     uint32_t hash;
-    bool is_native;
 };
 
 struct inspector {
@@ -60,7 +59,6 @@ static void hash_write(struct inspector *inspector, struct byte_buffer *out)
     pb_number(out, 1,
               inspector->hashes != NULL && client_one_in(client, 2) ? inspector->hashes->revision
                                                                     : client_draw_revision(client));
-    pb_number(out, 1001, client_one_in(client, 4));
 }
 
 /* Checks a hash. All members must have the same one for the same revision and compaction. */
@@ -72,12 +70,11 @@ static bool hash_fits(struct inspector *inspector, const void *answer, size_t st
     if (hash->compact_revision != step_of(inspector, step)->compacted)
         return false;
     for (; known != NULL; known = known->next)
-        if (known->revision == hash->hash_revision && known->compacted == hash->compact_revision &&
-            known->is_native == (hash->native != 0))
+        if (known->revision == hash->hash_revision && known->compacted == hash->compact_revision)
             return known->hash == hash->hash;
     known = model_new(&client_model(&inspector->client)->heap, sizeof(*known));
     *known = (struct known_hash){inspector->hashes, hash->hash_revision, hash->compact_revision,
-                                 hash->hash, hash->native != 0};
+                                 hash->hash};
     inspector->hashes = known;
     return true;
 }

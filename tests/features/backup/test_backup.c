@@ -355,9 +355,6 @@ static void test_a_gap_has_its_revisions_but_no_times(void **)
     gap = bed.step;
     change_feed_close(&bed.feed);
     sample_commands(SAMPLE_LEASES | SAMPLE_USERS, take_command, &bed);
-    assert_int_equal(
-        open_feed(&bed, (struct feed_position){.revision = left.revision, .proof = left.proof + 2}),
-        FEED_FOREIGN);
     assert_int_equal(open_feed(&bed, (struct feed_position){.revision = kv_revision(bed.kv) + 1}),
                      FEED_FOREIGN);
     assert_int_equal(open_feed(&bed, (struct feed_position){.revision = 2}), FEED_COMPACTED);

@@ -81,9 +81,7 @@ struct full_job {
     bool is_running; /* It stays true until full_job_end(). */
     pthread_t thread;
     struct client *client;
-    /* The run of the member that has sent the snapshot. A release before 0.6.0 names none, and is
-     * known only by the client_connection_number(). */
-    uint64_t run, connection;
+    uint64_t run; /* of the member that has sent the snapshot */
     atomic_bool is_cancelled, is_done;
     bool is_saved;
     struct backup_full full;
@@ -145,11 +143,11 @@ static const char *full_receive(struct full_saving *saving)
 
     if (fault != NULL)
         return fault;
-    code = client_snapshot(job->client, CLIENT_SNAPSHOT_ETCD, SNAPSHOT_SILENCE_MS, full_take_blob,
-                           saving);
+    code = client_snapshot(job->client, false, SNAPSHOT_SILENCE_MS, full_take_blob, saving);
     if (code != GRPC_OK)
         return code == GRPC_CANCELLED ? "it cannot be written" : client_error_text(job->client);
-    job->connection = client_connection_number(job->client);
+    if (job->run == 0)
+        return "the server runs a release before 0.6.0; upgrade it";
     fault = full_check_cluster(job);
     return fault != NULL ? fault : full_check_file(saving);
 }
@@ -197,8 +195,7 @@ static bool full_job_start(struct full_job *job, const struct client_settings *s
 
 /* Checks that the snapshot belongs to the backup's history. The cluster id is not enough,
  * because one address may lead to two clusters with the same id. So the server that has sent the
- * snapshot is asked whether it has the backup's history up to `end`. A member of release 0.3.0
- * cannot answer that, and its snapshot is accepted. */
+ * snapshot is asked whether it has the backup's history up to `end`. */
 static const char *full_check_history(struct full_job *job, const struct backup_place *end)
 {
     struct history_answer answer;
@@ -208,10 +205,7 @@ static const char *full_check_history(struct full_job *job, const struct backup_
     answer = backup_ask_history(job->client, job->cluster_id, job->run, end);
     if (answer.code != GRPC_OK)
         return client_error_text(job->client);
-    if (job->run == 0 && client_connection_number(job->client) != job->connection)
-        return "its connection has ended before its history was proved";
-    return answer.is_proven || !answer.compares_digests ? NULL
-                                                        : "the server cannot prove its history";
+    return answer.is_proven ? NULL : "the server cannot prove its history";
 }
 
 /*
@@ -247,16 +241,6 @@ static void full_job_cancel(struct full_job *job)
 
 /* ---- the follower ---- */
 
-/* This says why the first message of a stream has not proved that the member has the backup's
- * history. */
-enum doubt {
-    DOUBT_NONE = 0,
-    /* The member cannot check the backup's digest, which is missing or was computed for an earlier
-     * compaction. It needs one that is computed for its own compacted revision. */
-    DOUBT_DIGEST,
-    DOUBT_HASH /* The member's release cannot compare digests. */
-};
-
 struct follower {
     const struct backup_arguments *arguments;
     struct backup_folder folder;
@@ -279,15 +263,10 @@ struct follower {
     bool is_tentative;
     bool has_lost_files; /* Files are lost or damaged; folder.sentence says how. */
 
-    enum doubt doubt;
-    /* If `doubt` is DOUBT_DIGEST, the backup's digest must be computed again for this revision, at
-     * which the member has compacted its store. */
+    /* The member cannot check the backup's digest, which is missing or was computed for an earlier
+     * compaction. It needs one that is computed for member_compacted. */
+    bool needs_digest;
     int64_t member_compacted;
-    /* The number of a connection whose member is known to have the backup's history. Either the
-     * member's HashKV has matched a test restore, or the present chain of files began on this
-     * connection. Further streams on it need no proof. This matters only for members of release
-     * 0.3.0, which cannot compare digests. */
-    uint64_t proven_connection;
 
     struct full_job job;
     /* The snapshot that `job` is taking is discarded if its revision is higher than this. At first
@@ -661,16 +640,9 @@ static bool follower_on_check(struct follower *follower, const struct backup_fra
 static bool follower_trusts_stream(struct follower *follower,
                                    const Decree__V1__BackupChanges *changes)
 {
-    uint64_t connection = client_connection_number(follower->client);
-
     follower->member_compacted = changes->compacted;
-    if (follower->cluster_id == 0)
-        follower->proven_connection = connection;
-    else if (changes->compares_digests && !changes->is_proven)
-        follower->doubt = DOUBT_DIGEST;
-    else if (!changes->compares_digests && connection != follower->proven_connection)
-        follower->doubt = DOUBT_HASH;
-    return follower->doubt == DOUBT_NONE;
+    follower->needs_digest = follower->cluster_id != 0 && !changes->is_proven;
+    return !follower->needs_digest;
 }
 
 static bool follower_take(void *context, const Decree__V1__BackupChanges *changes)
@@ -683,7 +655,7 @@ static bool follower_take(void *context, const Decree__V1__BackupChanges *change
         .time_ms = follower_time_of(follower, changes),
         .revision = changes->revision,
         .compacted = changes->compacted,
-        .proof = changes->digest != 0 ? changes->digest : changes->proof,
+        .proof = changes->digest,
         .body = {changes->entries.data, changes->entries.len}};
 
     follower->has_message = follower->has_ever_followed = true;
@@ -741,7 +713,7 @@ static enum grpc_status follower_stream(struct follower *follower)
     enum grpc_status code = GRPC_CANCELLED;
 
     follower->has_message = false;
-    follower->doubt = DOUBT_NONE;
+    follower->needs_digest = false;
     follower->disk_error = 0;
     if (follower_cut_back(follower)) {
         request.cluster_id = follower->cluster_id;
@@ -749,8 +721,6 @@ static enum grpc_status follower_stream(struct follower *follower)
         request.compacted = follower->whole.compacted;
         if (history_is_digest(follower->whole.proof))
             request.digest = follower->whole.proof;
-        else
-            request.proof = follower->whole.proof;
         code = client_backup_follow(follower->client, &request,
                                     silence_ms > SILENCE_MS ? silence_ms : SILENCE_MS,
                                     follower_take, follower);
@@ -768,29 +738,15 @@ static void follower_begin_anew(struct follower *follower, const char *reason)
     follower_end_chain(follower);
 }
 
-/* Proves by a test restore that the member has the backup's history. Returns false if the server has not answered. */
-static bool follower_prove(struct follower *follower)
+/* Computes the digest that the member can compare, by a test restore. */
+static void follower_renew_digest(struct follower *follower)
 {
-    uint64_t connection = client_connection_number(follower->client);
     struct backup_folder *folder = &follower->folder;
-    enum grpc_status code = GRPC_OK;
-    enum proof_result result;
 
     backup_say("%s cannot compare the backup's digest, so a test restore proves the history",
                client_endpoint(follower->client));
-    if (follower->doubt == DOUBT_DIGEST) {
-        if (backup_renew_digest(folder, &follower->whole, follower->member_compacted) != 0)
-            follower_begin_anew(follower, folder->sentence);
-        return true;
-    }
-    result = backup_compare_hashes(folder, &follower->whole, follower->client, &code);
-    if (result == PROOF_SAME)
-        follower->proven_connection = connection;
-    else if (result == PROOF_FAILED)
+    if (backup_renew_digest(folder, &follower->whole, follower->member_compacted) != 0)
         follower_begin_anew(follower, folder->sentence);
-    else
-        follower_complain_of_server(follower, code);
-    return result != PROOF_UNANSWERED;
 }
 
 /* Handles the end of a stream. Returns how long to wait before the next one, in milliseconds. */
@@ -807,8 +763,10 @@ static unsigned follower_recover(struct follower *follower, enum grpc_status cod
         follower_complain(follower, follower->folder.path, strerror(follower->disk_error));
         return RETRY_MS;
     }
-    if (follower->doubt != DOUBT_NONE)
-        return follower_prove(follower) ? 0 : RETRY_MS;
+    if (follower->needs_digest) {
+        follower_renew_digest(follower);
+        return pause_ms;
+    }
     if ((code == GRPC_OUT_OF_RANGE || code == GRPC_ABORTED) && follower->cluster_id != 0) {
         (void)sentence_fail(reason, 0, "%s: %s", client_endpoint(follower->client),
                             client_error_text(follower->client));
@@ -855,8 +813,7 @@ static int follower_run(struct follower *follower)
         if (code == GRPC_UNIMPLEMENTED && refusals == servers && !follower->has_ever_followed)
             return command_fail(
                 EXIT_FAILED,
-                "decree backup: %s is etcd, or a release before 0.3.0, or lacks the part 'backup'; use `decree "
-                "snapshot save`\n",
+                "decree backup: %s is etcd, or lacks the part 'backup'; use `decree snapshot save`\n",
                 client_endpoint(follower->client));
         if (refusals == servers && !follower->has_ever_followed)
             return client_failure(follower->client, code);

@@ -2,28 +2,19 @@
 /* backup_proof.c -- see backup_proof.h. */
 #include "backup_proof.h"
 
-#include <inttypes.h>
-
 #include <decree/error.h>
 
 #include "backup_store.h"
 #include "client_backup.h"
 #include "client_inside.h"
 
-/* A member reads its whole store to answer HashKV. So that call's timeout is HASH_MS_MIN plus the
- * time that a slow disk needs to read as many bytes as the backup has. */
-#define HASH_MS_MIN 30000u
-#define HASH_BYTES_PER_MS 4000u
 /* A member gets this long to answer whether it has the backup's history. */
 #define ANSWER_MS 10000u
 
 static bool proof_take_answer(void *context, const Decree__V1__BackupChanges *changes)
 {
     *(struct history_answer *)context = (struct history_answer){
-        .compares_digests = changes->compares_digests,
-        .is_proven = changes->is_proven,
-        .compacted = changes->compacted,
-        .run = changes->run};
+        .is_proven = changes->is_proven, .compacted = changes->compacted, .run = changes->run};
     return false;
 }
 
@@ -125,42 +116,4 @@ int backup_renew_digest(struct backup_folder *folder, struct backup_place *end, 
         error = sentence_explain(folder->sentence, proof_take_digest(store.file.kv, end));
     backup_store_close(&store);
     return error;
-}
-
-static enum proof_result proof_compare_hash(struct backup_folder *folder,
-                                            const struct backup_moment *moment, int64_t compacted,
-                                            uint32_t hash, const char *endpoint)
-{
-    struct backup_store store;
-    uint64_t own = 0;
-    int error = proof_restore(&store, folder, moment, compacted);
-
-    if (error == 0 && (kv_hash(store.file.kv, 0, &own) != KV_OK || (uint32_t)own != hash))
-        error = sentence_fail(folder->sentence, DECREE_INVALID,
-                              "%s: the cluster has another history than the backup", endpoint);
-    backup_store_close(&store);
-    return error == 0 ? PROOF_SAME : PROOF_FAILED;
-}
-
-enum proof_result backup_compare_hashes(struct backup_folder *folder,
-                                        const struct backup_place *end, struct client *client,
-                                        enum grpc_status *ret_code)
-{
-    struct backup_moment moment = {0};
-    uint64_t timeout_ms;
-    int64_t compacted;
-    uint32_t hash;
-
-    if (proof_find_moment(folder, end, &moment) != 0)
-        return PROOF_FAILED;
-    timeout_ms = HASH_MS_MIN + (moment.base.full.bytes + moment.place.end) / HASH_BYTES_PER_MS;
-    *ret_code = client_backup_hash(client, moment.revision, timeout_ms, &hash, &compacted);
-    if (*ret_code == GRPC_OK)
-        return proof_compare_hash(folder, &moment, compacted, hash, client_endpoint(client));
-    if (*ret_code != GRPC_OUT_OF_RANGE)
-        return PROOF_UNANSWERED;
-    (void)sentence_fail(folder->sentence, 0,
-                        "%s does not have revision %" PRId64 ", where the backup ends",
-                        client_endpoint(client), moment.revision);
-    return PROOF_FAILED;
 }

@@ -8,10 +8,8 @@
  *   1. The frame is from release 0.3.0, and has no digest.
  *   2. The frame is from before a compaction, and the member has loaded its store since that compaction.
  *      It then cannot compute the digest of the uncompacted history.
- *   3. The member runs release 0.3.0.
  *
- * In cases 1 and 2, the follower restores its own files, compacts them as the member has, and sends the
- * digest of the result. In case 3, it compares the hash of the restored store with the member's HashKV.
+ * The follower then restores its own files, compacts them as the member has, and sends the digest of the result.
  *
  * In the functions below, `end` is the last whole frame that the follower has written.
  */
@@ -28,9 +26,9 @@ struct history_answer {
      * error of the client.
      */
     enum grpc_status code;
-    bool compares_digests, is_proven;
+    bool is_proven;
     int64_t compacted;
-    uint64_t run; /* the run that was asked for, or 0 if the member has ignored that */
+    uint64_t run; /* the run that has answered, if one was asked for */
 };
 
 /*
@@ -46,19 +44,5 @@ struct history_answer backup_ask_history(struct client *client, uint64_t cluster
  * updates end->compacted. After an error, folder->sentence says why, and the follower must begin a
  * new chain of files. */
 int backup_renew_digest(struct backup_folder *folder, struct backup_place *end, int64_t compacted);
-
-enum proof_result {
-    PROOF_SAME = 1,
-    PROOF_FAILED, /* A new chain of files must begin. The folder's `sentence` says why. */
-    /* The server has not answered. The client has the error, and has moved on to its next
-     * server. */
-    PROOF_UNANSWERED
-};
-
-/* Compares the hash of the restored backup with the hash of the server that the client has used
- * last. If the result is PROOF_UNANSWERED, *ret_code is the status of the failed call. */
-enum proof_result backup_compare_hashes(struct backup_folder *folder,
-                                        const struct backup_place *end, struct client *client,
-                                        enum grpc_status *ret_code);
 
 #endif

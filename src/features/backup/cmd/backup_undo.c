@@ -139,10 +139,8 @@ static void cluster_match_history(const struct backup_folder *folder, struct cli
     struct history_answer answer = backup_ask_history(client, id, 0, &end);
     struct backup_folder own = {.path = folder->path};
 
-    if (answer.code == GRPC_OK && !answer.compares_digests)
-        answer.is_proven = backup_compare_hashes(&own, &end, client, &answer.code) == PROOF_SAME;
-    else if (answer.code == GRPC_OK && !answer.is_proven &&
-             backup_renew_digest(&own, &end, answer.compacted) == 0)
+    if (answer.code == GRPC_OK && !answer.is_proven &&
+        backup_renew_digest(&own, &end, answer.compacted) == 0)
         answer = backup_ask_history(client, id, 0, &end);
     backup_folder_release(&own);
     if (answer.code == GRPC_PERMISSION_DENIED)

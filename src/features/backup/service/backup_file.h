@@ -25,8 +25,8 @@
  *     12  8  time, in milliseconds since 1970
  *     20  8  feed_position.revision
  *     28  8  feed_position.compacted
- *     36  8  feed_position.digest, which is even. Commit 2aa1e8b0 is the first that writes one. If the follower or its
- *            member is of release 0.3.0, this is feed_position.proof instead, which is odd or 0
+ *     36  8  feed_position.digest, which is even. Commit 2aa1e8b0 is the first that writes one. Release 0.3.0 has
+ *            written an odd number or 0, which proves nothing
  *     44     body: entries of the feed. With BACKUP_FULL: the snapshot's revision and size with 8 bytes each, and its SHA-256
  *         8  checksum of the frame up to here, seeded with the checksum before it
  *

@@ -146,10 +146,8 @@ static bool backup_may_go_on(struct backup_stream *stream)
 static enum feed_result backup_open_feed(struct backup_stream *stream)
 {
     const Decree__V1__BackupRequest *request = &stream->request;
-    const struct feed_position from = {.revision = request->revision,
-                                       .compacted = request->compacted,
-                                       .digest = request->digest,
-                                       .proof = request->proof};
+    const struct feed_position from = {
+        .revision = request->revision, .compacted = request->compacted, .digest = request->digest};
     const struct backend *backend = stream->services->backend;
 
     if (request->cluster_id != 0 && request->cluster_id != backend->cluster_id)
@@ -187,7 +185,6 @@ static enum feed_result backup_make_message(struct backup_stream *stream)
     message->compacted = at->compacted;
     message->digest = at->digest;
     message->is_proven = stream->feed.is_proven;
-    message->proof = at->proof;
     message->is_whole = at->is_whole;
     message->is_late = at->is_late;
     message->entries = (ProtobufCBinaryData){stream->entries.size, stream->entries.data};
@@ -326,7 +323,7 @@ static void backup_begin(struct grpc_call *call, const Decree__V1__BackupRequest
     call->wants_pings = call->is_of_decree;
     stream->message.cluster_id = backend->cluster_id;
     stream->message.run = request->run;
-    stream->message.compares_digests = true;
+    stream->message.compares_digests = true; /* PROTOCOL_0_6 */
     stream->confirmed_ms = stream->unpinned_ms = tasks_now_ms(call_tasks(call));
     *backup_stream_of(call) = stream;
     backend->side_context = stream;

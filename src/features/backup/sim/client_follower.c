@@ -209,7 +209,6 @@ static void follower_keep(struct follower *follower, const Decree__V1__BackupCha
     follower->position = (Decree__V1__BackupRequest)DECREE__V1__BACKUP_REQUEST__INIT;
     follower->position.cluster_id = changes->cluster_id;
     follower->position.revision = changes->revision;
-    follower->position.proof = changes->proof;
     follower->position.digest = changes->digest;
     follower->position.compacted = changes->compacted;
 }

@@ -3,7 +3,6 @@
 #include "change_feed.h"
 
 #include "change_bytes.h"
-#include "checksum.h"
 #include "kv_build.h"
 #include "kv_inside.h"
 #include "snapshot_format.h"
@@ -17,23 +16,18 @@
 
 /* ---- entries ---- */
 
-/* Appends an entry for the change to `out`. Returns the checksum of that entry, which is never 0,
- * if the change is the first of its revision. Returns 0 for any other change, and if memory runs
- * out. */
-static uint64_t feed_add_change(struct byte_buffer *out, const struct kv_change *change)
+static void feed_add_change(struct byte_buffer *out, const struct kv_change *change)
 {
     size_t size = 1 + kv_change_bytes_max(change);
     uint8_t *room = byte_buffer_reserve(out, size);
     struct writer writer;
 
     if (room == NULL)
-        return 0;
+        return;
     writer_init(&writer, room, size);
     write_u8(&writer, FEED_KEY);
     kv_change_write(&writer, change);
-    size = (size_t)(writer.at - room);
-    byte_buffer_grew(out, size);
-    return change->sub == 0 ? checksum(room, size, 0) | 1 : 0;
+    byte_buffer_grew(out, (size_t)(writer.at - room));
 }
 
 /* Encodes the lease's present state, or its end, as an entry. Returns the entry's size. */
@@ -181,25 +175,6 @@ static bool feed_give_note(struct change_feed *feed, struct byte_buffer *out)
 
 /* ---- opening ---- */
 
-/* Returns the checksum of the revision's first entry, or 0 if it is unknown. It counts as
- * unknown for the compacted revision too, because the compaction may have removed that
- * revision's first change. */
-static uint64_t feed_find_proof(const struct kv *kv, int64_t revision)
-{
-    struct byte_buffer entry = {0};
-    struct kv_change change;
-    struct kv_walk walk;
-    uint64_t proof = 0;
-
-    if (revision <= kv_compacted(kv) || kv_walk_init(&walk, kv, revision) != KV_OK)
-        return 0;
-    kv_walk_seek(&walk, revision);
-    if (kv_walk_next(&walk, &change))
-        proof = feed_add_change(&entry, &change);
-    byte_buffer_release(&entry);
-    return proof;
-}
-
 /* Continues to compute the store's running total of record checksums (history_digest.h) at the
  * revision where the feed begins. Returns FEED_IDLE when that is done. */
 static enum feed_result feed_search(struct change_feed *feed, const struct kv *kv, int64_t revision)
@@ -232,10 +207,7 @@ enum feed_result change_feed_open(struct change_feed *feed, const struct kv *kv,
         return result;
     if (from->digest != 0)
         verdict = history_compare(kv, feed->total, from->compacted, from->digest);
-    if (from->digest == 0)
-        at->proof = feed_find_proof(kv, at->revision);
-    if (verdict == HISTORY_OTHER ||
-        (from->proof != 0 && at->proof != 0 && from->proof != at->proof))
+    if (verdict == HISTORY_OTHER)
         return FEED_FOREIGN;
     at->compacted = feed->next_compacted = kv_compacted(kv);
     at->is_late = at->revision < kv_revision(kv);
@@ -272,15 +244,12 @@ static bool feed_give_change(struct change_feed *feed, struct byte_buffer *out)
     struct kv_change change, next;
     struct kv_lease lease;
     struct kv_walk ahead;
-    uint64_t proof;
     bool has_next;
 
     if (!kv_walk_next(&feed->walk, &change))
         return false;
     feed->next_total += history_change_sum(&feed->walk);
-    proof = feed_add_change(out, &change);
-    if (change.sub == 0)
-        feed->next_proof = proof;
+    feed_add_change(out, &change);
     if (feed->at.is_late && change.pair.lease != 0 && kv_lease(feed->kv, change.pair.lease, &lease))
         byte_buffer_append(out, entry, feed_write_lease(feed->kv, lease.id, entry));
     ahead = feed->walk;
@@ -288,7 +257,6 @@ static bool feed_give_change(struct change_feed *feed, struct byte_buffer *out)
     feed->is_inside = has_next && next.pair.mod_revision == change.pair.mod_revision;
     if (!feed->is_inside) {
         feed->at.revision = change.pair.mod_revision;
-        feed->at.proof = feed->next_proof;
         feed->total = feed->next_total;
     }
     if (!has_next)

@@ -46,9 +46,6 @@ struct feed_position {
     /* This is the digest of the history (history_digest.h) for `revision` and `compacted`, or 0 if
      * unknown. */
     uint64_t digest;
-    /* The checksum of the FEED_KEY entry for the first change of `revision`, or 0 if unknown.
-     * Followers of release 0.3.0 know no digests, and compare histories by this one change. */
-    uint64_t proof;
     /* A receiver can stop here, and continue later. The feed's output so far ends neither inside a
      * revision nor inside the copy of all users and leases that each feed sends once. */
     bool is_whole;
@@ -82,7 +79,6 @@ struct change_feed {
     /* is_walking says that `walk` is open, which pins the store. is_ready says that it can deliver
      * changes. is_inside says that the feed has stopped in the middle of a revision. */
     bool is_walking, is_ready, is_inside;
-    uint64_t next_proof;
     /* Commands about leases and users wait here as notes. Each note has a revision in 8 bytes, a size in 4 bytes, and an entry. */
     struct byte_buffer notes;
     size_t notes_given, notes_max, copy_left;

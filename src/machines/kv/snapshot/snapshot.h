@@ -84,10 +84,6 @@ struct snapshot_writer;
 struct snapshot_writer *snapshot_writer_new(const struct kv *kv);
 void snapshot_writer_free(struct snapshot_writer *writer); /* NULL is fine */
 
-/* Leaves out the change without a key (see kv_keyless()), so that releases before 0.3.0 can read
- * the snapshot. Call it before the first snapshot_writer_measure(). */
-void snapshot_writer_stay_released(struct snapshot_writer *writer);
-
 /* Does about a millisecond of the work of measuring the snapshot's size. Returns true if there is
  * more to do. */
 bool snapshot_writer_measure(struct snapshot_writer *writer);

@@ -420,12 +420,6 @@ struct snapshot_writer *snapshot_writer_new_bare(const struct kv *kv)
     return writer;
 }
 
-void snapshot_writer_stay_released(struct snapshot_writer *writer)
-{
-    assert(!writer->measured);
-    writer->header.keyless = 0;
-}
-
 void snapshot_writer_free(struct snapshot_writer *writer)
 {
     if (writer == NULL)
