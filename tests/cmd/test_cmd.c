@@ -125,15 +125,12 @@ static void test_ranges(void **state)
 
 static void check_json(const ProtobufCMessage *message, const char *expected)
 {
-    char *text = NULL;
-    size_t size;
-    FILE *stream = open_memstream(&text, &size);
+    struct json_writer json = json_line_begin();
 
-    assert_non_null(stream);
-    message_json_print(stream, message);
-    fclose(stream);
-    assert_string_equal(text, expected);
-    free(text);
+    message_json_put(&json, NULL, message);
+    byte_buffer_append(&json.text, "", 1);
+    assert_string_equal((char *)json.text.data, expected);
+    byte_buffer_release(&json.text);
 }
 
 static void test_json_of_messages(void **state)

@@ -75,18 +75,15 @@ static void test_a_oneof_as_go_has_it(void **state)
 {
     Etcdserverpb__ResponseOp op = ETCDSERVERPB__RESPONSE_OP__INIT;
     Etcdserverpb__PutResponse put = ETCDSERVERPB__PUT_RESPONSE__INIT;
-    char *text = NULL;
-    size_t size;
-    FILE *stream = open_memstream(&text, &size);
+    struct json_writer json = {};
 
     (void)state;
-    assert_non_null(stream);
     op.response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_PUT;
     op.response_put = &put;
-    message_json_print(stream, &op.base);
-    fclose(stream);
-    assert_string_equal(text, "{\"Response\":{\"response_put\":{}}}");
-    free(text);
+    message_json_put(&json, NULL, &op.base);
+    byte_buffer_append(&json.text, "", 1);
+    assert_string_equal((char *)json.text.data, "{\"Response\":{\"response_put\":{}}}");
+    byte_buffer_release(&json.text);
 }
 
 static void test_words_of_a_help(void **state)

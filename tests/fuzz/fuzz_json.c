@@ -132,6 +132,13 @@ static void add_text(struct byte_buffer *out, const char *text)
 static void add_object(struct byte_buffer *out, const ProtobufCMessageDescriptor *descriptor,
                        unsigned depth);
 
+static void add_name(struct byte_buffer *out, const char *name)
+{
+    add_text(out, "\"");
+    add_text(out, name);
+    add_text(out, "\"");
+}
+
 static void add_value(struct byte_buffer *out, const ProtobufCFieldDescriptor *field,
                       unsigned depth)
 {
@@ -141,7 +148,7 @@ static void add_value(struct byte_buffer *out, const ProtobufCFieldDescriptor *f
     if (field->type == PROTOBUF_C_TYPE_MESSAGE)
         add_object(out, field->descriptor, depth + 1);
     else if (field->type == PROTOBUF_C_TYPE_ENUM)
-        protobuf_json_write_string(out, names->values[names->n_values - 1].name);
+        add_name(out, names->values[names->n_values - 1].name);
     else if (field->type == PROTOBUF_C_TYPE_STRING)
         add_text(out, "\"a\\u00e9\\n\"");
     else if (field->type == PROTOBUF_C_TYPE_BYTES)
@@ -166,7 +173,7 @@ static void add_object(struct byte_buffer *out, const ProtobufCMessageDescriptor
         bool is_list = field->label == PROTOBUF_C_LABEL_REPEATED;
 
         add_text(out, i > 0 ? "," : "");
-        protobuf_json_write_string(out, field->name);
+        add_name(out, field->name);
         add_text(out, is_list ? ":[" : ":");
         if (is_choice && has_chosen)
             add_text(out, "null");

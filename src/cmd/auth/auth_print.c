@@ -8,7 +8,6 @@
 
 #include "commands.h"
 #include "message_fields.h"
-#include "message_json.h"
 #include "utf8.h"
 
 static void auth_print_escaped(FILE *stream, const uint8_t *text, size_t size)
@@ -110,34 +109,6 @@ void auth_print_role(const char *name, const Etcdserverpb__AuthRoleGetResponse *
 
 /* ---- JSON and fields ---- */
 
-/* Prints the response as JSON, and escapes all unprintable characters. JSON permits some in
- * strings, but terminals obey them. */
-static void auth_print_json(const ProtobufCMessage *response)
-{
-    char *json = NULL;
-    size_t size = 0;
-    FILE *stream = open_memstream(&json, &size);
-
-    if (stream != NULL)
-        message_json_print(stream, response);
-    if (stream == NULL || fclose(stream) != 0) {
-        fprintf(stderr, "decree: out of memory for the answer in JSON\n");
-        exit(EXIT_FAILED);
-    }
-    for (size_t at = 0; at < size;) {
-        const uint8_t *character = (const uint8_t *)json + at;
-        size_t length = utf8_character(character, size - at);
-
-        if (utf8_printable(character, length) == 0)
-            printf("\\u%04x", length == 0 ? 0xfffdu : (unsigned)utf8_code(character, length));
-        else
-            fwrite(character, 1, length, stdout);
-        at += length == 0 ? 1 : length;
-    }
-    putchar('\n');
-    free(json);
-}
-
 /* Prints one field in the output format "fields". Like etcdctl, it puts two blanks before the
  * value of PermType, and prints all names of a list on one line. */
 static void auth_print_field(void *context, const char *name, const char *value)
@@ -159,7 +130,7 @@ bool auth_print_answer(enum output_format format, const ProtobufCMessage *respon
     bool is_in_list = false;
 
     if (format == OUTPUT_JSON) {
-        auth_print_json(response);
+        output_json(response);
         return true;
     }
     if (format != OUTPUT_FIELDS)

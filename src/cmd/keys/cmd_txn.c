@@ -308,8 +308,10 @@ static void txn_print(const void *context, const ProtobufCMessage *message)
     const Etcdserverpb__TxnResponse *response = (const void *)message;
 
     if (arguments->settings.native && arguments->settings.format == OUTPUT_JSON) {
-        message_json_print_native(stdout, &response->base);
-        putchar('\n');
+        struct json_writer json = json_line_begin();
+
+        message_json_put_native(&json, &response->base);
+        json_line_end(&json);
         return;
     }
     if (output_answer(arguments->settings.format, &response->base))

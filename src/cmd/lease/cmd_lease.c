@@ -84,21 +84,25 @@ static struct lease_text lease_text(int64_t lease)
     return text;
 }
 
-static void open_json(const Etcdserverpb__ResponseHeader *header)
+static struct json_writer open_json(const Etcdserverpb__ResponseHeader *header)
 {
-    output_json_open(header != NULL ? &header->base : NULL);
+    struct json_writer json = json_line_begin_object();
+
+    message_json_put_fields(&json, header != NULL ? &header->base : NULL);
+    return json;
 }
 
-static void print_keys_json(const Etcdserverpb__LeaseTimeToLiveResponse *response)
+static void put_keys_json(struct json_writer *json,
+                          const Etcdserverpb__LeaseTimeToLiveResponse *response)
 {
-    if (response->n_keys == 0)
-        printf("null");
-    for (size_t i = 0; i < response->n_keys; i++) {
-        putchar(i == 0 ? '[' : ',');
-        bytes_json_print(stdout, &response->keys[i]);
+    if (response->n_keys == 0) {
+        json_put_null(json, "keys");
+        return;
     }
-    if (response->n_keys > 0)
-        putchar(']');
+    json_begin_array(json, "keys");
+    for (size_t i = 0; i < response->n_keys; i++)
+        json_put_base64(json, NULL, response->keys[i].data, response->keys[i].len);
+    json_end_array(json);
 }
 
 static void print_keys(const Etcdserverpb__LeaseTimeToLiveResponse *response)
@@ -116,8 +120,11 @@ static void lease_print_renewal(enum output_format format,
                                 const Etcdserverpb__LeaseKeepAliveResponse *response)
 {
     if (format == OUTPUT_JSON) {
-        open_json(response->header);
-        printf("\"ID\":%" PRId64 ",\"TTL\":%" PRId64 "}\n", response->id, response->ttl);
+        struct json_writer json = open_json(response->header);
+
+        json_put_signed(&json, "ID", response->id);
+        json_put_signed(&json, "TTL", response->ttl);
+        json_line_end_object(&json);
     } else if (!output_answer(format, &response->base)) {
         printf("lease %s keepalived with TTL(%" PRId64 ")\n", lease_text(response->id).digits,
                response->ttl);
@@ -137,10 +144,12 @@ static void grant(struct client_task *task)
     if (response == NULL)
         return;
     if (task->settings.format == OUTPUT_JSON) {
-        open_json(response->header);
-        printf("\"ID\":%" PRId64 ",\"TTL\":%" PRId64 ",\"Error\":", response->id, response->ttl);
-        string_json_print(stdout, response->error);
-        puts("}");
+        struct json_writer json = open_json(response->header);
+
+        json_put_signed(&json, "ID", response->id);
+        json_put_signed(&json, "TTL", response->ttl);
+        json_put_text(&json, "Error", response->error);
+        json_line_end_object(&json);
     } else if (!output_answer(task->settings.format, task->response)) {
         printf("lease %s granted with TTL(%" PRId64 "s)\n", lease_text(response->id).digits,
                response->ttl);
@@ -170,11 +179,13 @@ static void time_to_live(struct client_task *task)
     if (response == NULL)
         return;
     if (task->settings.format == OUTPUT_JSON) {
-        open_json(response->header);
-        printf("\"id\":%" PRId64 ",\"ttl\":%" PRId64 ",\"granted-ttl\":%" PRId64 ",\"keys\":",
-               response->id, response->ttl, response->grantedttl);
-        print_keys_json(response);
-        puts("}");
+        struct json_writer json = open_json(response->header);
+
+        json_put_signed(&json, "id", response->id);
+        json_put_signed(&json, "ttl", response->ttl);
+        json_put_signed(&json, "granted-ttl", response->grantedttl);
+        put_keys_json(&json, response);
+        json_line_end_object(&json);
     } else if (output_answer(task->settings.format, task->response)) {
         return;
     } else if (response->grantedttl == 0 && response->ttl == -1) {
@@ -197,11 +208,16 @@ static void list(struct client_task *task)
     if (response == NULL)
         return;
     if (task->settings.format == OUTPUT_JSON) {
-        open_json(response->header);
-        printf("\"leases\":[");
-        for (size_t i = 0; i < response->n_leases; i++)
-            printf("%s{\"id\":%" PRId64 "}", i > 0 ? "," : "", response->leases[i]->id);
-        puts("]}");
+        struct json_writer json = open_json(response->header);
+
+        json_begin_array(&json, "leases");
+        for (size_t i = 0; i < response->n_leases; i++) {
+            json_begin_object(&json, NULL);
+            json_put_signed(&json, "id", response->leases[i]->id);
+            json_end_object(&json);
+        }
+        json_end_array(&json);
+        json_line_end_object(&json);
     } else if (!output_answer(task->settings.format, task->response)) {
         printf("found %zu leases\n", response->n_leases);
         for (size_t i = 0; i < response->n_leases; i++)

@@ -104,13 +104,14 @@ static void hash_print_native_fields(const char *endpoint, const ProtobufCMessag
            response->hash_revision, response->compact_revision);
 }
 
-static void hash_print_json(FILE *stream, const ProtobufCMessage *message)
+static void hash_put_json(struct json_writer *json, const char *name,
+                          const ProtobufCMessage *message)
 {
     Etcdserverpb__HashKVResponse known = *(
         const Etcdserverpb__HashKVResponse *)(const void *)message;
 
     known.hash_revision = 0;
-    message_json_print(stream, &known.base);
+    message_json_put(json, name, &known.base);
 }
 
 static const char *const hash_heads[] = {"ENDPOINT", "HASH", "REVISION", "COMPACT REVISION"};
@@ -122,7 +123,7 @@ static const struct each_endpoint_view hash_native_view = {
     .ask = hash_ask,
     .add_row = hash_add_native_row,
     .print_fields = hash_print_native_fields,
-    .print_json = message_json_print,
+    .put_json = message_json_put,
 };
 static const struct each_endpoint_view hash_etcdctl_view = {
     .without_format = OUTPUT_SIMPLE,
@@ -133,7 +134,7 @@ static const struct each_endpoint_view hash_etcdctl_view = {
     .ask = hash_ask,
     .add_row = hash_add_row,
     .print_fields = hash_print_fields,
-    .print_json = hash_print_json,
+    .put_json = hash_put_json,
 };
 
 static int hash_run(const char *command, bool native, int argc, char **argv)

@@ -17,6 +17,7 @@
 #include "command_line.h"
 #include "commands.h"
 #include "etcdctl_name.h"
+#include "message_json.h"
 #include "output.h"
 #include "output_finish.h"
 
@@ -198,13 +199,18 @@ static void move_leader_print(const struct move *move, const ProtobufCMessage *r
 {
     enum output_format format = move->settings->format;
 
-    if (format == OUTPUT_JSON && move->settings->native)
-        printf("{\"from\":%" PRIu64 ",\"to\":%" PRIu64 "}\n", move->leader->id, move->target->id);
-    else if (format == OUTPUT_JSON || format == OUTPUT_PROTOBUF)
+    if (format == OUTPUT_JSON && move->settings->native) {
+        struct json_writer json = json_line_begin_object();
+
+        json_put_unsigned(&json, "from", move->leader->id);
+        json_put_unsigned(&json, "to", move->target->id);
+        json_line_end_object(&json);
+    } else if (format == OUTPUT_JSON || format == OUTPUT_PROTOBUF) {
         (void)output_answer(format, response);
-    else
+    } else {
         printf("Leadership transferred from %" PRIx64 " to %" PRIx64 "\n", move->leader->id,
                move->target->id);
+    }
 }
 
 /* Returns true if a follower has refused the request, or if the request was lost on its way. It is

@@ -108,7 +108,7 @@ static const struct each_endpoint_view native_view = {
     .ask = status_ask,
     .add_row = status_add_row,
     .print_fields = status_print_fields,
-    .print_json = message_json_print,
+    .put_json = message_json_put,
 };
 
 /* ---- as etcdctl 3.5, with the fields of 3.7 ---- */
@@ -128,6 +128,15 @@ static void status_add_etcdctl_row(struct table *table, const char *endpoint,
     table_add(table, "%s", errors);
 }
 
+static void status_print_text_field(const char *name, const char *text)
+{
+    struct json_writer json = json_line_begin();
+
+    printf("\"%s\" : ", name);
+    json_put_text(&json, NULL, text);
+    json_line_end(&json);
+}
+
 static void status_print_etcdctl_fields(const char *endpoint, const ProtobufCMessage *message)
 {
     const Etcdserverpb__StatusResponse *response = (const void *)message;
@@ -137,11 +146,9 @@ static void status_print_etcdctl_fields(const char *endpoint, const ProtobufCMes
     short_text_join(errors, sizeof(errors), " ", response->errors, response->n_errors);
     if (response->header != NULL)
         message_fields_print(stdout, &response->header->base);
-    printf("\"Version\" : ");
-    string_json_print(stdout, response->version);
-    printf("\n\"StorageVersion\" : ");
-    string_json_print(stdout, response->storageversion);
-    printf("\n\"DBSize\" : %" PRId64 "\n\"DBSizeInUse\" : %" PRId64 "\n\"DBSizeQuota\" : %" PRId64
+    status_print_text_field("Version", response->version);
+    status_print_text_field("StorageVersion", response->storageversion);
+    printf("\"DBSize\" : %" PRId64 "\n\"DBSizeInUse\" : %" PRId64 "\n\"DBSizeQuota\" : %" PRId64
            "\n",
            response->dbsize, response->dbsizeinuse, response->dbsizequota);
     printf("\"Leader\" : %" PRIu64 "\n\"IsLearner\" : %s\n", response->leader,
@@ -150,13 +157,14 @@ static void status_print_etcdctl_fields(const char *endpoint, const ProtobufCMes
            "\n\"RaftAppliedIndex\" : %" PRIu64 "\n",
            response->raftindex, response->raftterm, response->raftappliedindex);
     printf("\"Errors\" : [%s]\n\"Endpoint\" : \"%s\"\n", errors, endpoint);
-    printf("\"DowngradeTargetVersion\" : ");
-    string_json_print(stdout, downgrade != NULL ? downgrade->targetversion : "");
-    printf("\n\"DowngradeEnabled\" : %s\n\n",
+    status_print_text_field("DowngradeTargetVersion",
+                            downgrade != NULL ? downgrade->targetversion : "");
+    printf("\"DowngradeEnabled\" : %s\n\n",
            downgrade != NULL && downgrade->enabled ? "true" : "false");
 }
 
-static void status_print_etcdctl_json(FILE *stream, const ProtobufCMessage *message)
+static void status_put_etcdctl_json(struct json_writer *json, const char *name,
+                                    const ProtobufCMessage *message)
 {
     const Etcdserverpb__StatusResponse *response = (const void *)message;
     Etcdserverpb__StatusResponse known = ETCDSERVERPB__STATUS_RESPONSE__INIT;
@@ -172,7 +180,7 @@ static void status_print_etcdctl_json(FILE *stream, const ProtobufCMessage *mess
     known.n_errors = response->n_errors;
     known.dbsizeinuse = response->dbsizeinuse;
     known.islearner = response->islearner;
-    message_json_print(stream, &known.base);
+    message_json_put(json, name, &known.base);
 }
 
 static const char *const etcdctl_heads[] = {"ENDPOINT",  "ID",         "VERSION",
@@ -188,7 +196,7 @@ static const struct each_endpoint_view etcdctl_view = {
     .ask = status_ask,
     .add_row = status_add_etcdctl_row,
     .print_fields = status_print_etcdctl_fields,
-    .print_json = status_print_etcdctl_json,
+    .put_json = status_put_etcdctl_json,
 };
 
 struct status_arguments {

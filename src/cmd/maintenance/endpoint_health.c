@@ -164,18 +164,20 @@ static void endpoint_health_print_fields(const struct health *health)
  * ...] */
 static void endpoint_health_print_json(const struct health *all, size_t count)
 {
+    struct json_writer json = json_line_begin();
+
+    json_begin_array(&json, NULL);
     for (size_t i = 0; i < count; i++) {
-        printf("%c{\"endpoint\":", i == 0 ? '[' : ',');
-        string_json_print(stdout, all[i].endpoint);
-        printf(",\"health\":%s,\"took\":\"%s\"", all[i].error[0] == '\0' ? "true" : "false",
-               all[i].took);
-        if (all[i].error[0] != '\0') {
-            printf(",\"error\":");
-            string_json_print(stdout, all[i].error);
-        }
-        putchar('}');
+        json_begin_object(&json, NULL);
+        json_put_text(&json, "endpoint", all[i].endpoint);
+        json_put_bool(&json, "health", all[i].error[0] == '\0');
+        json_put_text(&json, "took", all[i].took);
+        if (all[i].error[0] != '\0')
+            json_put_text(&json, "error", all[i].error);
+        json_end_object(&json);
     }
-    puts("]");
+    json_end_array(&json);
+    json_line_end(&json);
 }
 
 static void endpoint_health_print_table(const struct health *all, size_t count)

@@ -14,6 +14,7 @@
 #include "commands.h"
 #include "etcd_hash.h"
 #include "file_store.h"
+#include "message_json.h"
 #include "output_finish.h"
 #include "snapshot_commands.h"
 #include "table.h"
@@ -74,9 +75,12 @@ static int hashkv_print(enum output_format format, uint32_t hash, int64_t revisi
     struct table table;
 
     if (format == OUTPUT_JSON) {
-        printf("{\"hash\":%" PRIu32 ",\"hashRevision\":%" PRId64 ",\"compactRevision\":%" PRId64
-               "}\n",
-               hash, revision, compacted);
+        struct json_writer json = json_line_begin_object();
+
+        json_put_unsigned(&json, "hash", hash);
+        json_put_signed(&json, "hashRevision", revision);
+        json_put_signed(&json, "compactRevision", compacted);
+        json_line_end_object(&json);
         return EXIT_OK;
     }
     if (format == OUTPUT_FIELDS) {

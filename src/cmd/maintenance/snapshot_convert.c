@@ -123,9 +123,10 @@ int snapshot_convert(int argc, char **argv)
     if (status != EXIT_OK || conversion.target.is_stdout)
         return status;
     if (arguments.settings.format == OUTPUT_JSON) {
-        printf("{\"file\":");
-        string_json_print(stdout, arguments.files[1]);
-        puts("}");
+        struct json_writer json = json_line_begin_object();
+
+        json_put_text(&json, "file", arguments.files[1]);
+        json_line_end_object(&json);
     } else {
         printf("Snapshot saved at %s\n", arguments.files[1]);
     }

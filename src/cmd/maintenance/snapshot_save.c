@@ -493,15 +493,18 @@ static int receive(struct saving *saving, const struct save_arguments *arguments
 static void print_saved(const struct saving *saving, const struct save_arguments *arguments)
 {
     char sum[2 * SHA256_BYTES + 1];
+    struct json_writer json;
 
     if (arguments->settings.format != OUTPUT_JSON || !arguments->settings.native) {
         printf("Snapshot saved at %s\n", arguments->file);
         return;
     }
     short_text_hex(sum, saving->sum, SHA256_BYTES);
-    printf("{\"file\":");
-    string_json_print(stdout, arguments->file);
-    printf(",\"totalSize\":%llu,\"sha256\":\"%s\"}\n", (unsigned long long)saving->size, sum);
+    json = json_line_begin_object();
+    json_put_text(&json, "file", arguments->file);
+    json_put_unsigned(&json, "totalSize", saving->size);
+    json_put_text(&json, "sha256", sum);
+    json_line_end_object(&json);
 }
 
 static int save_once(struct saving *saving, const struct save_arguments *arguments)

@@ -148,22 +148,28 @@ struct snapshot_origin snapshot_read_origin(const char *path, char *sentence)
 
 static void snapshot_status_print_json(const struct status_row *row, bool native)
 {
-    printf("{\"hash\":%" PRIu32 ",\"revision\":%" PRId64 ",\"totalKey\":%" PRIu64
-           ",\"totalSize\":%" PRIu64,
-           row->hash, row->revision, row->keys, row->bytes);
+    struct json_writer json = json_line_begin_object();
+
+    json_put_unsigned(&json, "hash", row->hash);
+    json_put_signed(&json, "revision", row->revision);
+    json_put_unsigned(&json, "totalKey", row->keys);
+    json_put_unsigned(&json, "totalSize", row->bytes);
     if (row->version[0] != '\0')
-        printf(",\"version\":\"%s\"", row->version);
-    if (native)
-        printf(",\"compactRevision\":%" PRId64 ",\"leases\":%" PRIu64 ",\"alarms\":%" PRIu64,
-               row->compacted, row->leases, row->alarms);
-    if (native && row->extras.has_registers)
-        printf(",\"registers\":%" PRIu64 ",\"registersConfirmed\":%s", row->extras.registers.keys,
-               row->extras.registers.is_confirmed ? "true" : "false");
+        json_put_text(&json, "version", row->version);
+    if (native) {
+        json_put_signed(&json, "compactRevision", row->compacted);
+        json_put_unsigned(&json, "leases", row->leases);
+        json_put_unsigned(&json, "alarms", row->alarms);
+    }
+    if (native && row->extras.has_registers) {
+        json_put_unsigned(&json, "registers", row->extras.registers.keys);
+        json_put_bool(&json, "registersConfirmed", row->extras.registers.is_confirmed);
+    }
     if (native && row->extras.has_log)
-        printf(",\"logItems\":%" PRIu64, row->extras.log_items);
+        json_put_unsigned(&json, "logItems", row->extras.log_items);
     if (native && row->sha256[0] != '\0')
-        printf(",\"sha256\":\"%s\"", row->sha256);
-    puts("}");
+        json_put_text(&json, "sha256", row->sha256);
+    json_line_end_object(&json);
 }
 
 static void snapshot_status_print_fields(const struct status_row *row, bool native)

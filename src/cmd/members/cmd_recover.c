@@ -174,24 +174,26 @@ static void recover_make_command(const struct recover *recover, char *command,
 static void recover_print_json(const struct recover *recover)
 {
     const struct engine_recovery *log = &recover->result.log;
+    struct json_writer json = json_line_begin_object();
 
-    printf("{\"name\":");
-    string_json_print(stdout, recover->self->name);
-    printf(",\"decided\":%" PRIu64 ",\"kept\":%" PRIu64 ",\"missing\":%" PRIu64
-           ",\"damaged\":%s,\"former_members\":[",
-           log->decided, log->kept, log->missing, log->damaged ? "true" : "false");
-    for (uint32_t i = 0; i < recover->former_count; i++) {
-        fputs(i > 0 ? "," : "", stdout);
-        string_json_print(stdout, recover->former[i]->name);
-    }
-    printf("],\"damaged_files\":%s,\"start_command\":",
-           recover->has_kept_files ? "\"*.kept\"" : "null");
-    string_json_print(stdout, recover->start_command);
-    printf(",\"grow_command\":");
-    string_json_print(stdout, recover->grow_command);
+    json_put_text(&json, "name", recover->self->name);
+    json_put_unsigned(&json, "decided", log->decided);
+    json_put_unsigned(&json, "kept", log->kept);
+    json_put_unsigned(&json, "missing", log->missing);
+    json_put_bool(&json, "damaged", log->damaged);
+    json_begin_array(&json, "former_members");
+    for (uint32_t i = 0; i < recover->former_count; i++)
+        json_put_text(&json, NULL, recover->former[i]->name);
+    json_end_array(&json);
+    if (recover->has_kept_files)
+        json_put_text(&json, "damaged_files", "*.kept");
+    else
+        json_put_null(&json, "damaged_files");
+    json_put_text(&json, "start_command", recover->start_command);
+    json_put_text(&json, "grow_command", recover->grow_command);
     if (!recover->is_log && recover->revision != 0)
-        printf(",\"revision\":%" PRId64, recover->revision);
-    printf("}\n");
+        json_put_signed(&json, "revision", recover->revision);
+    json_line_end_object(&json);
 }
 
 static void recover_print_losses(const struct recover *recover)

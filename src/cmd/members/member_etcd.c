@@ -54,47 +54,54 @@ static void member_print_fields(const Etcdserverpb__MemberListResponse *response
     }
 }
 
-static void member_print_json_urls(const char *name, char *const *urls, size_t count)
+static void member_put_json_urls(struct json_writer *json, const char *name, char *const *urls,
+                                 size_t count)
 {
-    printf(",\"%s\":", name);
-    for (size_t i = 0; i < count; i++) {
-        putchar(i == 0 ? '[' : ',');
-        string_json_print(stdout, urls[i]);
+    if (count == 0) {
+        json_put_null(json, name);
+        return;
     }
-    fputs(count > 0 ? "]" : "null", stdout);
+    json_begin_array(json, name);
+    for (size_t i = 0; i < count; i++)
+        json_put_text(json, NULL, urls[i]);
+    json_end_array(json);
 }
 
 /* Prints a member as JSON, with its id in hexadecimal. etcdctl 3.5 writes "clientURLS" with a
  * capital S, and leaves isLearner out. */
-static void member_print_hex_item(Etcdserverpb__Member member, bool native)
+static void member_put_hex_item(struct json_writer *json, Etcdserverpb__Member member, bool native)
 {
     uint64_t id = member.id;
 
+    json_begin_object(json, NULL);
     if (native) {
         member.id = 0;
-        output_json_open(&member.base);
-        printf("\"ID\":\"%" PRIx64 "\"}", id);
-        return;
+        message_json_put_fields(json, &member.base);
+        json_put_hex(json, "ID", id);
+    } else {
+        json_put_hex(json, "ID", id);
+        json_put_text(json, "name", member.name);
+        member_put_json_urls(json, "peerURLs", member.peerurls, member.n_peerurls);
+        member_put_json_urls(json, "clientURLS", member.clienturls, member.n_clienturls);
     }
-    printf("{\"ID\":\"%" PRIx64 "\",\"name\":", id);
-    string_json_print(stdout, member.name);
-    member_print_json_urls("peerURLs", member.peerurls, member.n_peerurls);
-    member_print_json_urls("clientURLS", member.clienturls, member.n_clienturls);
-    putchar('}');
+    json_end_object(json);
 }
 
 static void member_print_hex_json(const Etcdserverpb__MemberListResponse *response, bool native)
 {
     const Etcdserverpb__ResponseHeader *header = response->header;
+    struct json_writer json = json_line_begin_object();
 
-    printf("{\"header\":{\"cluster_id\":\"%" PRIx64 "\",\"member_id\":\"%" PRIx64
-           "\",\"raft_term\":%" PRIu64 "},\"members\":[",
-           header->cluster_id, header->member_id, header->raft_term);
-    for (size_t i = 0; i < response->n_members; i++) {
-        fputs(i > 0 ? "," : "", stdout);
-        member_print_hex_item(*response->members[i], native);
-    }
-    printf("]}\n");
+    json_begin_object(&json, "header");
+    json_put_hex(&json, "cluster_id", header->cluster_id);
+    json_put_hex(&json, "member_id", header->member_id);
+    json_put_unsigned(&json, "raft_term", header->raft_term);
+    json_end_object(&json);
+    json_begin_array(&json, "members");
+    for (size_t i = 0; i < response->n_members; i++)
+        member_put_hex_item(&json, *response->members[i], native);
+    json_end_array(&json);
+    json_line_end_object(&json);
 }
 
 static int member_print_list(const struct client_settings *settings,

@@ -219,19 +219,17 @@ struct showing {
     enum output_format format;
     bool native;
     struct table table;
-    const char *before; /* the text to print before the next JSON object */
+    struct json_writer json;
 };
 
 /* Prints one element of etcdctl's JSON: [{"Endpoint": ..., NAME: {...}}, ...] */
 static void each_endpoint_print_json(struct showing *showing, const char *endpoint,
                                      const ProtobufCMessage *message)
 {
-    printf("%s{\"Endpoint\":", showing->before);
-    string_json_print(stdout, endpoint);
-    printf(",\"%s\":", showing->view->name);
-    showing->view->print_json(stdout, message);
-    putchar('}');
-    showing->before = ",";
+    json_begin_object(&showing->json, NULL);
+    json_put_text(&showing->json, "Endpoint", endpoint);
+    showing->view->put_json(&showing->json, showing->view->name, message);
+    json_end_object(&showing->json);
 }
 
 static int show(void *context, struct client *client, const char *endpoint)
@@ -262,10 +260,12 @@ static int finish(struct showing *showing)
 {
     int status = EXIT_OK;
 
-    if (showing->format == OUTPUT_JSON)
-        puts(showing->before[0] == '[' ? "[]" : "]");
-    else if (showing->format != OUTPUT_FIELDS)
+    if (showing->format == OUTPUT_JSON) {
+        json_end_array(&showing->json);
+        json_line_end(&showing->json);
+    } else if (showing->format != OUTPUT_FIELDS) {
         status = table_print_as(&showing->table, showing->format, showing->native);
+    }
     return status == EXIT_OK ? output_finish() : status;
 }
 
@@ -278,7 +278,7 @@ int each_endpoint_show(const struct each_endpoint_settings *settings,
                               .context = context,
                               .format = format == OUTPUT_DEFAULT ? view->without_format : format,
                               .native = settings->client.native,
-                              .before = "["};
+                              .json = json_line_begin()};
     static struct targets targets;
     int status, worst;
 
@@ -289,6 +289,8 @@ int each_endpoint_show(const struct each_endpoint_settings *settings,
         return status;
     if (showing.format == OUTPUT_TABLE || showing.format == OUTPUT_SIMPLE)
         table_init(&showing.table, view->heads, view->columns);
+    if (showing.format == OUTPUT_JSON)
+        json_begin_array(&showing.json, NULL);
     worst = ask_all(settings, &targets, show, &showing);
     status = finish(&showing);
     return status > worst ? status : worst;

@@ -11,6 +11,7 @@
 #include "client.h"
 #include "client_options.h"
 #include "endpoints.h"
+#include "json_writer.h"
 #include "table.h"
 
 struct each_endpoint_settings {
@@ -60,7 +61,7 @@ struct each_endpoint_view {
     each_endpoint_call *ask;
     void (*add_row)(struct table *table, const char *endpoint, const ProtobufCMessage *message);
     void (*print_fields)(const char *endpoint, const ProtobufCMessage *message);
-    void (*print_json)(FILE *stream, const ProtobufCMessage *message);
+    void (*put_json)(struct json_writer *json, const char *name, const ProtobufCMessage *message);
 };
 
 /* Asks each endpoint, and prints the answers as `view` describes. Returns the exit status. */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* message_json.c -- prints protobuf messages as JSON, in etcdctl's style. */
+/* message_json.c -- prints JSON in etcdctl's style; see message_json.h. */
 #include "message_json.h"
 
-#include <assert.h>
 #include <stdlib.h>
 
 #include "commands.h"
@@ -11,44 +10,55 @@
 
 static const struct protobuf_json_style etcdctl_style = {
     .plain_numbers = true,
-    .escapes_html = true,
     .wrapped = &etcdserverpb__response_op__descriptor,
     .wrapper = "Response",
     .keeps_wrapped_names = true,
 };
 
-/* Prints a value as JSON. The process exits if memory runs out, so that a partial answer cannot
- * pass for a whole one. */
-static void message_json_print_value(FILE *stream, ProtobufCType type, const void *value,
-                                     const struct protobuf_json_style *style)
+struct json_writer json_line_begin(void)
 {
-    if (protobuf_json_print(stream, type, value, style) == 0)
-        return;
-    fprintf(stderr, "decree: out of memory for the answer in JSON\n");
-    exit(EXIT_FAILED);
+    return (struct json_writer){.stream = stdout, .escapes_more = true};
 }
 
-void message_json_print(FILE *stream, const ProtobufCMessage *message)
+void json_line_end(struct json_writer *json)
 {
-    assert(message != NULL);
-    message_json_print_value(stream, PROTOBUF_C_TYPE_MESSAGE, &message, &etcdctl_style);
+    if (json->text.failed) {
+        fprintf(stderr, "decree: out of memory for the answer in JSON\n");
+        exit(EXIT_FAILED);
+    }
+    json_flush(json);
+    putchar('\n');
+    byte_buffer_release(&json->text);
 }
 
-void message_json_print_native(FILE *stream, const ProtobufCMessage *message)
+struct json_writer json_line_begin_object(void)
+{
+    struct json_writer json = json_line_begin();
+
+    json_begin_object(&json, nullptr);
+    return json;
+}
+
+void json_line_end_object(struct json_writer *json)
+{
+    json_end_object(json);
+    json_line_end(json);
+}
+
+void message_json_put(struct json_writer *json, const char *name, const ProtobufCMessage *message)
+{
+    protobuf_json_put(json, name, message, &etcdctl_style);
+}
+
+void message_json_put_native(struct json_writer *json, const ProtobufCMessage *message)
 {
     struct protobuf_json_style style = etcdctl_style;
 
     style.keeps_wrapped_names = false;
-    message_json_print_value(stream, PROTOBUF_C_TYPE_MESSAGE, &message, &style);
+    protobuf_json_put(json, nullptr, message, &style);
 }
 
-void string_json_print(FILE *stream, const char *text)
+void message_json_put_fields(struct json_writer *json, const ProtobufCMessage *message)
 {
-    assert(text != NULL);
-    message_json_print_value(stream, PROTOBUF_C_TYPE_STRING, &text, &etcdctl_style);
-}
-
-void bytes_json_print(FILE *stream, const ProtobufCBinaryData *bytes)
-{
-    message_json_print_value(stream, PROTOBUF_C_TYPE_BYTES, bytes, &etcdctl_style);
+    protobuf_json_put_fields(json, message, &etcdctl_style);
 }

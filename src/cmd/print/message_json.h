@@ -1,27 +1,31 @@
 /* SPDX-License-Identifier: MIT */
-/* message_json.h -- messages, strings and bytes in JSON, as etcdctl prints them.
+/* message_json.h -- prints a line of JSON on stdout, and puts messages into it as etcdctl does.
  *
  * Names are those of the .proto file, 64-bit numbers and enums are plain numbers, bytes are base64, and
  * fields with their default value are left out. An answer to a txn is {"Response":{"response_put":...}}.
- * If memory runs out, the process prints an error and ends.
  */
 #ifndef DECREE_CMD_MESSAGE_JSON_H
 #define DECREE_CMD_MESSAGE_JSON_H
 
-#include <stdio.h>
-
 #include <protobuf-c/protobuf-c.h>
 
-/* Prints the message as one object, without a newline. The caller checks ferror() at the end. */
-void message_json_print(FILE *stream, const ProtobufCMessage *message);
+#include "json_writer.h"
 
-/* Works like message_json_print(), but with names such as "ResponsePut", as in etcdctl 3.4. */
-void message_json_print_native(FILE *stream, const ProtobufCMessage *message);
+/* Returns a writer for one value. json_line_end() prints it with a newline, and releases the writer. If
+ * memory has run out, the process prints an error and ends, so that a part cannot pass for the whole. */
+struct json_writer json_line_begin(void);
+void json_line_end(struct json_writer *json);
 
-/* Prints a string in quotes. */
-void string_json_print(FILE *stream, const char *text);
+/* The same for an object, whose braces they write too. */
+struct json_writer json_line_begin_object(void);
+void json_line_end_object(struct json_writer *json);
 
-/* Prints bytes as a string in base64. */
-void bytes_json_print(FILE *stream, const ProtobufCBinaryData *bytes);
+void message_json_put(struct json_writer *json, const char *name, const ProtobufCMessage *message);
+
+/* Works like message_json_put(), but with names such as "ResponsePut", as in etcdctl 3.4. */
+void message_json_put_native(struct json_writer *json, const ProtobufCMessage *message);
+
+/* Adds the fields of the message to the open object. NULL has none. */
+void message_json_put_fields(struct json_writer *json, const ProtobufCMessage *message);
 
 #endif

@@ -146,25 +146,10 @@ void output_pair(const Mvccpb__KeyValue *pair, bool hex)
 
 void output_json(const ProtobufCMessage *message)
 {
-    message_json_print(stdout, message);
-    fputc('\n', stdout);
-}
+    struct json_writer json = json_line_begin();
 
-void output_json_open(const ProtobufCMessage *message)
-{
-    char *text = NULL;
-    size_t size = 0;
-    FILE *stream = message != NULL ? open_memstream(&text, &size) : NULL;
-
-    if (stream != NULL) {
-        message_json_print(stream, message);
-        fclose(stream);
-    }
-    if (text != NULL && size > 2)
-        printf("%.*s,", (int)size - 1, text);
-    else
-        putchar('{');
-    free(text);
+    message_json_put(&json, NULL, message);
+    json_line_end(&json);
 }
 
 static void output_append(ProtobufCBuffer *, size_t size, const uint8_t *data)
@@ -204,16 +189,17 @@ static void print_watch_fields(const Etcdserverpb__WatchResponse *response)
 
 static void print_watch_json(const Etcdserverpb__WatchResponse *response)
 {
-    printf("{\"Header\":");
-    message_json_print(stdout, &response->header->base);
-    printf(",\"Events\":[");
-    for (size_t i = 0; i < response->n_events; i++) {
-        if (i > 0)
-            putchar(',');
-        message_json_print(stdout, &response->events[i]->base);
-    }
-    printf("],\"CompactRevision\":%lld,\"Canceled\":%s,\"Created\":false}\n",
-           (long long)response->compact_revision, response->canceled ? "true" : "false");
+    struct json_writer json = json_line_begin_object();
+
+    message_json_put(&json, "Header", &response->header->base);
+    json_begin_array(&json, "Events");
+    for (size_t i = 0; i < response->n_events; i++)
+        message_json_put(&json, NULL, &response->events[i]->base);
+    json_end_array(&json);
+    json_put_signed(&json, "CompactRevision", response->compact_revision);
+    json_put_bool(&json, "Canceled", response->canceled);
+    json_put_bool(&json, "Created", false);
+    json_line_end_object(&json);
 }
 
 bool output_watch(enum output_format format, const Etcdserverpb__WatchResponse *response)

@@ -33,12 +33,6 @@ void output_pair(const Mvccpb__KeyValue *pair, bool hex);
 void output_json(const ProtobufCMessage *message);
 
 /*
- * Prints a message as JSON without the closing brace, so that more may follow. NULL counts as an
- * empty message.
- */
-void output_json_open(const ProtobufCMessage *message);
-
-/*
  * Prints the message if the format is json, fields, table or protobuf. Otherwise it returns false,
  * and the caller prints the simple format.
  */

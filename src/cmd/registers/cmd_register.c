@@ -56,19 +56,27 @@ static bool succeeded(struct client_task *task, enum grpc_status code)
 /* ---- output ---- */
 
 /* Prints {"version":N,"value":"..."}. Unlike in other messages, the version 0 is not left out. */
-static void print_version_json(const Decree__V1__RegisterVersion *version)
+static void put_version_json(struct json_writer *json, const char *name,
+                             const Decree__V1__RegisterVersion *version)
 {
-    printf("{\"version\":%" PRIu64 ",\"value\":", version->version);
-    bytes_json_print(stdout, &version->value);
-    putchar('}');
+    json_begin_object(json, name);
+    json_put_unsigned(json, "version", version->version);
+    json_put_base64(json, "value", version->value.data, version->value.len);
+    json_end_object(json);
 }
 
 static void print_set(const struct client_task *task, uint64_t version, uint32_t rounds)
 {
-    printf(wants_json(task) ? "{\"succeeded\":true,\"version\":%" PRIu64 ",\"rounds\":%" PRIu32
-                              "}\n"
-                            : "version %" PRIu64 "\n",
-           version, rounds);
+    if (wants_json(task)) {
+        struct json_writer json = json_line_begin_object();
+
+        json_put_bool(&json, "succeeded", true);
+        json_put_unsigned(&json, "version", version);
+        json_put_unsigned(&json, "rounds", rounds);
+        json_line_end_object(&json);
+    } else {
+        printf("version %" PRIu64 "\n", version);
+    }
 }
 
 /* ---- the verbs ---- */
@@ -98,10 +106,12 @@ static void print_found(const struct client_task *task,
     const ProtobufCBinaryData *value = &response->found->value;
 
     if (wants_json(task)) {
-        printf("{\"found\":");
-        print_version_json(response->found);
-        printf(",\"latest\":%" PRIu64 ",\"rounds\":%" PRIu32 "}\n", response->latest,
-               response->rounds);
+        struct json_writer json = json_line_begin_object();
+
+        put_version_json(&json, "found", response->found);
+        json_put_unsigned(&json, "latest", response->latest);
+        json_put_unsigned(&json, "rounds", response->rounds);
+        json_line_end_object(&json);
     } else if (!arguments->no_newline) {
         output_bytes(value, task->settings.hex);
     } else {
@@ -138,12 +148,14 @@ static int print_conflict(const struct client_task *task,
     const struct register_arguments *arguments = (const void *)task;
 
     if (wants_json(task)) {
-        printf("{\"succeeded\":false,\"present\":");
+        struct json_writer json = json_line_begin_object();
+
+        json_put_bool(&json, "succeeded", false);
         if (present == NULL)
-            printf("null");
+            json_put_null(&json, "present");
         else
-            print_version_json(present);
-        printf("}\n");
+            put_version_json(&json, "present", present);
+        json_line_end_object(&json);
     }
     fprintf(stderr, "%s: '%s' ", task->part->command, arguments->key);
     if (present == NULL)
@@ -183,7 +195,7 @@ static void compare_and_set(struct client_task *task)
  * ask for, and reduces *left, the number still wanted. */
 static void print_page(const struct client_task *task,
                        const Decree__V1__RegisterHistoryResponse *page, uint64_t *from,
-                       uint64_t *left, bool *first)
+                       uint64_t *left, struct json_writer *json)
 {
     for (size_t i = 0; *left > 0 && i < page->n_versions; i++) {
         const Decree__V1__RegisterVersion *version = page->versions[i];
@@ -191,13 +203,11 @@ static void print_page(const struct client_task *task,
         *from = version->version + 1;
         *left -= 1;
         if (wants_json(task)) {
-            fputs(*first ? "" : ",", stdout);
-            print_version_json(version);
+            put_version_json(json, NULL, version);
         } else {
             printf("%" PRIu64 " ", version->version);
             output_bytes(&version->value, task->settings.hex);
         }
-        *first = false;
     }
 }
 
@@ -209,21 +219,24 @@ static void history(struct client_task *task)
     Decree__V1__RegisterHistoryRequest request = DECREE__V1__REGISTER_HISTORY_REQUEST__INIT;
     const Decree__V1__RegisterHistoryResponse *page;
     uint64_t left = arguments->limit > 0 ? arguments->limit : UINT64_MAX;
-    bool first = true, more = true;
+    struct json_writer json = json_line_begin_object();
+    bool more = true;
 
     request.key = client_bytes(arguments->key);
     request.from = arguments->from;
+    json_begin_array(&json, "versions");
     while (more && left > 0) {
         if (!succeeded(task, client_task_try(task, &request.base)))
-            return;
+            goto out;
         page = (const void *)task->response;
-        if (wants_json(task) && first && request.from == arguments->from)
-            printf("{\"versions\":[");
-        print_page(task, page, &request.from, &left, &first);
+        print_page(task, page, &request.from, &left, &json);
         more = page->n_versions > 0 && request.from <= page->latest;
     }
+    json_end_array(&json);
     if (wants_json(task))
-        printf("]}\n");
+        json_line_end_object(&json);
+out:
+    byte_buffer_release(&json.text);
 }
 
 static void compact(struct client_task *task)
@@ -247,12 +260,16 @@ static void register_del(struct client_task *task)
     if (!succeeded(task, client_task_try(task, &request.base)))
         return;
     response = (const void *)task->response;
-    if (!wants_json(task))
+    if (wants_json(task)) {
+        struct json_writer json = json_line_begin_object();
+
+        json_put_bool(&json, "deleted", response->deleted);
+        if (response->deleted)
+            json_put_unsigned(&json, "version", response->version);
+        json_line_end_object(&json);
+    } else {
         puts(response->deleted ? "1" : "0");
-    else if (response->deleted)
-        printf("{\"deleted\":true,\"version\":%" PRIu64 "}\n", response->version);
-    else
-        puts("{\"deleted\":false}");
+    }
 }
 
 /* ---- the command line ---- */

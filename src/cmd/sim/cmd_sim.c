@@ -12,7 +12,6 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include <jansson.h>
 #include <uv.h>
 
 #include <decree/error.h>
@@ -21,6 +20,7 @@
 #include "command_feature.h"
 #include "commands.h"
 #include "go_values.h"
+#include "message_json.h"
 #include "number.h"
 #include "sentence.h"
 #include "sim_choice.h"
@@ -603,15 +603,16 @@ static void print_failure(const struct sim_scenario *scenario, uint64_t seed,
 static void print_failure_json(const struct sim_scenario *scenario, uint64_t seed,
                                const struct verdict *verdict)
 {
-    json_t *object = json_pack(
-        "{s:s*, s:s, s:f, s:s}", "scenario", scenario != NULL ? scenario->name : NULL, "checker",
-        verdict->checker, "at_ms", (double)verdict->at_ns / 1e6, "text", verdict->text);
+    struct json_writer json = json_line_begin_object();
 
-    /* The integers of jansson are signed, so they cannot hold every seed. */
-    printf("{\"ok\":false,\"seed\":%" PRIu64 "%s", seed, object != NULL ? "," : "");
-    json_dumpf(object, stdout, JSON_COMPACT | JSON_EMBED);
-    printf("}\n");
-    json_decref(object);
+    json_put_bool(&json, "ok", false);
+    json_put_unsigned(&json, "seed", seed);
+    if (scenario != NULL)
+        json_put_text(&json, "scenario", scenario->name);
+    json_put_text(&json, "checker", verdict->checker);
+    json_put_real(&json, "at_ms", (double)verdict->at_ns / 1e6, 6);
+    json_put_text(&json, "text", verdict->text);
+    json_line_end_object(&json);
 }
 
 static uint64_t larger(uint64_t a, uint64_t b)
@@ -820,19 +821,23 @@ static void print_totals_json(const struct sim_arguments *arguments,
 {
     uint64_t slots = arguments->choice.registers ? totals->versions : totals->slots;
     uint64_t leaders = arguments->choice.registers ? totals->ballots : totals->leaders;
-    json_t *object = json_pack(
-        "{s:b, s:I, s:I, s:f, s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "ok",
-        totals->failures == 0, "runs", (json_int_t)totals->runs, "failures",
-        (json_int_t)totals->failures, "seconds", passed, "virtual_seconds",
-        (double)totals->virtual_ns / 1e9, "events", (json_int_t)totals->events, "operations",
-        (json_int_t)totals->operations, "acknowledged", (json_int_t)totals->acknowledged, "slots",
-        (json_int_t)slots, "crashes", (json_int_t)totals->crashes, "leaders", (json_int_t)leaders,
-        "changes", (json_int_t)totals->members.changes, "wipes", (json_int_t)totals->members.wipes,
-        "repairs", (json_int_t)totals->members.repairs);
+    struct json_writer json = json_line_begin_object();
 
-    json_dumpf(object, stdout, JSON_COMPACT);
-    printf("\n");
-    json_decref(object);
+    json_put_bool(&json, "ok", totals->failures == 0);
+    json_put_unsigned(&json, "runs", totals->runs);
+    json_put_unsigned(&json, "failures", totals->failures);
+    json_put_real(&json, "seconds", passed, 6);
+    json_put_real(&json, "virtual_seconds", (double)totals->virtual_ns / 1e9, 9);
+    json_put_unsigned(&json, "events", totals->events);
+    json_put_unsigned(&json, "operations", totals->operations);
+    json_put_unsigned(&json, "acknowledged", totals->acknowledged);
+    json_put_unsigned(&json, "slots", slots);
+    json_put_unsigned(&json, "crashes", totals->crashes);
+    json_put_unsigned(&json, "leaders", leaders);
+    json_put_unsigned(&json, "changes", totals->members.changes);
+    json_put_unsigned(&json, "wipes", totals->members.wipes);
+    json_put_unsigned(&json, "repairs", totals->members.repairs);
+    json_line_end_object(&json);
 }
 
 static void print_totals(const struct sim_arguments *arguments, const struct sim_totals *totals)

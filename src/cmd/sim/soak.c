@@ -23,16 +23,16 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <jansson.h>
-
 #include <decree/version.h>
 
 #include "checksum.h"
 #include "commands.h"
 #include "finding.h"
+#include "message_json.h"
 #include "soak_plan.h"
 #include "soak_worker.h"
 #include "thread_util.h"
+#include "utf8.h"
 
 #define SOAK_POLL_MS 250
 /* After a signal, the current runs get this long to finish. */
@@ -317,11 +317,21 @@ static void soak_report_clear(struct soak_report *report)
     report->has_open_line = false;
 }
 
-static void report_print_json(json_t *object)
+static void report_print_finding_json(const struct finding *finding, const char *path,
+                                      const char *problem)
 {
-    (void)json_dumpf(object, stdout, JSON_COMPACT);
-    printf("\n");
-    json_decref(object);
+    struct json_writer json = json_line_begin_object();
+
+    json_put_text(&json, "event", "finding");
+    json_put_unsigned(&json, "seed", finding->seed);
+    json_put_text(&json, "options", finding->options);
+    json_put_text(&json, "checker", finding->checker);
+    json_put_text(&json, "text", finding->because);
+    if (problem != NULL)
+        json_put_text(&json, "not_kept", problem);
+    else if (utf8_is_text((const uint8_t *)path, strlen(path)))
+        json_put_text(&json, "file", path);
+    json_line_end_object(&json);
 }
 
 static void report_print_finding(const struct finding *finding, const char *path,
@@ -346,12 +356,8 @@ static void soak_report_finding(struct soak_report *report, const struct finding
     if (problem != NULL && report->findings - report->kept > UNKEPT_PRINTED_MAX)
         return;
     soak_report_clear(report);
-    if (report->json) /* a path that is not UTF-8 is left out */
-        report_print_json(json_pack("{s:s, s:I, s:s, s:s, s:s, s:o*, s:s*}", "event", "finding",
-                                    "seed", (json_int_t)finding->seed, "options", finding->options,
-                                    "checker", finding->checker, "text", finding->because, "file",
-                                    problem == NULL ? json_string(path) : NULL, "not_kept",
-                                    problem));
+    if (report->json)
+        report_print_finding_json(finding, path, problem);
     else
         report_print_finding(finding, path, problem);
     (void)fflush(stdout);
@@ -370,22 +376,30 @@ static const char *report_end_name(enum soak_end end)
 
 static void report_print_summary_json(const struct soak_report *report, enum soak_end end)
 {
-    json_t *kinds = json_object();
+    struct json_writer json = json_line_begin_object();
 
-    for (unsigned kind = SOAK_LOG; kind < SOAK_KINDS_END; kind++)
-        if (soak_plan_step(report->plan, kind) != 0)
-            (void)json_object_set_new(kinds, soak_kind_name(kind),
-                                      json_pack("{s:I, s:I, s:i}", "runs",
-                                                (json_int_t)report->runs[kind], "skipped",
-                                                (json_int_t)report->skipped[kind], "step",
-                                                (int)soak_plan_step(report->plan, kind)));
-    report_print_json(json_pack(
-        "{s:s, s:b, s:s, s:s, s:f, s:I, s:I, s:I, s:I, s:I, s:o}", "event", "summary", "ok",
-        report->findings == 0 && end != SOAK_END_ERROR, "ended_by", report_end_name(end), "version",
-        DECREE_VERSION_STRING, "seconds", report_seconds(report), "runs",
-        (json_int_t)report_runs(report), "findings", (json_int_t)report->findings, "kept",
-        (json_int_t)report->kept, "first_seed", (json_int_t)report->plan->first, "next_seed",
-        (json_int_t)report->covered_end, "kinds", kinds));
+    json_put_text(&json, "event", "summary");
+    json_put_bool(&json, "ok", report->findings == 0 && end != SOAK_END_ERROR);
+    json_put_text(&json, "ended_by", report_end_name(end));
+    json_put_text(&json, "version", DECREE_VERSION_STRING);
+    json_put_real(&json, "seconds", report_seconds(report), 6);
+    json_put_unsigned(&json, "runs", report_runs(report));
+    json_put_unsigned(&json, "findings", report->findings);
+    json_put_unsigned(&json, "kept", report->kept);
+    json_put_unsigned(&json, "first_seed", report->plan->first);
+    json_put_unsigned(&json, "next_seed", report->covered_end);
+    json_begin_object(&json, "kinds");
+    for (unsigned kind = SOAK_LOG; kind < SOAK_KINDS_END; kind++) {
+        if (soak_plan_step(report->plan, kind) == 0)
+            continue;
+        json_begin_object(&json, soak_kind_name(kind));
+        json_put_unsigned(&json, "runs", report->runs[kind]);
+        json_put_unsigned(&json, "skipped", report->skipped[kind]);
+        json_put_unsigned(&json, "step", soak_plan_step(report->plan, kind));
+        json_end_object(&json);
+    }
+    json_end_object(&json);
+    json_line_end_object(&json);
 }
 
 static void report_print_kind(const struct soak_report *report, unsigned kind)

@@ -16,12 +16,12 @@ rpc_call_sources = [
   'http2/http2_flow.c', 'http2/http2_limits.c', 'http2/http2_pings.c', 'http2/http2_turn.c',
   'http2/http2_web_answer.c', 'http2/http2_web_call.c', 'http2/http2_web_client.c',
   'http2/http2_web_head.c', 'http2/http2_reader.c', 'http2/http2_receive.c', 'http2/http2_send.c', 'http2/http2_writer.c',
-  'json/json_number.c', 'json/json_parse.c', 'json/protobuf_json_read.c', 'json/protobuf_json_write.c',
+  'json/json_number.c', 'json/json_parse.c', 'json/json_writer.c', 'json/protobuf_json_read.c', 'json/protobuf_json_write.c',
 ]
 rpc_needs = [base_dep, loop_dep, tls_dep]
 if with_calls
   rpc_sources += rpc_call_sources
-  rpc_needs += [calls_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep]
+  rpc_needs += [calls_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep]
 endif
 
 rpc_sources = not with_units ? files(rpc_sources) : custom_target(command: [write_units, rpc_sources],

@@ -3,7 +3,6 @@
 #include "jwt_token.h"
 
 #include <assert.h>
-#include <jansson.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/rsa.h>
@@ -15,7 +14,9 @@
 
 #include "base64.h"
 #include "json_number.h"
+#include "json_writer.h"
 #include "jwt_keys.h"
+#include "utf8.h"
 
 /* ---- signatures ----
  *
@@ -156,14 +157,39 @@ static bool jwt_append(char *token, const void *data, size_t size)
     return true;
 }
 
-/* Appends a JSON object to the token, in base64. Takes ownership of `object`, which may be NULL. */
-static bool jwt_append_object(char *token, json_t *object)
+/* Ends the JSON object, appends it to the token in base64, and releases the writer. */
+static bool jwt_append_object(char *token, struct json_writer *json)
 {
-    char text[JWT_TOKEN_BYTES];
-    size_t size = object == NULL ? 0 : json_dumpb(object, text, sizeof(text), JSON_COMPACT);
+    bool is_appended;
 
-    json_decref(object);
-    return size <= sizeof(text) && jwt_append(token, text, size);
+    json_end_object(json);
+    is_appended = !json->text.failed && jwt_append(token, json->text.data, json->text.size);
+    byte_buffer_release(&json->text);
+    return is_appended;
+}
+
+static bool jwt_append_header(char *token, const struct jwt_keys *keys)
+{
+    struct json_writer json = {};
+
+    json_begin_object(&json, NULL);
+    json_put_text(&json, "alg", keys->method->name);
+    json_put_text(&json, "typ", "JWT");
+    return jwt_append_object(token, &json);
+}
+
+static bool jwt_append_claims(char *token, const struct jwt_claims *claims)
+{
+    struct json_writer json = {};
+
+    /* JSON would change such a name, perhaps into that of another user. */
+    if (!utf8_is_text((const uint8_t *)claims->name, claims->name_size))
+        return false;
+    json_begin_object(&json, NULL);
+    json_put_unsigned(&json, "exp", claims->expires_seconds);
+    json_put_unsigned(&json, "revision", claims->revision);
+    json_put_sized_text(&json, "username", claims->name, claims->name_size);
+    return jwt_append_object(token, &json);
 }
 
 char *jwt_token_make(const struct jwt_keys *keys, const struct jwt_claims *claims)
@@ -173,12 +199,7 @@ char *jwt_token_make(const struct jwt_keys *keys, const struct jwt_claims *claim
     size_t size;
 
     assert(claims->name_size > 0);
-    if (!jwt_append_object(token,
-                           json_pack("{s:s,s:s}", "alg", keys->method->name, "typ", "JWT")) ||
-        !jwt_append_object(token,
-                           json_pack("{s:I,s:I,s:s%}", "exp", (json_int_t)claims->expires_seconds,
-                                     "revision", (json_int_t)claims->revision, "username",
-                                     (const char *)claims->name, claims->name_size)))
+    if (!jwt_append_header(token, keys) || !jwt_append_claims(token, claims))
         return NULL;
     size = jwt_signature_make(keys, (struct kv_bytes){(const uint8_t *)token, strlen(token)},
                               signature);

@@ -78,20 +78,18 @@ static void answer(struct http_call *call, unsigned status, struct byte_buffer *
 static void fail_as(struct http_call *call, unsigned http_status, enum grpc_status status,
                     const char *text, const char *hint)
 {
-    struct byte_buffer json = {0};
-    char number[32];
+    struct json_writer json = {};
 
-    snprintf(number, sizeof(number), ",\"code\":%d,\"message\":", (int)status);
-    put_text(&json, "{\"error\":");
-    protobuf_json_write_string(&json, text);
-    put_text(&json, number);
-    protobuf_json_write_string(&json, text);
-    if (hint[0] != '\0') {
-        put_text(&json, ",\"hint\":");
-        protobuf_json_write_string(&json, hint);
-    }
-    put_text(&json, ",\"details\":[]}");
-    answer(call, http_status, &json);
+    json_begin_object(&json, NULL);
+    json_put_text(&json, "error", text);
+    json_put_signed(&json, "code", status);
+    json_put_text(&json, "message", text);
+    if (hint[0] != '\0')
+        json_put_text(&json, "hint", hint);
+    json_begin_array(&json, "details");
+    json_end_array(&json);
+    json_end_object(&json);
+    answer(call, http_status, &json.text);
 }
 
 void gateway_fail(struct http_call *call, enum grpc_status status, const char *text)

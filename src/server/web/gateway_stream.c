@@ -95,17 +95,21 @@ static int on_line_piece(void *context, struct grpc_call *, const struct grpc_pi
 static void put_error(struct byte_buffer *line, enum grpc_status status, const char *text)
 {
     unsigned http_status = gateway_http_status(status);
-    char numbers[96];
+    struct json_writer json = {.text = *line};
 
-    snprintf(numbers, sizeof(numbers),
-             "{\"error\":{\"grpc_code\":%d,\"http_code\":%u,\"message\":", (int)status,
-             http_status);
-    put_text(line, numbers);
-    protobuf_json_write_string(line, text);
-    put_text(line, ",\"http_status\":");
-    protobuf_json_write_string(line, http_reason(http_status));
-    snprintf(numbers, sizeof(numbers), ",\"code\":%d,\"details\":[]}}\n", (int)status);
-    put_text(line, numbers);
+    json_begin_object(&json, NULL);
+    json_begin_object(&json, "error");
+    json_put_signed(&json, "grpc_code", status);
+    json_put_unsigned(&json, "http_code", http_status);
+    json_put_text(&json, "message", text);
+    json_put_text(&json, "http_status", http_reason(http_status));
+    json_put_signed(&json, "code", status);
+    json_begin_array(&json, "details");
+    json_end_array(&json);
+    json_end_object(&json);
+    json_end_object(&json);
+    *line = json.text;
+    put_text(line, "\n");
 }
 
 static void gateway_stream_free(struct gateway_stream *stream)

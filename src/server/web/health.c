@@ -22,9 +22,9 @@
 #include <string.h>
 
 #include "etcd_errors.h"
+#include "json_writer.h"
 #include "memory_budget.h"
 #include "metrics_text.h"
-#include "protobuf_json.h"
 #include "services.h"
 #include "web.h"
 
@@ -93,23 +93,22 @@ static void add_line(struct examination *examination, const char *format, const 
 
 static void answer_json(struct examination *examination)
 {
-    struct byte_buffer json = {0};
-    const char *head = examination->failed ? "{\"health\":\"false\",\"reason\":"
-                                           : "{\"health\":\"true\",\"reason\":";
+    struct json_writer json = {};
 
     if (examination->failed)
         examination->web->health_failures++;
     else
         examination->web->health_successes++;
-    byte_buffer_append(&json, head, strlen(head));
-    protobuf_json_write_string(&json, examination->lines);
-    byte_buffer_append(&json, "}", 1);
-    if (json.failed)
+    json_begin_object(&json, NULL);
+    json_put_text(&json, "health", examination->failed ? "false" : "true");
+    json_put_text(&json, "reason", examination->lines);
+    json_end_object(&json);
+    if (json.text.failed)
         http_call_fail(examination->call, 503, "out of memory");
     else
         http_call_answer(examination->call, examination->failed ? 503 : 200, "application/json",
-                         json.data, json.size);
-    byte_buffer_release(&json);
+                         json.text.data, json.text.size);
+    byte_buffer_release(&json.text);
 }
 
 static void answer_text(struct examination *examination)

@@ -211,15 +211,18 @@ static void text_is_escaped(void **state)
 }
 
 /* Returns what is printed to a stream; the caller frees it. */
-static char *printed(ProtobufCType type, const void *value, const struct protobuf_json_style *style)
+static char *printed(const ProtobufCMessage *message, const struct protobuf_json_style *style)
 {
     char *text = NULL;
     size_t size;
-    FILE *stream = open_memstream(&text, &size);
+    struct json_writer json = {.stream = open_memstream(&text, &size)};
 
-    assert_non_null(stream);
-    assert_int_equal(protobuf_json_print(stream, type, value, style), 0);
-    fclose(stream);
+    assert_non_null(json.stream);
+    protobuf_json_put(&json, NULL, message, style);
+    assert_true(json.text.size < 70000);
+    json_flush(&json);
+    byte_buffer_release(&json.text);
+    fclose(json.stream);
     return text;
 }
 
@@ -241,7 +244,7 @@ static void a_stream_gets_what_a_buffer_gets(void **state)
     }
     response.kvs = list;
     response.n_kvs = PAIRS;
-    text = printed(PROTOBUF_C_TYPE_MESSAGE, &message, &protobuf_style);
+    text = printed(message, &protobuf_style);
     assert_true(strlen(text) > 100000);
     assert_written(message, text);
     free(text);
@@ -250,7 +253,7 @@ static void a_stream_gets_what_a_buffer_gets(void **state)
 static void assert_styled(const struct protobuf_json_style *style, const ProtobufCMessage *message,
                           const char *expected)
 {
-    char *text = printed(PROTOBUF_C_TYPE_MESSAGE, &message, style);
+    char *text = printed(message, style);
 
     assert_string_equal(text, expected);
     free(text);
@@ -258,8 +261,7 @@ static void assert_styled(const struct protobuf_json_style *style, const Protobu
 
 static void each_part_of_a_style_changes_one_thing(void **state)
 {
-    static const struct protobuf_json_style none, numbers = {.plain_numbers = true},
-                                                  text = {.escapes_html = true};
+    static const struct protobuf_json_style none, numbers = {.plain_numbers = true};
     const struct protobuf_json_style wrapped = {.wrapped = &etcdserverpb__response_op__descriptor,
                                                 .wrapper = "Response"};
     Etcdserverpb__DeleteRangeResponse deleted = ETCDSERVERPB__DELETE_RANGE_RESPONSE__INIT;
@@ -277,13 +279,36 @@ static void each_part_of_a_style_changes_one_thing(void **state)
     assert_styled(&none, &member.base, "{\"name\":\"\\\"\\\\\\n\\t\\u0001\xc3\xa9\\ufffd\"}");
     member.name = (char *)(uintptr_t)"<&>\xe2\x80\xa9";
     assert_styled(&none, &member.base, "{\"name\":\"<&>\xe2\x80\xa9\"}");
-    assert_styled(&text, &member.base, "{\"name\":\"\\u003c\\u0026\\u003e\\u2029\"}");
     op.response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE;
     op.response_delete_range = &deleted;
     deleted.deleted = 2;
     assert_styled(&none, &op.base, "{\"response_delete_range\":{\"deleted\":\"2\"}}");
     assert_styled(&wrapped, &op.base,
                   "{\"Response\":{\"ResponseDeleteRange\":{\"deleted\":\"2\"}}}");
+}
+
+static void the_writer_sets_commas_and_escapes(void **)
+{
+    struct json_writer json = {.escapes_more = true};
+
+    json_begin_object(&json, NULL);
+    json_begin_array(&json, "a");
+    json_begin_array(&json, NULL);
+    json_end_array(&json);
+    json_put_signed(&json, NULL, INT64_MIN);
+    json_put_real(&json, NULL, 0.26, 1);
+    json_put_null(&json, NULL);
+    json_end_array(&json);
+    json_put_hex(&json, "id", UINT64_MAX);
+    json_put_text(&json, "shown", "<&>\xe2\x80\xa9\x7f\xc2\x9b\xc3\xa9");
+    json_put_sized_text(&json, "cut", "\0\xc3\xa9", 2);
+    json_end_object(&json);
+    byte_buffer_append(&json.text, "", 1);
+    assert_string_equal(
+        (char *)json.text.data,
+        "{\"a\":[[],-9223372036854775808,0.3,null],\"id\":\"ffffffffffffffff\","
+        "\"shown\":\"\\u003c\\u0026\\u003e\\u2029\\u007f\\u009b\xc3\xa9\",\"cut\":\"\\u0000\\ufffd\"}");
+    byte_buffer_release(&json.text);
 }
 
 static void what_is_wrong_is_named_by_its_path(void **state)
@@ -529,6 +554,7 @@ int main(void)
         cmocka_unit_test(text_is_escaped),
         cmocka_unit_test(a_stream_gets_what_a_buffer_gets),
         cmocka_unit_test(each_part_of_a_style_changes_one_thing),
+        cmocka_unit_test(the_writer_sets_commas_and_escapes),
         cmocka_unit_test(what_is_wrong_is_named_by_its_path),
         cmocka_unit_test(a_list_is_read_message_by_message),
         cmocka_unit_test(what_costs_too_much_is_refused),

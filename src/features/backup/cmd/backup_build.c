@@ -206,10 +206,12 @@ int backup_export(const struct backup_arguments *arguments)
     if (status != EXIT_OK || target.is_stdout)
         return status;
     if (arguments->settings.format == OUTPUT_JSON) {
-        printf("{\"file\":");
-        string_json_print(stdout, arguments->second);
-        printf(",\"revision\":%" PRId64 ",\"moment\":\"%s\"}\n", building->moment.revision,
-               backup_moment_text(&building->moment).text);
+        struct json_writer json = json_line_begin_object();
+
+        json_put_text(&json, "file", arguments->second);
+        json_put_signed(&json, "revision", building->moment.revision);
+        json_put_text(&json, "moment", backup_moment_text(&building->moment).text);
+        json_line_end_object(&json);
     } else {
         printf("Snapshot saved at %s\n", arguments->second);
     }

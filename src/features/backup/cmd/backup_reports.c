@@ -21,11 +21,6 @@ static int report_fail(const struct backup_arguments *arguments, struct backup_f
     return command_fail(exit_status(error), "%s: %s\n", arguments->command, folder->sentence);
 }
 
-static const char *json_bool(bool value)
-{
-    return value ? "true" : "false";
-}
-
 /* ---- status ---- */
 
 /* Restores the latest moment as a test. Returns NOT_FOUND if the backup has no complete copy of the
@@ -62,12 +57,17 @@ int backup_status(const struct backup_arguments *arguments)
     is_fresh = is_fresh && error != DECREE_NOT_FOUND;
     is_damaged = is_damaged || error == DECREE_CORRUPT;
     if (arguments->settings.format == OUTPUT_JSON) {
-        printf("{\"fresh\":%s,\"following\":%s,\"damaged\":%s", json_bool(is_fresh),
-               json_bool(is_followed), json_bool(is_damaged));
-        if (last.file != 0)
-            printf(",\"ageSeconds\":%.3f,\"time\":\"%s\",\"revision\":%" PRId64,
-                   (double)age_ms / 1000, backup_time_text(last.time_ms).text, last.revision);
-        puts("}");
+        struct json_writer json = json_line_begin_object();
+
+        json_put_bool(&json, "fresh", is_fresh);
+        json_put_bool(&json, "following", is_followed);
+        json_put_bool(&json, "damaged", is_damaged);
+        if (last.file != 0) {
+            json_put_real(&json, "ageSeconds", (double)age_ms / 1000, 3);
+            json_put_text(&json, "time", backup_time_text(last.time_ms).text);
+            json_put_signed(&json, "revision", last.revision);
+        }
+        json_line_end_object(&json);
     } else {
         if (last.file == 0)
             puts("There is no complete copy yet.");
@@ -96,53 +96,67 @@ int backup_status(const struct backup_arguments *arguments)
 
 /* ---- list ---- */
 
-static void list_span(const struct backup_span *span, bool is_json, bool is_first)
+static void list_print_json(const struct backup_moments *moments)
 {
-    struct backup_text from = backup_time_text(span->first.time_ms);
-    struct backup_text to = backup_time_text(span->last.time_ms);
+    struct json_writer json = json_line_begin_object();
 
-    if (is_json)
-        printf("%s{\"from\":\"%s\",\"to\":\"%s\",\"firstRevision\":%" PRId64
-               ",\"lastRevision\":%" PRId64 "}",
-               is_first ? "" : ",", from.text, to.text, span->first.revision, span->last.revision);
-    else
-        printf("  %s to %s  revisions %" PRId64 " to %" PRId64 "\n", from.text, to.text,
-               span->first.revision, span->last.revision);
+    json_begin_array(&json, "histories");
+    for (size_t i = 0; i < moments->span_count;) {
+        size_t index = moments->spans[i].chain;
+        const struct backup_chain *chain = &moments->chains[index];
+
+        json_begin_object(&json, NULL);
+        json_put_hex(&json, "cluster", chain->cluster_id);
+        json_put_signed(&json, "firstRevision", chain->first_revision);
+        json_put_signed(&json, "lastRevision", chain->last.revision);
+        json_begin_array(&json, "times");
+        for (; i < moments->span_count && moments->spans[i].chain == index; i++) {
+            const struct backup_span *span = &moments->spans[i];
+
+            json_begin_object(&json, NULL);
+            json_put_text(&json, "from", backup_time_text(span->first.time_ms).text);
+            json_put_text(&json, "to", backup_time_text(span->last.time_ms).text);
+            json_put_signed(&json, "firstRevision", span->first.revision);
+            json_put_signed(&json, "lastRevision", span->last.revision);
+            json_end_object(&json);
+        }
+        json_end_array(&json);
+        json_end_object(&json);
+    }
+    json_end_array(&json);
+    json_line_end_object(&json);
+}
+
+static void list_print(const struct backup_moments *moments)
+{
+    if (moments->span_count == 0)
+        puts("There is no complete copy yet.");
+    for (size_t i = 0; i < moments->span_count; i++) {
+        const struct backup_span *span = &moments->spans[i];
+        const struct backup_chain *chain = &moments->chains[span->chain];
+
+        if (i == 0 || span->chain != span[-1].chain)
+            printf("Cluster %" PRIx64 ": every revision from %" PRId64 " to %" PRId64
+                   ", and these times:\n",
+                   chain->cluster_id, chain->first_revision, chain->last.revision);
+        printf("  %s to %s  revisions %" PRId64 " to %" PRId64 "\n",
+               backup_time_text(span->first.time_ms).text,
+               backup_time_text(span->last.time_ms).text, span->first.revision,
+               span->last.revision);
+    }
 }
 
 int backup_list(const struct backup_arguments *arguments)
 {
-    bool is_json = arguments->settings.format == OUTPUT_JSON;
     struct backup_folder folder = {.path = arguments->folder};
-    const struct backup_moments *moments = &folder.moments;
     int error = backup_folder_read(&folder);
 
     if (error != 0)
         return report_fail(arguments, &folder, error);
-    if (is_json)
-        printf("{\"histories\":[");
-    else if (moments->span_count == 0)
-        puts("There is no complete copy yet.");
-    for (size_t i = 0; i < moments->span_count;) {
-        size_t first = i, index = moments->spans[i].chain;
-        const struct backup_chain *chain = &moments->chains[index];
-
-        if (is_json)
-            printf("%s{\"cluster\":\"%" PRIx64 "\",\"firstRevision\":%" PRId64
-                   ",\"lastRevision\":%" PRId64 ",\"times\":[",
-                   i == 0 ? "" : ",", chain->cluster_id, chain->first_revision,
-                   chain->last.revision);
-        else
-            printf("Cluster %" PRIx64 ": every revision from %" PRId64 " to %" PRId64
-                   ", and these times:\n",
-                   chain->cluster_id, chain->first_revision, chain->last.revision);
-        for (; i < moments->span_count && moments->spans[i].chain == index; i++)
-            list_span(&moments->spans[i], is_json, i == first);
-        if (is_json)
-            printf("]}");
-    }
-    if (is_json)
-        puts("]}");
+    if (arguments->settings.format == OUTPUT_JSON)
+        list_print_json(&folder.moments);
+    else
+        list_print(&folder.moments);
     backup_folder_release(&folder);
     return output_finish();
 }
@@ -168,12 +182,16 @@ static bool changes_print_line(void *context, const struct backup_revision *line
     if (line->deletions == 0 && table->arguments->wants_deletions)
         return true;
     if (table->arguments->settings.format == OUTPUT_JSON) {
-        printf("{\"revision\":%" PRId64 ",\"time\":\"%s\",\"late\":%s,\"puts\":%" PRIu64
-               ",\"deletions\":%" PRIu64 ",\"history\":%" PRIu64 ",\"firstKey\":",
-               line->revision, time.text, json_bool(line->is_late), line->puts, line->deletions,
-               line->history);
-        bytes_json_print(stdout, &key);
-        puts("}");
+        struct json_writer json = json_line_begin_object();
+
+        json_put_signed(&json, "revision", line->revision);
+        json_put_text(&json, "time", time.text);
+        json_put_bool(&json, "late", line->is_late);
+        json_put_unsigned(&json, "puts", line->puts);
+        json_put_unsigned(&json, "deletions", line->deletions);
+        json_put_unsigned(&json, "history", line->history);
+        json_put_base64(&json, "firstKey", key.data, key.len);
+        json_line_end_object(&json);
         return ferror(stdout) == 0;
     }
     if (table->has_heading && line->history != table->history && fflush(stdout) == 0)

@@ -30,6 +30,7 @@
 #include "exit_status.h"
 #include "go_quote.h"
 #include "kv.h"
+#include "message_json.h"
 #include "os.h"
 #include "output_finish.h"
 #include "shown.h"
@@ -668,10 +669,15 @@ static void undo_print_sums(const struct undo *undo)
     const uint64_t *fates = undo->fates;
 
     if (undo->arguments->settings.format == OUTPUT_JSON) {
-        printf("{\"revision\":%" PRId64 ",\"dryRun\":%s,\"keys\":%zu,\"putBack\":%" PRIu64
-               ",\"existing\":%" PRIu64 ",\"leaseEnded\":%" PRIu64 "}\n",
-               undo->moment.revision, is_dry_run ? "true" : "false", undo->count, fates[PUT_DONE],
-               fates[PUT_EXISTS], fates[PUT_LEASE_ENDED]);
+        struct json_writer json = json_line_begin_object();
+
+        json_put_signed(&json, "revision", undo->moment.revision);
+        json_put_bool(&json, "dryRun", is_dry_run);
+        json_put_unsigned(&json, "keys", undo->count);
+        json_put_unsigned(&json, "putBack", fates[PUT_DONE]);
+        json_put_unsigned(&json, "existing", fates[PUT_EXISTS]);
+        json_put_unsigned(&json, "leaseEnded", fates[PUT_LEASE_ENDED]);
+        json_line_end_object(&json);
         return;
     }
     if (undo->arguments->to != NULL)

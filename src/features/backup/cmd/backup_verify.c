@@ -15,6 +15,7 @@
 #include "checksum.h"
 #include "etcd_snapshot.h"
 #include "exit_status.h"
+#include "message_json.h"
 #include "output_finish.h"
 
 struct verifier {
@@ -185,11 +186,15 @@ int backup_verify(const struct backup_arguments *arguments)
         fprintf(
             stderr,
             "warning: release 0.3.0 has not recorded where this backup ends, so nothing proves that it has its newest changes\n");
-    if (verifier.is_quiet)
-        printf("{\"sound\":%s,\"snapshots\":%zu}\n", verifier.error == 0 ? "true" : "false",
-               moments->base_count);
-    else
+    if (verifier.is_quiet) {
+        struct json_writer json = json_line_begin_object();
+
+        json_put_bool(&json, "sound", verifier.error == 0);
+        json_put_unsigned(&json, "snapshots", moments->base_count);
+        json_line_end_object(&json);
+    } else {
         puts(verify_verdict(&verifier));
+    }
     backup_folder_release(folder);
     status = output_finish();
     return verifier.error == 0 ? status : exit_status(verifier.error);

@@ -134,19 +134,18 @@ static int diagnose_print(const struct survey *survey, const struct judgement *j
 
 static void diagnose_print_json(const struct survey *survey, const struct judgement *judgement)
 {
-    putchar('{');
-    judgement_print_json(judgement);
-    printf(",\"members\":[");
+    struct json_writer json = json_line_begin_object();
+
+    judgement_put_json(&json, judgement);
+    json_begin_array(&json, "members");
     for (size_t i = 0; i < survey->count; i++) {
-        printf("%s", i > 0 ? "," : "");
-        survey_print_json_open(&survey->members[i]);
-        if (survey->members[i].diagnosis != NULL) {
-            printf(",\"diagnosis\":");
-            message_json_print(stdout, &survey->members[i].diagnosis->base);
-        }
-        putchar('}');
+        survey_begin_json(&json, &survey->members[i]);
+        if (survey->members[i].diagnosis != NULL)
+            message_json_put(&json, "diagnosis", &survey->members[i].diagnosis->base);
+        json_end_object(&json);
     }
-    puts("]}");
+    json_end_array(&json);
+    json_line_end_object(&json);
 }
 
 static bool survey_has_leader(const struct survey *survey)

@@ -313,30 +313,30 @@ static int events_print(const struct survey *survey, const struct timeline *time
 static void events_print_json(const struct survey *survey, const struct timeline *timeline,
                               const struct judgement *judgement)
 {
-    putchar('{');
-    judgement_print_json(judgement);
-    printf(",\"events\":[");
+    struct json_writer json = json_line_begin_object();
+
+    judgement_put_json(&json, judgement);
+    json_begin_array(&json, "events");
     for (size_t i = timeline->first; i < timeline->count; i++) {
-        printf("%s", i > timeline->first ? "," : "");
-        output_json_open(&timeline->entries[i].event->base);
-        printf("\"seen_by\":");
-        string_json_print(stdout, timeline->entries[i].seen_by);
-        putchar('}');
+        json_begin_object(&json, NULL);
+        message_json_put_fields(&json, &timeline->entries[i].event->base);
+        json_put_text(&json, "seen_by", timeline->entries[i].seen_by);
+        json_end_object(&json);
     }
-    printf("],\"members\":[");
+    json_end_array(&json);
+    json_begin_array(&json, "members");
     for (size_t i = 0; i < survey->count; i++) {
         const Decree__V1__EventsReport *report = report_of(&survey->members[i]);
 
-        printf("%s", i > 0 ? "," : "");
-        survey_print_json_open(&survey->members[i]);
-        printf(",\"figures\":[");
-        for (size_t j = 0; j < report->n_figures; j++) {
-            printf("%s", j > 0 ? "," : "");
-            message_json_print(stdout, &report->figures[j]->base);
-        }
-        printf("]}");
+        survey_begin_json(&json, &survey->members[i]);
+        json_begin_array(&json, "figures");
+        for (size_t j = 0; j < report->n_figures; j++)
+            message_json_put(&json, NULL, &report->figures[j]->base);
+        json_end_array(&json);
+        json_end_object(&json);
     }
-    puts("]}");
+    json_end_array(&json);
+    json_line_end_object(&json);
 }
 
 static int events_run(const struct events_arguments *arguments, struct survey *survey)

@@ -306,47 +306,46 @@ static int load_view_print(const struct load_view *view, enum load_section secti
 /* Prints a row as a JSON object. Its message must have no fields other than strings, 64-bit
  * numbers and booleans. For a LoadRow, it prints the sums over all members instead of the
  * message's own numbers. */
-static void print_row_json(const struct view_row *row)
+static void put_row_json(struct json_writer *json, const struct view_row *row)
 {
     const ProtobufCMessageDescriptor *descriptor = row->message->descriptor;
     bool is_load = descriptor == &decree__v1__load_row__descriptor;
     size_t amount = 0;
 
-    printf("{\"members\":");
-    string_json_print(stdout, row->members);
+    json_begin_object(json, NULL);
+    json_put_text(json, "members", row->members);
     for (unsigned i = 0; i < descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &descriptor->fields[i];
         const void *value = (const char *)row->message + field->offset;
+        char rate[64];
 
-        printf(",\"%s\":", field->name);
         if (field->type == PROTOBUF_C_TYPE_STRING) {
-            string_json_print(stdout, *(char *const *)value);
+            json_put_text(json, field->name, *(char *const *)value);
         } else if (field->type == PROTOBUF_C_TYPE_BOOL) {
-            printf("%s", *(const protobuf_c_boolean *)value ? "true" : "false");
+            json_put_bool(json, field->name, *(const protobuf_c_boolean *)value);
         } else if (is_load && amount < 4) {
-            printf("%" PRIu64 ",\"%s_per_second\":%.1f", row->sums[amount], field->name,
-                   row->rates[amount]);
-            amount++;
+            (void)snprintf(rate, sizeof(rate), "%s_per_second", field->name);
+            json_put_unsigned(json, field->name, row->sums[amount]);
+            json_put_real(json, rate, row->rates[amount++], 1);
         } else {
-            printf("%" PRIu64, *(const uint64_t *)value);
+            json_put_unsigned(json, field->name, *(const uint64_t *)value);
         }
     }
-    putchar('}');
+    json_end_object(json);
 }
 
-/* Prints a comma and the section as a field of a JSON object. Returns the exit status. */
-static int load_view_print_json(const struct load_view *view, enum load_section section)
+/* Adds the section as a field of a JSON object. Returns the exit status. */
+static int load_view_put_json(const struct load_view *view, struct json_writer *json,
+                              enum load_section section)
 {
     struct view_rows rows = rows_of(view, section);
 
     if (rows.list == NULL)
         return EXIT_FAILED;
-    printf(",\"%s\":[", SECTION_ROWS[section].name);
-    for (size_t i = 0; i < rows.count; i++) {
-        printf("%s", i > 0 ? "," : "");
-        print_row_json(&rows.list[i]);
-    }
-    putchar(']');
+    json_begin_array(json, SECTION_ROWS[section].name);
+    for (size_t i = 0; i < rows.count; i++)
+        put_row_json(json, &rows.list[i]);
+    json_end_array(json);
     free(rows.list);
     return EXIT_OK;
 }
@@ -483,22 +482,21 @@ static int top_print(const struct top_arguments *arguments, const struct load_vi
 static int top_print_json(const struct top_arguments *arguments, const struct load_view *view)
 {
     static struct judgement judgement;
+    struct json_writer json = json_line_begin_object();
     int status = EXIT_OK;
 
     survey_judge(view->survey, &judgement);
-    putchar('{');
-    judgement_print_json(&judgement);
-    printf(",\"members\":[");
+    judgement_put_json(&json, &judgement);
+    json_begin_array(&json, "members");
     for (size_t i = 0; i < view->survey->count; i++) {
-        printf("%s", i > 0 ? "," : "");
-        survey_print_json_open(&view->survey->members[i]);
-        putchar('}');
+        survey_begin_json(&json, &view->survey->members[i]);
+        json_end_object(&json);
     }
-    putchar(']');
+    json_end_array(&json);
     for (enum load_section section = SECTION_MEMBERS; section < SECTIONS; section++)
         if (status == EXIT_OK && (arguments->only == 0 || arguments->only == section))
-            status = load_view_print_json(view, section);
-    puts("}");
+            status = load_view_put_json(view, &json, section);
+    json_line_end_object(&json);
     return status;
 }
 

@@ -5,8 +5,6 @@
 #include <inttypes.h>
 #include <time.h>
 
-#include "message_json.h"
-
 /* This is the width of the column with the severity. */
 #define INDENT 10
 
@@ -107,32 +105,32 @@ void survey_print_errors(const struct survey *survey, FILE *stream, size_t width
     }
 }
 
-void judgement_print_json(const struct judgement *judgement)
+void judgement_put_json(struct json_writer *json, const struct judgement *judgement)
 {
     const Decree__V1__Quorum *quorum = judgement->best->quorum;
     char text[2 * JUDGEMENT_TEXT_BYTES];
 
     (void)snprintf(text, sizeof(text), "%s%s%s", judgement->text,
                    judgement->assumption[0] != '\0' ? " " : "", judgement->assumption);
-    printf("\"quorum\":{\"voters\":%u,\"running\":%u,\"needed\":%u,\"survives\":%u,\"text\":",
-           quorum->voters, judgement->margin.running, quorum->needed, judgement->margin.survives);
-    string_json_print(stdout, text);
-    printf("},\"findings\":[");
+    json_begin_object(json, "quorum");
+    json_put_unsigned(json, "voters", quorum->voters);
+    json_put_unsigned(json, "running", judgement->margin.running);
+    json_put_unsigned(json, "needed", quorum->needed);
+    json_put_unsigned(json, "survives", judgement->margin.survives);
+    json_put_text(json, "text", text);
+    json_end_object(json);
+    json_begin_array(json, "findings");
     for (size_t i = 0; i < judgement->count; i++) {
         const struct judgement_finding *entry = &judgement->list[i];
-        const char *const fields[][2] = {{"kind", entry->kind},
-                                         {"severity", entry->severity},
-                                         {"text", entry->text},
-                                         {"advice", entry->advice},
-                                         {"seen_by", entry->seen_by}};
 
-        printf("%s{", i > 0 ? "," : "");
-        for (size_t j = 0; j < sizeof(fields) / sizeof(fields[0]); j++) {
-            printf("\"%s\":", fields[j][0]);
-            string_json_print(stdout, fields[j][1]);
-            putchar(',');
-        }
-        printf("\"since_at_ms\":%" PRIu64 "}", entry->since_at_ms);
+        json_begin_object(json, NULL);
+        json_put_text(json, "kind", entry->kind);
+        json_put_text(json, "severity", entry->severity);
+        json_put_text(json, "text", entry->text);
+        json_put_text(json, "advice", entry->advice);
+        json_put_text(json, "seen_by", entry->seen_by);
+        json_put_unsigned(json, "since_at_ms", entry->since_at_ms);
+        json_end_object(json);
     }
-    putchar(']');
+    json_end_array(json);
 }

@@ -19,8 +19,8 @@ void judgement_print_findings(const struct judgement *judgement, FILE *stream,
 /* Prints a paragraph for each member whose answer is missing. */
 void survey_print_errors(const struct survey *survey, FILE *stream, size_t width);
 
-/* Prints the fields "quorum" and "findings" of a JSON object. */
-void judgement_print_json(const struct judgement *judgement);
+/* Adds the fields "quorum" and "findings" to the open object. */
+void judgement_put_json(struct json_writer *json, const struct judgement *judgement);
 
 /* Returns "down", "cut off" or "not heard" for the member judgement->best->members[place]. Tables
  * show this word for a member that the others do not reach. */

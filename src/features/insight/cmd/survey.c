@@ -9,7 +9,6 @@
 #include "command_line.h"
 #include "exit_status.h"
 #include "insight_calls.h"
-#include "message_json.h"
 
 /* By default, each member gets this long to answer. */
 #define TIMEOUT_MS 3000u
@@ -360,16 +359,13 @@ void survey_judge(const struct survey *survey, struct judgement *ret_judgement)
                                   member_hangs_up(&survey->members[i]));
 }
 
-void survey_print_json_open(const struct survey_member *member)
+void survey_begin_json(struct json_writer *json, const struct survey_member *member)
 {
-    printf("{\"name\":");
-    string_json_print(stdout, member->name.text);
-    printf(",\"endpoint\":");
-    string_json_print(stdout, member->url);
-    if (survey_error(member) != NULL) {
-        printf(",\"error\":");
-        string_json_print(stdout, survey_error(member));
-    }
+    json_begin_object(json, NULL);
+    json_put_text(json, "name", member->name.text);
+    json_put_text(json, "endpoint", member->url);
+    if (survey_error(member) != NULL)
+        json_put_text(json, "error", survey_error(member));
 }
 
 int survey_open(struct survey **ret_survey, const struct survey_settings *settings)

@@ -15,6 +15,7 @@
 
 #include "client_connection.h"
 #include "client_login.h"
+#include "json_writer.h"
 #include "judgement.h"
 
 #define SURVEY_MEMBERS_MAX (ENDPOINTS_MAX + DECREE_MEMBERS_MAX)
@@ -75,8 +76,8 @@ bool survey_member_is(const struct survey_member *member, const Decree__V1__Diag
 /* Returns why the member's answer is missing, or NULL if it has answered. */
 const char *survey_error(const struct survey_member *member);
 
-/* Prints {"name":...,"endpoint":..., and perhaps "error", without the closing brace. */
-void survey_print_json_open(const struct survey_member *member);
+/* Begins an object with "name", "endpoint", and perhaps "error". */
+void survey_begin_json(struct json_writer *json, const struct survey_member *member);
 
 /* Returns the URL without its scheme. */
 const char *url_address(const char *url);

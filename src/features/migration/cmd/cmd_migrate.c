@@ -15,6 +15,7 @@
 #include "etcd_link.h"
 #include "etcd_rescue.h"
 #include "member_report.h"
+#include "message_json.h"
 #include "migrate_arguments.h"
 #include "migrate_print.h"
 #include "migration_check.h"
@@ -628,16 +629,21 @@ static int serve_without_decree(struct run *run)
             EXIT_FAILED,
             "decree migrate: nobody serves: the fence is gone, but etcd has an alarm of its "
             "own; see `etcdctl alarm list`\n");
-    if (run->arguments.client.format == OUTPUT_JSON)
-        printf("{\"serves\":\"etcd\",\"revision\":%" PRId64 ",\"was_fenced\":%s}\n",
-               rescue.revision, rescue.was_fenced ? "true" : "false");
-    else
+    if (run->arguments.client.format == OUTPUT_JSON) {
+        struct json_writer json = json_line_begin_object();
+
+        json_put_text(&json, "serves", "etcd");
+        json_put_signed(&json, "revision", rescue.revision);
+        json_put_bool(&json, "was_fenced", rescue.was_fenced);
+        json_line_end_object(&json);
+    } else {
         printf(
             "etcd serves, at revision %" PRId64
             ".\n%s If decree has served, its writes since the cut-over are lost,\nexcept those that --back has already sent to etcd.\n"
             "Point all clients at etcd. Never start decree on its old folders, "
             "because it would fence etcd again.\n",
             rescue.revision, rescue.was_fenced ? "It was fenced." : "It had no fence.");
+    }
     return output_finish();
 }
 

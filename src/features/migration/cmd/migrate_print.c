@@ -220,35 +220,33 @@ void migrate_print_status(const Decree__V1__MigrationReport *report, bool names_
         printf("%s\n", PHASES[at].next);
 }
 
-static void print_text(const char *name, const char *text)
-{
-    printf(",\"%s\":", name);
-    string_json_print(stdout, text);
-}
-
 void migrate_print_json(const Decree__V1__MigrationReport *report)
 {
     const Decree__V1__MigrationProgress *progress = progress_of(report);
+    struct json_writer json = json_line_begin_object();
 
-    printf("{\"attempt\":%" PRIu64, report->attempt);
-    print_text("phase", report->phase);
-    print_text("serves", report->serves);
-    print_text("activity", progress->activity);
-    print_text("trouble", progress->trouble[0] != '\0' ? progress->trouble : report->relay_trouble);
-    print_text("failure", report->failure);
+    json_put_unsigned(&json, "attempt", report->attempt);
+    json_put_text(&json, "phase", report->phase);
+    json_put_text(&json, "serves", report->serves);
+    json_put_text(&json, "activity", progress->activity);
+    json_put_text(&json, "trouble",
+                  progress->trouble[0] != '\0' ? progress->trouble : report->relay_trouble);
+    json_put_text(&json, "failure", report->failure);
     if (progress->uncompared[0] != '\0')
-        print_text("uncompared", progress->uncompared);
+        json_put_text(&json, "uncompared", progress->uncompared);
     if (report->refuses_calls)
-        printf(",\"refuses_calls\":true");
-    printf(",\"left_ms\":%" PRIu64 ",\"slowed_ms\":%" PRIu64, progress->left_ms,
-           progress->slowed_ms);
-    printf(",\"fence_lifts\":%" PRIu64 ",\"stray_revisions\":%" PRId64 ",\"etcd_is_open\":%s",
-           progress->fence_lifts, progress->stray_revisions,
-           progress->etcd_is_open ? "true" : "false");
-    printf(",\"revision\":%" PRId64 ",\"lag\":%" PRId64 ",\"equal_revision\":%" PRId64
-           ",\"equal_hash\":%" PRIu32 ",\"paused_ms\":%" PRIu64
-           ",\"wants_cut_over\":%s,\"keeps_history\":%s}\n",
-           report->revision, lag_of(report), progress->equal_revision, progress->equal_hash,
-           progress->paused_ms, report->wants_cut_over ? "true" : "false",
-           report->keeps_history ? "true" : "false");
+        json_put_bool(&json, "refuses_calls", true);
+    json_put_unsigned(&json, "left_ms", progress->left_ms);
+    json_put_unsigned(&json, "slowed_ms", progress->slowed_ms);
+    json_put_unsigned(&json, "fence_lifts", progress->fence_lifts);
+    json_put_signed(&json, "stray_revisions", progress->stray_revisions);
+    json_put_bool(&json, "etcd_is_open", progress->etcd_is_open);
+    json_put_signed(&json, "revision", report->revision);
+    json_put_signed(&json, "lag", lag_of(report));
+    json_put_signed(&json, "equal_revision", progress->equal_revision);
+    json_put_unsigned(&json, "equal_hash", progress->equal_hash);
+    json_put_unsigned(&json, "paused_ms", progress->paused_ms);
+    json_put_bool(&json, "wants_cut_over", report->wants_cut_over);
+    json_put_bool(&json, "keeps_history", report->keeps_history);
+    json_line_end_object(&json);
 }

@@ -21,25 +21,19 @@
 #ifndef DECREE_RPC_PROTOBUF_JSON_H
 #define DECREE_RPC_PROTOBUF_JSON_H
 
-#include <stdio.h>
-
 #include <protobuf-c/protobuf-c.h>
 
 #include "arena.h"
-#include "byte_buffer.h"
+#include "json_writer.h"
 
 #define PROTOBUF_JSON_SENTENCE_BYTES 256u
 
 /* Appends the JSON form of the message, without spaces. If memory runs out, it sets out->failed. */
 void protobuf_json_write(struct byte_buffer *out, const ProtobufCMessage *message);
 
-/* Appends a string in quotes, with the escapes that JSON needs. Bytes that are not UTF-8 become U+FFFD. */
-void protobuf_json_write_string(struct byte_buffer *out, const char *string);
-
 /* These options imitate the JSON of other programs, where it differs from protobuf's own. */
 struct protobuf_json_style {
     bool plain_numbers; /* 64-bit numbers without quotes, enums as numbers */
-    bool escapes_html;  /* escapes <, >, &, U+2028 and U+2029, as Go does */
     /* In messages of this type, the oneof is written as a nested object, as Go's own JSON has it:
      * "wrapper":{"NameOfTheField":...}. May be NULL. */
     const ProtobufCMessageDescriptor *wrapped;
@@ -47,11 +41,13 @@ struct protobuf_json_style {
     bool keeps_wrapped_names; /* writes "name_of_the_field" in the wrapper instead */
 };
 
-/* Prints one value. `value` points to it, in the form that it has as a field of a protobuf-c
- * message. Returns 0, or NOMEM if only a part was printed. Errors of the stream show only in
- * ferror(). */
-int protobuf_json_print(FILE *stream, ProtobufCType type, const void *value,
-                        const struct protobuf_json_style *style);
+/* Writes the message as an object. NULL counts as an empty message. */
+void protobuf_json_put(struct json_writer *json, const char *name, const ProtobufCMessage *message,
+                       const struct protobuf_json_style *style);
+
+/* Adds the fields of the message to the open object. */
+void protobuf_json_put_fields(struct json_writer *json, const ProtobufCMessage *message,
+                              const struct protobuf_json_style *style);
 
 /* Fields that are 0 take their defaults. */
 struct protobuf_json_limits {
