@@ -132,9 +132,8 @@ if with_calls
   endif
   nghttp2_dep = dependency('libnghttp2')
   protobuf_c_dep = dependency('libprotobuf-c')
-  jansson_dep = dependency('jansson')
-  decree_needs += [nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep]
-  decree_link_names += ['nghttp2', http_parser.underscorify(), 'protobuf-c', 'jansson']
+  decree_needs += [nghttp2_dep, http_parser_dep, protobuf_c_dep]
+  decree_link_names += ['nghttp2', http_parser.underscorify(), 'protobuf-c']
 endif
 
 if with_program
@@ -144,6 +143,7 @@ if with_program
   endif
   # Only glibc has argp. Alpine's package of it is argp-standalone.
   argp_dep = cc.has_function('argp_parse') ? [] : cc.find_library('argp', has_headers: 'argp.h')
+  jansson_dep = dependency('jansson')
   yaml_dep = dependency('yaml-0.1')
 endif
 

@@ -22,7 +22,6 @@
  * does, but it hardly waits for clients that stay connected.
  */
 #include <errno.h>
-#include <jansson.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -269,7 +268,6 @@ int main(int argc, char **argv)
     handle_signal(program, &program->interrupt, on_terminate, SIGINT);
     handle_signal(program, &program->depose, on_depose, SIGUSR1);
     handle_signal(program, &program->lag, on_lag, SIGUSR2);
-    json_set_alloc_funcs(__wrap_malloc, free); /* The linker wraps no call in a shared library. */
     allocations_until_failure = option(argv, "fail");
     printf("listening on %u\n", port);
     fflush(stdout);

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_jwt_token.c -- verifies a JSON Web Token while memory is short. test_jwt.py tests the rest. */
-#include <errno.h>
-#include <jansson.h>
+/* test_jwt_token.c -- a JSON Web Token keeps its user's name. test_jwt.py tests the rest. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -14,15 +12,9 @@
 #include "jwt_keys.h"
 #include "jwt_token.h"
 
-#define NAME "administrator-12"
+#define NAME "\"r\\o<ot\n\xc3\xa9"
 
-static void *failing_malloc(size_t)
-{
-    errno = ENOMEM;
-    return NULL;
-}
-
-static void a_lack_of_memory_neither_blames_a_token_nor_changes_its_user(void **)
+static void a_name_is_kept_exactly_or_gets_no_token(void **)
 {
     static const struct jwt_method method = {.name = "EdDSA", .family = JWT_EDDSA};
     struct jwt_keys keys = {
@@ -33,12 +25,14 @@ static void a_lack_of_memory_neither_blames_a_token_nor_changes_its_user(void **
     int error;
 
     assert_non_null(token);
-    json_set_alloc_funcs(failing_malloc, free);
     claims = (struct jwt_claims){0};
     error = jwt_token_verify(&keys, (struct kv_bytes){(const uint8_t *)token, strlen(token)}, 1,
                              &claims);
     assert_int_equal(claims.name_size, strlen(NAME));
     assert_int_equal(error, 0);
+    assert_memory_equal(claims.name, NAME, strlen(NAME));
+    claims.name_size--; /* cuts the last character, so that the name is not UTF-8 */
+    assert_null(jwt_token_make(&keys, &claims));
     free(token);
     jwt_keys_release(&keys);
 }
@@ -46,7 +40,7 @@ static void a_lack_of_memory_neither_blames_a_token_nor_changes_its_user(void **
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lack_of_memory_neither_blames_a_token_nor_changes_its_user),
+        cmocka_unit_test(a_name_is_kept_exactly_or_gets_no_token),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

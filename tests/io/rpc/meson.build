@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 unit_tests += {'folder': 'io/rpc', 'suite': 'rpc', 'name': 'rpc-@0@',
   'names': ['grpc_client', 'http1_client', 'http1_reader', 'http2_beside_nghttp2', 'protobuf_json'],
-  'with': files('http2_pair.c', 'rpc_server_grpc.c', 'rpc_server_http1.c'), 'needs': [rpc_dep, proto_dep]}
+  'with': files('http2_pair.c', 'rpc_server_grpc.c', 'rpc_server_http1.c'), 'needs': [rpc_dep, proto_dep, jansson_dep]}
 unit_tests += {'folder': 'io/rpc', 'suite': 'rpc', 'marks': 'threads', 'name': 'rpc-@0@', 'names': ['tls_clients'],
   'needs': channel_bed_dep}
 unit_tests += {'folder': 'io/rpc', 'suite': 'rpc', 'program': 'fake_hosts', 'name': 'rpc-@0@', 'names': ['client_socket'],
