@@ -7,16 +7,6 @@
 #define POLYNOMIAL 0x82F63B78u /* Castagnoli's polynomial, with its bits reversed */
 
 #if defined(__x86_64__)
-#define SSE_4_2 (1u << 20)
-
-static bool processor_has_crc(void)
-{
-    uint32_t leaf = 1, features = 0;
-
-    __asm__("cpuid" : "+a"(leaf), "+c"(features) : : "ebx", "edx");
-    return (features & SSE_4_2) != 0;
-}
-
 __attribute__((target("sse4.2"))) static uint32_t crc_of_words(uint32_t rest, const uint8_t *data,
                                                                size_t count)
 {
@@ -33,10 +23,6 @@ __attribute__((target("sse4.2"))) static uint32_t crc_of_words(uint32_t rest, co
 void crc32c_init(struct crc32c *crc)
 {
     crc->sum = 0;
-    crc->has_instruction = false;
-#if defined(__x86_64__)
-    crc->has_instruction = processor_has_crc();
-#endif
     for (uint32_t byte = 0; byte < 256; byte++) {
         uint32_t rest = byte;
 
@@ -54,7 +40,7 @@ void crc32c_add(struct crc32c *crc, const uint8_t *data, size_t size)
     uint32_t rest = ~crc->sum;
 
 #if defined(__x86_64__)
-    if (crc->has_instruction && size >= 8) {
+    if (size >= 8 && __builtin_cpu_supports("sse4.2")) {
         rest = crc_of_words(rest, data, size / 8);
         data += size / 8 * 8;
         size %= 8;

@@ -8,8 +8,7 @@
 #include <stdint.h>
 
 struct crc32c {
-    uint32_t sum;         /* the checksum of the bytes so far */
-    bool has_instruction; /* the processor has a CRC instruction */
+    uint32_t sum; /* the checksum of the bytes so far */
     /* Entry [n][byte] is the CRC remainder of that byte followed by n zero bytes. */
     uint32_t tables[8][256];
 };
