@@ -3,11 +3,11 @@
 #include "grpc_wire.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include <decree/error.h>
 
 #include "arithmetic.h"
-#include "wipe.h"
 
 #define MESSAGE_BYTES_MAX (2u * 1024 * 1024)
 #define REQUEST_TIMEOUT_MS 7000u
@@ -114,7 +114,7 @@ uint64_t grpc_age_ms(const struct grpc_call *call)
 void grpc_wipe_request(struct grpc_call *call)
 {
     if (call->in->size > 0)
-        wipe(call->in->data, call->in->size);
+        explicit_bzero(call->in->data, call->in->size);
 }
 
 void *grpc_decode(struct grpc_call *call, const ProtobufCMessageDescriptor *descriptor,

@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "number.h"
+
 #define TIMEOUT_DIGITS_MAX 8u
 
 /* Returns the nanoseconds in a unit of a timeout, or 0 for an unknown unit. */
@@ -34,13 +36,8 @@ bool grpc_parse_timeout(const uint8_t *text, size_t size, uint64_t *ret_ms)
     if (size < 2 || size > TIMEOUT_DIGITS_MAX + 1)
         return false;
     unit = unit_ns(text[size - 1]);
-    if (unit == 0)
+    if (unit == 0 || !number_parse_sized(text, size - 1, 0, UINT64_MAX, &number))
         return false;
-    for (size_t i = 0; i < size - 1; i++) {
-        if (text[i] < '0' || text[i] > '9')
-            return false;
-        number = number * 10 + (uint64_t)(text[i] - '0');
-    }
     /* Compute in milliseconds, because eight digits of hours would overflow as nanoseconds. */
     if (unit >= 1000000)
         *ret_ms = number * (unit / 1000000);

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdlib.h>
 
+#include "number.h"
+
 const char *grpc_status_name(enum grpc_status code)
 {
     switch (code) {
@@ -20,16 +22,10 @@ const char *grpc_status_name(enum grpc_status code)
 
 enum grpc_status grpc_status_parse(const char *text)
 {
-    char *end;
-    unsigned long number;
+    uint64_t number;
 
-    assert(text != NULL);
-    if (text[0] < '0' || text[0] > '9')
-        return GRPC_UNKNOWN;
-    number = strtoul(text, &end, 10);
-    if (*end != '\0' || number > GRPC_UNAUTHENTICATED)
-        return GRPC_UNKNOWN;
-    return (enum grpc_status)number;
+    return number_parse(text, 0, GRPC_UNAUTHENTICATED, &number) ? (enum grpc_status)number
+                                                                : GRPC_UNKNOWN;
 }
 
 enum grpc_status grpc_status_of_http(unsigned http_status)

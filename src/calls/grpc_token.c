@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* grpc_token.c -- keeps the login token of a call, and wipes it when the call ends. */
+#include <string.h>
 #include <strings.h>
 
 #include "grpc_wire.h"
-#include "wipe.h"
 
 #define TOKEN_ROOM_BYTES_MIN 104u
 #define SPARE_TOKENS_MAX 4096u
@@ -42,7 +42,7 @@ void grpc_token_forget(struct grpc_call *call)
     call->token = NULL;
     if (token == NULL)
         return;
-    wipe(token->bytes, token->size);
+    explicit_bzero(token->bytes, token->size);
     if (server->spare_token_count == SPARE_TOKENS_MAX) {
         free(token);
         return;

@@ -29,7 +29,7 @@ cmd_sources = [
   'options/busy_port.c', 'options/client_access.c', 'options/client_connection.c', 'options/client_hints.c',
   'options/client_options.c', 'options/client_task.c', 'options/command_line.c', 'options/command_words.c', 'options/duration.c',
   'options/each_endpoint.c', 'options/etcdctl_name.c', 'options/go_flags.c', 'options/input.c', 'options/line_words.c',
-  'options/number.c', 'options/password_input.c', 'options/range_arguments.c', 'options/user_program.c',
+  'options/password_input.c', 'options/range_arguments.c', 'options/user_program.c',
   'print/go_quote.c', 'print/message_fields.c', 'print/message_json.c', 'print/output.c', 'print/output_finish.c',
   'print/progress.c', 'print/screen.c', 'print/short_text.c', 'print/table.c',
   'registers/cmd_register.c',

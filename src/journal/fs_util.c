@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "fs_direct.h"
+#include "number.h"
 
 #define ZEROS_BYTES ((size_t)64 << 10)
 #define ZEROS_PIECES 16u
@@ -191,12 +192,10 @@ uint64_t fs_name_number(const char *name, const char *ending)
 {
     uint64_t number = 0;
 
-    for (size_t i = 0; i < NAME_DIGITS; i++) {
-        if (name[i] < '0' || name[i] > '9')
-            return 0;
-        number = number * 10 + (uint64_t)(name[i] - '0');
-    }
-    return number <= UINT32_MAX && strcmp(name + NAME_DIGITS, ending) == 0 ? number : 0;
+    return number_parse_sized(name, NAME_DIGITS, 0, UINT32_MAX, &number) &&
+                   strcmp(name + NAME_DIGITS, ending) == 0
+               ? number
+               : 0;
 }
 
 struct number_search {

@@ -11,6 +11,7 @@
 
 #include "line_server.h"
 #include "listen_address.h"
+#include "number.h"
 
 #define BLANKS " \t,"
 #define LINE_BYTES 1024u
@@ -62,15 +63,9 @@ static enum failpoint read_point(struct line_connection *connection, const char 
 static decree_node_id find_member(const struct cluster_spec *cluster, const char *word)
 {
     decree_node_id id = cluster_spec_find(cluster, word);
-    char *end;
-    unsigned long number;
+    uint64_t number;
 
-    if (id != 0)
-        return id;
-    number = strtoul(word, &end, 10);
-    return word[0] >= '0' && word[0] <= '9' && *end == '\0' && number <= cluster->count
-               ? (decree_node_id)number
-               : 0;
+    return id == 0 && number_parse(word, 1, cluster->count, &number) ? (decree_node_id)number : id;
 }
 
 /* Parses a list of members into a set of bits. If one is unknown, it answers with an error and

@@ -8,21 +8,20 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "number.h"
+
 #define CHOICE_WORD_BYTES 32u
 
 static bool choice_set(struct sim_choice *choice, const char *name, const char *value)
 {
     int knob = sim_knob_index(name);
-    char *end;
 
     if (strcmp(name, "scenario") == 0) {
         choice->scenario = value;
         return true;
     }
-    if (strcmp(name, "seed") == 0) {
-        choice->seed = strtoull(value, &end, 10);
-        return value[0] >= '0' && value[0] <= '9' && *end == '\0';
-    }
+    if (strcmp(name, "seed") == 0)
+        return number_parse(value, 0, UINT64_MAX, &choice->seed);
     return knob >= 0 && sim_override(&choice->overrides, knob, value);
 }
 

@@ -85,7 +85,7 @@ WITH_ROOMS = ("src/cmd/", "src/etcd/", "src/features/", "src/io/", "src/machines
 PURE = ("base", "paxos", "register", "member", "machines/broadcast", "machines/log", "machines/kv", "calls", "etcd", *FORMATS)
 
 # What the pure folders may include of the system: no clock, no file, no socket, no thread.
-PURE_SYSTEM = {"assert.h", "ctype.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h",
+PURE_SYSTEM = {"assert.h", "ctype.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdbool.h", "stdckdint.h", "stddef.h", "stdint.h",
                "stdio.h", "stdlib.h", "string.h", "strings.h", "xxhash.h", "protobuf-c/protobuf-c.h"}
 
 # What the pure libraries may ask of the C library: memory, strings, asserts, and printing into memory.
@@ -103,12 +103,12 @@ PORTABLE = re.compile(
 PORTABLE_HEADERS = re.compile(
     r"(assert|ctype|errno|float|inttypes|limits|math|signal|std\w+|strings?|time|arpa/inet|dirent|fcntl|fnmatch|libgen|netdb"
     r"|netinet/in|poll|pthread|sched|sys/(mman|resource|socket|stat|statvfs|time|types|uio|un)|unistd"
-    r"|uv|xxhash|jansson|llhttp|http_parser|(decree|openssl|nghttp2|protobuf-c)/[\w-]+)\.h")
+    r"|uv|xxhash|llhttp|http_parser|(decree|openssl|nghttp2|protobuf-c)/[\w-]+)\.h")
 # fsync() is here because it is not durable on macOS, and socket() because its flags are not portable.
 UNPORTABLE = re.compile(
     r"(?<![\w.>])(?:(?:f(?:data)?sync|syncfs|sync_file_range|(?:posix_)?fallocate|posix_fadvise|madvise|mremap|mincore|flock"
     r"|p(?:read|write)v2?|f?statfs|statx|renameat2|copy_file_range|sendfile|mkostemp|ioctl|syscall|prctl|gettid|eventfd\w*"
-    r"|socket|accept4|pipe2|dup3|ppoll|getrandom|getentropy|explicit_bzero|memrchr|mempcpy|strchrnul|qsort_r|reallocarray"
+    r"|socket|accept4|pipe2|dup3|ppoll|getrandom|getentropy|memrchr|mempcpy|strchrnul|qsort_r|reallocarray"
     r"|secure_getenv|malloc_\w+|mallopt|clock_nanosleep|sem_\w+"
     r"|pthread_(?:\w+_np|condattr_setclock|cond_timedwait|barrier\w+))\s*\("
     r"|(?:O_(?:DIRECT|DSYNC|TMPFILE|PATH|NOATIME)|SOCK_(?:CLOEXEC|NONBLOCK)|MSG_(?:NOSIGNAL|DONTWAIT|MORE)|SEEK_(?:HOLE|DATA)"

@@ -307,14 +307,12 @@ static const char doc[] =
 static uint64_t parse_seed(const char *text, char end_wanted, const char **ret_end,
                            struct argp_state *state)
 {
-    char *end;
-    uint64_t seed;
+    uint64_t seed = 0;
+    const char *end = text + number_take(text, SIZE_MAX, UINT64_MAX, &seed);
 
-    errno = 0;
-    seed = strtoull(text, &end, 10);
-    if (errno == ERANGE)
+    if (end == text && text[0] >= '0' && text[0] <= '9')
         argp_error(state, "'%s' is too large; a seed has 64 bits", text);
-    if (text[0] < '0' || text[0] > '9' || *end != end_wanted)
+    if (end == text || *end != end_wanted)
         argp_error(state, "'%s' is not a seed such as 7, or a range such as 1..1000", text);
     *ret_end = end;
     return seed;

@@ -9,6 +9,8 @@
 
 #include <decree/error.h>
 
+#include "number.h"
+
 #define BLANKS " \t\r\n"
 
 static bool copy_text(char *target, size_t target_bytes, const char *text, size_t size)
@@ -22,16 +24,9 @@ static bool copy_text(char *target, size_t target_bytes, const char *text, size_
 
 static bool is_port(const char *text, size_t size)
 {
-    unsigned number = 0;
+    uint64_t number;
 
-    if (size == 0 || size > 5)
-        return false;
-    for (size_t i = 0; i < size; i++) {
-        if (text[i] < '0' || text[i] > '9')
-            return false;
-        number = number * 10 + (unsigned)(text[i] - '0');
-    }
-    return number > 0 && number <= 65535;
+    return size <= 5 && number_parse_sized(text, size, 1, UINT16_MAX, &number);
 }
 
 /* Splits "host:port", "[IPv6 address]:port" or ":port" into host and port. The host is stored

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "number.h"
+
 #define FRACTION_DIGITS_MAX 18
 
 static bool is_one_of(const char *text, const char *const *words)
@@ -105,16 +107,15 @@ static uint64_t take_unit(const char **at)
  * digits beyond FRACTION_DIGITS_MAX are ignored. */
 static bool take_digits(const char **at, bool fraction, uint64_t *ret_number, uint64_t *ret_scale)
 {
+    size_t count = strspn(*at, "0123456789");
+    size_t used = fraction && count > FRACTION_DIGITS_MAX ? FRACTION_DIGITS_MAX : count;
     uint64_t number = 0, scale = 1;
 
-    for (size_t i = 0; isdigit((unsigned char)**at); i++, (*at)++) {
-        if (fraction && i >= FRACTION_DIGITS_MAX)
-            continue;
-        if (number > (INT64_MAX - 9) / 10)
-            return false;
-        number = 10 * number + (uint64_t)(**at - '0');
-        scale = fraction ? 10 * scale : 1;
-    }
+    if (number_take(*at, used, INT64_MAX, &number) != used)
+        return false;
+    for (size_t i = 0; fraction && i < used; i++)
+        scale *= 10;
+    *at += count;
     *ret_number = number;
     *ret_scale = scale;
     return true;

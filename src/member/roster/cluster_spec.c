@@ -11,6 +11,7 @@
 
 #include "bytes.h"
 #include "checksum.h"
+#include "number.h"
 #include "utf8.h"
 
 #define ID_DIGITS 16u
@@ -57,18 +58,9 @@ static bool is_host(const char *text, size_t size, bool bracketed)
 /* Parses a decimal port number up to 65535. Returns -1 if the text is not such a number. */
 static int32_t parse_port(const char *text)
 {
-    int32_t port = 0;
+    uint64_t port;
 
-    if (*text == '\0')
-        return -1;
-    for (; *text != '\0'; text++) {
-        if (!isdigit((unsigned char)*text))
-            return -1;
-        port = port * 10 + (*text - '0');
-        if (port > UINT16_MAX)
-            return -1;
-    }
-    return port;
+    return number_parse(text, 0, UINT16_MAX, &port) ? (int32_t)port : -1;
 }
 
 int cluster_address_parse(char *ret_host, uint16_t *ret_port, const char *text, bool port_zero,

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "number.h"
+
 /* A longer value is written as "$size" and its bytes, so that lines stay short. */
 #define PLAIN_BYTES_MAX 16384u
 /* An error text shows at most this much of a wrong word. */
@@ -66,17 +68,7 @@ static const char *shown(struct words word, char *text)
 
 static bool parse_digits(struct words word, uint64_t *ret_number)
 {
-    uint64_t number = 0;
-
-    for (const uint8_t *at = word.at; at < word.end; at++) {
-        uint64_t digit = (uint64_t)*at - '0';
-
-        if (*at < '0' || *at > '9' || number > (UINT64_MAX - digit) / 10)
-            return false;
-        number = number * 10 + digit;
-    }
-    *ret_number = number;
-    return word.at < word.end;
+    return number_parse_sized(word.at, (size_t)(word.end - word.at), 0, UINT64_MAX, ret_number);
 }
 
 static uint64_t parse_number(struct words word, const char *what, uint64_t least, uint64_t most,

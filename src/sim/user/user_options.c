@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* user_options.c -- checks the options of decree/sim.h, and chooses the faults of a seed. */
+#include "number.h"
 #include "user_run.h"
 
 #include <errno.h>
@@ -20,15 +21,10 @@ _Static_assert(DECREE_SIM_CLIENTS_MAX == SIM_CLIENTS_MAX, "sim.h names the limit
 /* Parses a seed, and moves *text past it. Returns 0 if there is none. */
 static uint64_t options_read_seed(const char **text)
 {
-    char *end;
-    uint64_t seed;
+    uint64_t seed = 0;
 
-    if (**text < '0' || **text > '9')
-        return 0;
-    errno = 0;
-    seed = strtoull(*text, &end, 10);
-    *text = end;
-    return errno == 0 ? seed : 0;
+    *text += number_take(*text, SIZE_MAX, UINT64_MAX, &seed);
+    return seed;
 }
 
 static bool options_read_seeds(struct decree_sim_options *options, const char *text)

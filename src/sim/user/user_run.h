@@ -27,12 +27,13 @@
 #ifndef DECREE_SIM_USER_RUN_H
 #define DECREE_SIM_USER_RUN_H
 
+#include <string.h>
+
 #include <decree/sim.h>
 
 #include "machine_runner.h"
 #include "sim_run.h"
 #include "user_folder.h"
-#include "wipe.h"
 
 /* node.h promises save_next a buffer of at least this size. */
 #define USER_PORTION_BYTES (128u << 10)
@@ -289,7 +290,7 @@ static inline uint8_t *user_lend(const uint8_t *data, size_t size)
 
 static inline void user_take_back(uint8_t *copy, size_t size)
 {
-    wipe(copy, size);
+    explicit_bzero(copy, size);
     free(copy - 1);
 }
 

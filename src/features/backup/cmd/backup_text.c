@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #include "go_values.h"
+#include "number.h"
 #include "os.h"
 #include "sentence.h"
 #include "text_lookalike.h"
@@ -29,13 +30,10 @@ int64_t backup_steady_ms(void)
 
 static bool take_number(const char **text, uint64_t *ret_number)
 {
-    size_t size = strspn(*text, "0123456789");
+    size_t size = number_take(*text, SIZE_MAX, INT64_MAX, ret_number);
 
-    if (size == 0 || size > 19)
-        return false;
-    *ret_number = strtoull(*text, NULL, 10);
     *text += size;
-    return *ret_number <= INT64_MAX;
+    return size > 0;
 }
 
 static bool take_field(const char **text, int least, int most, int *ret_field)

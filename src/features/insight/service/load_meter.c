@@ -11,6 +11,7 @@
 #include "caller.h"
 #include "checksum.h"
 #include "grpc_meter.h"
+#include "number.h"
 #include "request_keys.h"
 #include "services.h"
 
@@ -89,8 +90,7 @@ static void note_port(struct top_k_row *row, const char *port_text)
 {
     uint64_t port = 0;
 
-    for (const char *at = port_text + (*port_text == ':'); *at >= '0' && *at <= '9'; at++)
-        port = port * 10 + (uint64_t)(*at - '0');
+    (void)number_take(port_text + (*port_text == ':'), SIZE_MAX, UINT16_MAX, &port);
     row->mark = port != 0 && (row->mark == 0 || row->mark == port) ? port : LOAD_SEVERAL_PORTS;
 }
 

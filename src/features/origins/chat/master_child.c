@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "array.h"
+#include "number.h"
 
 #define FRAME_BYTES_MAX (1u << 30)
 #define READ_BYTES 65536u
@@ -81,15 +82,14 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer
  * frame, or 0 if it is incomplete. *ret_head is set to the size of "LENGTH-". */
 static size_t find_frame(const struct child *child, size_t from, size_t *ret_head)
 {
-    size_t at = from, length = 0;
+    uint64_t length = 0;
+    size_t digits = number_take(child->buffer + from, child->used - from, FRAME_BYTES_MAX - 1,
+                                &length);
 
-    while (at < child->used && child->buffer[at] >= '0' && child->buffer[at] <= '9' &&
-           length < FRAME_BYTES_MAX)
-        length = 10 * length + (size_t)(child->buffer[at++] - '0');
-    if (at == child->used || length >= FRAME_BYTES_MAX || at + 1 + length > child->used)
+    if (digits == 0 || from + digits + 1 + length > child->used)
         return 0;
-    *ret_head = at + 1 - from;
-    return at + 1 - from + length;
+    *ret_head = digits + 1;
+    return digits + 1 + (size_t)length;
 }
 
 static void hand_over(struct child *child)

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <string.h>
 
 #include <decree/error.h>
 
@@ -11,7 +12,6 @@
 #include "http2_pings.h"
 #include "task_loop.h"
 #include "utf8.h"
-#include "wipe.h"
 
 /* Each message of a stream counts as this many bytes against HTTP2_CHARGED_BYTES_PER_TURN. So a
  * connection passes 512 messages at a time to the handlers. Flow control alone would let a hundred
@@ -480,7 +480,8 @@ static bool grpc_inflate_request(struct grpc_call *call)
         return false;
     grpc_wipe_request(call); /* the compressed request may hold a password too */
     has_room = http2_replace_request(stream_of(call), plain.data, plain.size);
-    wipe(plain.data, plain.size);
+    if (plain.size > 0)
+        explicit_bzero(plain.data, plain.size);
     byte_buffer_release(&plain);
     if (!has_room)
         grpc_fail_inflating(call, DECREE_NOMEM);

@@ -6,8 +6,9 @@
  * The :authority field is stored as the first header, under the name "host". It thus takes precedence over a
  * real Host header. HTTP/2 may split the cookie header; its parts are joined (RFC 9113, 8.2.3).
  */
+#include <string.h>
+
 #include "http2_web.h"
-#include "wipe.h"
 
 /* A number with this many digits cannot overflow 64 bits. */
 #define LENGTH_DIGITS_MAX 18u
@@ -140,7 +141,8 @@ void http2_web_head_release(struct http2_web_head *head)
 {
     if (head->has_path) {
         if (head->fields.size > 0)
-            wipe(head->fields.data, head->fields.size); /* the headers may contain a token */
+            explicit_bzero(head->fields.data,
+                           head->fields.size); /* the headers may contain a token */
         byte_buffer_release(&head->fields);
         byte_buffer_release(&head->cookies);
         byte_buffer_release(&head->path);
@@ -155,6 +157,6 @@ void http2_web_head_release(struct http2_web_head *head)
 void http2_web_head_forget(struct http2_web_call *call)
 {
     if (call->head.size > 0)
-        wipe(call->head.data, call->head.size); /* the headers may contain a token */
+        explicit_bzero(call->head.data, call->head.size); /* the headers may contain a token */
     byte_buffer_release(&call->head);
 }

@@ -12,6 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "number.h"
+
 #define NUMBER_TEXT_BYTES 512u
 /* Up to 2^53, a double holds every integer exactly. */
 #define WHOLE_REAL_MAX 9007199254740992.0
@@ -32,15 +34,11 @@ static const char *whole_from_text(const char *text, size_t size, struct whole *
 
     if (at == size)
         return not_a_number;
-    for (; at < size; at++) {
-        unsigned digit = (unsigned)(unsigned char)text[at] - '0';
-
-        if (digit > 9)
+    for (size_t i = at; i < size; i++)
+        if (text[i] < '0' || text[i] > '9')
             return not_a_number;
-        if (magnitude > (UINT64_MAX - digit) / 10)
-            return out_of_range;
-        magnitude = magnitude * 10 + digit;
-    }
+    if (!number_parse_sized(text + at, size - at, 0, UINT64_MAX, &magnitude))
+        return out_of_range;
     *ret_whole = (struct whole){negative, magnitude};
     return NULL;
 }
