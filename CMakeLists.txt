@@ -68,7 +68,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${decree_original
 file(GLOB decree_sources "${decree_plain}/*.c")
 add_library(decree ${decree_sources})
 add_library(decree::decree ALIAS decree)
-set_target_properties(decree PROPERTIES C_STANDARD 23 POSITION_INDEPENDENT_CODE ON UNITY_BUILD OFF SOVERSION 0
+set_target_properties(decree PROPERTIES C_STANDARD 23 POSITION_INDEPENDENT_CODE ON UNITY_BUILD OFF SOVERSION 1
   C_VISIBILITY_PRESET default)
 # The parent's warnings are meant for the parent's code.
 target_compile_options(decree PRIVATE -w)
@@ -91,12 +91,4 @@ if(BUILD_SHARED_LIBS AND NOT APPLE)
   target_link_options(decree PRIVATE "SHELL:${CMAKE_MATCH_2}")
   # It is never unloaded, because OpenSSL keeps a callback into it.
   target_link_options(decree PRIVATE "LINKER:-z,nodelete" "LINKER:--version-script=${PROJECT_SOURCE_DIR}/decree.map")
-  if(DECREE_ONLY)
-    # decree.map also names the functions of the other parts, which lld refuses by default.
-    include(CheckLinkerFlag)
-    check_linker_flag(C "LINKER:--undefined-version" DECREE_HAS_UNDEFINED_VERSION)
-    if(DECREE_HAS_UNDEFINED_VERSION)
-      target_link_options(decree PRIVATE "LINKER:--undefined-version")
-    endif()
-  endif()
 endif()

@@ -2,7 +2,7 @@
 # One static library per layer. A layer sees only the include folders of the layers below it: each
 # *_dep carries its own folder and nothing else, and headers are included by their plain names.
 project('decree', 'c',
-  version: '0.6.0', # include/decree/version.h has it too
+  version: '0.7.0', # include/decree/version.h has it too
   license: 'MIT',
   meson_version: '>=1.0',
   # c2x is C23, by the name that Debian 12's Meson and compilers know too.
@@ -175,15 +175,12 @@ if has['simulator']
   archive_members += {'sim': [sim_lib]}
   decree_parts += sim_lib
 endif
-if not has['simulator'] or not has['groups'] # decree.map names their functions
-  os_library_args += cc.get_supported_link_arguments('-Wl,--undefined-version')
-endif
 library_kind = is_top ? 'both' : get_option('default_library')
 
 # It is never unloaded, because OpenSSL keeps a callback of tls_session.c after the last node has closed.
 decree_shared = shared_library('decree', link_whole: decree_parts, dependencies: decree_needs,
   link_args: os_library_args, link_depends: 'decree.map',
-  soversion: '0', version: meson.project_version(), build_by_default: library_kind != 'static', install: library_kind != 'static')
+  soversion: '1', build_by_default: library_kind != 'static', install: library_kind != 'static')
 
 archive_command = [files('scripts/archive'), '@OUTPUT@', '--layers', decree_parts]
 # Unless a variable or a cross file names a tool, the compiler knows the right one, which may not be in PATH.
@@ -222,8 +219,6 @@ if with_program
   endif
   decree_exe = executable('decree', cmd_main, version_header, pages_c, link_with: cmd_lib, include_directories: cmd_rooms,
     dependencies: cmd_dependencies, link_args: os_program_args, install: true)
-  # Scripts that were written for earlier releases run the program as build/cmd/decree.
-  run_command('sh', '-c', 'mkdir -p "$0/cmd" && ln -sf ../decree "$0/cmd/decree"', meson.current_build_dir(), check: false)
   subdir('src/cmd/completions')
   subdir('packaging')
   installed += [decree_exe, completions]

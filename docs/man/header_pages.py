@@ -15,7 +15,7 @@ import roff
 COMMENT = re.compile(r"/\*(.*?)\*/", re.DOTALL)
 FUNCTION = re.compile(r"^(?!typedef)\w[\w *]*?\b(decree_\w+)\([^;{]*?\)(?=;|\n\{)", re.MULTILINE)
 FOR_THE_COMPILER = re.compile(r'^#ifdef __cplusplus\n(?:extern "C" \{|\}.*)\n#endif.*\n|^#(?:ifndef|define) DECREE_\w+_H\n'
-                              r'|^#include .*\n|^#endif.*\n\Z|\s+DECREE_SYMBOL\("\w+"\)', re.MULTILINE)
+                              r'|^#include .*\n|^#endif.*\n\Z', re.MULTILINE)
 LINKING = "Compile and link with the output of `pkg-config --cflags --libs decree`, from C or C++."
 CODE_COLUMNS = 72  # with the left margin of a manual page, a line then has 79 columns
 

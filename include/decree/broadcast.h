@@ -75,8 +75,7 @@ struct decree_broadcast_options {
 /* Opens the node, and delivers the messages in its journal before it returns. Errors and
  * ret_error_text are those of decree_node_open(). */
 int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
-                          const struct decree_broadcast_options *options, char **ret_error_text)
-    DECREE_SYMBOL("decree_broadcast_open_v4");
+                          const struct decree_broadcast_options *options, char **ret_error_text);
 
 /* The same with further options of the node; extras may be NULL. */
 int decree_broadcast_open_with(struct decree_broadcast **ret_broadcast,

@@ -86,7 +86,7 @@ struct decree_log_options {
 /* Opens the node and replays its journal. When this returns, the log has all items that this member
  * knew to be decided before. Errors and ret_error_text are those of decree_node_open(). */
 int decree_log_open(struct decree_log **ret_log, const struct decree_log_options *options,
-                    char **ret_error_text) DECREE_SYMBOL("decree_log_open_v4");
+                    char **ret_error_text);
 
 /* The same with further options of the node; extras may be NULL. */
 int decree_log_open_with(struct decree_log **ret_log, const struct decree_log_options *options,

@@ -37,10 +37,6 @@
 extern "C" {
 #endif
 
-/* Names the symbol of a function in the library. The structs of some functions have grown: programs
- * that were compiled with their earlier form call the earlier symbol, which the library still has. */
-#define DECREE_SYMBOL(name) __asm__(name)
-
 /* The replicated program: a deterministic state machine. A start applies old commands again, so read machine.h
  * before you change what apply does.
  *
@@ -278,7 +274,7 @@ struct decree_node;
  * On failure ret_error_text, unless it is NULL, receives a sentence that the caller
  * frees with free(). Errors: INVALID, QUORUM, NOMEM, LOCKED, IDENTITY, CORRUPT, VERSION, IO. */
 int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
-                     char **ret_error_text) DECREE_SYMBOL("decree_node_open_v4");
+                     char **ret_error_text);
 
 /* Further options of a node. Like every struct that begins with struct_size, it grows at its end in later
  * releases, and old programs keep working:

@@ -13,9 +13,9 @@ extern "C" {
 #endif
 
 #define DECREE_VERSION_MAJOR 0
-#define DECREE_VERSION_MINOR 6
+#define DECREE_VERSION_MINOR 7
 #define DECREE_VERSION_PATCH 0
-#define DECREE_VERSION_STRING "0.6.0"
+#define DECREE_VERSION_STRING "0.7.0"
 
 /* A later release has a larger number. */
 #define DECREE_MAKE_VERSION(major, minor, patch) (1000000 * (major) + 1000 * (minor) + (patch))

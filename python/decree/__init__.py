@@ -13,7 +13,7 @@
         print(counter.add(5))
 
 Begin with Replicated, Dict and Lock. Node, Log and Broadcast work on bytes, and Replica describes the options of all.
-The package uses the C library libdecree.so.0, or the file that the environment variable DECREE_LIBRARY names.
+The package uses the C library libdecree.so.1, or the file that the environment variable DECREE_LIBRARY names.
 """
 from ._broadcast import Broadcast
 from ._dict import Dict
@@ -35,7 +35,7 @@ from ._replicated import Replicated
 from ._simulate import Completion, Faults, Simulation, Trace, simulate
 from ._waiting import Future
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 __all__ = [
     "Replicated", "reads", "Dict", "Lock", "Held", "LockLostError",

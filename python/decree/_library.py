@@ -10,7 +10,7 @@ from typing import Any
 from . import _abi
 from ._errors import BY_CODE, Error, LibraryError
 
-SONAME = "libdecree.so.0"
+SONAME = "libdecree.so.1"
 PACKAGE = os.path.dirname(os.path.realpath(__file__))
 
 # The library's error texts use the names of its C interface. This table has the Python names that replace them.
@@ -47,7 +47,7 @@ def library() -> ctypes.CDLL:
     """Returns the library, with the types of its functions declared."""
     paths = (os.path.join(folder, SONAME) for folder in library_folders())
     path = os.environ.get("DECREE_LIBRARY") or next((each for each in paths if os.path.exists(each)), SONAME)
-    advice = f"install libdecree0 or run `sudo make install` in decree's source, or set DECREE_LIBRARY to the path of {SONAME}"
+    advice = f"install libdecree1 or run `sudo make install` in decree's source, or set DECREE_LIBRARY to the path of {SONAME}"
     try:
         loaded = ctypes.CDLL(path)
     except OSError as error:

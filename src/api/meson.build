@@ -4,7 +4,7 @@ api_rooms = include_directories('.', 'storage')
 api_needs = [host_dep, features_api_needs, broadcast_dep, log_dep]
 api_sources = [
   'broadcast.c', 'log.c', 'log_board.c', 'machines.c', 'member_forms.c', 'node.c', 'node_files.c',
-  'node_members.c', 'node_recover.c', 'node_wait.c', 'open_released.c',
+  'node_members.c', 'node_recover.c', 'node_wait.c',
   'storage/power_disk.c', 'storage/storage_check.c', 'storage/storage_fs.c',
 ]
 api_sources = not with_units ? files(api_sources) : custom_target(command: [write_units, api_sources],

@@ -401,20 +401,6 @@ static void explains_failed_changes(void **)
     assert_int_equal(lost, asked);
 }
 
-int open_v2(struct decree_node **ret_node, const void *options, char **ret_error_text)
-    DECREE_SYMBOL("decree_node_open_v2");
-
-static void earlier_programs_have_shorter_options(void **)
-{
-    struct decree_node_options options = bed_options(0);
-
-    bed_close(0);
-    memset(&options.members, 0xff, sizeof(options.members));
-    assert_int_equal(open_v2(&bed.places[0].node, &options, NULL), 0);
-    bed_propose(0, 1, 8);
-    bed_expect_all(0);
-}
-
 #define ON(test, network, program)                                                         \
     {                                                                                      \
         #test " " #network " " #program, test, bed_setup, bed_teardown, &(struct bed_kind) \
@@ -450,7 +436,6 @@ int main(void)
         ON(recovers_from_a_lost_majority, HUB, BROADCAST),
         ON(changes_roles_addresses_and_quorums, TCP, PLAIN),
         ON(explains_failed_changes, HUB, PLAIN),
-        ON(earlier_programs_have_shorter_options, HUB, PLAIN),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

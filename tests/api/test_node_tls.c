@@ -48,48 +48,14 @@ static void wrong_options_are_explained(void **)
     decree_hub_free(options.hub);
 }
 
-struct v3_broadcast_options {
-    _Alignas(struct decree_node_options) char node[offsetof(struct decree_node_options, tls)];
-    _Alignas(struct decree_node_options) decree_deliver *deliver;
-    void *context, *save_and_load[6];
-};
-
-int open_v3(struct decree_broadcast **ret_broadcast, const struct v3_broadcast_options *options,
-            char **ret_error_text) DECREE_SYMBOL("decree_broadcast_open_v3");
-
-static void count_delivery(void *context, decree_node_id origin, const uint8_t *message,
-                           uint32_t size)
-{
-    (void)origin, (void)message, (void)size;
-    ((struct place *)context)->count++;
-    bed_notify();
-}
-
-static void earlier_programs_have_other_fields_there(void **)
-{
-    struct decree_node_options node = bed_options(2);
-    struct place *place = &bed.places[2];
-    struct v3_broadcast_options options = {.deliver = count_delivery, .context = place};
-
-    bed_close(2);
-    place->listed = 0;
-    memcpy(options.node, &node, sizeof(options.node));
-    assert_int_equal(open_v3(&place->broadcast, &options, NULL), 0);
-    bed_propose(0, 1, 8);
-    WAIT_UNTIL(place->count == 1 && place->listed == FOUNDERS);
-}
-
 int main(void)
 {
-    struct bed_kind log = {BED_TLS, BED_LOG}, broadcast = {BED_TLS, BED_BROADCAST},
-                    hub = {BED_HUB, BED_BROADCAST};
+    struct bed_kind log = {BED_TLS, BED_LOG}, broadcast = {BED_TLS, BED_BROADCAST};
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_prestate_setup_teardown(members_take_a_new_ca_without_a_signal, bed_setup,
                                                  bed_teardown, &broadcast),
         cmocka_unit_test_prestate_setup_teardown(wrong_options_are_explained, bed_setup,
                                                  bed_teardown, &log),
-        cmocka_unit_test_prestate_setup_teardown(earlier_programs_have_other_fields_there,
-                                                 bed_setup, bed_teardown, &hub),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

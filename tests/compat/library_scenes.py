@@ -120,7 +120,7 @@ class Replicated(Talk):
         self.open(sys.executable, "-X", "utf8", os.path.join(HERE, "shelf.py"), os.path.join(folder, "n1"),
                   *["exact"] * (self.release >= (0, 4)),
                   PYTHONPATH=os.path.join(os.environ["DECREE_SOURCE"], "python"), PYTHONDONTWRITEBYTECODE="1",
-                  DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so.0"))
+                  DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so"))
 
     def write(self, folder):
         self.start(folder)

@@ -4,7 +4,7 @@
 
 To be run once for each release, with that release's programs:
 
-    DECREE=BUILD/decree DECREE_BUILD=BUILD DECREE_SOURCE=SOURCE python3 tests/compat/make_data.py 0.5.0
+    DECREE=BUILD/decree DECREE_BUILD=BUILD DECREE_SOURCE=SOURCE python3 tests/compat/make_data.py 0.6.0
 
 SOURCE has the release's sources, and BUILD is their build folder, with decree, libdecree.so and examples/own_transport. For each
 scene it makes tests/compat/RELEASE/data/SCENE.tar.xz, and SCENE.json with the values that must be found in it.
@@ -21,10 +21,11 @@ import library_scenes
 from scenes import HERE
 
 
-def build_program(name, release, folder):
+def build_program(name, folder):
     """Builds today's NAME.c against the release, whose own sources may lack that program."""
     build, program = os.path.abspath(os.environ["DECREE_BUILD"]), os.path.join(folder, name)
-    subprocess.run(["cc", "-o", program, os.path.join(HERE, name + ".c"), "-I", os.path.join(HERE, release, "include"),
+    source = os.environ["DECREE_SOURCE"]
+    subprocess.run(["cc", "-o", program, os.path.join(HERE, name + ".c"), "-I", os.path.join(source, "include"),
                     "-L", build, "-ldecree", f"-Wl,-rpath,{build}"], check=True)
     return program
 
@@ -45,9 +46,9 @@ def main(release, *names):
     target = os.path.join(HERE, release, "data")
     os.makedirs(target, exist_ok=True)
     with tempfile.TemporaryDirectory() as folder:
-        library_scenes.Notebook.program = build_program("notebook", release, folder)
-        library_scenes.Switched.program = build_program("editor", release, folder)
-        library_scenes.Digests.program = build_program("tally", release, folder)
+        library_scenes.Notebook.program = build_program("notebook", folder)
+        library_scenes.Switched.program = build_program("editor", folder)
+        library_scenes.Digests.program = build_program("tally", folder)
         for name in names or archives.SCENES:
             write(name, release, os.path.join(target, name))
 

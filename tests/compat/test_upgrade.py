@@ -48,7 +48,7 @@ def released(request):
     if done.returncode == 69:
         pytest.skip(done.stderr.strip())
     assert done.returncode == 0, done.stderr
-    return os.path.join(folder, "build", "cmd", "decree")
+    return os.path.join(folder, "build", "decree")
 
 
 class Client:

@@ -46,7 +46,7 @@ def test_sections_written_by_hand_name_no_unknown_option():
 def test_each_header_has_a_page_with_all_its_words():
     overview = shown("man3/libdecree.3")
     for header in HEADERS:
-        text = re.sub(r'^(?:#if|#endif|#include|#define \w+_H$|extern "C").*|DECREE_SYMBOL\(".*', "",
+        text = re.sub(r'^(?:#if|#endif|#include|#define \w+_H$|extern "C").*', "",
                       header.read_text().split(" -- ", 1)[1], flags=re.MULTILINE)
         assert words(text) - words(shown(f"man3/decree_{header.stem}.3")) == set(), header
         assert f"decree_{header.stem}(3)" in overview

@@ -55,7 +55,7 @@ def environment(folder):
                                      f"Cflags: -Wall -Werror -I{tools}/include\n"
                                      f"Libs: -L{BUILD} -Wl,-rpath,{BUILD} -ldecree\n")
     return dict(os.environ, PATH=f"{tools}:{os.environ['PATH']}", ETCDCTL_API="3", PKG_CONFIG_PATH=str(tools),
-                PYTHONPATH=os.path.join(SOURCE, "python"), DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so.0"),
+                PYTHONPATH=os.path.join(SOURCE, "python"), DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so.1"),
                 ETCD_BCRYPT_COST="4", TMPDIR=str(folder))  # /tmp/decree-0 may belong to the real root.
 
 

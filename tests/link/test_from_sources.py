@@ -87,7 +87,7 @@ def test_pip_installs_the_repository_with_the_library_inside(tmp_path, monkeypat
 
     run(*install, cwd=tmp_path, CFLAGS="-O0")
     program = "import decree; print(decree.Log().append(b''), decree._library.library()._name)"
-    library, = tmp_path.glob("venv/lib/*/site-packages/decree/libdecree.so.0")
+    library, = tmp_path.glob("venv/lib/*/site-packages/decree/libdecree.so.1")
     assert run("venv/bin/python", "-c", program, cwd=tmp_path) == f"1 {library}\n"
     notice, = tmp_path.glob("venv/lib/*/site-packages/decree-*.dist-info/LICENSE.xxhash")
     assert "Redistributions in binary form" in notice.read_text()

@@ -15,12 +15,11 @@ def libdir(tmp_path_factory):
     which would overwrite the build's list of files to uninstall."""
     root = tmp_path_factory.mktemp("moved")
     for source, target in json.loads((BUILD / "meson-info/intro-installed.json").read_text()).items():
-        if target.endswith((".h", ".a", ".pc", ".cmake", f".so.{RELEASE}")):
+        if target.endswith((".h", ".a", ".pc", ".cmake", ".so.1")):
             (root / target[1:]).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(source, root / target[1:])
     folder = next(root.rglob("libdecree.a")).parent
-    for name in ("libdecree.so", "libdecree.so.0"):
-        (folder / name).symlink_to(f"libdecree.so.{RELEASE}")
+    (folder / "libdecree.so").symlink_to("libdecree.so.1")
     for path in folder.glob("pkgconfig/*.pc"):
         path.write_text(path.read_text().replace("=/", f"={root}/"))
     return folder

@@ -14,23 +14,4 @@ if with_python
     args: [pytest, python_files, '-m', 'thorough'])
   test('python-with-release-0.5.0', e2e_python, suite: python_suites + 'thorough', timeout: 300, depends: decree_shared,
     env: python_environment, args: [pytest, files('test_earlier.py')])
-
-  # The tests of the releases run unchanged, without the cases below. Those of the ABI and of the installation are not kept,
-  # nor is a file of 0.4.0 that 0.5.0 has too.
-  python_left_out = {
-    '0.4.0': [
-      # These use private names or bytes.
-      '(says_so and load)', 'test_the_note_catches_up', 'test_hostile_bytes', 'test_harmless_differences',
-      # 0.5.0 refuses a read that writes. It also refuses a wrong replay, because a lagging peer's state may be wrong too.
-      'test_states_are_compared_by_default', 'test_a_wrong_replay_gives_way'],
-    '0.5.0': [
-      # As in 0.4.0, a call that changes an attribute of its class returns its result.
-      '(what_is_not_saved and (Bank.total or Bank.fresh or Base.books or Bank.ids))'],
-  }
-  foreach release, cases : python_left_out
-    test('compat-python-' + release, e2e_python, suite: ['compat', 'processes', 'unsanitized', 'thorough'], timeout: 600,
-      depends: [decree_shared, failing_disk],
-      env: python_environment + {'PYTHONPATH': python_environment['PYTHONPATH'] + ':' + meson.project_source_root() / 'tests'},
-      args: [pytest, meson.project_source_root() / 'tests/compat' / release / 'python', '-k', 'not ' + ' and not '.join(cases)])
-  endforeach
 endif

@@ -27,10 +27,10 @@ def test_the_package_finds_its_library_in_a_moved_prefix(tmp_path):
     shutil.copytree(f"{SOURCE}/python/decree", package)
     (tmp_path / package / "libdir.txt").write_text(way + "\n")
     (tmp_path / "staged/odd lib").mkdir()
-    (tmp_path / "staged/odd lib/libdecree.so.0").symlink_to(os.environ["DECREE_LIBRARY"])
+    (tmp_path / "staged/odd lib/libdecree.so.1").symlink_to(os.environ["DECREE_LIBRARY"])
     moved = (tmp_path / "staged").rename(tmp_path / "moved")
     assert run_python("import decree; print(decree._library.library()._name)", DECREE_LIBRARY="",
-                      PYTHONPATH=str(*moved.glob("lib/python3.*/site-packages"))) == f"{moved}/odd lib/libdecree.so.0\n"
+                      PYTHONPATH=str(*moved.glob("lib/python3.*/site-packages"))) == f"{moved}/odd lib/libdecree.so.1\n"
 
 
 @pytest.mark.thorough
@@ -48,7 +48,7 @@ def test_the_wheel_of_the_source_archive_works(tmp_path, monkeypatch):
 @pytest.mark.parametrize("path, words", [("./missing.so", "cannot load.*missing.so"), ("libm.so.6", "older.*lacks decree_")])
 def test_a_missing_or_old_library(path, words, monkeypatch):
     monkeypatch.setenv("DECREE_LIBRARY", path)
-    with pytest.raises(decree.LibraryError, match=words + ".*install libdecree0"):
+    with pytest.raises(decree.LibraryError, match=words + ".*install libdecree1"):
         decree._library.library.__wrapped__()
 
 

@@ -21,7 +21,7 @@ STAND_INS = {
     "bin/ninja": "",
     "bin/meson": '[ "$1" != setup ] || { mkdir -p "$2"; touch "$2/build.ninja"; }',
     "bin/dpkg-buildpackage": 'echo "pages $DECREE_PAGES" >>"$CALLS"\n'
-                             "for name in decree libdecree0 libdecree-dev python3-decree; do touch ../${name}_1.deb; done",
+                             "for name in decree libdecree1 libdecree-dev python3-decree; do touch ../${name}_1.deb; done",
     "build/decree": "",
     "build/build.ninja": "",
 }

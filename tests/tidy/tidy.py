@@ -574,7 +574,6 @@ def check_calls(root, *libraries):
 def check_exports(root, shared, archive):
     """The library's users see decree_ and nothing else."""
     for library, arguments in ((shared, ["-D"]), (archive, ["-g"])):
-        # A: the names of the versions in decree.map
         names = re.findall(r"^\S+ [B-TV-Z] (\S+)$", nm(arguments + ["--defined-only", library]), re.MULTILINE)
         if not names:
             yield f"{library}: exports nothing"
