@@ -276,10 +276,6 @@ static void on_done(struct grpc_client_call *call)
 {
     struct client *client = call->context;
 
-    /* HAProxy also "refuses" a stream whose server has died after it received the request. So a
-     * refusal is believed only as a part of the connection's end. */
-    if (!grpc_client_is_going_away(client->connection))
-        call->surely_not_done = false;
     client->call_is_done = true;
 }
 
@@ -292,8 +288,9 @@ static bool connect_within(struct client *client, uint64_t timeout_ms)
     struct grpc_client_sink sink = {.context = client, .ready = on_ready, .closed = on_closed};
 
     uv_run(&client->loop, UV_RUN_NOWAIT); /* notice a connection that has closed */
-    if (client->connection != NULL)
+    if (client->connection != NULL && !grpc_client_is_going_away(client->connection))
         return true;
+    disconnect(client, "the server takes no more calls on this connection");
     /* Reload the certificate, which may have been renewed during a long watch. */
     if (client->own_tls != NULL && client->has_connected)
         (void)tls_context_reload(client->own_tls);

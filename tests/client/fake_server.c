@@ -90,6 +90,16 @@ static ssize_t read_body(nghttp2_session *session, int32_t stream_id, uint8_t *t
     return (ssize_t)answer->body_size;
 }
 
+/* nghttp2 would not name a stream that it has not seen, as HAProxy does. */
+static void write_goaway(struct peer *peer, uint32_t last_id)
+{
+    uint8_t frame[17] = {0, 0, 8, NGHTTP2_GOAWAY};
+
+    last_id = htonl(last_id);
+    memcpy(frame + 9, &last_id, sizeof(last_id));
+    write_out(peer, frame, sizeof(frame));
+}
+
 static void answer_call(struct peer *peer, int32_t stream_id)
 {
     const struct fake_answer *answer = peer->server->answer;
@@ -113,6 +123,9 @@ static void answer_call(struct peer *peer, int32_t stream_id)
         else /* an error comes as trailers alone */
             nghttp2_submit_response(peer->session, stream_id, heads, 4, NULL);
         break;
+    case FAKE_RELOAD:
+        write_goaway(peer, (uint32_t)strtoul(answer->status, NULL, 10));
+        [[fallthrough]];
     case FAKE_REFUSE:
         nghttp2_submit_rst_stream(peer->session, NGHTTP2_FLAG_NONE, stream_id,
                                   NGHTTP2_REFUSED_STREAM);

@@ -15,6 +15,7 @@ enum fake_behaviour {
     FAKE_NO_ANSWER,  /* takes the call, and never answers */
     FAKE_FREEZE,     /* takes the call, and then answers no pings either */
     FAKE_REFUSE,     /* resets the stream as REFUSED_STREAM */
+    FAKE_RELOAD,     /* sends GOAWAY with the last stream in status, and then does as FAKE_REFUSE */
     FAKE_RESET,      /* ... with the code of HTTP/2 in status */
     FAKE_HANG_UP,    /* takes the call, and closes the connection */
     FAKE_PLAIN_HTTP  /* answers the call with HTTP status 503 and no gRPC */

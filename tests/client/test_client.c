@@ -195,6 +195,9 @@ static void test_what_is_sent_to_the_next_server(void **state)
     static const struct fake_answer mute = {.behaviour = FAKE_NO_HTTP2};
     static const struct fake_answer garbage = {.behaviour = FAKE_GARBAGE};
     static const struct fake_answer refuse = {.behaviour = FAKE_REFUSE};
+    static const struct fake_answer reloads[] = {{FAKE_RELOAD, "2147483647", "", NULL, 0},
+                                                 {FAKE_RELOAD, "1", "", NULL, 0},
+                                                 {FAKE_RELOAD, "0", "", NULL, 0}};
     static const struct fake_answer resets[] = {{FAKE_RESET, "1", "", NULL, 0},
                                                 {FAKE_RESET, "8", "", NULL, 0},
                                                 {FAKE_RESET, "11", "", NULL, 0},
@@ -217,6 +220,11 @@ static void test_what_is_sent_to_the_next_server(void **state)
         {&garbage, false, GRPC_OK, 0, 1, ""},
         {&refuse, false, GRPC_UNAVAILABLE, 1, 0, "the server has reset the stream: REFUSED_STREAM"},
         {&refuse, true, GRPC_OK, 1, 1, ""},
+        {&reloads[0], false, GRPC_UNAVAILABLE, 1, 0,
+         "the server has reset the stream: REFUSED_STREAM"},
+        {&reloads[1], false, GRPC_UNAVAILABLE, 1, 0,
+         "the server has reset the stream: REFUSED_STREAM"},
+        {&reloads[2], false, GRPC_OK, 1, 1, ""},
         {&resets[0], false, GRPC_UNAVAILABLE, 1, 0,
          "the server has reset the stream: PROTOCOL_ERROR"},
         {&resets[1], false, GRPC_UNAVAILABLE, 1, 0, "the server has reset the stream: CANCEL"},

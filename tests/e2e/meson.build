@@ -38,6 +38,7 @@ e2e_thorough += ['relay_restarts', 'relay_scripted', 'restored_slabs']
 e2e_thorough += ['changing_limit', 'lost_links', 'old_copies', 'register_trust', 'streams']
 e2e_thorough += ['damaged_states', 'lone_damage', 'small_disks']
 e2e_thorough += ['balancers', 'freeing_room', 'unread_lists', 'watch_memory']
+e2e_thorough += ['reloads']
 
 # These need ports and mounts of their own.
 e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders', 'full_disk', 'machines', 'partition', 'readme',

@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import socket
 import subprocess
 import unittest
@@ -26,9 +27,9 @@ def find(name, source):
     return program
 
 
-def nginx(folder, address, members, listen, location):
+def nginx(folder, address, members, listen, location, master="off"):
     (folder / "nginx.conf").write_text(f"""
-        daemon off; master_process off; pid pid; error_log stderr; events {{}}
+        daemon off; master_process {master}; pid pid; error_log stderr; events {{}}
         http {{
             access_log off;
             {"".join(f"{name}_temp_path {name};" for name in ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"])}
@@ -65,6 +66,8 @@ def traefik(folder, address, members):
 KINDS = {
     "nginx-http": lambda *place: nginx(*place, "", "proxy_pass http://members; proxy_http_version 1.1"),
     "nginx-grpc": lambda *place: nginx(*place, "http2", "grpc_pass grpc://members"),
+    # Only a master can reload. Its workers would survive if it got SIGKILL.
+    "nginx-master": lambda *place: ["setpriv", "--pdeathsig", "TERM", *nginx(*place, "http2", "grpc_pass grpc://members", "on")],
     "haproxy-tcp": lambda *place: haproxy(*place, "tcp"),
     "haproxy-h2": lambda *place: haproxy(*place, "http", "proto h2"),
     "send-proxy": lambda *place: haproxy(*place, "tcp", "send-proxy"),
@@ -75,18 +78,33 @@ KINDS = {
 
 
 class Proxy:
-    def __init__(self, kind, parent, members, prefix):
+    def __init__(self, kind, parent, members, prefix, port=None):
         folder = pathlib.Path(parent, "proxy")
         folder.mkdir(exist_ok=True)
-        self.kind, self.port, self.log = kind, free_ports(1)[0], folder / "log"
-        self.endpoint = f"127.0.0.1:{self.port}"
-        line = KINDS[kind](folder, self.endpoint, members)
+        self.kind, self.port, self.log = kind, port or free_ports(1)[0], folder / "log"
+        self.endpoint, self.processes = f"127.0.0.1:{self.port}", []
+        self.line = [*prefix, *KINDS[kind](folder, self.endpoint, members)]
+        self.start()
+
+    def start(self, *arguments):
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([*prefix, *line], cwd=folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        wait_until(self.is_ready, 60, f"{kind} serves")
+            self.processes.append(subprocess.Popen([*self.line, *arguments], cwd=self.log.parent, stdin=subprocess.DEVNULL,
+                                                   stdout=log, stderr=log))
+        wait_until(self.is_ready, 60, f"{self.kind} serves")
+
+    def reload(self):
+        """Returns when a new process serves, and the old one only finishes its open calls."""
+        old = self.processes[-1]
+        if self.kind == "nginx-master":
+            worker, = wait_until(pathlib.Path(f"/proc/{old.pid}/task/{old.pid}/children").read_text, 60, "it has a worker").split()
+            old.send_signal(signal.SIGHUP)
+            wait_until(lambda: "shutting down" in pathlib.Path(f"/proc/{worker}/cmdline").read_text(), 60, "the worker stops")
+        else:
+            self.start("-sf", str(old.pid))
+            wait_until(lambda: f"({old.pid}) : Proxy members stopped" in self.log.read_text(), 60, "the old process stops")
 
     def is_ready(self):
-        assert self.process.poll() is None, self.log.read_text()
+        assert self.processes[-1].poll() is None, self.log.read_text()
         try:
             with socket.create_connection(("127.0.0.1", self.port), timeout=30) as connection:
                 if self.kind != "traefik":
@@ -97,5 +115,6 @@ class Proxy:
             return False
 
     def close(self):
-        self.process.kill()
-        self.process.wait()
+        for process in self.processes:
+            process.send_signal(signal.SIGTERM if self.kind == "nginx-master" else signal.SIGKILL)
+            process.wait()

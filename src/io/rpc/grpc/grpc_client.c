@@ -30,6 +30,7 @@ struct grpc_client {
     bool is_ready;  /* the server has sent its SETTINGS */
     bool is_silent; /* nothing has arrived since the last ping */
     bool has_goaway;
+    int32_t last_stream_id; /* By its GOAWAY, the server has begun no stream above this one. */
     bool asks_reserve;
 };
 
@@ -46,17 +47,23 @@ static void client_call_finish(struct grpc_client *client, struct grpc_client_ca
     call->done(call);
 }
 
+/* Fails a call that has lost its stream or its connection. The code of a reset proves nothing:
+ * HAProxy also sends REFUSED_STREAM for a request that it has passed on. */
+static void client_call_lose(struct grpc_client *client, struct grpc_client_call *call,
+                             const char *reason)
+{
+    reply_fail(&call->reply, GRPC_UNAVAILABLE, reason);
+    call->surely_not_done = !call->has_left ||
+                            (client->has_goaway && call->stream_id > client->last_stream_id);
+    client_call_finish(client, call);
+}
+
 /* Fails all open calls when the connection has ended. */
 static void grpc_client_fail_calls(struct grpc_client *client)
 {
-    while (!list_alone(&client->calls)) {
-        struct grpc_client_call *call = list_owner(client->calls.next, struct grpc_client_call,
-                                                   link);
-
-        reply_fail(&call->reply, GRPC_UNAVAILABLE, client->socket.reason);
-        call->surely_not_done = !call->has_left;
-        client_call_finish(client, call);
-    }
+    while (!list_alone(&client->calls))
+        client_call_lose(client, list_owner(client->calls.next, struct grpc_client_call, link),
+                         client->socket.reason);
 }
 
 /* ---- what nghttp2 reports ---- */
@@ -136,7 +143,10 @@ static int client_call_on_frame(nghttp2_session *, const nghttp2_frame *frame, v
 {
     struct grpc_client *client = user;
 
-    client->has_goaway |= frame->hd.type == NGHTTP2_GOAWAY;
+    if (frame->hd.type == NGHTTP2_GOAWAY) {
+        client->has_goaway = true;
+        client->last_stream_id = frame->goaway.last_stream_id;
+    }
     if (frame->hd.type == NGHTTP2_SETTINGS && !client->is_ready && !client->socket.has_ended) {
         client->is_ready = true;
         client->sink.ready(client->sink.context);
@@ -159,13 +169,12 @@ static int client_call_on_closed(nghttp2_session *session, int32_t stream_id, ui
         reply_finish(&call->reply, call->message != NULL);
         if (call->reply.code == GRPC_OK && call->piece_bytes_left > 0)
             reply_fail(&call->reply, GRPC_INTERNAL, "the answer ends within a message");
+        client_call_finish(client, call);
     } else {
         snprintf(text, sizeof(text), "the server has reset the stream: %s",
                  nghttp2_http2_strerror(error_code));
-        reply_fail(&call->reply, GRPC_UNAVAILABLE, text);
-        call->surely_not_done = error_code == NGHTTP2_REFUSED_STREAM;
+        client_call_lose(client, call, text);
     }
-    client_call_finish(client, call);
     return 0;
 }
 
@@ -289,18 +298,18 @@ void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call
         fields[count++] = header_field("grpcgateway-accept", "application/grpc");
     if (call->token != NULL && call->token[0] != '\0')
         fields[count++] = secret_field("token", call->token);
-    call->stream_id = nghttp2_submit_request(client->session, NULL, fields, count, &body, call);
+    call->stream_id = grpc_client_is_going_away(client) || call->out.failed
+                          ? 0
+                          : nghttp2_submit_request(client->session, NULL, fields, count, &body,
+                                                   call);
     /* A connection runs out of stream ids after 2^30 calls. Close it, so that the client's owner
      * opens a new one. */
     if (call->stream_id < 0)
         client_socket_end(&client->socket, nghttp2_strerror(call->stream_id));
-    if (client->socket.has_ended || call->out.failed) {
-        reply_fail(&call->reply, GRPC_UNAVAILABLE, "the connection accepts no more calls");
-        call->surely_not_done = true;
-        client_call_finish(client, call);
-        return;
-    }
-    grpc_client_note_unsent(client);
+    if (call->stream_id > 0)
+        grpc_client_note_unsent(client);
+    else
+        client_call_lose(client, call, "the connection accepts no more calls");
 }
 
 void grpc_client_cancel(struct grpc_client *client, struct grpc_client_call *call,

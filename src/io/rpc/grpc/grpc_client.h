@@ -70,8 +70,10 @@ struct grpc_client_call {
      * message(). It gets them piece by piece, as they arrive. */
     void (*piece)(struct grpc_client_call *call, const uint8_t *data, size_t size, bool is_last);
 
-    struct reply reply;   /* the outcome; released by the caller */
-    bool surely_not_done; /* the server has not begun the call, so a retry is safe */
+    struct reply reply; /* the outcome; released by the caller */
+    /* A retry is safe: the request has never left, or its stream is above the last one that the
+     * server's GOAWAY names. */
+    bool surely_not_done;
 
     int32_t stream_id; /* This field and the following ones are private to the client. */
     size_t body_sent;
@@ -97,8 +99,8 @@ void grpc_client_ask_reserve(struct grpc_client *client);
  * sink.closed is called after that. */
 void grpc_client_close(struct grpc_client *client, const char *reason);
 
-/* Begins a call. The client must be ready. The call's done() may be called before this function
- * returns. */
+/* Begins a call. The client must be ready. On a connection that is going away, the call fails,
+ * and its done() is called before this function returns. */
 void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call);
 
 /* Returns true if the connection has ended because its TLS handshake failed, so the server has seen no
