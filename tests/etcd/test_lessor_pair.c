@@ -606,7 +606,7 @@ static unsigned ends_after(struct world *world, unsigned reign_seconds, bool pla
         if (planned) {
             lessor_checkpoint_all(lessor);
             settle(world);
-            assert_true(lessor_has_checkpointed_all(lessor));
+            assert_false(lessor_awaits_checkpoints(lessor));
         }
         lead(world, 3 - world->leader);
     }
@@ -734,19 +734,57 @@ static size_t count_written_down(const struct world *world)
     return count;
 }
 
+static void grant_many(struct world *world, int64_t count, uint64_t seconds)
+{
+    for (int64_t id = 1; id <= count; id++) {
+        const struct command command = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, seconds}};
+        struct proposal granted = {command_value(&command), on_applied, NULL};
+
+        assert_non_null(granted.command);
+        apply_everywhere(world, &world->sides[0], &granted);
+    }
+}
+
+/* The log is slow, so the stop takes many seconds. No tick comes meanwhile. */
+static void test_who_stops_writes_down_any_number_of_leases(void **state)
+{
+    struct world *world = *state;
+    struct lessor *lessor = world->sides[0].lessor;
+
+    grant_many(world, 4 * MANY, 600);
+    pass(world, 10);
+    lessor_close(lessor, true);
+    while (!lessor_is_closed(lessor)) {
+        clock_ns += 100 * MS_NS;
+        turn(world, false);
+    }
+    world->sides[0].closed = true;
+    assert_int_equal(count_written_down(world), 4 * MANY);
+}
+
+static void test_who_stops_does_not_wait_for_a_log_that_stands_still(void **state)
+{
+    struct world *world = *state;
+    struct lessor *lessor = world->sides[0].lessor;
+
+    grant_many(world, MANY, 600);
+    pass(world, 10);
+    world->sides[0].held = true;
+    lessor_close(lessor, true);
+    pass(world, 2);
+    assert_true(lessor_is_closed(lessor));
+    world->sides[0].held = false;
+    deliver(&world->sides[0]);
+    world->sides[0].closed = true;
+}
+
 static void test_very_many_leases_begin_in_slices(void **state)
 {
     struct world *world = *state;
     struct lessor *next = world->sides[1].lessor;
     struct kv_stats stats;
 
-    for (int64_t id = 1; id <= MANY; id++) {
-        const struct command command = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, 30}};
-        struct proposal granted = {command_value(&command), on_applied, NULL};
-
-        assert_non_null(granted.command);
-        apply_everywhere(world, &world->sides[0], &granted);
-    }
+    grant_many(world, MANY, 30);
     pass(world, 2);
     assert_int_equal(count_written_down(world), 0);
     /* The next leader has no entries yet, as after a restart. */
@@ -848,6 +886,8 @@ int main(void)
         TEST(who_stops_leading_writes_down_what_is_left),
         TEST(a_closing_leader_sleeps_until_its_checkpoints_are_written),
         TEST(who_was_overtaken_and_stops_writes_nothing_down),
+        TEST(who_stops_writes_down_any_number_of_leases),
+        TEST(who_stops_does_not_wait_for_a_log_that_stands_still),
         TEST(very_many_leases_begin_in_slices),
         TEST(leases_that_were_there_before_count_too),
     };

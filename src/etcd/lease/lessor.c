@@ -359,10 +359,6 @@ static void lessor_lead(struct lessor *lessor)
     ask_for_proof(lessor);
 }
 
-/* A leader that is stopping waits at most this long until the remaining times of its leases are in
- * the log. */
-#define CLOSE_MS_MAX 500u
-
 /* ---- events of the log ---- */
 
 static void note_event(struct lessor *lessor, struct lease_entry *entry)
@@ -526,21 +522,20 @@ struct lessor *lessor_new(struct backend *backend, struct tasks *tasks, uint64_t
 
 /* ---- closing ---- */
 
-/* Continues closing. A leader waits until the remaining times of all leases are in the log, or
- * until close_by_ms. */
+/* Continues closing. A leader waits until the remaining times of all leases are in the log. */
 static void continue_closing(struct lessor *lessor)
 {
-    bool waits = !lessor->is_closed && lessor_clock_ms(lessor) < lessor->close_by_ms &&
-                 lessor->state == LESSOR_LEADS && !lessor_is_overtaken(lessor);
+    bool waits = !lessor->is_closed && lessor->may_wait && lessor->state == LESSOR_LEADS &&
+                 !lessor_is_overtaken(lessor);
 
     if (waits)
         lessor_propose_checkpoints(lessor);
-    lessor->is_closed = !waits || lessor_has_checkpointed_all(lessor);
+    lessor->is_closed = !waits || !lessor_awaits_checkpoints(lessor);
 }
 
 void lessor_close(struct lessor *lessor, bool may_wait)
 {
-    lessor->close_by_ms = may_wait ? lessor_clock_ms(lessor) + CLOSE_MS_MAX : 0;
+    lessor->may_wait = may_wait;
     lessor_drop_questions(lessor);
     lessor_drop_renewals(lessor);
     lessor_checkpoint_all(lessor);

@@ -114,9 +114,9 @@ void lessor_checkpoint_all(struct lessor *lessor);
  * succession are equal. */
 void lessor_checkpoint_stale(struct lessor *lessor);
 
-/* Returns true once the remaining times that lessor_checkpoint_all() or lessor_checkpoint_stale()
- * has begun to write are all in the log. */
-bool lessor_has_checkpointed_all(const struct lessor *lessor);
+/* Returns true until the remaining times that lessor_checkpoint_all() or lessor_checkpoint_stale()
+ * has begun to write are all in the log, or the log has taken none for a second. */
+bool lessor_awaits_checkpoints(const struct lessor *lessor);
 
 /* Returns when the lease ends, by this member's own clock. The result is only good for comparing
  * leases. */
@@ -124,7 +124,7 @@ uint64_t lessor_ends_ms(const struct lessor *lessor, int64_t id);
 
 /* Begins to close the lessor. Renewals that wait in the lessor end with LOST. Renewals that are
  * already proposed end when the backend completes them. With may_wait, a leader first writes
- * checkpoints of all leases, for half a second at most. May be called again. */
+ * checkpoints of all leases; see lessor_awaits_checkpoints(). May be called again. */
 void lessor_close(struct lessor *lessor, bool may_wait);
 bool lessor_is_closed(const struct lessor *lessor);
 

@@ -15,6 +15,8 @@
 
 #define CLOCK_STEP_MS_MAX 500u
 #define FIRST_CHECK_MS 2000u
+/* Nobody waits for a pass over all leases that has not advanced for this long. */
+#define PASS_STALL_MS 1000u
 
 /* Advances the clock of leases, by CLOCK_STEP_MS_MAX at most. It is called in each turn that has
  * work, such as a tick. It is also called when a lease begins, so that the time since the last turn
@@ -158,7 +160,8 @@ static void propose_added(struct lessor *lessor)
     struct kv_lease lease;
     size_t count = 0;
 
-    if (lessor->checkpoints_left == 0 || lessor_checkpoints_wait(lessor))
+    if ((lessor->checkpoints_left == 0 && !lessor->checkpointing_all) ||
+        lessor_checkpoints_wait(lessor))
         return;
     for (size_t i = 0; i < lessor->checkpoint_count; i++)
         count += read_remaining(lessor, lease_table_find(&lessor->table, lessor->checkpoint_ids[i]),
@@ -166,7 +169,7 @@ static void propose_added(struct lessor *lessor)
     if (count > 0) {
         if (!propose_checkpoint(lessor, leases, count))
             return;
-        lessor->checkpoints_left--;
+        lessor->checkpoints_left -= !lessor->checkpointing_all;
     }
     lessor->checkpoint_count = 0;
 }
@@ -220,9 +223,13 @@ static void add_some_of_all(struct lessor *lessor)
 
 void lessor_propose_checkpoints(struct lessor *lessor)
 {
+    size_t bucket = lessor->next_bucket;
+
     assert(lessor->state == LESSOR_LEADS);
     if (lessor->checkpointing_all)
         add_some_of_all(lessor);
+    if (lessor->next_bucket != bucket)
+        lessor->pass_moved_ms = lessor_clock_ms(lessor);
     propose_added(lessor);
 }
 
@@ -231,6 +238,7 @@ void lessor_checkpoint_all(struct lessor *lessor)
     lessor->checkpointing_all = lessor->state == LESSOR_LEADS;
     lessor->next_bucket = 0;
     lessor->slack_seconds = 0;
+    lessor->pass_moved_ms = lessor_clock_ms(lessor);
     lessor_wake(lessor);
 }
 
@@ -242,9 +250,10 @@ void lessor_checkpoint_stale(struct lessor *lessor)
     lessor->slack_seconds = 1;
 }
 
-bool lessor_has_checkpointed_all(const struct lessor *lessor)
+bool lessor_awaits_checkpoints(const struct lessor *lessor)
 {
-    return lessor->state != LESSOR_LEADS ||
-           (!lessor->checkpointing_all && lessor->checkpoint_count == 0 &&
-            lessor->checkpoints_under_way == 0);
+    return lessor->state == LESSOR_LEADS &&
+           lessor_clock_ms(lessor) - lessor->pass_moved_ms < PASS_STALL_MS &&
+           (lessor->checkpointing_all || lessor->checkpoint_count > 0 ||
+            lessor->checkpoints_under_way > 0);
 }

@@ -26,11 +26,14 @@
 
 /* One command records the remaining times of at most this many leases. */
 #define LESSOR_CHECKPOINTS_MAX 1024u
-/* One tick proposes at most this many commands with remaining times. */
+/* One tick proposes at most this many commands with remaining times, except in a pass over all
+ * leases. */
 #define LESSOR_CHECKPOINTS_PER_TICK 8u
 /* Of very many leases, at most this many such commands are under way. More would be applied in one
  * turn. */
 #define LESSOR_CHECKPOINTS_OPEN_MAX 2u
+/* A closing leader has no clients that would notice long turns, so it may have this many. */
+#define LESSOR_CLOSING_OPEN_MAX 16u
 /* The remaining time of a lease that nobody renews is written to the log at least this often. */
 #define LESSOR_CHECKPOINT_EVERY_MS 60000u
 
@@ -106,6 +109,8 @@ struct lessor {
         postponed_count; /* leases that found no room in checkpoint_ids since the wheel last stood still */
     bool log_is_slow; /* lessor_checkpoints_wait() held at the last tick. */
     bool checkpointing_all;
+    uint64_t
+        pass_moved_ms; /* when the pass over all leases has last advanced, by lessor_clock_ms() */
     /* While checkpointing_all is set, a lease needs no checkpoint if its recorded time is at most
      * this many seconds too high. */
     int64_t slack_seconds;
@@ -117,9 +122,7 @@ struct lessor {
 
     /* ---- closing ---- */
     bool is_closing, is_closed;
-    /* A closing leader waits until this time of clock_ms at most for its lease checkpoints to reach
-     * the log. */
-    uint64_t close_by_ms;
+    bool may_wait; /* A closing leader waits for its lease checkpoints. */
 };
 
 static inline const struct kv *lessor_kv(const struct lessor *lessor)
@@ -141,8 +144,9 @@ static inline bool lessor_has_begun(const struct lessor *lessor)
 /* Returns true if the next checkpoint command has to wait until one under way is applied. */
 static inline bool lessor_checkpoints_wait(const struct lessor *lessor)
 {
-    return lessor->checkpoints_under_way >= LESSOR_CHECKPOINTS_OPEN_MAX &&
-           lessor->table.count > LESSOR_CHECKPOINTS_MAX && !lessor->is_closing;
+    return lessor->checkpoints_under_way >=
+               (lessor->is_closing ? LESSOR_CLOSING_OPEN_MAX : LESSOR_CHECKPOINTS_OPEN_MAX) &&
+           lessor->table.count > LESSOR_CHECKPOINTS_MAX;
 }
 
 /* Notes that the lessor has work, and schedules its turn at once. */

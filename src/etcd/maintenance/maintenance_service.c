@@ -305,9 +305,6 @@ int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, siz
  * declines the lead for a second.
  */
 
-/* MoveLeader waits for at most this many steps of 10 ms until the remaining times of the leases are
- * in the log. */
-#define WRITE_STEPS_MAX 100u
 #define ASK_AGAIN_STEPS 50u
 /* If the target of MoveLeader declines to lead, the call waits for this many steps of 10 ms before
  * it fails, because the target's reason may soon be gone. */
@@ -319,10 +316,8 @@ struct move {
     struct backend *backend;
     const struct services *services;
     uint64_t target;
-    bool has_checkpoints; /* The remaining times of all leases are in the log. */
-    /* Counts the steps of the current wait: first the wait for has_checkpoints, and then, again
-     * from 0, the wait for the new leader. */
-    unsigned steps;
+    bool has_checkpoints;    /* The remaining times of all leases are in the log. */
+    unsigned steps;          /* the steps since then */
     unsigned declined_steps; /* the steps in a row in which the target has declined the lead */
 };
 
@@ -343,14 +338,8 @@ static void move_reply(struct grpc_call *call)
 
 static void move_advance(struct move *move)
 {
-    if (!move->has_checkpoints) {
-        move->has_checkpoints = lessor_has_checkpointed_all(move->services->lessor) ||
-                                move->steps++ >= WRITE_STEPS_MAX;
-        if (!move->has_checkpoints)
-            return;
-        move->steps = 0;
-    }
-    if (move->steps++ % ASK_AGAIN_STEPS == 0)
+    move->has_checkpoints |= !lessor_awaits_checkpoints(move->services->lessor);
+    if (move->has_checkpoints && move->steps++ % ASK_AGAIN_STEPS == 0)
         move->backend->ops->hand_over(move->backend, move->target);
 }
 

@@ -38,9 +38,6 @@
 #define CHECK_MS_MAX 1000u
 #define PAUSE_MS 2u
 #define SLICES_PER_TURN 3u
-/* Before a snapshot, a leader waits at most this long for the remaining times of its leases to
- * reach the log. */
-#define LEASES_MS_MAX 1000u
 
 /* ---- a stream ---- */
 
@@ -200,8 +197,7 @@ static int stream_open_writer(struct snapshot_stream *stream)
     struct backend *backend = services->backend;
     const struct roster *roster = backend->ops->roster(backend);
 
-    if (!lessor_has_checkpointed_all(services->lessor) &&
-        tasks_now_ms(services->tasks) - stream->begun_ms < LEASES_MS_MAX)
+    if (lessor_awaits_checkpoints(services->lessor))
         return EXTRAS_WAITS;
     stream->writer = etcd_writer_new(backend->ops->kv(backend), backend->extras);
     if (stream->writer == NULL)
