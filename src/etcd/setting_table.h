@@ -27,6 +27,10 @@
 #define SETTING_TYPE_LONG int64_t
 #define SETTING_TYPE_TIME uint64_t
 
+/* Higher values of --max-request-bytes and --max-txn-ops are lowered to these. */
+#define SETTING_REQUEST_BYTES_CAP (32 << 20)
+#define SETTING_TXN_OPS_CAP 10000
+
 /* Marks a flag of etcd that protects a port. A new member needs the same flag. */
 #define SETTING_GUARDS .group = GROUP_SECURITY, .sharing = SHARED_AS_GIVEN
 
@@ -158,11 +162,11 @@
               "negative number no limit") \
     X(request_bytes_max, NUMBER, 1572864, .etcd = "max-request-bytes", .word = "N", .most = INT64_MAX, \
       .zero_is_default = true, .zero_note = "0 means the default; etcd would refuse every write", \
-      .cap = 32 << 20, .cap_note = "decree's limit of 32 MiB applies", .sharing = SHARED_AS_USED, \
+      .cap = SETTING_REQUEST_BYTES_CAP, .cap_note = "decree's limit of 32 MiB applies", .sharing = SHARED_AS_USED, \
       .help = "Largest write that a client may request, in bytes, up to 32 MiB") \
     X(txn_ops_max, NUMBER, 128, .etcd = "max-txn-ops", .word = "N", .most = INT64_MAX, \
       .zero_is_default = true, .zero_note = "0 means the default; etcd would refuse every txn", \
-      .cap = 10000, .cap_note = "decree's limit of 10000 applies", .sharing = SHARED_AS_USED, \
+      .cap = SETTING_TXN_OPS_CAP, .cap_note = "decree's limit of 10000 applies", .sharing = SHARED_AS_USED, \
       .help = "Limit of operations in a txn, up to 10000") \
     X(connection_streams_max, NUMBER, 8192, .etcd = "max-concurrent-streams", .word = "N", .most = UINT32_MAX, \
       .zero_is_default = true, .cap = 262144, .sharing = SHARED_AS_USED, \

@@ -103,6 +103,17 @@ def test_checks_wait_for_members_that_are_starting(sides):
         assert "etcd fits into decree" in command.stderr.read() and command.wait() == 0
 
 
+@pytest.mark.parametrize("flag, cap, above", [("--max-txn-ops", 10000, 16384),
+                                              pytest.param("--max-request-bytes", 32 << 20, 100 << 20, marks=pytest.mark.thorough)])
+def test_the_check_names_the_most_that_decree_can_take(sides, flag, cap, above):
+    sides.start(flag, str(above)).start_etcd(flag, str(above))
+    text = sides.migrate("--from", sides.url, "--check", status=1)
+    assert re.search(f"obstacle: .* above {cap} .*{flag} {cap}.*--force", text) and "give decree" not in text, text
+    sides.stop_etcd()
+    sides.start_etcd(flag, str(cap))
+    assert "etcd fits" in sides.migrate("--from", sides.url, "--check")
+
+
 def test_checks_name_each_obstacle_and_change_nothing(sides):
     sides.start("--quota-backend-bytes", "100000", "--max-txn-ops", "100")
     assert "cannot connect" in sides.migrate("--from", sides.url, status=69)

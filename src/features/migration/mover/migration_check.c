@@ -6,9 +6,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "arithmetic.h"
 #include "etcd_comparison.h"
 #include "etcd_lock.h"
 #include "remote_users.h"
+#include "setting_table.h"
 
 #define MINOR_MIN 4u
 #define MINOR_MAX 7u
@@ -17,8 +19,6 @@
 /* This estimates the memory that one lease takes, with its deadline. */
 #define LEASE_BYTES 200u
 #define DISK_MARGIN_BYTES (UINT64_C(256) << 20)
-#define PROBED_BYTES_MAX (UINT64_C(64) << 20)
-#define PROBED_OPS_MAX 4096u
 #define COUNT_MS 60000u
 
 struct etcd_size {
@@ -230,7 +230,8 @@ static bool takes_txn(struct migration_check *check, size_t bytes, size_t op_cou
     struct remote *remote = check->remote;
     Etcdserverpb__Compare never = ETCDSERVERPB__COMPARE__INIT, *compares = &never;
     Etcdserverpb__DeleteRangeRequest deletion = ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
-    Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT, *ops[PROBED_OPS_MAX];
+    Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
+    Etcdserverpb__RequestOp **ops = calloc(op_count, sizeof(*ops));
     Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
     bool is_taken;
 
@@ -240,15 +241,16 @@ static bool takes_txn(struct migration_check *check, size_t bytes, size_t op_cou
     deletion.key = (ProtobufCBinaryData){bytes, calloc(1, bytes)};
     op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
     op.request_delete_range = &deletion;
-    for (size_t i = 0; i < op_count; i++)
+    for (size_t i = 0; ops != NULL && i < op_count; i++)
         ops[i] = &op;
     txn.compare = &compares;
     txn.n_compare = 1;
     txn.success = ops;
     txn.n_success = op_count;
     remote->timeout_ms = COUNT_MS;
-    is_taken = deletion.key.data != NULL ? remote_tell(remote, &txn.base)
-                                         : remote_fail(remote, "decree is out of memory");
+    is_taken = deletion.key.data != NULL && ops != NULL
+                   ? remote_tell(remote, &txn.base)
+                   : remote_fail(remote, "decree is out of memory");
     remote->timeout_ms = 0;
     if (!is_taken && remote->status != GRPC_INVALID_ARGUMENT &&
         !remote_says(remote, "larger than max"))
@@ -256,13 +258,49 @@ static bool takes_txn(struct migration_check *check, size_t bytes, size_t op_cou
                "compare etcd's %s with decree's, because its trial failed: %s",
                op_count > 1 ? "--max-txn-ops" : "--max-request-bytes", remote->text);
     free(deletion.key.data);
+    free(ops);
     return is_taken;
 }
 
 /* ---- decree ---- */
 
+struct request_limit {
+    const char *flag, *things, *unit;
+    uint64_t cap; /* No flag raises decree's limit above this. */
+    bool counts_ops;
+};
+
+static bool takes_more(struct migration_check *check, const struct request_limit *limit,
+                       uint64_t most)
+{
+    return limit->counts_ops ? takes_txn(check, 1, (size_t)most + 1)
+                             : takes_txn(check, (size_t)most + 1, 1);
+}
+
+/* `most` is the lowest limit among the members, and `name` that member. */
+static void check_limit(struct migration_check *check, const struct request_limit *limit,
+                        const char *name, uint64_t most)
+{
+    if (!takes_more(check, limit, min_u64(most, limit->cap)))
+        return;
+    if (most < limit->cap && !takes_more(check, limit, limit->cap))
+        report(check, FINDING_OBSTACLE,
+               "etcd takes %s above the %" PRIu64 " %s that %s takes; give decree etcd's %s",
+               limit->things, most, limit->unit, name, limit->flag);
+    else
+        report(check, FINDING_OBSTACLE,
+               "etcd takes %s above %" PRIu64
+               " %s, which is the most that decree can take; run both with %s %" PRIu64
+               ", or use --force if no client sends more than %" PRIu64 " %s",
+               limit->things, limit->cap, limit->unit, limit->flag, limit->cap, most, limit->unit);
+}
+
 static void check_requests(struct migration_check *check)
 {
+    static const struct request_limit BYTES = {"--max-request-bytes", "requests", "bytes",
+                                               SETTING_REQUEST_BYTES_CAP, false};
+    static const struct request_limit OPS = {"--max-txn-ops", "txns", "ops", SETTING_TXN_OPS_CAP,
+                                             true};
     const struct checked_member *bytes = check->members, *ops = check->members;
 
     for (size_t i = 1; i < check->member_count; i++) {
@@ -271,17 +309,8 @@ static void check_requests(struct migration_check *check)
                     : bytes;
         ops = check->members[i].room->txn_ops < ops->room->txn_ops ? &check->members[i] : ops;
     }
-    if (bytes->room->request_bytes < PROBED_BYTES_MAX &&
-        takes_txn(check, (size_t)bytes->room->request_bytes + 1, 1))
-        report(check, FINDING_OBSTACLE,
-               "etcd takes requests above the %" PRIu64 " bytes that %s takes; give decree etcd's "
-               "--max-request-bytes",
-               bytes->room->request_bytes, bytes->name);
-    if (ops->room->txn_ops < PROBED_OPS_MAX && takes_txn(check, 1, (size_t)ops->room->txn_ops + 1))
-        report(check, FINDING_OBSTACLE,
-               "etcd takes txns above the %" PRIu64 " ops that %s takes; give decree etcd's "
-               "--max-txn-ops",
-               ops->room->txn_ops, ops->name);
+    check_limit(check, &BYTES, bytes->name, bytes->room->request_bytes);
+    check_limit(check, &OPS, ops->name, ops->room->txn_ops);
 }
 
 /* Checks the member's quota, memory and disk. The disk needs room for etcd's snapshot, and for three copies of the data:
