@@ -181,9 +181,9 @@ struct backend_ops {
     int (*call_acceptor)(struct backend *backend, const struct decree_register_message *message,
                          backend_replied *done, void *argument);
 
-    /* Returns true if a command of this size fits into the store. Otherwise it raises the alarm
-     * NOSPACE. Call it before propose(). */
-    bool (*room)(struct backend *backend, size_t size);
+    /* Returns 0 if a command of this size fits into the store. Call it before propose(). Errors:
+     * BACKEND_NO_SPACE; FULL: that is not known yet, so the write must wait. */
+    int (*room)(struct backend *backend, size_t size);
 
     /* Limits the rate of writes. Returns true if a command that adds this many bytes may be
      * proposed now, and then counts it. If this is NULL, the answer is always yes. */

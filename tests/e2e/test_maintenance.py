@@ -1,8 +1,13 @@
 # SPDX-License-Identifier: MIT
 """test_maintenance.py -- compaction, alarms, hashes and the quota, by etcdctl and by decree, on three nodes."""
 import json
+import os
+
+import pytest
 
 import rpc
+from client_commands import Commands
+from nodes import STEADY
 from test_command_line import decree
 from test_etcdctl import etcdctl
 from wait import wait_until
@@ -75,6 +80,30 @@ def test_compaction(single):
     assert json.loads(decree("compact", "8", "--physical", "--json", **at))["header"]["revision"] == 11
     for wrong in [[], ["x"], ["-5"], ["5", "6"], ["5", "--all"], ["99999999999999999999"]]:
         decree("compact", *wrong, expect=64, **at)
+
+
+def put_megabytes(node, count):
+    for _ in range(count):
+        node.client.put(b"k", os.urandom(1_000_000))
+
+
+@pytest.mark.parametrize("has_overflowed", [False, pytest.param(True, marks=pytest.mark.thorough)])
+def test_a_member_that_returns_raises_no_alarm(make_cluster, has_overflowed):
+    """Its checkpoint holds back the compaction that it has missed. Or its own quota is below what the store held meanwhile."""
+    cluster = make_cluster(arguments=[*STEADY, "--quota-backend-bytes", "20000000", "--journal-bytes", "1048576"]).started()
+    leader = cluster.wait_for_leader()
+    away = next(node for node in cluster.nodes if node is not leader)
+    put_megabytes(leader, 16)
+    away.client.range(b"other")
+    away.terminate()
+    Commands("--endpoints", leader.endpoint)("compact", "--all")
+    put_megabytes(leader, 8)
+    away.start(cluster.spec, [*cluster.arguments, *["--quota-backend-bytes", "12000000"] * has_overflowed])
+    away.client.close()
+    wait_until(lambda: cluster.leader(), 60, "the member serves again")
+    for node in away, leader:
+        put_megabytes(node, 1)
+        assert Commands("--endpoints", node.endpoint)("alarm", "list") == ""
 
 
 def test_the_quota_stops_writes_until_room_is_made(make_cluster):

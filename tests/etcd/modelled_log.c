@@ -123,10 +123,9 @@ static struct engine_progress get_progress(struct backend *backend, decree_node_
     return (struct engine_progress){.heard = true, .caught_up = true};
 }
 
-static bool has_room(struct backend *backend, size_t size)
+static int has_room(struct backend *, size_t)
 {
-    (void)backend, (void)size;
-    return true;
+    return 0;
 }
 
 static uint64_t now_ms(void *)

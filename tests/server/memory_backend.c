@@ -216,7 +216,7 @@ static void init_roster(struct memory_backend *backend)
     }
 }
 
-static bool room(struct backend *backend, size_t size)
+static int room(struct backend *backend, size_t size)
 {
     return kv_quota_room(&memory_of(backend)->quota, size);
 }

@@ -64,25 +64,29 @@ static bool would_meet_damage(struct backend *backend, const struct command *com
            kv_files_meets_damage(backend->ops->kv(backend), command, roster->count == 1);
 }
 
+/* Returns 0 if a command that adds this many bytes may be proposed now. */
+static int check_room(struct backend *backend, uint32_t size)
+{
+    int error = member_memory_is_full(backend->memory) ? BACKEND_MEMORY_FULL
+                                                       : backend->ops->room(backend, size);
+
+    if (error == 0 && backend->ops->is_in_pace != NULL && !backend->ops->is_in_pace(backend, size))
+        return DECREE_FULL;
+    return error;
+}
+
 /* Checks the limits, and proposes the encoded command. Takes over the reference to `value`, which
  * is NULL if memory has run out. */
 static int offer_value(struct backend *backend, const struct command *command,
                        struct decree_value *value, decree_done *done, void *argument)
 {
-    int error = DECREE_NOMEM;
-    bool grows = value != NULL && takes_room(command) &&
-                 !lets_compaction_go_on(backend, command, value->size);
+    int error = value == NULL ? DECREE_NOMEM : 0;
 
-    if (grows && member_memory_is_full(backend->memory))
-        error = BACKEND_MEMORY_FULL;
-    else if (grows && !backend->ops->room(backend, value->size))
-        error = BACKEND_NO_SPACE;
-    else if (grows && backend->ops->is_in_pace != NULL &&
-             !backend->ops->is_in_pace(backend, value->size))
-        error = DECREE_FULL;
-    else if (would_meet_damage(backend, command))
+    if (error == 0 && takes_room(command) && !lets_compaction_go_on(backend, command, value->size))
+        error = check_room(backend, value->size);
+    if (error == 0 && would_meet_damage(backend, command))
         error = DECREE_CORRUPT;
-    else if (value != NULL)
+    if (error == 0)
         error = backend->ops->propose(backend, value, done, argument);
     decree_value_unref(value);
     return error;

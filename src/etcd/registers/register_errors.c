@@ -65,7 +65,8 @@ bool register_has_space(struct grpc_call *call, size_t size)
         etcd_fail(call, ETCD_MEMORY_FULL);
         return false;
     }
-    if (!kv_has_alarm(call_kv(call), ALARM_NOSPACE) && backend->ops->room(backend, size))
+    if (!kv_has_alarm(call_kv(call), ALARM_NOSPACE) &&
+        backend->ops->room(backend, size) != BACKEND_NO_SPACE)
         return true;
     etcd_fail(call, ETCD_NO_SPACE);
     return false;
@@ -75,8 +76,9 @@ bool register_waits_for_disk(struct grpc_call *call, uint32_t size)
 {
     struct backend *backend = call_backend(call);
 
-    return backend->ops->has_disk_room != NULL &&
-           !backend->ops->has_disk_room(backend, size, call_services(call)->register_load->bytes);
+    return backend->ops->room(backend, size) == DECREE_FULL ||
+           (backend->ops->has_disk_room != NULL &&
+            !backend->ops->has_disk_room(backend, size, call_services(call)->register_load->bytes));
 }
 
 int register_await_disk(struct grpc_call *call)

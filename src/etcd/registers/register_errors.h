@@ -14,8 +14,8 @@ void register_fail(struct grpc_call *call, int error, bool may_be_done);
  * call, if the quota has no room for them or the alarm NOSPACE is raised. */
 bool register_has_space(struct grpc_call *call, size_t size);
 
-/* Returns true if a write of this size must wait, because the disk may lack room for it in
- * addition to the writes that are under way. */
+/* Returns true if a write of this size must wait: the disk may lack room for it in addition to
+ * the writes that are under way, or it is not known yet whether the quota has room. */
 bool register_waits_for_disk(struct grpc_call *call, uint32_t size);
 
 /* Schedules a retry of a call that waits for the disk, or refuses it if it has waited too long.

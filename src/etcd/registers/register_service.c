@@ -138,7 +138,7 @@ static int register_ask(struct grpc_call *call, struct decree_register_request *
         return 0;
     if (value != NULL && !register_has_space(call, request->key.size + value->len))
         return 0;
-    if (value != NULL && register_waits_for_disk(call, (uint32_t)value->len))
+    if (value != NULL && register_waits_for_disk(call, (uint32_t)(request->key.size + value->len)))
         return register_await_disk(call);
     grpc_keep(call);
     error = register_send(call, request, value, done);

@@ -181,7 +181,8 @@ static struct fair_share *share_of_write(struct write_shares *shares, const stru
  * timeout instead of the cause. */
 static bool lacks_room(struct backend *backend)
 {
-    return member_memory_is_full(backend->memory) || !backend->ops->room(backend, 0);
+    return member_memory_is_full(backend->memory) ||
+           backend->ops->room(backend, 0) == BACKEND_NO_SPACE;
 }
 
 /* If the connection's fair_share cannot be allocated, the call is admitted, and no client is

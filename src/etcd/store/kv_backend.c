@@ -198,7 +198,7 @@ static int change_members(struct backend *backend, struct roster_change *change,
     return note_full(backend, engine_change(engine, change, timeout_ns, done, argument));
 }
 
-static bool room(struct backend *backend, size_t size)
+static int room(struct backend *backend, size_t size)
 {
     return kv_quota_room(&kv_backend_of(backend)->quota, size);
 }

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "arithmetic.h"
 #include "kv_propose.h"
 #include "memory_budget.h"
 #include "rights.h"
@@ -48,6 +49,11 @@ static bool needs_further_revision(const struct kv *kv)
     return kv_compacted(kv) == kv_revision(kv) && stats.changes > stats.keys;
 }
 
+static bool has_alarm(const struct kv_quota *quota)
+{
+    return quota->raising || kv_has_alarm(quota->backend->ops->kv(quota->backend), ALARM_NOSPACE);
+}
+
 static void raise_alarm(struct kv_quota *quota)
 {
     struct command command = {
@@ -56,8 +62,7 @@ static void raise_alarm(struct kv_quota *quota)
         .u.alarm = {.member = quota->backend->member_id, .type = ALARM_NOSPACE, .activate = true}};
     struct decree_value *value;
 
-    if (quota->raising || kv_has_alarm(quota->backend->ops->kv(quota->backend), ALARM_NOSPACE) ||
-        needs_further_revision(quota->backend->ops->kv(quota->backend)))
+    if (has_alarm(quota) || needs_further_revision(quota->backend->ops->kv(quota->backend)))
         return;
     value = command_value(&command);
     if (value == NULL)
@@ -66,18 +71,52 @@ static void raise_alarm(struct kv_quota *quota)
     decree_value_unref(value);
 }
 
-bool kv_quota_room(struct kv_quota *quota, size_t size)
+static void on_caught_up(void *argument, int error, decree_slot, void *)
 {
+    struct kv_quota *quota = argument;
+
+    quota->is_reading = false;
+    quota->is_current = error == 0;
+}
+
+/* Every alarm for the quota comes from here. The results are those of kv_quota_room(). */
+static int judge_size(struct kv_quota *quota, size_t size)
+{
+    const struct kv *kv = quota->backend->ops->kv(quota->backend);
+
     if (fits(quota, size))
-        return !quota->is_disk_low;
-    raise_alarm(quota);
-    return false;
+        return 0;
+    if (has_alarm(quota))
+        return BACKEND_NO_SPACE;
+    if (!kv_is_tidy(kv))
+        return DECREE_FULL;
+    if (needs_further_revision(kv))
+        return BACKEND_NO_SPACE;
+    if (quota->is_current) {
+        raise_alarm(quota);
+        return BACKEND_NO_SPACE;
+    }
+    quota->waiting_bytes = (size_t)max_u64(quota->waiting_bytes, size);
+    if (!quota->is_reading)
+        quota->is_reading = quota->backend->ops->read(quota->backend, on_caught_up, quota) == 0;
+    return DECREE_FULL;
+}
+
+int kv_quota_room(struct kv_quota *quota, size_t size)
+{
+    int error = judge_size(quota, size);
+
+    return quota->is_disk_low ? BACKEND_NO_SPACE : error;
 }
 
 void kv_quota_check(struct kv_quota *quota)
 {
     const struct member_memory *memory = quota->backend->memory;
 
-    if (!fits(quota, 0) || (memory != NULL && memory->is_in_danger))
+    if (memory != NULL && memory->is_in_danger)
         raise_alarm(quota);
+    (void)judge_size(quota, quota->is_current ? quota->waiting_bytes : 0);
+    if (quota->is_current)
+        quota->waiting_bytes = 0;
+    quota->is_current = false;
 }

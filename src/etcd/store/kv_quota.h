@@ -8,7 +8,11 @@
  *
  * The quota counts the bytes of the changes that can still be read. So to make room, it is enough
  * to compact after keys were deleted or overwritten. The alarm stays raised until it is
- * disarmed. */
+ * disarmed.
+ *
+ * A member's own count can be too high: it includes compacted history until that is freed, and the
+ * member may not have applied a compaction yet. So the alarm needs a tidy store, and a linearizable
+ * read just before it. A write that seems not to fit waits for both. */
 #ifndef DECREE_ETCD_KV_QUOTA_H
 #define DECREE_ETCD_KV_QUOTA_H
 
@@ -26,14 +30,17 @@ struct kv_quota {
      * writes that add data, but raises no alarm. */
     bool is_disk_low;
     bool raising; /* The command that raises the alarm is proposed, but not completed. */
+    /* The linearizable read is under way, or has completed since the last kv_quota_check(). */
+    bool is_reading, is_current;
+    size_t waiting_bytes; /* the largest write that waits for that read */
 };
 
 /* Initializes the quota. If `bytes` is 0, the default applies. `backend` is borrowed. */
 void kv_quota_init(struct kv_quota *quota, struct backend *backend, int64_t bytes);
 
-/* Returns true if `size` more bytes may be written. If they would exceed the quota, it raises the
- * alarm. Do not call it from a completion. */
-bool kv_quota_room(struct kv_quota *quota, size_t size);
+/* Returns 0 if `size` more bytes may be written. If they would exceed the quota, it raises the
+ * alarm. Do not call it from a completion. Errors: as backend_ops.room. */
+[[nodiscard]] int kv_quota_room(struct kv_quota *quota, size_t size);
 
 /* Raises the alarm if the store exceeds the quota, or is about to exhaust the memory. Call it
  * between turns, after the compacted history has been freed. */

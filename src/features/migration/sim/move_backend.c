@@ -80,10 +80,9 @@ static struct engine_progress get_progress(struct backend *base, decree_node_id)
         .heard = true, .caught_up = true, .applied = own(base)->applied};
 }
 
-static bool has_room(struct backend *base, size_t size)
+static int has_room(struct backend *, size_t)
 {
-    (void)base, (void)size;
-    return true;
+    return 0;
 }
 
 static const struct backend_ops OPS = {.propose = propose,
