@@ -19,6 +19,8 @@
 /* This estimates the memory that one lease takes, with its deadline. */
 #define LEASE_BYTES 200u
 #define DISK_MARGIN_BYTES (UINT64_C(256) << 20)
+/* etcd takes a message of gRPC that is this much larger than its --max-request-bytes. */
+#define ETCD_GRPC_OVERHEAD_BYTES (512u << 10)
 #define COUNT_MS 60000u
 
 struct etcd_size {
@@ -221,44 +223,70 @@ static bool measure(struct migration_check *check, struct etcd_size *size)
     return is_done;
 }
 
-/* Finds out whether etcd accepts a txn of this size by sending one, because no call shows etcd's
- * limits. The txn changes nothing, because its compare demands a negative version, and so always
- * fails. Its ops are deletions, because a put could make a nearly full etcd raise its NOSPACE
- * alarm. */
-static bool takes_txn(struct migration_check *check, size_t bytes, size_t op_count)
+/* Finds out whether etcd accepts a request by sending it, because no call shows etcd's limits. */
+static bool takes_trial(struct migration_check *check, const ProtobufCMessage *request,
+                        const char *flag)
 {
     struct remote *remote = check->remote;
-    Etcdserverpb__Compare never = ETCDSERVERPB__COMPARE__INIT, *compares = &never;
-    Etcdserverpb__DeleteRangeRequest deletion = ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
-    Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
-    Etcdserverpb__RequestOp **ops = calloc(op_count, sizeof(*ops));
-    Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
     bool is_taken;
 
-    never.key = remote_bytes(REMOTE_ZERO);
-    never.target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_VERSION;
-    never.version = -1;
-    deletion.key = (ProtobufCBinaryData){bytes, calloc(1, bytes)};
-    op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
-    op.request_delete_range = &deletion;
-    for (size_t i = 0; ops != NULL && i < op_count; i++)
-        ops[i] = &op;
-    txn.compare = &compares;
-    txn.n_compare = 1;
-    txn.success = ops;
-    txn.n_success = op_count;
     remote->timeout_ms = COUNT_MS;
-    is_taken = deletion.key.data != NULL && ops != NULL
-                   ? remote_tell(remote, &txn.base)
-                   : remote_fail(remote, "decree is out of memory");
+    is_taken = request != NULL ? remote_tell(remote, request)
+                               : remote_fail(remote, "decree is out of memory");
     remote->timeout_ms = 0;
     if (!is_taken && remote->status != GRPC_INVALID_ARGUMENT &&
         !remote_says(remote, "larger than max"))
         report(check, FINDING_WARNING,
-               "compare etcd's %s with decree's, because its trial failed: %s",
-               op_count > 1 ? "--max-txn-ops" : "--max-request-bytes", remote->text);
-    free(deletion.key.data);
-    free(ops);
+               "compare etcd's %s with decree's, because its trial failed: %s", flag, remote->text);
+    return is_taken;
+}
+
+/* The trial is a Status request with a field of padding, which passes etcd's limit for messages of
+ * gRPC. It must not be a write: with an entry of 10 MiB in its log, an older etcd cannot start again. */
+static bool takes_more_bytes(struct migration_check *check, uint64_t most)
+{
+    Etcdserverpb__StatusRequest request = ETCDSERVERPB__STATUS_REQUEST__INIT;
+    size_t size = (size_t)most + ETCD_GRPC_OVERHEAD_BYTES; /* The field's tag is one byte more. */
+    ProtobufCMessageUnknownField padding = {.tag = 15,
+                                            .wire_type = PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED,
+                                            .len = size,
+                                            .data = calloc(1, size)};
+    bool is_taken;
+
+    for (unsigned i = 0; padding.data != NULL && i < 4;
+         i++) /* its length, as a varint of 4 bytes */
+        padding.data[i] = (uint8_t)(((size - 4) >> 7 * i & 0x7f) | (i < 3 ? 0x80 : 0));
+    request.base.unknown_fields = &padding;
+    request.base.n_unknown_fields = 1;
+    is_taken = takes_trial(check, padding.data != NULL ? &request.base : NULL,
+                           "--max-request-bytes");
+    free(padding.data);
+    return is_taken;
+}
+
+/* The txn changes nothing, because its compare demands a negative version, and so always fails. Its
+ * ops are deletions, because a put could make a nearly full etcd raise its NOSPACE alarm. */
+static bool takes_more_ops(struct migration_check *check, uint64_t most)
+{
+    Etcdserverpb__Compare never = ETCDSERVERPB__COMPARE__INIT, *compares = &never;
+    Etcdserverpb__DeleteRangeRequest deletion = ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
+    Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
+    Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
+    bool is_taken;
+
+    never.key = deletion.key = remote_bytes(REMOTE_ZERO);
+    never.target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_VERSION;
+    never.version = -1;
+    op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
+    op.request_delete_range = &deletion;
+    txn.compare = &compares;
+    txn.n_compare = 1;
+    txn.n_success = (size_t)most + 1;
+    txn.success = calloc(txn.n_success, sizeof(Etcdserverpb__RequestOp *));
+    for (size_t i = 0; txn.success != NULL && i < txn.n_success; i++)
+        txn.success[i] = &op;
+    is_taken = takes_trial(check, txn.success != NULL ? &txn.base : NULL, "--max-txn-ops");
+    free(txn.success);
     return is_taken;
 }
 
@@ -267,23 +295,16 @@ static bool takes_txn(struct migration_check *check, size_t bytes, size_t op_cou
 struct request_limit {
     const char *flag, *things, *unit;
     uint64_t cap; /* No flag raises decree's limit above this. */
-    bool counts_ops;
+    bool (*takes_more)(struct migration_check *check, uint64_t most);
 };
-
-static bool takes_more(struct migration_check *check, const struct request_limit *limit,
-                       uint64_t most)
-{
-    return limit->counts_ops ? takes_txn(check, 1, (size_t)most + 1)
-                             : takes_txn(check, (size_t)most + 1, 1);
-}
 
 /* `most` is the lowest limit among the members, and `name` that member. */
 static void check_limit(struct migration_check *check, const struct request_limit *limit,
                         const char *name, uint64_t most)
 {
-    if (!takes_more(check, limit, min_u64(most, limit->cap)))
+    if (!limit->takes_more(check, min_u64(most, limit->cap)))
         return;
-    if (most < limit->cap && !takes_more(check, limit, limit->cap))
+    if (most < limit->cap && !limit->takes_more(check, limit->cap))
         report(check, FINDING_OBSTACLE,
                "etcd takes %s above the %" PRIu64 " %s that %s takes; give decree etcd's %s",
                limit->things, most, limit->unit, name, limit->flag);
@@ -298,9 +319,9 @@ static void check_limit(struct migration_check *check, const struct request_limi
 static void check_requests(struct migration_check *check)
 {
     static const struct request_limit BYTES = {"--max-request-bytes", "requests", "bytes",
-                                               SETTING_REQUEST_BYTES_CAP, false};
+                                               SETTING_REQUEST_BYTES_CAP, takes_more_bytes};
     static const struct request_limit OPS = {"--max-txn-ops", "txns", "ops", SETTING_TXN_OPS_CAP,
-                                             true};
+                                             takes_more_ops};
     const struct checked_member *bytes = check->members, *ops = check->members;
 
     for (size_t i = 1; i < check->member_count; i++) {
