@@ -2,6 +2,7 @@
 /* member_forms.c -- converts lists of members, and changes of members, between the internal structs
  * and those of the public API; see member_forms.h. */
 #include "member_forms.h"
+#include "host_port.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -49,9 +50,8 @@ static void member_describe(struct decree_member *member, const struct roster_me
     member->role = member_role(from->flags);
     (void)snprintf(member->name, sizeof(member->name), "%.*s", (int)NAME_BYTES_MAX, contact->name);
     if (contact->port != 0)
-        (void)snprintf(member->address, sizeof(member->address),
-                       strchr(contact->host, ':') != NULL ? "[%s]:%u" : "%s:%u", contact->host,
-                       (unsigned)contact->port);
+        (void)host_port_write(member->address, sizeof(member->address), "", contact->host,
+                              contact->port);
 }
 
 void member_list_init(struct decree_member_list *list, const struct roster *roster)

@@ -26,8 +26,7 @@ struct etcd_front;
 int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
                     const struct etcd_front_options *options, char *error_text);
 
-/* Listens on a numeric address; may be called for several. Port 0 takes a free one. Returns 0 or
- * libuv's error. */
+/* Listens on one more host; see listener_add(). */
 int etcd_front_listen(struct etcd_front *front, const char *host, uint16_t port,
                       const struct tls_policy *tls, uint16_t *ret_port);
 

@@ -284,7 +284,6 @@ int failpoint_port_open(struct failpoint_port **ret_port, uv_loop_t *loop,
                         const char *host, uint16_t number, const struct logger *logger,
                         char *error_text)
 {
-    const char *numeric = strcasecmp(host, "localhost") == 0 ? "127.0.0.1" : host;
     struct failpoint_port *port = calloc(1, sizeof(*port));
     struct line_handler handler = {.context = port, .line = on_command_line, .closed = on_closed};
     int error = port == NULL ? DECREE_NOMEM
@@ -296,7 +295,7 @@ int failpoint_port_open(struct failpoint_port **ret_port, uv_loop_t *loop,
     }
     port->failpoints = failpoints;
     port->cluster = cluster;
-    error = line_server_listen(port->lines, numeric, number, NULL, &port->number);
+    error = line_server_listen(port->lines, host, number, NULL, &port->number);
     if (error != 0) {
         failpoint_port_close(port, ignore_closed, loop);
         return sentence_fail(error_text, DECREE_IO, "cannot listen for failpoints on %s:%u: %s",

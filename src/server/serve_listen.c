@@ -4,38 +4,11 @@
 #include "serve_listen.h"
 
 #include <assert.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
-#define NUMERIC_BYTES 64u
-
-/* Resolves the name to a numeric address. It prefers IPv4, because clients of "localhost" try that
- * first. Returns what getaddrinfo() returns. */
-static int resolve(char *numeric, const char *name)
-{
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *found = NULL;
-    int error = getaddrinfo(name, NULL, &hints, &found);
-    const struct addrinfo *best = found;
-
-    /* Some containers have no /etc/hosts. RFC 6761 reserves this name for the loopback address. */
-    if (error != 0 && strcasecmp(name, "localhost") == 0) {
-        (void)snprintf(numeric, NUMERIC_BYTES, "127.0.0.1");
-        return 0;
-    }
-    while (best != NULL && best->ai_family != AF_INET)
-        best = best->ai_next;
-    if (best == NULL)
-        best = found;
-    assert(error != 0 || best != NULL);
-    if (error == 0)
-        error = getnameinfo(best->ai_addr, best->ai_addrlen, numeric, NUMERIC_BYTES, NULL, 0,
-                            NI_NUMERICHOST);
-    if (found != NULL)
-        freeaddrinfo(found);
-    return error;
-}
+#include "host_port.h"
+#include "listen_address.h"
 
 /* The type of etcd_front_listen() and etcd_front_listen_metrics(). */
 typedef int listen_function(struct etcd_front *front, const char *host, uint16_t port,
@@ -62,18 +35,14 @@ static int listen_on(struct etcd_front *front, const struct serve_address *addre
                      char *error_text)
 {
     const struct tls_policy policy = {.context = tls, .allows_plain = address->has_plain};
-    char numeric[NUMERIC_BYTES];
     int error;
 
     assert(address->has_tls ? tls != NULL : address->has_plain);
     if (address->is_unix)
         return listen_on_path(front, address->host, address->has_tls ? &policy : NULL, listen_at,
                               ret_port, error_text);
-    error = resolve(numeric, address->host);
-    if (error != 0)
-        return sentence_fail(error_text, DECREE_IO, "cannot listen on '%s': %s", address->host,
-                             gai_strerror(error));
-    error = listen_at(front, numeric, address->port, address->has_tls ? &policy : NULL, ret_port);
+    error = listen_at(front, address->host, address->port, address->has_tls ? &policy : NULL,
+                      ret_port);
     if (error == 0)
         return 0;
     return sentence_fail(error_text, DECREE_IO, "cannot listen for clients on %s:%u: %s",
@@ -85,8 +54,6 @@ static bool is_everywhere(const char *host)
     return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
 }
 
-/* Listens on each address, and on the wildcard addresses last. Even 0.0.0.0 takes its port for
- * both IPv4 and IPv6 if it can, so it would block an IPv6 address that is opened after it. */
 static int listen_on_all(struct etcd_front *front, const struct serve_addresses *addresses,
                          struct tls_context *tls, listen_function *listen_at, uint16_t *ret_ports,
                          char *error_text)
@@ -94,11 +61,8 @@ static int listen_on_all(struct etcd_front *front, const struct serve_addresses 
     int error = 0;
 
     assert(addresses->count <= SERVE_ADDRESSES_MAX);
-    for (int pass = 0; pass < 2; pass++)
-        for (size_t i = 0; i < addresses->count && error == 0; i++)
-            if (is_everywhere(addresses->list[i].host) == (pass == 1))
-                error = listen_on(front, &addresses->list[i], tls, listen_at, &ret_ports[i],
-                                  error_text);
+    for (size_t i = 0; i < addresses->count && error == 0; i++)
+        error = listen_on(front, &addresses->list[i], tls, listen_at, &ret_ports[i], error_text);
     return error;
 }
 
@@ -121,10 +85,10 @@ void serve_listen_watch(struct listen_watch **watches, uv_loop_t *loop,
 {
     for (size_t i = 0; i < options->clients.count; i++) {
         const struct serve_address *address = &options->clients.list[i];
-        char numeric[NUMERIC_BYTES];
+        struct address_list own;
 
-        if (!address->is_unix && resolve(numeric, address->host) == 0)
-            listen_watch_add(watches, loop, address->host, numeric, options->logger);
+        if (!address->is_unix && listen_address_find(address->host, 0, &own) == 0)
+            listen_watch_add(watches, loop, address->host, &own, options->logger);
     }
 }
 
@@ -167,14 +131,14 @@ static void append_url(char *urls, const char *scheme, const struct serve_addres
 {
     size_t size = strlen(urls);
 
+    if (size > 0)
+        urls[size++] = ',';
     if (address->is_unix)
-        size += (size_t)snprintf(urls + size, SERVE_URLS_BYTES - size, "%s%s://%s",
-                                 size > 0 ? "," : "", scheme, address->host);
+        size += (size_t)snprintf(urls + size, SERVE_URLS_BYTES - size, "%s%s", scheme,
+                                 address->host);
     else
-        size += (size_t)snprintf(
-            urls + size, SERVE_URLS_BYTES - size,
-            strchr(address->host, ':') == NULL ? "%s%s://%s:%u" : "%s%s://[%s]:%u",
-            size > 0 ? "," : "", scheme, address->host, (unsigned)address->port);
+        size += host_port_write(urls + size, SERVE_URLS_BYTES - size, scheme, address->host,
+                                address->port);
     assert(size < SERVE_URLS_BYTES);
 }
 
@@ -183,8 +147,10 @@ void serve_urls_print(const struct serve_addresses *addresses, char *urls)
     urls[0] = '\0';
     for (size_t i = 0; i < addresses->count; i++) {
         if (addresses->list[i].has_tls)
-            append_url(urls, addresses->list[i].is_unix ? "unixs" : "https", &addresses->list[i]);
+            append_url(urls, addresses->list[i].is_unix ? "unixs://" : "https://",
+                       &addresses->list[i]);
         if (addresses->list[i].has_plain)
-            append_url(urls, addresses->list[i].is_unix ? "unix" : "http", &addresses->list[i]);
+            append_url(urls, addresses->list[i].is_unix ? "unix://" : "http://",
+                       &addresses->list[i]);
     }
 }

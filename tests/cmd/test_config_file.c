@@ -116,7 +116,7 @@ static void unknown_keys_are_warnings_unless_they_concern_tls(void **)
     assert_int_equal(parse_file("name: a\n\"na\\nme\": b\nsocket-options: {reuse-port: true}\n" PEER
                                 " {new: false}"),
                      0);
-    assert_int_equal(flags.unknown_count, 3);
+    assert_int_equal(flags.unknown_count, 2);
     assert_string_equal(flags.unknown[0].key, "na?me");
     assert_int_equal(flags.unknown[0].line, 2);
     assert_file_refused(CLIENT "\n  client-cert-aut: true",

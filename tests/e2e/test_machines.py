@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_machines.py -- a member on ordinary machines and in containers. It runs with ports and mounts of its own."""
 import contextlib
+import json
 import os
 import signal
 import socket
@@ -48,6 +49,70 @@ def test_the_wildcard_of_ipv4_includes_ipv6(transport, more):
         for port in range(2379, 2383):
             for host in ("127.0.0.1", "::1"):
                 socket.create_connection((host, port), TIMEOUT).close()
+
+
+def opens(host, port):
+    try:
+        socket.create_connection((host, port), TIMEOUT).close()
+    except ConnectionRefusedError:
+        return False
+    return True
+
+
+def with_hosts(name, addresses):
+    """Returns a prefix for commands to which `name` stands for these addresses."""
+    with open("hosts", "w", encoding="ascii") as hosts:
+        hosts.writelines(f"{address} {name}\n" for address in addresses)
+    with open("host.conf", "w", encoding="ascii") as options:
+        options.write("multi on\n")
+    return ["unshare", "--mount", "env", "RESOLV_HOST_CONF=host.conf",
+            "sh", "-c", 'mount --bind hosts /etc/hosts && exec "$@"', "-"]
+
+
+@pytest.mark.parametrize("transport, addresses", [
+    ("tcp", ["127.0.0.1"]), ("tcp", ["::1"]), ("tcp", ["192.0.2.1", "127.0.0.1", "::1", "127.0.0.2", "2001:db8::1"]),
+    ("http", ["127.0.0.1", "::1"]), ("grpc", ["::1", "127.0.0.1"])])
+def test_every_port_listens_on_all_own_addresses_of_a_name(transport, addresses):
+    need_ipv6()
+    with serving("--transport", transport, "--listen=localhost:2379", "--cluster=n1=localhost:2380",
+                 "--log-listen=localhost:2382", "--listen-metrics-urls=http://localhost:2381", "--failpoints=localhost:2383",
+                 under=with_hosts("localhost", addresses)):
+        for port in range(2379, 2384):
+            for host in ("127.0.0.1", "127.0.0.2", "::1"):
+                assert opens(host, port) == (host in addresses), (host, port)
+
+
+def test_a_name_is_refused_if_another_program_has_one_of_its_addresses():
+    need_ipv6()
+    with socket.create_server(("::1", 2379), family=socket.AF_INET6):
+        done = subprocess.run([*with_hosts("both", ["127.0.0.1", "::1"]), DECREE, "serve", "--listen=both:2379"],
+                              capture_output=True, text=True, timeout=TIMEOUT)
+    assert done.returncode == 74 and "[::1]:2379: another program listens there" in done.stderr, done.stderr
+
+
+@pytest.mark.parametrize("hosts", [("0.0.0.0", "127.0.0.1"), ("127.0.0.1", "0.0.0.0"), ("0.0.0.0", "[::]", "127.0.0.1")])
+def test_a_wildcard_beside_an_address_on_one_port(hosts):
+    def urls(port):
+        return ",".join(f"http://{host}:{port}" for host in hosts)
+
+    with serving("--listen", urls(2379), "--listen-peer-urls", urls(2380), "--listen-metrics-urls", urls(2381)):
+        assert all(opens(host, port) for host in ("127.0.0.1", "127.0.0.2") for port in (2379, 2380, 2381))
+        second = subprocess.run([DECREE, "serve", "--data=second", "--listen", urls(2379), "--cluster=n1=127.0.0.1:2390"],
+                                capture_output=True, text=True, timeout=TIMEOUT)
+        assert second.returncode == 74 and "address already in use" in second.stderr
+
+
+@pytest.mark.parametrize("zone", ["%25lo", "%lo", "%251"])
+def test_a_zone_is_read_in_both_spellings_and_advertised_as_in_a_url(zone):
+    need_ipv6()
+    subprocess.run(["ip", "address", "replace", "fe80::1/64", "dev", "lo", "nodad"], check=True)
+    peer, client = (f"http://[fe80::1{zone}]:{port}" for port in (2380, 2379))
+    with serving("--name=a", f"--initial-cluster=a={peer}", f"--initial-advertise-peer-urls={peer}", f"--listen-peer-urls={peer}",
+                 f"--listen-client-urls={client},http://127.0.0.1:2379", f"--advertise-client-urls={client}"):
+        assert decree("--endpoints", client, "put", "city", "Paris") == "OK\n"
+        (member,) = json.loads(decree("member", "list", "-w", "json"))["members"]
+        assert member["peerURLs"] + member["clientURLs"] == [url.replace("%lo", "%25lo") for url in (peer, client)]
+        assert subprocess.run(["etcdctl", "endpoint", "health", "--cluster"], timeout=TIMEOUT).returncode == 0
 
 
 def test_missing_parents_and_a_new_volume():

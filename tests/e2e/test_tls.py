@@ -285,8 +285,7 @@ socket-options:
     return ["--config-file", f"{node.data}/config"]
 
 
-@pytest.mark.parametrize("flags, warning", [(kubeadm_flags, "ca_shared"),
-                                            (k3s_flags, 'config_key_unknown","key":"socket-options')])
+@pytest.mark.parametrize("flags, warning", [(kubeadm_flags, "ca_shared"), (k3s_flags, "")])
 def test_settings_of_kubernetes(make_cluster, flags, warning):
     cluster = make_cluster(1).with_tls()
     node, (probes,) = cluster.nodes[0], free_ports(1)
@@ -296,6 +295,7 @@ def test_settings_of_kubernetes(make_cluster, flags, warning):
     with open(node.log, "wb") as log:
         node.process = subprocess.Popen([*WITH_PARENT, "./etcd", *flags(node, probes)], cwd=node.certs, stdout=log, stderr=log)
     logged(node, f"(?s){warning}.*{READY}")
+    assert "config_key_unknown" not in node.text_of_log()
     assert etcdctl(url(node.client_port), *cluster.tls_flags, "put", "a", "b") == "OK\n"
     assert is_served(probes, None) and not is_served(node.client_port, client_context(cluster.ca))
     assert node.terminate() == 0

@@ -40,7 +40,8 @@ int __wrap_log_backend_propose(struct log_backend *backend, struct decree_value 
                                decree_done *done, void *argument);
 int __wrap_log_backend_read(struct log_backend *backend, decree_done *done, void *argument);
 int __wrap_listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage *address,
-                               int backlog, uv_connection_cb on_connection, uint16_t *ret_port);
+                               int backlog, uv_connection_cb on_connection,
+                               struct sockaddr_storage *ret_bound);
 
 int __wrap_log_backend_propose(struct log_backend *backend, struct decree_value *command,
                                decree_done *done, void *argument)
@@ -59,12 +60,13 @@ int __wrap_log_backend_read(struct log_backend *backend, decree_done *done, void
 
 /* Listens on a unix socket, whose name the kernel chooses. With TCP, closed connections would
  * use up the machine's ports within a minute. */
-int __wrap_listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage *, int backlog,
-                               uv_connection_cb on_connection, uint16_t *ret_port)
+int __wrap_listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage *address,
+                               int backlog, uv_connection_cb on_connection,
+                               struct sockaddr_storage *ret_bound)
 {
     int descriptor = socket(AF_UNIX, SOCK_STREAM, 0);
 
-    *ret_port = 0;
+    *ret_bound = *address;
     bed.address.sun_family = AF_UNIX;
     bed.address_size = sizeof(bed.address);
     assert(bind(descriptor, (struct sockaddr *)&bed.address, sizeof(sa_family_t)) == 0);

@@ -171,6 +171,100 @@ static void both_wildcards_work_without_ipv6(void **)
     lacks_ipv6 = false;
 }
 
+struct listening {
+    uv_loop_t loop;
+    struct loop_part part;
+    struct listener listener;
+};
+
+static void on_called(void *, int status)
+{
+    assert_int_equal(status, 0);
+}
+
+static void listening_open(struct listening *listening)
+{
+    static const struct loop_part_calls calls = {};
+
+    assert_int_equal(uv_loop_init(&listening->loop), 0);
+    loop_part_start(&listening->part, &listening->loop, &calls, listening);
+    listener_init(&listening->listener, &listening->part, 8, on_called);
+}
+
+static void listening_close(struct listening *listening)
+{
+    listener_close(&listening->listener);
+    loop_part_close(&listening->part, on_closed, nullptr);
+    uv_run(&listening->loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&listening->loop), 0);
+}
+
+/* Connects, and returns the policy that the connection gets. */
+static struct tls_policy policy_at(struct listening *listening, const char *host, uint16_t port)
+{
+    int client = socket(AF_INET, SOCK_STREAM, 0);
+    struct sockaddr_in address;
+    struct tls_policy policy;
+    uv_tcp_t connection;
+
+    assert_int_equal(uv_ip4_addr(host, port, &address), 0);
+    assert_int_equal(connect(client, (struct sockaddr *)&address, sizeof(address)), 0);
+    while (!listener_has_waiting(&listening->listener))
+        uv_run(&listening->loop, UV_RUN_ONCE);
+    assert_int_equal(uv_tcp_init(&listening->loop, &connection), 0);
+    assert_int_equal(listener_accept(&listening->listener, &connection, &policy), 0);
+    uv_close((uv_handle_t *)&connection, nullptr);
+    uv_run(&listening->loop, UV_RUN_NOWAIT);
+    close(client);
+    return policy;
+}
+
+static void addresses_beside_a_wildcard_keep_their_policies(void **state)
+{
+    const struct tls_policy tls = {.context = (struct tls_context *)state};
+
+    for (unsigned variant = 0; variant < 4; variant++) {
+        const char *secure = variant % 2 == 0 ? "0.0.0.0" : "127.0.0.1";
+        const char *plain = variant % 2 == 0 ? "127.0.0.1" : "0.0.0.0";
+        struct listening listening;
+        struct tls_policy own, other;
+        uint16_t port;
+
+        lacks_ipv6 = variant >= 2;
+        listening_open(&listening);
+        assert_int_equal(listener_add(&listening.listener, "0.0.0.0", 0, nullptr, &port), 0);
+        listener_close(&listening.listener); /* the port is free on all addresses */
+        assert_int_equal(listener_add(&listening.listener, secure, port, &tls, &port), 0);
+        assert_int_equal(listener_add(&listening.listener, plain, port, nullptr, &port), 0);
+        assert_int_equal(listener_add(&listening.listener, "192.0.2.1", port, nullptr, &port),
+                         UV_EADDRNOTAVAIL);
+        own = policy_at(&listening, "127.0.0.1", port);
+        other = policy_at(&listening, "127.0.0.2", port);
+        assert_true((own.context != nullptr && !own.allows_plain) == (variant % 2 == 1));
+        assert_true((other.context != nullptr && !other.allows_plain) == (variant % 2 == 0));
+        listening_close(&listening);
+    }
+    lacks_ipv6 = false;
+}
+
+static void a_failed_addition_leaves_the_listener_as_it_was(void **)
+{
+    struct listening one, other;
+    uint16_t port;
+
+    listening_open(&one);
+    listening_open(&other);
+    assert_int_equal(listener_add(&one.listener, "127.0.0.1", 0, nullptr, &port), 0);
+    assert_int_equal(listener_add(&other.listener, "127.0.0.2", port, nullptr, &port), 0);
+    assert_int_equal(listener_add(&one.listener, "0.0.0.0", port, nullptr, &port), UV_EADDRINUSE);
+    assert_int_equal(listener_add(&one.listener, "127.0.0.3,127.0.0.2", port, nullptr, &port),
+                     UV_EADDRINUSE);
+    assert_null(policy_at(&one, "127.0.0.1", port).context);
+    assert_int_equal(listener_add(&other.listener, "127.0.0.3", port, nullptr, &port), 0);
+    listening_close(&one);
+    listening_close(&other);
+}
+
 static void unix_sockets_are_connections_of_one_host(void **)
 {
     struct channel channels[2];
@@ -199,6 +293,8 @@ int main(void)
         cmocka_unit_test(a_crowd_is_accepted_in_slices),
         cmocka_unit_test(clients_keep_their_address_and_outlive_minutes_of_silence),
         cmocka_unit_test(both_wildcards_work_without_ipv6),
+        cmocka_unit_test(addresses_beside_a_wildcard_keep_their_policies),
+        cmocka_unit_test(a_failed_addition_leaves_the_listener_as_it_was),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

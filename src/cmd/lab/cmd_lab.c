@@ -19,8 +19,8 @@
 #include "embedded_pages.h"
 #include "environment.h"
 #include "etcd_urls.h"
+#include "host_port.h"
 #include "http1.h"
-#include "listen_address.h"
 #include "output_finish.h"
 #include "page.h"
 #include "sentence.h"
@@ -308,26 +308,22 @@ static void lab_answer_request(struct http_call *call)
 static void lab_server_set_url(struct lab_server *server, const char *host, uint16_t port,
                                const char *fragment)
 {
+    size_t size;
+
     if (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
         host = "127.0.0.1";
-    (void)snprintf(server->url, sizeof(server->url),
-                   strchr(host, ':') == NULL ? "http://%s:%u/%s" : "http://[%s]:%u/%s", host,
-                   (unsigned)port, fragment);
+    size = host_port_write(server->url, sizeof(server->url), "http://", host, port);
+    assert(size < sizeof(server->url));
+    (void)snprintf(server->url + size, sizeof(server->url) - size, "/%s", fragment);
 }
 
 /* Makes the lab's web server listen. Returns 0 or libuv's error. */
 static int lab_server_listen(struct lab_server *server, const struct lab_arguments *arguments)
 {
-    struct sockaddr_storage address;
-    char host[INET6_ADDRSTRLEN];
+    const char *host = arguments->address.host;
     uint16_t port = arguments->address.port;
-    int error = listen_address_find(arguments->address.host, port, &address);
+    int error = http1_listen(server->http, host, port, NULL, &port);
 
-    if (error == 0)
-        error = uv_ip_name((const struct sockaddr *)&address, host, sizeof(host));
-    if (error != 0)
-        return error;
-    error = http1_listen(server->http, host, port, NULL, &port);
     if (error == UV_EADDRINUSE && !arguments->has_address) {
         (void)fprintf(
             stderr,

@@ -30,11 +30,26 @@ static bool is_held(const struct sockaddr_storage *address)
     return held;
 }
 
+static bool busy_port_find(const char *host, uint16_t port, struct sockaddr_storage *ret_address)
+{
+    struct address_list own;
+
+    if (listen_address_find(host, port, &own) != 0)
+        return false;
+    for (uint32_t i = 0; i < own.count; i++) {
+        if (is_held(&own.list[i])) {
+            *ret_address = own.list[i];
+            return true;
+        }
+    }
+    return false;
+}
+
 bool busy_port_is_held(const char *host, uint16_t port)
 {
     struct sockaddr_storage address;
 
-    return listen_address_find(host, port, &address) == 0 && is_held(&address);
+    return busy_port_find(host, port, &address);
 }
 
 /* Finds the endpoint at which a client reaches the program that listens at this address. */
@@ -104,7 +119,7 @@ bool busy_port_explain_to(FILE *stream, const char *host, uint16_t port, const c
     struct sockaddr_storage address;
     struct endpoints endpoints;
 
-    if (port == 0 || listen_address_find(host, port, &address) != 0 || !is_held(&address) ||
+    if (port == 0 || !busy_port_find(host, port, &address) ||
         !busy_port_find_endpoint(&address, port, &endpoints))
         return false;
     output_keep_sigpipe();

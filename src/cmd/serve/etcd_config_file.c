@@ -466,6 +466,10 @@ static int config_take_entry(struct config *config, enum config_section section,
         return config_take_mapping(config, SECTION_CLIENT, entry->value);
     if (section == SECTION_TOP && strcmp(entry->key, "peer-transport-security") == 0)
         return config_take_mapping(config, SECTION_PEER, entry->value);
+    /* Each port reuses its address, and may have a wildcard beside other addresses (listener.h). */
+    if (section == SECTION_TOP && strcmp(entry->key, "socket-options") == 0 &&
+        !config_is_misspelt_section(config, entry))
+        return 0;
     return config_take_unknown(config, section, entry);
 }
 

@@ -17,7 +17,7 @@
 #define JOURNAL_KEPT "decree keeps a part of the journal for members that are behind"
 #define NO_BBOLT "decree does not use bbolt"
 #define COMPACTS_BETWEEN "compaction runs between requests"
-#define USUAL_SOCKETS "decree opens its sockets with the usual options"
+#define USUAL_SOCKETS "a port needs neither for a restart, or for a wildcard beside other addresses"
 #define NO_RAFT "decree has its own protocol between members"
 #define ONE_LOGGER "decree has one logger"
 #define NO_TRACING "decree does not trace requests"

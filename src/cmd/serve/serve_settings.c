@@ -17,6 +17,7 @@
 #include "etcd_urls.h"
 #include "go_values.h"
 #include "left_out.h"
+#include "listen_address.h"
 #include "memory_budget.h"
 #include "replica_start.h"
 #include "serve_options.h"
@@ -533,33 +534,15 @@ static void listener_choose(struct serve_addresses *all, const struct cluster_me
     memmove(&all->list[best], &all->list[best + 1], (all->count - best) * sizeof(all->list[0]));
 }
 
-static bool listener_can_bind(const char *host)
-{
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-    struct addrinfo *list;
-    bool can_bind = false;
-
-    if (getaddrinfo(host, NULL, &hints, &list) != 0)
-        return false;
-    for (const struct addrinfo *at = list; at != NULL && !can_bind; at = at->ai_next) {
-        int probe = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-        if (probe < 0)
-            continue;
-        can_bind = bind(probe, at->ai_addr, at->ai_addrlen) == 0;
-        (void)close(probe);
-    }
-    freeaddrinfo(list);
-    return can_bind;
-}
-
 void serve_settings_fall_back(struct serve_settings *settings)
 {
     struct serve_options *options = &settings->options;
     const struct cluster_member *self = &options->cluster.members[options->self - 1];
     struct folder_members known;
+    struct address_list own;
 
-    if (options->peers.count > 0 || options->cluster.count > 1 || listener_can_bind(self->host) ||
+    if (options->peers.count > 0 || options->cluster.count > 1 ||
+        listen_address_find(self->host, 0, &own) == 0 ||
         (data_folder_read_members(options->data_dir, &known) && known.cluster.count > 1))
         return;
     options->peers.list[options->peers.count++] = (struct serve_address){.host = "127.0.0.1",

@@ -14,6 +14,7 @@
 
 #include "backend.h"
 #include "cluster_spec.h"
+#include "host_port.h"
 #include "kept_call.h"
 #include "kv_propose.h"
 #include "method_table.h"
@@ -94,11 +95,9 @@ static void peer_urls_init(struct peer_urls *urls, const struct roster_contact *
     char *rest = contact->port == 0 ? NULL : urls->text;
 
     if (contact->urls[0] != '\0')
-        memcpy(urls->text, contact->urls, sizeof(urls->text));
+        urls_escape_zones(urls->text, sizeof(urls->text), contact->urls);
     else
-        (void)snprintf(urls->text, sizeof(urls->text),
-                       strchr(contact->host, ':') == NULL ? HTTP "%s:%u" : HTTP "[%s]:%u",
-                       contact->host, (unsigned)contact->port);
+        (void)host_port_write(urls->text, sizeof(urls->text), HTTP, contact->host, contact->port);
     for (urls->count = 0; rest != NULL && urls->count < PEER_URLS_MAX; urls->count++)
         urls->list[urls->count] = strsep(&rest, ",");
 }

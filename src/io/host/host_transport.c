@@ -26,11 +26,11 @@
  * on the loop's thread.
  */
 
-/* Called when the network is open, and listens on this numeric address. The callee must not
+/* Called when the network is open, and listens on the addresses `own`. The callee must not
  * close `network`. It is closed together with the transport that late_network_open() has
  * returned. */
 typedef void late_network_opened(void *context, struct transport *network, const char *name,
-                                 const char *address);
+                                 const struct address_list *own);
 
 /* The name to listen on is looked up again at this interval. */
 #define AGAIN_MS 250u
@@ -47,7 +47,7 @@ struct late_network {
     late_network_opened *opened;
     uint64_t log_at_ms;
     struct name_lookup *lookup; /* the running lookup of the name, or NULL */
-    char address[ADDRESS_TEXT_BYTES];
+    char addresses[LISTEN_ADDRESSES_TEXT_BYTES];
     void (*closed)(void *context);
     void *closed_context;
     char name[];
@@ -69,17 +69,20 @@ static void late_on_looked_up(void *context, int error, const struct address_lis
 {
     struct late_network *late = context;
     char sentence[PEER_NETWORK_SENTENCE_BYTES] = "out of memory";
+    struct address_list own;
 
     late->lookup = NULL;
     if (error == 0)
-        error = listen_address_choose(found, late->address);
+        error = listen_address_choose(found, &own);
+    if (error == 0)
+        listen_address_write(&own, late->addresses);
     if (error != 0)
         late_wait(late, uv_strerror(error));
     else if (peer_network_open(&late->network, late->loop, &late->config, &late->sink, sentence) !=
              0)
         late_wait(late, sentence);
     else
-        late->opened(late->sink.context, late->network, late->name, late->address);
+        late->opened(late->sink.context, late->network, late->name, &own);
 }
 
 static void late_on_timer(void *context)
@@ -159,7 +162,7 @@ static int late_network_open(struct transport **ret_transport, uv_loop_t *loop,
     *late = (struct late_network){
         .transport = {&ops}, .loop = loop, .config = *config, .sink = *sink, .opened = opened};
     memcpy(late->name, config->listen_host, size);
-    late->config.listen_host = late->address;
+    late->config.listen_host = late->addresses;
     loop_part_start(&late->part, loop, &calls, late);
     late_wait(late, uv_strerror(cause));
     *ret_transport = &late->transport;
@@ -240,13 +243,19 @@ static void on_roster_query(void *context, const char *query, size_t size)
 
 /* Warns if the node listens on loopback although its peers are elsewhere. That happens easily,
  * because Debian resolves a machine's own name to 127.0.1.1. It also begins to watch the name. */
-static void check_own_address(struct host *host, const char *name, const char *address)
+static void check_own_address(struct host *host, const char *name, const struct address_list *own)
 {
     const struct roster *roster = host_roster(host);
+    char address[LISTEN_ADDRESSES_TEXT_BYTES];
 
-    listen_watch_add(&host->common.listen_watches, host->common.loop, name, address, host->logger);
-    if (listen_address_is_loopback(name) || !listen_address_is_loopback(address))
+    listen_watch_add(&host->common.listen_watches, host->common.loop, name, own, host->logger);
+    if (listen_address_is_loopback(name))
         return;
+    for (uint32_t i = 0; i < own->count; i++)
+        if (uv_ip_name((const struct sockaddr *)&own->list[i], address, sizeof(address)) != 0 ||
+            !listen_address_is_loopback(address))
+            return;
+    listen_address_write(own, address);
     for (uint32_t i = 0; i < roster->count; i++) {
         const struct roster_contact *other = &roster->members[i].contact;
 
@@ -263,12 +272,14 @@ static void check_own_address(struct host *host, const char *name, const char *a
 }
 
 static void on_late_network(void *context, struct transport *network, const char *name,
-                            const char *address)
+                            const struct address_list *own)
 {
     struct host *host = context;
+    char address[LISTEN_ADDRESSES_TEXT_BYTES];
 
+    listen_address_write(own, address);
     log_info(host->logger, "listening", "node=%s host=%s address=%s", host->name, name, address);
-    check_own_address(host, name, address);
+    check_own_address(host, name, own);
     host->peers = network;
     host_update_links(host);
 }
@@ -294,15 +305,14 @@ static int open_network(struct host *host, const struct host_start *start,
         .queue_bytes_max = options->memory.link_bytes,
         .watch = {on_link_failure, host},
     };
-    char address[ADDRESS_TEXT_BYTES];
-    struct address_list numeric;
+    struct address_list own;
     int error;
 
     host->roster_source = (struct value_source){host, on_roster_request, on_roster_query};
-    if (!address_list_parse(&numeric, config.listen_host, 0)) {
-        error = listen_address_find_own(config.listen_host, config.listen_port, address);
+    if (!address_list_parse(&own, config.listen_host, 0)) {
+        error = listen_address_find(config.listen_host, config.listen_port, &own);
         if (error == 0)
-            check_own_address(host, config.listen_host, address);
+            check_own_address(host, config.listen_host, &own);
         else if (options->waits_for_name)
             return late_network_open(&host->common.transport, host->common.loop, &config, sink,
                                      error, on_late_network);

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -21,6 +22,10 @@ bool address_list_parse(struct address_list *ret_addresses, const char *host, ui
         return true;
     }
     if (uv_ip6_addr(host, port, &v6) == 0) {
+        const char *zone = strchr(host, '%');
+
+        if (zone != NULL && v6.sin6_scope_id == 0) /* libuv knows only names of interfaces */
+            v6.sin6_scope_id = (uint32_t)strtoul(zone + 1, NULL, 10);
         ret_addresses->count = 1;
         memcpy(&ret_addresses->list[0], &v6, sizeof(v6));
         return true;
@@ -77,12 +82,14 @@ int address_list_look_up(struct address_list *ret_addresses, const char *host, u
     return ret_addresses->count > 0 ? 0 : UV_EAI_NONAME;
 }
 
-int address_get_peer(const uv_tcp_t *socket, struct sockaddr_storage *ret_address)
+/* Gets one end of a connection with uv_tcp_getpeername() or uv_tcp_getsockname(). */
+static int address_get(int (*get)(const uv_tcp_t *, struct sockaddr *, int *),
+                       const uv_tcp_t *socket, struct sockaddr_storage *ret_address)
 {
     const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)ret_address;
     struct sockaddr_in v4 = {.sin_family = AF_INET};
     int size = sizeof(*ret_address);
-    int error = uv_tcp_getpeername(socket, (struct sockaddr *)ret_address, &size);
+    int error = get(socket, (struct sockaddr *)ret_address, &size);
 
     if (error != 0 || ret_address->ss_family != AF_INET6 || !IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr))
         return error;
@@ -90,6 +97,16 @@ int address_get_peer(const uv_tcp_t *socket, struct sockaddr_storage *ret_addres
     memcpy(&v4.sin_addr, &v6->sin6_addr.s6_addr[12], sizeof(v4.sin_addr));
     memcpy(ret_address, &v4, sizeof(v4));
     return 0;
+}
+
+int address_get_peer(const uv_tcp_t *socket, struct sockaddr_storage *ret_address)
+{
+    return address_get(uv_tcp_getpeername, socket, ret_address);
+}
+
+int address_get_own(const uv_tcp_t *socket, struct sockaddr_storage *ret_address)
+{
+    return address_get(uv_tcp_getsockname, socket, ret_address);
 }
 
 void address_of_peer(const uv_tcp_t *socket, char *ret_text)

@@ -30,4 +30,7 @@ void address_of_peer(const uv_tcp_t *socket, char *ret_text);
  * Returns 0 or libuv's error. */
 int address_get_peer(const uv_tcp_t *socket, struct sockaddr_storage *ret_address);
 
+/* Works like address_get_peer(), for this end of the connection. */
+[[nodiscard]] int address_get_own(const uv_tcp_t *socket, struct sockaddr_storage *ret_address);
+
 #endif

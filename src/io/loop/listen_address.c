@@ -5,90 +5,149 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "address_list.h"
 #include "fork_guard.h"
 #include "os.h"
 
-/* Finds the addresses to listen on, to be tried in turn. */
-static int find_all(const char *host, uint16_t port, struct address_list *ret_addresses)
+static const struct sockaddr_in *as_ipv4(const struct sockaddr_storage *address)
 {
-    struct address_list second;
-
-    if (host == NULL) {
-        (void)address_list_parse(ret_addresses, "::", port);
-        (void)address_list_parse(&second, "0.0.0.0", port);
-        ret_addresses->list[ret_addresses->count++] = second.list[0];
-        return 0;
-    }
-    if (address_list_parse(ret_addresses, host, port))
-        return 0;
-    return address_list_look_up(ret_addresses, host, port);
+    return (const struct sockaddr_in *)address;
 }
 
-/* Returns true if this machine has the address, which it tests by binding a temporary socket.
- * The real listener cannot be used for the test, because libuv fixes its socket to IPv4 or IPv6
- * at the first bind. */
-static bool is_ours(const struct sockaddr_storage *address)
+static const struct sockaddr_in6 *as_ipv6(const struct sockaddr_storage *address)
 {
-    socklen_t size = address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6)
-                                                    : sizeof(struct sockaddr_in);
-    int fd = os_socket(address->ss_family, SOCK_STREAM, true);
-    bool ours;
+    return (const struct sockaddr_in6 *)address;
+}
+
+static socklen_t listen_address_size(const struct sockaddr_storage *address)
+{
+    return address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6)
+                                          : sizeof(struct sockaddr_in);
+}
+
+uint16_t listen_address_port(const struct sockaddr_storage *address)
+{
+    if (address->ss_family == AF_INET6)
+        return ntohs(as_ipv6(address)->sin6_port);
+    return address->ss_family == AF_INET ? ntohs(as_ipv4(address)->sin_port) : 0;
+}
+
+void listen_address_set_port(struct sockaddr_storage *address, uint16_t port)
+{
+    if (address->ss_family == AF_INET6)
+        ((struct sockaddr_in6 *)address)->sin6_port = htons(port);
+    else if (address->ss_family == AF_INET)
+        ((struct sockaddr_in *)address)->sin_port = htons(port);
+}
+
+bool listen_address_is_wildcard(const struct sockaddr_storage *address)
+{
+    if (address->ss_family == AF_INET6)
+        return IN6_IS_ADDR_UNSPECIFIED(&as_ipv6(address)->sin6_addr);
+    return address->ss_family == AF_INET && as_ipv4(address)->sin_addr.s_addr == htonl(INADDR_ANY);
+}
+
+bool listen_address_covers(const struct sockaddr_storage *bound,
+                           const struct sockaddr_storage *address)
+{
+    if (listen_address_port(bound) != listen_address_port(address))
+        return false;
+    if (listen_address_is_wildcard(bound))
+        return bound->ss_family == AF_INET6 || address->ss_family == AF_INET;
+    if (bound->ss_family != address->ss_family)
+        return false;
+    if (bound->ss_family == AF_INET)
+        return as_ipv4(bound)->sin_addr.s_addr == as_ipv4(address)->sin_addr.s_addr;
+    return IN6_ARE_ADDR_EQUAL(&as_ipv6(bound)->sin6_addr, &as_ipv6(address)->sin6_addr) &&
+           (!IN6_IS_ADDR_LINKLOCAL(&as_ipv6(bound)->sin6_addr) ||
+            as_ipv6(bound)->sin6_scope_id == as_ipv6(address)->sin6_scope_id);
+}
+
+/* Binds a temporary socket, to see whether this machine has the address. Returns 0 or libuv's error. */
+static int listen_try_address(struct sockaddr_storage address)
+{
+    int fd = os_socket(address.ss_family, SOCK_STREAM, true), error = 0;
 
     if (fd < 0)
-        return false;
-    ours = bind(fd, (const struct sockaddr *)address, size) == 0 || errno == EADDRINUSE;
+        return errno == EAFNOSUPPORT ? UV_EADDRNOTAVAIL : uv_translate_sys_error(errno);
+    if (bind(fd, (const struct sockaddr *)&address, listen_address_size(&address)) != 0 &&
+        (errno == EADDRNOTAVAIL || errno == EINVAL || errno == ENODEV))
+        error = UV_EADDRNOTAVAIL; /* the last two mean a link-local address without a valid zone */
     (void)close(fd);
-    return ours;
+    return error;
 }
 
-int listen_address_choose(const struct address_list *addresses, char *ret_numeric)
+int listen_address_choose(const struct address_list *found, struct address_list *ret_own)
 {
-    for (uint32_t i = 0; i < addresses->count; i++)
-        if (is_ours(&addresses->list[i]))
-            return uv_ip_name((const struct sockaddr *)&addresses->list[i], ret_numeric,
-                              ADDRESS_TEXT_BYTES);
-    return UV_EADDRNOTAVAIL;
-}
+    struct address_list own = {};
 
-int listen_address_find(const char *host, uint16_t port, struct sockaddr_storage *ret_address)
-{
-    struct address_list addresses;
-    int error = find_all(host, port, &addresses);
-    uint32_t i = 0;
+    for (uint32_t i = 0; i < found->count; i++) {
+        struct sockaddr_storage address = found->list[i];
+        int error = listen_try_address(address);
 
-    if (error != 0)
-        return error;
-    assert(addresses.count > 0);
-    while (i + 1 < addresses.count && !is_ours(&addresses.list[i]))
-        i++;
-    *ret_address = addresses.list[i];
+        if (error == UV_EADDRNOTAVAIL && listen_address_is_wildcard(&address)) /* no IPv6 */
+            error = uv_ip4_addr("0.0.0.0", listen_address_port(&address),
+                                (struct sockaddr_in *)&address);
+        if (error == 0)
+            own.list[own.count++] = address;
+        else if (error != UV_EADDRNOTAVAIL)
+            return error;
+    }
+    if (own.count == 0)
+        return UV_EADDRNOTAVAIL;
+    *ret_own = own;
     return 0;
 }
 
-int listen_address_find_own(const char *host, uint16_t port, char *ret_numeric)
+/* Reads numeric addresses that are separated by commas. Returns false if `text` is something else. */
+static bool listen_address_read(const char *text, uint16_t port, struct address_list *ret_found)
 {
-    struct address_list addresses;
-    int error = find_all(host, port, &addresses);
+    for (ret_found->count = 0; ret_found->count < ADDRESS_LIST_MAX; text++) {
+        size_t size = strcspn(text, ",");
+        char one[ADDRESS_TEXT_BYTES];
+        struct address_list parsed;
 
-    return error != 0 ? error : listen_address_choose(&addresses, ret_numeric);
+        (void)snprintf(one, sizeof(one), "%.*s", (int)size, text);
+        if (size >= sizeof(one) || !address_list_parse(&parsed, one, port))
+            return false;
+        ret_found->list[ret_found->count++] = parsed.list[0];
+        text += size;
+        if (*text == '\0')
+            return true;
+    }
+    return false;
 }
 
-static uint16_t listen_port_of(const struct sockaddr_storage *address)
+int listen_address_find(const char *host, uint16_t port, struct address_list *ret_own)
 {
-    return ntohs(address->ss_family == AF_INET6 ? ((const struct sockaddr_in6 *)address)->sin6_port
-                                                : ((const struct sockaddr_in *)address)->sin_port);
+    struct address_list found;
+    int error = 0;
+
+    if (!listen_address_read(host != nullptr ? host : "::", port, &found))
+        error = address_list_look_up(&found, host, port);
+    return error != 0 ? error : listen_address_choose(&found, ret_own);
 }
 
-static bool listen_is_wildcard(const struct sockaddr_storage *address)
+void listen_address_write(const struct address_list *addresses,
+                          char ret_text[static LISTEN_ADDRESSES_TEXT_BYTES])
 {
-    if (address->ss_family == AF_INET)
-        return ((const struct sockaddr_in *)address)->sin_addr.s_addr == htonl(INADDR_ANY);
-    return IN6_IS_ADDR_UNSPECIFIED(&((const struct sockaddr_in6 *)address)->sin6_addr);
+    ret_text[0] = '\0';
+    for (uint32_t i = 0; i < addresses->count; i++) {
+        const struct sockaddr_storage *address = &addresses->list[i];
+        size_t size = strlen(ret_text);
+        char one[ADDRESS_TEXT_BYTES - 1] = "";
+
+        (void)getnameinfo((const struct sockaddr *)address, listen_address_size(address), one,
+                          sizeof(one), nullptr, 0, NI_NUMERICHOST);
+        (void)snprintf(ret_text + size, LISTEN_ADDRESSES_TEXT_BYTES - size, "%s%s",
+                       i > 0 ? "," : "", one);
+    }
 }
 
 /* Tests whether one socket can be bound to this port for both IPv4 and IPv6, as libuv would do it.
@@ -109,35 +168,26 @@ static int listen_try_both(uint16_t port)
     return error;
 }
 
-static void listen_choose_family(struct sockaddr_storage *wildcard)
+int listen_address_open(uv_tcp_t *socket, const struct sockaddr_storage *address, int backlog,
+                        uv_connection_cb on_connection, struct sockaddr_storage *ret_bound)
 {
-    uint16_t port = listen_port_of(wildcard);
-    int error = listen_try_both(port);
-
-    if (error == 0)
-        (void)uv_ip6_addr("::", port, (struct sockaddr_in6 *)wildcard);
-    else if (error == EAFNOSUPPORT)
-        (void)uv_ip4_addr("0.0.0.0", port, (struct sockaddr_in *)wildcard);
-}
-
-int listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage *address, int backlog,
-                        uv_connection_cb on_connection, uint16_t *ret_port)
-{
-    struct sockaddr_storage bound = *address;
-    int size = sizeof(bound), error;
+    struct sockaddr_storage bound = *address, named;
+    int size = sizeof(named), error;
 
     assert(address->ss_family == AF_INET || address->ss_family == AF_INET6);
-    if (listen_is_wildcard(&bound))
-        listen_choose_family(&bound);
-    error = uv_tcp_bind(listener, (const struct sockaddr *)&bound, 0);
-    fork_guard_add_socket(listener);
+    if (listen_address_is_wildcard(address) && listen_try_both(listen_address_port(address)) == 0)
+        (void)uv_ip6_addr("::", listen_address_port(address), (struct sockaddr_in6 *)&bound);
+    error = uv_tcp_bind(socket, (const struct sockaddr *)&bound, 0);
+    fork_guard_add_socket(socket);
     if (error == 0)
-        error = uv_listen((uv_stream_t *)listener, backlog, on_connection);
+        error = uv_listen((uv_stream_t *)socket, backlog, on_connection);
     if (error == 0)
-        error = uv_tcp_getsockname(listener, (struct sockaddr *)&bound, &size);
-    if (error == 0)
-        *ret_port = listen_port_of(&bound);
-    return error;
+        error = uv_tcp_getsockname(socket, (struct sockaddr *)&named, &size);
+    if (error != 0)
+        return error;
+    listen_address_set_port(&bound, listen_address_port(&named));
+    *ret_bound = bound;
+    return 0;
 }
 
 bool listen_address_is_loopback(const char *host)

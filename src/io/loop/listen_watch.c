@@ -2,7 +2,6 @@
 /* listen_watch.c -- see listen_watch.h. */
 #include "listen_watch.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,7 +17,7 @@ struct listen_watch {
     struct name_lookup *lookup;
     const struct logger *logger;
     uint64_t warn_at_ms;
-    char address[ADDRESS_TEXT_BYTES];
+    struct address_list own;
     char name[];
 };
 
@@ -26,22 +25,24 @@ static void listen_watch_on_found(void *context, int error, const struct address
 {
     struct listen_watch *watch = context;
     uint64_t now_ms = uv_now(watch->timer.loop);
-    char present[ADDRESS_TEXT_BYTES] = "";
+    char own[LISTEN_ADDRESSES_TEXT_BYTES], present[LISTEN_ADDRESSES_TEXT_BYTES];
 
     watch->lookup = NULL;
     /* A full list may have had no room for the address. */
     if (error != 0 || found->count == ADDRESS_LIST_MAX || now_ms < watch->warn_at_ms)
         return;
     for (uint32_t i = 0; i < found->count; i++)
-        if (uv_ip_name((const struct sockaddr *)&found->list[i], present, sizeof(present)) == 0 &&
-            strcmp(present, watch->address) == 0)
-            return;
+        for (uint32_t k = 0; k < watch->own.count; k++)
+            if (listen_address_covers(&watch->own.list[k], &found->list[i]))
+                return;
+    listen_address_write(&watch->own, own);
+    listen_address_write(found, present);
     watch->warn_at_ms = now_ms + WARN_EVERY_MS;
     log_warn(
         watch->logger, "listen_address_stale",
         "host=%s reason=\"the member listens on %s, but %s now stands for %s\" "
         "hint=\"restart the member, or correct the name; if addresses change, listen on 0.0.0.0\"",
-        watch->name, watch->address, watch->name, present);
+        watch->name, own, watch->name, present);
 }
 
 static void listen_watch_on_timer(uv_timer_t *timer)
@@ -54,7 +55,7 @@ static void listen_watch_on_timer(uv_timer_t *timer)
 }
 
 void listen_watch_add(struct listen_watch **list, uv_loop_t *loop, const char *name,
-                      const char *address, const struct logger *logger)
+                      const struct address_list *own, const struct logger *logger)
 {
     size_t size = strlen(name) + 1;
     struct address_list numeric;
@@ -66,8 +67,9 @@ void listen_watch_add(struct listen_watch **list, uv_loop_t *loop, const char *n
     if (watch == NULL)
         return;
     memcpy(watch->name, name, size);
-    (void)snprintf(watch->address, sizeof(watch->address), "%.*s", (int)strcspn(address, "%"),
-                   address);
+    watch->own = *own;
+    for (uint32_t i = 0; i < own->count; i++)
+        listen_address_set_port(&watch->own.list[i], 0);
     watch->logger = logger;
     watch->next = *list;
     *list = watch;

@@ -15,6 +15,7 @@
 
 #include "arithmetic.h"
 #include "checksum.h"
+#include "host_port.h"
 #include "member_event.h"
 #include "peer_links_parts.h"
 #include "socket_progress.h"
@@ -82,6 +83,7 @@ static bool peer_url_read(const char *url, char *ret_host, struct peer_address *
         (size_t)(colon - host) >= ENDPOINT_HOST_BYTES)
         return false;
     (void)snprintf(ret_host, ENDPOINT_HOST_BYTES, "%.*s", (int)(colon - host), host);
+    host_unescape_zone(ret_host);
     address->port = (uint16_t)port;
     address->is_https = address->is_https || strncmp(url, "https:", strlen("https:")) == 0;
     return true;
@@ -600,13 +602,10 @@ bool peer_link_note_silence(struct peer_link *link)
 
 void peer_link_fill_endpoint(struct endpoint *ret_endpoint, const char *host, uint16_t port)
 {
-    bool is_v6 = strchr(host, ':') != NULL;
-
     *ret_endpoint = (struct endpoint){.tls = NULL};
     (void)snprintf(ret_endpoint->host, sizeof(ret_endpoint->host), "%s", host);
     (void)snprintf(ret_endpoint->port, sizeof(ret_endpoint->port), "%u", (unsigned)port);
-    (void)snprintf(ret_endpoint->name, sizeof(ret_endpoint->name), is_v6 ? "[%s]:%s" : "%s:%s",
-                   host, ret_endpoint->port);
+    (void)host_port_write(ret_endpoint->name, sizeof(ret_endpoint->name), "", host, port);
 }
 
 struct peer_link *peer_link_new(struct peer_links *links, const struct peer_address *address,

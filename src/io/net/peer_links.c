@@ -340,7 +340,7 @@ int peer_links_listen_failed(const struct peer_links *links, int error, char *er
     (void)snprintf(error_text, PEER_LINKS_ERROR_BYTES, "cannot listen on %s, port %u: %s",
                    config->listen_host == NULL ? "any address" : config->listen_host,
                    (unsigned)config->listen_port, uv_strerror(error));
-    return DECREE_IO;
+    return error == UV_ENOMEM ? DECREE_NOMEM : DECREE_IO;
 }
 
 struct tls_policy peer_links_more_policy(const struct peer_links *links,

@@ -80,7 +80,7 @@ struct link_watch {
 struct peer_links_config {
     decree_node_id self;
     uint64_t cluster_id;     /* messages of another cluster are refused */
-    const char *listen_host; /* a name, or an address of IPv4 or IPv6 without brackets; NULL: all */
+    const char *listen_host; /* as for listen_address_find() */
     uint16_t listen_port;    /* 0 picks a free port; see peer_links_port() */
     /* Further addresses to listen on, which are borrowed while the transport opens. An address
      * that cannot be used only causes a warning. An address with is_https accepts only TLS

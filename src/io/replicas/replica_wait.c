@@ -34,7 +34,7 @@ struct waiting {
     struct transport *port;  /* the transport on the peer port; NULL until it is open */
     /* Resolves the name to listen on. It is NULL unless a lookup is running. */
     struct name_lookup *lookup;
-    char address[ADDRESS_TEXT_BYTES]; /* the result of that lookup */
+    char addresses[LISTEN_ADDRESSES_TEXT_BYTES]; /* the result of that lookup */
     struct decree_value *notice;
     struct value_source source;
     struct replica_caller caller;
@@ -185,21 +185,18 @@ static void waiting_listen(struct waiting *waiting, const char *host)
         waiting_ask(waiting);
 }
 
-/* Is called when the name to listen on has been resolved. Listens on one of its addresses that
- * belongs to this machine. If none does, the first address is tried anyway, so that the
- * resulting error reports the problem. */
+/* Is called when the name to listen on has been resolved. */
 static void waiting_on_looked_up(void *context, int error, const struct address_list *found)
 {
     struct waiting *waiting = context;
 
     waiting->lookup = NULL;
-    if (error == 0 && listen_address_choose(found, waiting->address) != 0)
-        error = uv_ip_name((const struct sockaddr *)&found->list[0], waiting->address,
-                           sizeof(waiting->address));
-    if (error == 0)
-        waiting_listen(waiting, waiting->address);
-    else
+    if (error != 0) {
         waiting_pause(waiting, "the name on which this replica listens does not resolve yet");
+        return;
+    }
+    listen_address_write(found, waiting->addresses);
+    waiting_listen(waiting, waiting->addresses);
 }
 
 static void waiting_on_timer(uv_timer_t *timer)

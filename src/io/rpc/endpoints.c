@@ -4,11 +4,13 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include <decree/error.h>
 
+#include "host_port.h"
 #include "number.h"
 
 #define BLANKS " \t\r\n"
@@ -95,8 +97,7 @@ static int parse_item(const char *item, size_t size, struct endpoint *endpoint,
                       const char **ret_reason)
 {
     static const char plain[] = "http://", secure[] = "https://";
-    char name[ENDPOINT_NAME_BYTES];
-    bool is_ipv6;
+    uint16_t port;
 
     *endpoint = (struct endpoint){.tls = NULL};
     if (size >= 2 && item[0] == '"' && item[size - 1] == '"') {
@@ -123,11 +124,11 @@ static int parse_item(const char *item, size_t size, struct endpoint *endpoint,
         *ret_reason = "an endpoint must be host:port, such as 127.0.0.1:2379 or [::1]:2379";
         return DECREE_INVALID;
     }
-    is_ipv6 = strchr(endpoint->host, ':') != NULL;
-    snprintf(name, sizeof(name), is_ipv6 ? "[%s]:%s" : "%s:%s", endpoint->host, endpoint->port);
-    memcpy(endpoint->name, name, strlen(name) + 1);
-    snprintf(endpoint->url, sizeof(endpoint->url), "%s%s",
-             endpoint->scheme == ENDPOINT_HTTPS ? secure : "", name);
+    host_unescape_zone(endpoint->host);
+    port = (uint16_t)strtoul(endpoint->port, NULL, 10);
+    (void)host_port_write(endpoint->name, sizeof(endpoint->name), "", endpoint->host, port);
+    (void)host_port_write(endpoint->url, sizeof(endpoint->url),
+                          endpoint->scheme == ENDPOINT_HTTPS ? secure : "", endpoint->host, port);
     return 0;
 }
 

@@ -2,7 +2,7 @@
 /* endpoints.h -- parses a list of servers, "host:port,...". A list has 1 to ENDPOINTS_MAX items, in these forms:
  *
  *     host:port                 may begin with http:// or https:// and end with a slash, as for etcdctl
- *     [address]:port            an IPv6 address
+ *     [address]:port            an IPv6 address, perhaps with a zone (host_port.h)
  *     :port                     this machine
  *     unix://PATH, unix:PATH    a unix socket; with unixs instead of unix, it has TLS
  *

@@ -6,13 +6,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include <decree/error.h>
 
 #include "arithmetic.h"
 #include "fork_guard.h"
-#include "listen_address.h"
 #include "port_reserve.h"
 #include "socket_progress.h"
 
@@ -245,10 +243,10 @@ static bool http_port_make_room(struct http_port *port, const struct newcomer *n
 }
 
 /* Accepts the next connection. If the port has no room for it, the connection is closed at once. */
-static int listener_accept(struct http_port_listener *listener)
+static int http_port_accept(struct http_port *port)
 {
-    struct http_port *port = listener->port;
     struct newcomer *newcomer = calloc(1, sizeof(*newcomer));
+    struct tls_policy tls;
 
     if (newcomer == NULL)
         return DECREE_NOMEM;
@@ -262,9 +260,9 @@ static int listener_accept(struct http_port_listener *listener)
     list_append(&port->newcomers, &newcomer->link);
     port->newcomer_count++;
     loop_part_hold(&port->part);
-    if (uv_accept((uv_stream_t *)&listener->tcp, (uv_stream_t *)&newcomer->channel.tcp) != 0 ||
+    if (listener_accept(&port->listener, &newcomer->channel.tcp, &tls) != 0 ||
         !http_port_make_room(port, newcomer) ||
-        channel_accept(&newcomer->channel, &listener->tls, port->sink.takes_http2) != 0 ||
+        channel_accept(&newcomer->channel, &tls, port->sink.takes_http2) != 0 ||
         channel_read_start(&newcomer->channel, newcomer_on_allocate, newcomer_on_read) != 0) {
         newcomer_close(newcomer);
         return DECREE_FULL;
@@ -275,17 +273,17 @@ static int listener_accept(struct http_port_listener *listener)
     return 0;
 }
 
-/* Accepts a connection. If memory is lacking, it tries again later, because libuv reports no other
- * connection until the waiting connection is accepted. */
-static void accept_or_owe(struct http_port_listener *listener)
+/* Accepts the connections that wait. If memory is lacking, the timer tries again. */
+static void http_port_accept_waiting(struct http_port *port)
 {
-    listener->owes_accept = listener_accept(listener) == DECREE_NOMEM;
+    while (listener_has_waiting(&port->listener))
+        if (http_port_accept(port) == DECREE_NOMEM)
+            return;
 }
 
-static void listener_on_connection(uv_stream_t *stream, int status)
+static void http_port_on_connection(void *context, int status)
 {
-    struct http_port_listener *listener = stream->data;
-    struct http_port *port = listener->port;
+    struct http_port *port = context;
 
     if (status != 0) {
         log_warn(port->logger, "accept_failed", "reason=\"%s\"", uv_strerror(status));
@@ -293,12 +291,11 @@ static void listener_on_connection(uv_stream_t *stream, int status)
     }
     port->accepted++;
     if (port->accepts_left == 0) {
-        listener->owes_accept = true;
         loop_part_stay_awake(&port->part, true);
         return;
     }
     port->accepts_left--;
-    accept_or_owe(listener);
+    http_port_accept_waiting(port);
 }
 
 /* Resets the counts of connections that one turn of the loop may accept and hand on. Then it serves
@@ -312,9 +309,7 @@ static void http_port_on_turn(void *context)
     if (!loop_part_is_awake(&port->part))
         return;
     loop_part_stay_awake(&port->part, false);
-    for (size_t i = 0; i < port->listener_count; i++)
-        if (port->listeners[i].owes_accept)
-            accept_or_owe(&port->listeners[i]);
+    http_port_accept_waiting(port);
     greet_waiting(port);
     if (!list_alone(&port->waiting))
         loop_part_stay_awake(&port->part, true);
@@ -325,9 +320,7 @@ static void http_port_on_timer(void *context)
     struct http_port *port = context;
     uint64_t now_ms = uv_now(port->loop);
 
-    for (size_t i = 0; i < port->listener_count; i++)
-        if (port->listeners[i].owes_accept)
-            port->listeners[i].owes_accept = listener_accept(&port->listeners[i]) == DECREE_NOMEM;
+    http_port_accept_waiting(port);
     while (!list_alone(&port->newcomers)) {
         struct newcomer *oldest = list_owner(port->newcomers.next, struct newcomer, link);
 
@@ -337,64 +330,13 @@ static void http_port_on_timer(void *context)
     }
 }
 
-static void listener_on_closed(uv_handle_t *handle)
-{
-    struct http_port_listener *listener = handle->data;
-
-    loop_part_let_go(&listener->port->part);
-}
-
-static int listener_listen(struct http_port_listener *listener, const char *host, uint16_t number,
-                           uint16_t *ret_number)
-{
-    struct sockaddr_storage address = {0};
-    int error = uv_ip4_addr(host, number, (struct sockaddr_in *)&address);
-
-    if (error != 0)
-        error = uv_ip6_addr(host, number, (struct sockaddr_in6 *)&address);
-    if (error == 0)
-        error = listen_address_open(&listener->tcp, &address, LISTEN_BACKLOG,
-                                    listener_on_connection, ret_number);
-    return error;
-}
-
-static int listener_listen_path(struct http_port_listener *listener, const char *path,
-                                uint16_t *ret_number)
-{
-    int error = listen_path_bind(&listener->tcp, path);
-
-    if (error != 0)
-        return error;
-    assert(strlen(path) < sizeof(listener->path));
-    memcpy(listener->path, path, strlen(path) + 1);
-    error = uv_listen((uv_stream_t *)&listener->tcp, LISTEN_BACKLOG, listener_on_connection);
-    if (error == 0)
-        *ret_number = 0;
-    return error;
-}
-
-/* A listener that fails to listen still occupies its entry in port->listeners until the port is
- * closed. */
 int http_port_listen(struct http_port *port, const char *host, uint16_t number,
                      const struct tls_policy *tls, uint16_t *ret_number)
 {
-    struct http_port_listener *listener = &port->listeners[port->listener_count];
-
     assert(!port->part.is_closing);
-    if (port->listener_count == HTTP_PORT_LISTENERS_MAX)
-        return UV_EMFILE;
-    if (uv_tcp_init(port->loop, &listener->tcp) != 0)
-        return UV_ENOMEM;
-    listener->port = port;
-    listener->tls = tls != NULL ? *tls : (struct tls_policy){0};
-    listener->tcp.data = listener;
-    port->listener_count++;
-    loop_part_hold(&port->part);
     if (!loop_part_has_timer(&port->part))
         loop_part_set_timer(&port->part, TIMER_MS, TIMER_MS);
-    if (strchr(host, '/') != NULL)
-        return listener_listen_path(listener, host, ret_number);
-    return listener_listen(listener, host, number, ret_number);
+    return listener_add(&port->listener, host, number, tls, ret_number);
 }
 
 /* ---- opening and closing ---- */
@@ -429,15 +371,12 @@ void http_port_init(struct http_port *port, uv_loop_t *loop, const struct http_p
     list_init(&port->waiting);
     list_init(&port->newcomers);
     loop_part_start(&port->part, loop, &calls, port);
+    listener_init(&port->listener, &port->part, LISTEN_BACKLOG, http_port_on_connection);
 }
 
 void http_port_close(struct http_port *port, void (*closed)(void *context), void *context)
 {
-    for (size_t i = 0; i < port->listener_count; i++) {
-        if (port->listeners[i].path[0] != '\0')
-            (void)unlink(port->listeners[i].path);
-        uv_close((uv_handle_t *)&port->listeners[i].tcp, listener_on_closed);
-    }
+    listener_close(&port->listener);
     while (!list_alone(&port->newcomers))
         newcomer_close(list_owner(port->newcomers.next, struct newcomer, link));
     while (!list_alone(&port->waiting))

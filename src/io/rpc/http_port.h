@@ -24,27 +24,14 @@
 #include "channel.h"
 #include "client_budget.h"
 #include "linked_list.h"
-#include "listen_path.h"
+#include "listener.h"
 #include "logger.h"
 #include "loop_part.h"
 #include "refusal_log.h"
 
 /* A new connection's first read is small, because no memory budget counts its bytes yet. */
 #define HTTP_PORT_READ_BYTES BUDGET_SMALL_BYTES
-#define HTTP_PORT_LISTENERS_MAX 16u
 #define HTTP_PORT_GRACES_MAX 5u
-
-struct http_port;
-
-struct http_port_listener {
-    uv_tcp_t tcp;
-    struct http_port *port;
-    struct tls_policy tls;
-    char path[LISTEN_PATH_BYTES]; /* the path of its unix socket, or empty */
-    /* libuv holds a connection that is not accepted yet, because memory ran out or this turn's
-     * limit was reached. */
-    bool owes_accept;
-};
 
 struct http_port_sink {
     void *context;
@@ -59,7 +46,7 @@ struct http_port_sink {
 
 struct http_port {
     uv_loop_t *loop;
-    /* Each listener takes a hold on this loop_part, and so does each connection whose protocol is
+    /* Each listening socket takes a hold on this loop_part, and so does each connection whose protocol is
      * not known yet. The part's timer closes such connections if they stay silent too long. */
     struct loop_part part;
     const struct logger *logger;
@@ -70,8 +57,8 @@ struct http_port {
     uint64_t accepted, refused;
     uint64_t broken; /* connections closed for an unexpected TLS handshake */
     struct refusal_log refusals;
-    struct http_port_listener listeners[HTTP_PORT_LISTENERS_MAX];
-    size_t listener_count;
+    /* A connection waits there if memory ran out, or if this turn's limit was reached. */
+    struct listener listener;
     /* How many more connections this turn of the loop may accept, and how many it may hand to the
      * HTTP servers. */
     uint32_t accepts_left, greetings_left;
@@ -105,10 +92,7 @@ bool http_grace_is_over(const struct http_grace *grace, struct http_delivery *de
 void http_port_init(struct http_port *port, uv_loop_t *loop, const struct http_port_sink *sink,
                     const struct logger *logger, uint32_t connections_max, uint32_t greeting_ms);
 
-/* Accepts connections on one more numeric address; number 0 picks a free port. `tls` is copied, and
- * is NULL for a port without TLS. Returns 0 or libuv's error, which is UV_EMFILE if there are
- * HTTP_PORT_LISTENERS_MAX listeners already. A host with a slash is the path of a unix socket,
- * which is removed when the port closes. */
+/* Accepts connections on one more host; see listener_add(). */
 int http_port_listen(struct http_port *port, const char *host, uint16_t number,
                      const struct tls_policy *tls, uint16_t *ret_number);
 

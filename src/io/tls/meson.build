@@ -9,7 +9,7 @@ tls_context_sources = ['tls_certificate.c', 'tls_chain.c', 'tls_check.c', 'tls_c
 tls_sources = with_tls ? tls_channel_sources + tls_context_sources : ['channel_plain.c']
 tls_needs = [base_dep, loop_dep] + (with_tls ? [ssl_dep, crypto_dep] : [])
 
-tls_sources += 'channel_tcp.c'
+tls_sources += ['channel_tcp.c', 'listener.c']
 tls_sources = not with_units ? files(tls_sources) : custom_target(command: [write_units, tls_sources],
   output: run_command(units, ' '.join(tls_sources), check: true).stdout().split())
 tls_lib = static_library('tls', tls_sources,

@@ -11,6 +11,7 @@
 
 #include "bytes.h"
 #include "checksum.h"
+#include "host_port.h"
 #include "number.h"
 #include "utf8.h"
 
@@ -44,15 +45,24 @@ static bool is_name(const char *text, size_t size)
     return size > 0 && size < CLUSTER_NAME_BYTES;
 }
 
+static bool is_made_of(const char *text, size_t size, const char *signs)
+{
+    for (size_t i = 0; i < size; i++)
+        if (!isalnum((unsigned char)text[i]) && strchr(signs, text[i]) == NULL)
+            return false;
+    return size > 0;
+}
+
+/* Only an address of IPv6 has a zone. The limit leaves room to escape its '%'. */
 static bool is_host(const char *text, size_t size, bool bracketed)
 {
-    if (size == 0 || size >= CLUSTER_HOST_BYTES)
+    const char *zone = bracketed ? memchr(text, '%', size) : NULL;
+    size_t before = zone != NULL ? (size_t)(zone - text) : size;
+
+    if (zone != NULL && (memchr(text, ':', before) == NULL || size + 2 >= CLUSTER_HOST_BYTES ||
+                         !is_made_of(zone + 1, size - before - 1, "-_.")))
         return false;
-    for (size_t i = 0; i < size; i++)
-        if (!isalnum((unsigned char)text[i]) &&
-            strchr(bracketed ? ":.%-_" : "-_.", text[i]) == NULL)
-            return false;
-    return true;
+    return size < CLUSTER_HOST_BYTES && is_made_of(text, before, bracketed ? ":.-_" : "-_.");
 }
 
 /* Parses a decimal port number up to 65535. Returns -1 if the text is not such a number. */
@@ -95,15 +105,14 @@ int cluster_address_parse(char *ret_host, uint16_t *ret_port, const char *text, 
             "'%s' has no valid port after the ':'; a port is a number from 1 to 65535", text);
     memcpy(ret_host, host, host_size);
     ret_host[host_size] = '\0';
+    host_unescape_zone(ret_host);
     *ret_port = (uint16_t)port;
     return 0;
 }
 
 void cluster_address_write(const char *host, uint16_t port, bool is_https, char *ret_text)
 {
-    (void)snprintf(ret_text, CLUSTER_ADDRESS_BYTES,
-                   strchr(host, ':') != NULL ? "%s[%s]:%u" : "%s%s:%u", is_https ? HTTPS : "", host,
-                   (unsigned)port);
+    (void)host_port_write(ret_text, CLUSTER_ADDRESS_BYTES, is_https ? HTTPS : "", host, port);
 }
 
 int cluster_member_parse_address(struct cluster_member *member, const char *text, char *sentence)
@@ -128,10 +137,8 @@ void cluster_member_contact(const struct cluster_member *member, struct roster_c
     memcpy(ret_contact->host, member->host, sizeof(member->host));
     if (!member->is_https && member->more_urls[0] == '\0')
         return;
-    if (!member->is_https)
-        memcpy(ret_contact->urls, HTTP, sizeof(HTTP));
-    cluster_address_write(member->host, member->port, member->is_https,
-                          ret_contact->urls + strlen(ret_contact->urls));
+    (void)host_port_write(ret_contact->urls, CLUSTER_ADDRESS_BYTES, member->is_https ? HTTPS : HTTP,
+                          member->host, member->port);
     memcpy(ret_contact->urls + strlen(ret_contact->urls), member->more_urls,
            strlen(member->more_urls) + 1);
 }

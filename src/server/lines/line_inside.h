@@ -8,6 +8,7 @@
 #include "channel.h"
 #include "line_server.h"
 #include "linked_list.h"
+#include "listener.h"
 #include "loop_part.h"
 
 #define LINE_READ_BYTES (64u * 1024)
@@ -21,8 +22,7 @@ struct line_server {
     struct line_handler handler;
     struct line_limits limits;
     const struct logger *logger;
-    uv_tcp_t listener;
-    struct tls_policy tls;
+    struct listener listener;
     uint32_t connection_count;
     uint64_t refused_count;
     struct list_link connections;
@@ -30,10 +30,6 @@ struct line_server {
     struct list_link silent;
     struct list_link dirty;  /* connections with something to do at the end of the turn */
     unsigned accepted_count; /* the connections accepted in this turn */
-    /* A new connection waits at the listener. libuv reports no further connection until the server
-     * accepts this one. */
-    bool owes_accept;
-    bool is_listening;
     void (*closed)(void *context);
     void *closed_context;
     /* All connections read into this buffer, so nothing stays in it between reads. */

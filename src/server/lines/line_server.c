@@ -12,8 +12,8 @@
 #include <stdio.h>
 #include <sys/resource.h>
 
+#include "address_list.h"
 #include "line_inside.h"
-#include "listen_address.h"
 #include "os.h"
 #include "socket_progress.h"
 
@@ -534,6 +534,7 @@ static bool line_server_make_room(struct line_server *server)
 static int line_connection_accept(struct line_server *server)
 {
     struct line_connection *connection = calloc(1, sizeof(*connection));
+    struct tls_policy tls;
     int error;
 
     if (connection == NULL)
@@ -544,11 +545,11 @@ static int line_connection_accept(struct line_server *server)
     list_init(&connection->dirty_link);
     (void)channel_init(&connection->channel, server->loop);
     connection->channel.tcp.data = connection;
-    error = uv_accept((uv_stream_t *)&server->listener, (uv_stream_t *)&connection->channel.tcp);
+    error = listener_accept(&server->listener, &connection->channel.tcp, &tls);
     if (error == 0 && !line_server_make_room(server))
         error = UV_EMFILE;
     if (error == 0)
-        error = channel_accept(&connection->channel, &server->tls, false);
+        error = channel_accept(&connection->channel, &tls, false);
     if (error != 0) {
         channel_close(&connection->channel, free_connection);
         return error;
@@ -556,7 +557,7 @@ static int line_connection_accept(struct line_server *server)
     uv_tcp_nodelay(&connection->channel.tcp, 1);
     socket_keep_alive(&connection->channel.tcp, KEEP_ALIVE_S);
     list_append(&server->connections, &connection->link);
-    if (server->tls.context != NULL)
+    if (tls.context != NULL)
         list_append(&server->silent, &connection->silent_link);
     server->connection_count++;
     loop_part_hold(&server->part);
@@ -623,7 +624,7 @@ void line_server_flush(struct line_server *server)
 
     list_init(&taken);
     list_move_all(&taken, &server->dirty);
-    loop_part_stay_awake(&server->part, server->owes_accept);
+    loop_part_stay_awake(&server->part, listener_has_waiting(&server->listener));
     while (!list_alone(&taken)) {
         struct line_connection *connection = list_owner(taken.next, struct line_connection,
                                                         dirty_link);
@@ -687,15 +688,14 @@ static void line_server_accept(struct line_server *server, int status)
                  server->connection_count, server->refused_count);
 }
 
-static void on_connection(uv_stream_t *listener, int status)
+static void on_connection(void *context, int status)
 {
-    struct line_server *server = listener->data;
+    struct line_server *server = context;
 
     if (status != 0 || ++server->accepted_count < ACCEPTS_PER_TURN) {
         line_server_accept(server, status);
         return;
     }
-    server->owes_accept = true;
     loop_part_stay_awake(&server->part, true);
 }
 
@@ -704,28 +704,15 @@ static void turn_line_server(void *context)
     struct line_server *server = context;
 
     server->accepted_count = 0;
-    if (server->owes_accept && !uv_is_closing((uv_handle_t *)&server->listener))
+    for (unsigned i = 0; i < ADDRESS_LIST_MAX && listener_has_waiting(&server->listener); i++)
         line_server_accept(server, 0);
-    server->owes_accept = false;
     line_server_flush(server);
 }
 
 int line_server_listen(struct line_server *server, const char *host, uint16_t port,
                        const struct tls_policy *tls, uint16_t *ret_port)
 {
-    struct sockaddr_storage address = {0};
-    int error = listen_address_find(host, port, &address);
-
-    assert(!server->is_listening);
-    if (error == 0)
-        error = listen_address_open(&server->listener, &address, LISTEN_BACKLOG, on_connection,
-                                    ret_port);
-    if (error != 0)
-        return error;
-    if (tls != NULL)
-        server->tls = *tls;
-    server->is_listening = true;
-    return 0;
+    return listener_add(&server->listener, host, port, tls, ret_port);
 }
 
 /* ---- opening and closing ---- */
@@ -752,9 +739,7 @@ int line_server_open(struct line_server **ret_server, uv_loop_t *loop,
     list_init(&server->silent);
     list_init(&server->dirty);
     loop_part_start(&server->part, loop, &part_calls, server);
-    uv_tcp_init(loop, &server->listener);
-    server->listener.data = server;
-    loop_part_hold(&server->part);
+    listener_init(&server->listener, &server->part, LISTEN_BACKLOG, on_connection);
     *ret_server = server;
     return 0;
 }
@@ -787,7 +772,6 @@ void line_server_close(struct line_server *server, void (*closed)(void *context)
     for (struct list_link *link = server->connections.next; link != &server->connections;
          link = link->next)
         line_drop(list_owner(link, struct line_connection, link));
-    server->listener.data = &server->part;
-    uv_close((uv_handle_t *)&server->listener, loop_part_handle_closed);
+    listener_close(&server->listener);
     loop_part_close(&server->part, on_line_server_closed, server);
 }

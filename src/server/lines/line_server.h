@@ -70,9 +70,7 @@ int line_server_open(struct line_server **ret_server, uv_loop_t *loop,
                      const struct line_handler *handler, const struct line_limits *limits,
                      const struct logger *logger);
 
-/* Starts to listen; call it only once. `host` is an address, or a name, whose lookup blocks. Port 0
- * picks a free port. `tls` is copied, and is NULL for a port without TLS. Returns 0 or libuv's
- * error. */
+/* Starts to listen; call it only once. See listener_add(). */
 int line_server_listen(struct line_server *server, const char *host, uint16_t port,
                        const struct tls_policy *tls, uint16_t *ret_port);
 

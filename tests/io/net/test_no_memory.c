@@ -192,7 +192,7 @@ static void opening_tcp(void **state)
         error = tcp_open(&transport, &loop, &config, &sink, error_text);
         assert_true(error == 0 || error == DECREE_NOMEM);
     } while (disarm());
-    assert_int_equal(failures, 3); /* the struct, the name */
+    assert_int_equal(failures, 5); /* the struct, the name, the address, the socket */
     failures = 0;
     do {
         int error;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host_port.h"
 #include "insight_inside.h"
 #include "memory_budget.h"
 #include "publisher.h"
@@ -262,9 +263,10 @@ static bool advertises_url(const struct kv_member *member, const void *url, size
 
 static bool url_names_host(const char *url, const char *host)
 {
-    char part[ROSTER_HOST_BYTES + 8];
+    char part[ROSTER_HOST_BYTES + 16];
+    size_t size = host_port_write(part, sizeof(part), "//", host, 0);
 
-    (void)snprintf(part, sizeof(part), strchr(host, ':') != NULL ? "//[%s]:" : "//%s:", host);
+    part[size - 1] = '\0'; /* any port will do */
     return strstr(url, part) != NULL;
 }
 

@@ -7,9 +7,9 @@
 
 #include "arithmetic.h"
 #include "base_store.h"
+#include "host_port.h"
 #include "http1.h"
 #include "http1_call.h"
-#include "listen_address.h"
 #include "snapshot_file.h"
 #include "start_plan.h"
 #include "thread_util.h"
@@ -354,9 +354,7 @@ static struct endpoint endpoint_of(struct takeover_peer *peer)
         endpoint.tls = tls->context;
     (void)snprintf(endpoint.host, sizeof(endpoint.host), "%s", address.host);
     (void)snprintf(endpoint.port, sizeof(endpoint.port), "%u", (unsigned)address.port);
-    (void)snprintf(endpoint.name, sizeof(endpoint.name),
-                   strchr(address.host, ':') != NULL ? "[%s]:%u" : "%s:%u", address.host,
-                   (unsigned)address.port);
+    (void)host_port_write(endpoint.name, sizeof(endpoint.name), "", address.host, address.port);
     return endpoint;
 }
 
@@ -568,13 +566,7 @@ int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_cla
 static int listen_at(struct takeover_peers *peers, const char *host, uint16_t port,
                      struct tls_policy tls)
 {
-    struct sockaddr_storage address;
-    char numeric[INET6_ADDRSTRLEN];
-    int error = listen_address_find(host, port, &address);
-
-    if (error == 0)
-        error = uv_ip_name((const struct sockaddr *)&address, numeric, sizeof(numeric));
-    return error != 0 ? error : http1_listen(peers->server, numeric, port, &tls, &port);
+    return http1_listen(peers->server, host, port, &tls, &port);
 }
 
 /* Listens on the further peer addresses (options->more). The other members call the addresses that

@@ -11,7 +11,6 @@
 #include "call_parts.h"
 #include "grpc.h"
 #include "grpc_port.h"
-#include "listen_address.h"
 #include "protobuf_json.h"
 
 /* ---- the calls of a link, and their answers ---- */
@@ -485,7 +484,6 @@ static const struct grpc_route grpc_inbound_routes[] = {
  * were closed meanwhile, its vote would be lost. It would then get the same message again, and
  * so on for ever. */
 #define IDLE_MS 180000u
-#define HOST_TEXT_BYTES 64u
 
 static bool admit_all(struct grpc_call *call)
 {
@@ -524,19 +522,6 @@ static int open_grpc(struct call_transport *transport)
     return grpc_open(&transport->grpc, transport->links.loop, &options, &port);
 }
 
-/* Listens on one address. Returns 0 or an error of libuv. */
-static int call_server_listen(struct call_transport *transport, const char *host, uint16_t port,
-                              struct tls_policy tls, uint16_t *ret_port)
-{
-    char numeric[HOST_TEXT_BYTES];
-    struct sockaddr_storage address;
-    int error = listen_address_find(host, port, &address);
-
-    if (error == 0)
-        error = uv_ip_name((const struct sockaddr *)&address, numeric, sizeof(numeric));
-    return error != 0 ? error : grpc_listen(transport->grpc, numeric, port, &tls, ret_port);
-}
-
 /* Opens the HTTP/1.1 server and the gRPC server on one port. On failure, peer_links_abandon()
  * closes them. Errors: IO, NOMEM. */
 static int call_server_open(struct call_transport *transport, char *error_text)
@@ -549,16 +534,16 @@ static int call_server_open(struct call_transport *transport, char *error_text)
         error = open_grpc(transport);
     if (error != 0)
         return error;
-    error = call_server_listen(transport, config->listen_host, config->listen_port, config->tls,
-                               &links->port);
+    error = grpc_listen(transport->grpc, config->listen_host, config->listen_port, &config->tls,
+                        &links->port);
     if (error != 0)
         return peer_links_listen_failed(links, error, error_text);
     for (uint32_t i = 0; i < config->more_listen_count; i++) {
         const struct peer_address *more = &config->more_listen[i];
+        const struct tls_policy tls = peer_links_more_policy(links, more);
         uint16_t port;
 
-        error = call_server_listen(transport, more->host, more->port,
-                                   peer_links_more_policy(links, more), &port);
+        error = grpc_listen(transport->grpc, more->host, more->port, &tls, &port);
         if (error != 0)
             peer_links_more_failed(links, more, error);
     }

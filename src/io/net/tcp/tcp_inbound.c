@@ -8,7 +8,6 @@
 
 #include "address_list.h"
 #include "fork_guard.h"
-#include "listen_address.h"
 #include "tcp_parts.h"
 
 /* ---- questions over HTTP ---- */
@@ -412,10 +411,10 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
 
 /* Accepts a connection. Errors: NOMEM: the connection still waits to be accepted; IO: the
  * connection is gone. */
-static int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp,
-                          struct tcp_listener *listener)
+static int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp)
 {
     struct inbound *inbound = calloc(1, sizeof(*inbound));
+    struct tls_policy tls;
     int error;
 
     if (inbound == NULL)
@@ -426,14 +425,14 @@ static int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp,
     assert(error == 0);
     loop_part_hold(&tcp->links.part);
     inbound->channel.tcp.data = inbound;
-    error = uv_accept((uv_stream_t *)&listener->socket, (uv_stream_t *)&inbound->channel.tcp);
+    error = listener_accept(&tcp->listener, &inbound->channel.tcp, &tls);
     fork_guard_add_socket(&inbound->channel.tcp);
     if (error == 0)
         error = uv_tcp_keepalive(&inbound->channel.tcp, 1, KEEPALIVE_S);
     if (error == 0)
         error = uv_tcp_nodelay(&inbound->channel.tcp, 1);
     if (error == 0)
-        error = channel_accept(&inbound->channel, &listener->tls, false);
+        error = channel_accept(&inbound->channel, &tls, false);
     if (error == 0)
         error = channel_read_start(&inbound->channel, on_inbound_alloc, on_inbound_read);
     if (error == 0) {
@@ -510,28 +509,30 @@ static void set_listener_timer(struct tcp *tcp)
 
         delay_ms = end_ms > now_ms ? end_ms - now_ms : 0;
     }
-    for (uint32_t i = 0; i < tcp->listener_count; i++)
-        if (tcp->listeners[i].is_accept_due && delay_ms > ACCEPT_AGAIN_MS)
-            delay_ms = ACCEPT_AGAIN_MS;
+    if (listener_has_waiting(&tcp->listener) && delay_ms > ACCEPT_AGAIN_MS)
+        delay_ms = ACCEPT_AGAIN_MS;
     if (delay_ms == UINT64_MAX)
         loop_part_stop_timer(&tcp->links.part);
     else
         loop_part_set_timer(&tcp->links.part, delay_ms, 0);
 }
 
-static void accept_one(struct tcp *tcp, struct tcp_listener *listener)
+static void accept_waiting(struct tcp *tcp)
 {
-    struct inbound *inbound;
-    int error = inbound_accept(&inbound, tcp, listener);
-
     assert(!tcp->links.part.is_closing);
-    listener->is_accept_due = error == DECREE_NOMEM;
-    if (error != 0)
-        return;
-    tcp->links.counters.accepted++;
-    list_append_inbound(&tcp->strangers, inbound);
-    if (tcp->strangers.count > tcp->links.config.strangers_max)
-        inbound_reject(tcp->strangers.first, "too many connections without a hello");
+    while (listener_has_waiting(&tcp->listener)) {
+        struct inbound *inbound;
+        int error = inbound_accept(&inbound, tcp);
+
+        if (error == DECREE_NOMEM)
+            return;
+        if (error != 0)
+            continue;
+        tcp->links.counters.accepted++;
+        list_append_inbound(&tcp->strangers, inbound);
+        if (tcp->strangers.count > tcp->links.config.strangers_max)
+            inbound_reject(tcp->strangers.first, "too many connections without a hello");
+    }
 }
 
 static void on_listener_timer(void *context)
@@ -539,27 +540,24 @@ static void on_listener_timer(void *context)
     struct tcp *tcp = context;
     uint64_t now_ms = uv_now(tcp->links.loop);
 
-    for (uint32_t i = 0; i < tcp->listener_count; i++)
-        if (tcp->listeners[i].is_accept_due)
-            accept_one(tcp, &tcp->listeners[i]);
+    accept_waiting(tcp);
     while (tcp->strangers.first != NULL &&
            tcp->strangers.first->since_ms + tcp->links.config.hello_timeout_ms <= now_ms)
         inbound_reject(tcp->strangers.first, "no hello in time");
     set_listener_timer(tcp);
 }
 
-static void on_connection(uv_stream_t *stream, int status)
+static void on_connection(void *context, int status)
 {
-    struct tcp_listener *listener = (struct tcp_listener *)(void *)stream;
-    struct tcp *tcp = stream->data;
+    struct tcp *tcp = context;
     uint32_t suppressed;
 
     if (status == 0)
-        accept_one(tcp, listener);
+        accept_waiting(tcp);
     else if (peer_links_may_log(&tcp->links, &suppressed))
         log_warn(tcp->links.config.logger, "accept_failed", "reason=\"%s\" suppressed=%u",
                  uv_strerror(status), suppressed);
-    if (listener->is_accept_due || !loop_part_has_timer(&tcp->links.part))
+    if (listener_has_waiting(&tcp->listener) || !loop_part_has_timer(&tcp->links.part))
         set_listener_timer(tcp);
 }
 
@@ -613,49 +611,26 @@ static void tcp_listener_forget(struct inbound *inbound)
     list_remove_inbound(inbound->peer == 0 ? &tcp->strangers : &tcp->members, inbound);
 }
 
-/* Listens on one more address. Returns 0 or an error of libuv. */
-static int add_listener(struct tcp *tcp, const char *host, uint16_t port, struct tls_policy tls,
-                        uint16_t *ret_port)
-{
-    struct tcp_listener *listener = &tcp->listeners[tcp->listener_count++];
-    struct sockaddr_storage address;
-    int error = uv_tcp_init(tcp->links.loop, &listener->socket);
-
-    assert(error == 0);
-    loop_part_hold(&tcp->links.part);
-    listener->socket.data = tcp;
-    listener->tls = tls;
-    error = listen_address_find(host, port, &address);
-    return error != 0
-               ? error
-               : listen_address_open(&listener->socket, &address, BACKLOG, on_connection, ret_port);
-}
-
 int tcp_listener_open(struct tcp *tcp, char *error_text)
 {
     const struct peer_links_config *config = &tcp->links.config;
-    int error = add_listener(tcp, config->listen_host, config->listen_port, config->tls,
-                             &tcp->links.port);
+    int error;
 
+    listener_init(&tcp->listener, &tcp->links.part, BACKLOG, on_connection);
+    error = listener_add(&tcp->listener, config->listen_host, config->listen_port, &config->tls,
+                         &tcp->links.port);
     if (error != 0)
         return peer_links_listen_failed(&tcp->links, error, error_text);
     for (uint32_t i = 0; i < config->more_listen_count; i++) {
         const struct peer_address *more = &config->more_listen[i];
+        const struct tls_policy tls = peer_links_more_policy(&tcp->links, more);
         uint16_t port;
 
-        error = add_listener(tcp, more->host, more->port, peer_links_more_policy(&tcp->links, more),
-                             &port);
+        error = listener_add(&tcp->listener, more->host, more->port, &tls, &port);
         if (error != 0)
             peer_links_more_failed(&tcp->links, more, error);
     }
     return 0;
-}
-
-static void on_listener_closed(uv_handle_t *handle)
-{
-    struct tcp *tcp = handle->data;
-
-    loop_part_let_go(&tcp->links.part);
 }
 
 void tcp_listener_close(struct peer_links *links)
@@ -666,8 +641,7 @@ void tcp_listener_close(struct peer_links *links)
         inbound_close(tcp->strangers.first);
     while (tcp->members.first != NULL)
         inbound_close(tcp->members.first);
-    for (uint32_t i = 0; i < tcp->listener_count; i++)
-        uv_close((uv_handle_t *)&tcp->listeners[i].socket, on_listener_closed);
+    listener_close(&tcp->listener);
 }
 
 const struct loop_part_calls tcp_listener_calls = {.timer = on_listener_timer};

@@ -11,6 +11,7 @@
 #include "address_list.h"
 #include "channel.h"
 #include "codec.h"
+#include "listener.h"
 #include "peer_links_parts.h"
 #include "tcp.h"
 
@@ -47,20 +48,11 @@ struct inbounds {
     uint32_t count;
 };
 
-struct tcp_listener {
-    uv_tcp_t socket; /* socket.data points to the transport */
-    struct tls_policy tls;
-    /* Accepting a connection has failed for lack of memory, and must be tried again. libuv reports
-     * no further connections until the waiting connection is accepted. */
-    bool is_accept_due;
-};
-
 struct tcp {
     struct peer_links links; /* must be first, so that pointers can be cast */
     struct encoder encoder;
     struct decoder decoder;
-    struct tcp_listener listeners[PEER_LISTENERS_MAX];
-    uint32_t listener_count; /* includes the listeners that have failed */
+    struct listener listener; /* a connection waits there only while memory is lacking */
     struct inbounds strangers, members;
     struct inbound *voted_on; /* the connection on which the last vote was sent back, or NULL */
     uint64_t tls_line_due_ms; /* An unwanted TLS handshake is not logged again before this time. */

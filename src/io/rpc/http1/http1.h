@@ -65,9 +65,8 @@ struct http1_options { /* `limits` is copied. The other pointers are borrowed un
 int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
                const struct http1_options *options);
 
-/* Starts to accept connections on one more numeric address. Port 0 picks a free port. `tls` is
- * copied, and is NULL for a port without TLS. Returns 0 or libuv's error. A server that shares a
- * port with gRPC (grpc_port_options.http1) does not listen itself. */
+/* Starts to accept connections on one more host; see listener_add(). A server that shares a port with gRPC
+ * (grpc_port_options.http1) does not listen itself. */
 int http1_listen(struct http1_server *server, const char *host, uint16_t port,
                  const struct tls_policy *tls, uint16_t *ret_port);
 

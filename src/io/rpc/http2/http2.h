@@ -165,8 +165,7 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
                const struct http2_handler *handler, struct http1_server *http1,
                const struct http2_limits *limits, const struct logger *logger);
 
-/* Starts to accept connections on one more numeric address. Port 0 picks a free port. `tls` is
- * copied, and is NULL for a port without TLS. Returns 0 or libuv's error. */
+/* Starts to accept connections on one more host; see listener_add(). */
 int http2_listen(struct http2_server *server, const char *host, uint16_t port,
                  const struct tls_policy *tls, uint16_t *ret_port);
 
