@@ -6,6 +6,7 @@ import os
 import signal
 import socket
 import subprocess
+import sys
 
 import pytest
 
@@ -113,6 +114,32 @@ def test_a_zone_is_read_in_both_spellings_and_advertised_as_in_a_url(zone):
         (member,) = json.loads(decree("member", "list", "-w", "json"))["members"]
         assert member["peerURLs"] + member["clientURLs"] == [url.replace("%lo", "%25lo") for url in (peer, client)]
         assert subprocess.run(["etcdctl", "endpoint", "health", "--cluster"], timeout=TIMEOUT).returncode == 0
+
+
+# Runs a command under a filter that kills it at any call of systemd's group @resources.
+WITHOUT_RESOURCES = """
+import ctypes, os, sys
+seccomp = ctypes.CDLL("libseccomp.so.2")
+seccomp.seccomp_init.restype = ctypes.c_void_p
+allow, kill = ctypes.c_uint32(0x7FFF0000), ctypes.c_uint32(0x80000000)
+rules = ctypes.c_void_p(seccomp.seccomp_init(allow))
+for name in b"ioprio_set mbind migrate_pages move_pages nice sched_setaffinity sched_setattr sched_setparam".split() + \\
+        b"sched_setscheduler set_mempolicy setpriority setrlimit".split():
+    assert seccomp.seccomp_rule_add(rules, kill, seccomp.seccomp_syscall_resolve_name(name), 0) == 0
+assert seccomp.seccomp_load(rules) == 0
+os.execvp(sys.argv[1], sys.argv[1:])
+"""
+
+
+def test_a_member_serves_under_a_filter_of_the_calls_that_change_resources():
+    filtered = [sys.executable, "-c", WITHOUT_RESOURCES]
+    assert subprocess.run([*filtered, "nice", "true"], timeout=TIMEOUT).returncode == -signal.SIGSYS
+    with serving("--bcrypt-cost=4", under=filtered):
+        decree("user", "add", "root:secret")
+        decree("user", "grant-role", "root", "root")
+        decree("auth", "enable")
+        decree("--user=root:secret", "put", "city", "Paris")
+        decree("--user=root:secret", "snapshot", "save", "saved")
 
 
 def test_missing_parents_and_a_new_volume():

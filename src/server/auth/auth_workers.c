@@ -6,14 +6,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
-#include <unistd.h>
 
 #include "thread_util.h"
 
-/* This nice value gives a worker a third of the loop's scheduling weight. With much less, logins
- * time out on a busy machine. */
-#define NICE_STEPS 5
 /* With more jobs than this in the queue, the newest job of a client host runs before its older ones
  * (auth_workers.h). */
 #define LONG_QUEUE_JOBS 32u
@@ -24,7 +19,6 @@ struct auth_thread {
     /* The thread's job, or NULL if it is free. Only the loop uses this field. */
     struct auth_job *job;
     uv_async_t *finished;
-    bool is_helper;
     pthread_cond_t changed;
     pthread_mutex_t mutex;   /* guards the next three fields */
     void (*run)(void *data); /* While this is not NULL, `data` belongs to the thread. */
@@ -46,11 +40,8 @@ static void auth_thread_free(struct auth_thread *thread)
 static void *auth_thread_main(void *argument)
 {
     struct auth_thread *thread = argument;
-    id_t self = (id_t)gettid();
     bool is_abandoned;
 
-    if (!thread->is_helper)
-        (void)setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + NICE_STEPS);
     pthread_mutex_lock(&thread->mutex);
     while (!thread->stops) {
         void (*run)(void *data) = thread->run;
@@ -82,7 +73,6 @@ static struct auth_thread *auth_thread_new(struct auth_workers *workers)
     if (thread == NULL)
         return NULL;
     thread->finished = &workers->finished;
-    thread->is_helper = workers->is_helper;
     pthread_cond_init(&thread->changed, NULL);
     pthread_mutex_init(&thread->mutex, NULL);
     if (thread_start_with_stack(&thread->id, name, AUTH_STACK_BYTES, auth_thread_main, thread) == 0)

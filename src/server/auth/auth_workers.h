@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_workers.h -- runs threads of low priority that hash passwords or sign tokens, with a fair
+/* auth_workers.h -- runs threads that hash passwords or sign tokens, with a fair
  * queue for their jobs.
  *
  * The queue is served in rounds, and each round has one job from each client host. A full queue
  * drops the job that would run last, so a host that floods it loses only its own jobs. While the
  * queue is long, a host's newest job runs before its older ones. So a client that shares a proxy
  * with the flooding one need not wait for the whole flood.
+ *
+ * The threads keep the loop's priority, because a hardened unit of systemd kills a process that changes one.
  *
  * One thread starts at once, so that logins work at a limit of tasks. The others start when they
  * are first needed. All calls and callbacks, except a job's run(), are on the loop's thread.
@@ -34,8 +36,7 @@ struct auth_workers {
 void auth_workers_start(struct auth_workers *workers, uv_loop_t *loop, struct loop_part *owner,
                         uint32_t thread_count);
 
-/* Starts one worker for work that the loop would otherwise do. So it has the loop's priority, and
- * its thread begins only with its first job. */
+/* Starts one worker for work that the loop would otherwise do. Its thread begins only with its first job. */
 void auth_workers_start_helper(struct auth_workers *workers, uv_loop_t *loop,
                                struct loop_part *owner);
 
