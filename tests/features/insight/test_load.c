@@ -332,6 +332,31 @@ static void a_key_grows_after_seven_rises_in_a_row(void **)
     assert_int_equal(judge(), 0);
 }
 
+/* Applies 2 MB of writes after a tick with these slots, and returns the number of findings. */
+static size_t findings_after(uint64_t wait_ms, uint64_t applied_slot, uint64_t cluster_slot)
+{
+    pass(wait_ms);
+    growth_follow_cluster(&world.insight->growth, applied_slot, cluster_slot);
+    for (unsigned i = 0; i < 130; i++)
+        write_key("app/state", 16000);
+    pass(TICK_MS);
+    return judge();
+}
+
+static void catching_up_is_no_growth(void **)
+{
+    assert_int_equal(findings_after(TICK_MS, 0, GROWTH_SLOT_UNKNOWN), 0);
+    assert_int_equal(findings_after(TICK_MS, 100, 1000), 0);
+    assert_int_equal(findings_after(TICK_MS, 999, 1100), 0);
+    assert_int_equal(findings_after(60000, 1000, 2000), 0); /* the goal was a minute old */
+    assert_int_equal(findings_after(TICK_MS, 2000, 2100),
+                     1); /* a busy member is always a little behind */
+    forget();
+    assert_int_equal(findings_after(TICK_MS, 2050, 9000),
+                     0); /* it was held up, as by a full disk */
+    assert_int_equal(findings_after(TICK_MS, 9000, 9000), 1);
+}
+
 static void the_replay_of_the_journal_is_no_growth(void **)
 {
     for (size_t round = 0; round < 2; round++) {
@@ -455,6 +480,7 @@ int main(void)
         IN_WORLD(a_client_is_named_only_for_a_heavy_load),
         IN_WORLD(the_clients_of_a_proxy_are_not_one_that_polls),
         IN_WORLD(a_key_grows_after_seven_rises_in_a_row),
+        IN_WORLD(catching_up_is_no_growth),
         IN_WORLD(the_replay_of_the_journal_is_no_growth),
         IN_WORLD(a_prefix_may_grow_while_compactions_keep_up),
         IN_WORLD(a_full_store_is_blamed_on_what_came_last),

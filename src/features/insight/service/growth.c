@@ -56,9 +56,12 @@ static bool growth_on_change(void *context, const struct kv_change *change)
 
     if (change->deleted)
         return --growth->changes_left > 0;
-    note_value_size(&growth->keys, top_k_add(&growth->keys, key.data, key.size, bytes, &amounts),
-                    change->pair.value.size);
-    (void)top_k_add(&growth->prefixes, prefix.data, prefix.size, bytes, &amounts);
+    if (!growth->is_behind) {
+        note_value_size(&growth->keys,
+                        top_k_add(&growth->keys, key.data, key.size, bytes, &amounts),
+                        change->pair.value.size);
+        (void)top_k_add(&growth->prefixes, prefix.data, prefix.size, bytes, &amounts);
+    }
     if (!growth->is_calm)
         (void)top_k_add(&growth->filling, prefix.data, prefix.size, bytes, &amounts);
     return --growth->changes_left > 0;
@@ -236,6 +239,25 @@ uint64_t growth_horizon_ms(const struct growth *growth)
     return growth->compacted_ms != 0 && ms < GROWTH_HORIZON_MS_MAX ? ms : GROWTH_HORIZON_MS_MAX;
 }
 
+/* A member that keeps up reaches, within a period, the slot that the cluster had when that period began. One that has just
+ * found its cluster is behind until it has done so once. */
+void growth_follow_cluster(struct growth *growth, uint64_t applied_slot, uint64_t cluster_slot)
+{
+    uint64_t now_ms = tasks_now_ms(growth->tasks);
+    bool is_late = now_ms - growth->goal_ms > PERIOD_MS;
+
+    if (cluster_slot == GROWTH_SLOT_UNKNOWN || growth->goal_slot == GROWTH_SLOT_UNKNOWN) {
+        growth->is_behind = applied_slot < cluster_slot;
+    } else if (applied_slot >= growth->goal_slot) {
+        growth->is_behind = is_late && applied_slot < cluster_slot;
+    } else {
+        growth->is_behind |= is_late;
+        return;
+    }
+    growth->goal_slot = cluster_slot;
+    growth->goal_ms = now_ms;
+}
+
 void growth_tick(struct growth *growth, bool is_full)
 {
     uint64_t now_ms = tasks_now_ms(growth->tasks);
@@ -273,6 +295,7 @@ void growth_init(struct growth *growth, struct backend *backend, struct tasks *t
     growth->tasks = tasks;
     growth->quota_bytes = quota_bytes > 0 ? (uint64_t)quota_bytes : 0;
     growth->revision = kv_revision(backend->ops->kv(backend));
+    growth->goal_slot = GROWTH_SLOT_UNKNOWN;
     growth->period_ms = growth->second_ms = tasks_now_ms(tasks);
     prng_init(&growth->prng, growth->period_ms);
     task_init(&growth->task, growth_continue_scan, NULL);

@@ -21,6 +21,7 @@
 
 #define GROWTH_TEXT_BYTES 384u
 #define GROWTH_HORIZON_MS_MAX 3600000u
+#define GROWTH_SLOT_UNKNOWN UINT64_MAX
 
 /* What is counted for each key and prefix. RISEN and FALLEN count the bytes by which a key's value
  * has grown and shrunk. */
@@ -58,6 +59,9 @@ struct growth {
      */
     int64_t calm_revision;
     bool is_calm, has_ticked;
+    /* The member applies writes of the past, which are no load of clients. It had to reach goal_slot at goal_ms. */
+    bool is_behind;
+    uint64_t goal_slot, goal_ms;
     int64_t compacted;
     /* These are the time of the last compaction (or 0), and the interval between the last two. */
     uint64_t compacted_ms, compactions_ms;
@@ -79,6 +83,9 @@ void growth_release(struct growth *growth);
 
 /* Call this several times a second. is_full says that the alarm NOSPACE is raised. */
 void growth_tick(struct growth *growth, bool is_full);
+
+/* Call this with each tick. cluster_slot is how far the cluster has got, or GROWTH_SLOT_UNKNOWN if no leader is heard. */
+void growth_follow_cluster(struct growth *growth, uint64_t applied_slot, uint64_t cluster_slot);
 
 /* Estimates the time until the next compaction frees room in the store, up to an hour. */
 uint64_t growth_horizon_ms(const struct growth *growth);

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "arithmetic.h"
 #include "checksum.h"
 #include "grpc_counters.h"
 #include "grpc_meter.h"
@@ -400,6 +401,17 @@ static uint32_t count_recent(const struct insight *insight, const char *kind)
     return count;
 }
 
+/* Returns how far the leader has got, for growth_follow_cluster(). */
+static uint64_t read_cluster_slot(struct backend *backend, const struct backend_status *status)
+{
+    const struct roster_member *leader = backend_find_member(backend, status->leader_id);
+    struct engine_progress progress = {};
+
+    if (leader != nullptr)
+        progress = backend->ops->progress(backend, leader->id);
+    return progress.heard ? max_u64(progress.applied, status->decided) : GROWTH_SLOT_UNKNOWN;
+}
+
 void insight_take_reading(struct insight *insight)
 {
     struct backend *backend = insight->services->backend;
@@ -416,6 +428,7 @@ void insight_take_reading(struct insight *insight)
     insight_unlock(insight);
     backend->ops->status(backend, &status);
     load_meter_tick(&insight->meter, now_ms);
+    growth_follow_cluster(&insight->growth, status.applied, read_cluster_slot(backend, &status));
     growth_tick(&insight->growth, kv_has_alarm(backend->ops->kv(backend), ALARM_NOSPACE));
     read_for_monitor(insight, &status);
     follow_calls(insight, now_ms);
