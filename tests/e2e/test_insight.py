@@ -172,6 +172,16 @@ def test_each_endpoint_without_an_answer_is_named():
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize("transport", ["tcp", "grpc"])
+def test_a_member_that_cannot_be_dialled_is_named_with_the_direction(make_cluster, transport):
+    cluster = make_cluster(3, ["--transport", transport]).started()
+    n1, _, n3 = cluster.nodes
+    n3.terminate()
+    n3.start(cluster.text, [*cluster.arguments, "--listen-peer-urls", f"http://127.0.0.1:{free_ports(1)[0]}"])
+    wait_until(lambda: warnings(n1, "--no-probe").get("link_cut") ==
+               "The links from n1 and n2 to n3 are cut, although all run. The other direction works.", 60, "the direction")
+
+
 def test_writes_that_time_out_are_named(troubled, tmp_path):
     """The disks of the followers stand still, but all members hear each other."""
     leader = troubled.wait_for_leader()

@@ -210,10 +210,9 @@ static void a_cut_link_is_one_finding_with_its_direction(void **)
     assert_string_equal(
         judgement.text,
         "3 of 3 voters run, but not all reach each other: the loss of n1 stops the cluster.");
-    expect_only(
-        "link_cut",
-        "The link between n2 and n3 is cut: neither can connect to the other, although both run.",
-        "n2,n3");
+    expect_only("link_cut",
+                "The link between n2 and n3 is cut: neither hears the other, although both run.",
+                "n2,n3");
     assert_int_equal(judgement.list[0].age_ms, 3001);
     begin(3, "23");
     judge(7);
@@ -223,8 +222,23 @@ static void a_cut_link_is_one_finding_with_its_direction(void **)
     begin(3, "13 31 23 32");
     judge(7);
     assert_int_equal(judgement.margin.running, 2);
-    expect_only("link_cut", "n3 cannot connect to n1 and n2, nor they to it, although all run.",
+    expect_only("link_cut", "n3 does not hear n1 and n2, nor they it, although all run.",
                 "n1,n2,n3");
+}
+
+static void a_member_that_dials_but_cannot_be_dialled_is_cut_in_one_direction(void **)
+{
+    begin(3, "13 31 23 32");
+    for (uint32_t i = 0; i < 2; i++) {
+        world.told[i].views[2].connection = CONNECTION_NONE;
+        world.told[2].views[i].connection = CONNECTION_OPEN;
+    }
+    judge(7);
+    expect_only(
+        "link_cut",
+        "The links from n1 and n2 to n3 are cut, although all run. The other direction works.",
+        "n3");
+    assert_string_equal(judgement_state(&judgement, 2), "cut_off");
 }
 
 static void a_member_is_down_only_if_nobody_hears_it(void **)
@@ -715,6 +729,7 @@ int main(void)
         cmocka_unit_test(the_margin_of_four_and_five_is_true_for_random_cuts),
         cmocka_unit_test(a_large_cluster_is_never_promised_too_much),
         cmocka_unit_test(a_cut_link_is_one_finding_with_its_direction),
+        cmocka_unit_test(a_member_that_dials_but_cannot_be_dialled_is_cut_in_one_direction),
         cmocka_unit_test(a_member_is_down_only_if_nobody_hears_it),
         cmocka_unit_test(a_margin_from_too_few_views_says_so),
         cmocka_unit_test(a_voter_that_is_heard_but_does_not_work_counts_as_failed),

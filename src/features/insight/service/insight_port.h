@@ -27,6 +27,7 @@ struct node_figures {
     uint64_t leader_changes;
     struct link_figures {
         uint64_t received_bytes, round_trips, round_trip_ns;
+        bool is_connected; /* This member's own connection to the peer is open. */
     } links[ROSTER_SEATS];
 };
 

@@ -132,6 +132,8 @@ static void member_view_write(struct byte_buffer *out, const struct insight *ins
     number_write(out, 8, insight_is_counted(backend, member));
     number_write(out, 9, insight_is_unfit(insight, member, status));
     number_write(out, 10, audience != AUDIENCE_STRANGER ? progress.run : 0);
+    if (peer->id != 0)
+        number_write(out, 11, peer->last.is_connected ? CONNECTION_OPEN : CONNECTION_NONE);
     message_end(out, begun);
 }
 

@@ -38,6 +38,8 @@ struct views {
     uint32_t counted[MARGIN_MEMBERS_MAX];
     /* for each member, the set of the members that it reports as lost */
     uint32_t missed[MARGIN_MEMBERS_MAX];
+    /* for each member, the sets of the members to which it says that it has a connection, and that it has none */
+    uint32_t dialled[MARGIN_MEMBERS_MAX], undialled[MARGIN_MEMBERS_MAX];
     uint32_t
         moved; /* the members that have seen few changes of leader, except for requested ones */
 };
@@ -131,6 +133,10 @@ static void views_add(struct views *views, const Decree__V1__Diagnosis *diagnosi
             views->counted[self] |= BIT(place) & views->voters;
         if (place < views->count && diagnosis->members[i]->is_unfit)
             views->unfit |= BIT(place);
+        if (place < views->count && diagnosis->members[i]->connection == CONNECTION_OPEN)
+            views->dialled[self] |= BIT(place);
+        if (place < views->count && diagnosis->members[i]->connection == CONNECTION_NONE)
+            views->undialled[self] |= BIT(place);
     }
     for (size_t i = 0; i < diagnosis->n_findings; i++)
         views->missed[self] |= views_lost_in(views, diagnosis->findings[i]) & ~BIT(self);
@@ -770,10 +776,10 @@ static void cut_describe(const struct views *views, struct cut cut, char *text, 
     if (cut.is_mutual && is_one)
         (void)snprintf(
             text, size,
-            "The link between %s and %s is cut: neither can connect to the other, although both run.",
+            "The link between %s and %s is cut: neither hears the other, although both run.",
             senders.text, receivers.text);
     else if (cut.is_mutual)
-        (void)snprintf(text, size, "%s cannot connect to %s, nor they to it, although all run.",
+        (void)snprintf(text, size, "%s does not hear %s, nor they it, although all run.",
                        senders.text, receivers.text);
     else
         (void)snprintf(text, size, "The %s from %s to %s %s cut, although %s run. %s",
@@ -817,6 +823,11 @@ static void judgement_add_cuts(struct judgement *judgement, const struct views *
     for (uint32_t i = 0; i < views->count; i++)
         deaf[i] = (views->paused & BIT(i)) == 0 ? views->missed[i] & views->alive & ~views->paused
                                                 : 0;
+    /* If j can dial i but i cannot dial j, neither hears the other, although only the way from i to j is cut. */
+    for (uint32_t i = 0; i < views->count; i++)
+        for (uint32_t j = 0; j < views->count; j++)
+            if ((views->undialled[i] & BIT(j)) != 0 && (views->dialled[j] & deaf[j] & BIT(i)) != 0)
+                deaf[i] &= ~BIT(j);
     for (; judgement->cut_count < MARGIN_MEMBERS_MAX; judgement->cut_count++) {
         struct cut cut = largest_cut(deaf, views->count);
 

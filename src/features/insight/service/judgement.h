@@ -33,6 +33,9 @@
 #define HANG_UP_ADVICE \
     "A member closes new connections at once when it has too many, or no descriptors left. Its log then has client_refused or accept_failed."
 
+/* The values of MemberView.connection. */
+enum { CONNECTION_OPEN = 1, CONNECTION_NONE };
+
 struct judgement_finding {
     const char *kind, *key, *severity, *text, *advice;
     /* since_at_ms is when the finding began, and age_ms how long ago that was. They come from the

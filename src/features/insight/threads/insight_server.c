@@ -32,7 +32,7 @@ static bool read_node(struct backend *backend, struct node_figures *ret_figures)
     for (uint32_t i = 0; i < node.member_count; i++)
         ret_figures->links[roster_seat(roster->members[i].id)] = (struct link_figures){
             node.traffic[i].bytes_received, histogram_count(&node.round_trips[i]),
-            node.round_trips[i].sum};
+            node.round_trips[i].sum, node.traffic[i].connected};
     return true;
 }
 
