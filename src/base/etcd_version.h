@@ -5,7 +5,8 @@
 #ifndef DECREE_BASE_ETCD_VERSION_H
 #define DECREE_BASE_ETCD_VERSION_H
 
-#define ETCD_VERSION "3.6.0"
+#define ETCD_MINOR_VERSION "3.7"
+#define ETCD_VERSION ETCD_MINOR_VERSION ".0"
 #define ETCD_VERSION_JSON                                                  \
     "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_VERSION \
     "\",\"storage\":\"" ETCD_VERSION "\"}"

@@ -238,7 +238,7 @@
     X(auth_token, TEXT, "simple", .etcd = "auth-token", .word = "KIND", SETTING_GUARDS, \
       .help = "simple, or jwt with options after commas: sign-method=ES256, pub-key=FILE, priv-key=FILE, ttl=10m, aud=NAME") \
     X(token_seconds, NUMBER, 300, .etcd = "auth-token-ttl", .word = "SECONDS", .most = UINT32_MAX, .zero_is_default = true, \
-      SETTING_GUARDS, .help = "Time that a simple token lives without use") \
+      SETTING_GUARDS, .help = "Time that a simple token lives without use, and a JWT without ttl=") \
     X(bcrypt_cost, NUMBER, 10, .etcd = "bcrypt-cost", .word = "N", .least = 4, .most = 31, .is_lenient = true, SETTING_GUARDS, \
       .help = "Cost of new password hashes, from 4 to 31; each step doubles the time") \
     X(audit_file, PATH, NULL, .own = "audit-log", .word = "FILE", .group = GROUP_SECURITY, \

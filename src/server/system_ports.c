@@ -121,13 +121,16 @@ static const char *tokens_options_of(const char *text, const char *kind)
     return text[size] == ',' ? text + size + 1 : "";
 }
 
-static int read_token_option(struct jwt_keys *keys, const char *text, const struct logger *logger,
-                             char *error_text)
+static int read_token_option(struct jwt_keys *keys, const struct settings *settings,
+                             const struct logger *logger, char *error_text)
 {
+    const char *text = settings->auth_token;
+
     if (tokens_options_of(text, "simple") != NULL)
         return 0;
     if (tokens_options_of(text, "jwt") != NULL)
-        return jwt_keys_init(keys, tokens_options_of(text, "jwt"), logger, error_text);
+        return jwt_keys_init(keys, tokens_options_of(text, "jwt"), settings->token_seconds, logger,
+                             error_text);
     return sentence_fail(
         error_text, DECREE_INVALID,
         "--auth-token: invalid auth options: give simple, or a list such as jwt,sign-method=ES256,priv-key=FILE");
@@ -175,7 +178,7 @@ int system_ports_check(const struct settings *settings, bool is_founding, char *
 {
     struct jwt_keys keys = {0};
     char hash[PASSWORD_HASH_BYTES + 1];
-    int error = read_token_option(&keys, settings->auth_token, NULL, error_text);
+    int error = read_token_option(&keys, settings, NULL, error_text);
 
     /* A short secret is refused only for a new cluster. An existing cluster that has such a
      * secret must still be able to start, and to take new members. */
@@ -199,7 +202,7 @@ int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_
 {
     const struct settings *settings = &options->settings;
     struct etcd_ports *ports = &options->ports;
-    int error = read_token_option(&system->jwt, settings->auth_token, options->logger, error_text);
+    int error = read_token_option(&system->jwt, settings, options->logger, error_text);
 
     *ports = (struct etcd_ports){.clock = ports->clock,
                                  .context = system,

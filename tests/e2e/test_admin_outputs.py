@@ -98,6 +98,7 @@ def with_additions(line, text):
     """Adds the words and fields that decree prints as etcdctl 3.7 does."""
     if line.startswith("endpoint status"):
         text = re.sub(r'"DBSize" : .*\n', r'"StorageVersion" : "3.6.0"\n\g<0>"DBSizeInUse" : 5\n"DBSizeQuota" : 99999\n', text)
+        text = re.sub(r'("RaftIndex" : .*\n)"RaftTerm" : .*\n', r"\1", text)
         text = re.sub(r'"Endpoint" : .*\n', r'\g<0>"DowngradeTargetVersion" : ""\n"DowngradeEnabled" : false\n', text)
     return text.replace(" added to ", " added as learner to ") if "--learner" in line else text
 

@@ -79,7 +79,7 @@ def test_etcd3gw(shared):
     assert not second.delete("user/2")
     assert second.delete_prefix("user/")
     assert first.get_prefix("user/") == []
-    assert first.status()["version"] == "3.6.0"
+    assert first.status()["version"] == "3.7.0"
     assert len(second.members()) == 3
     with pytest.raises(Etcd3Exception):
         first.get("x", revision=10_000)

@@ -177,7 +177,7 @@ def test_a_member_that_cannot_be_dialled_is_named_with_the_direction(make_cluste
     cluster = make_cluster(3, ["--transport", transport]).started()
     n1, _, n3 = cluster.nodes
     n3.terminate()
-    n3.start(cluster.text, [*cluster.arguments, "--listen-peer-urls", f"http://127.0.0.1:{free_ports(1)[0]}"])
+    n3.start(cluster.spec, [*cluster.arguments, "--listen-peer-urls", f"http://127.0.0.1:{free_ports(1)[0]}"])
     wait_until(lambda: warnings(n1, "--no-probe").get("link_cut") ==
                "The links from n1 and n2 to n3 are cut, although all run. The other direction works.", 60, "the direction")
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """test_machines.py -- a member on ordinary machines and in containers. It runs with ports and mounts of its own."""
+import base64
 import contextlib
 import json
 import os
@@ -7,6 +8,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 
 import pytest
 
@@ -140,6 +142,17 @@ def test_a_member_serves_under_a_filter_of_the_calls_that_change_resources():
         decree("auth", "enable")
         decree("--user=root:secret", "put", "city", "Paris")
         decree("--user=root:secret", "snapshot", "save", "saved")
+
+
+@pytest.mark.parametrize("option, seconds", [("", 7000), (",ttl=1m", 60)])
+def test_the_life_of_a_jwt(tmp_path, option, seconds):
+    (tmp_path / "secret").write_bytes(os.urandom(64))
+    with serving("--bcrypt-cost=4", "--auth-token-ttl=7000", "--auth-token=jwt,sign-method=HS256,priv-key=secret" + option):
+        decree("user", "add", "root:secret")
+        decree("auth", "enable")
+        before, token = time.time(), decree("auth", "token", "--user=root:secret")
+        claims = json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))
+        assert before - 1 <= claims["exp"] - seconds <= time.time() + 1
 
 
 def test_missing_parents_and_a_new_volume():

@@ -26,7 +26,7 @@ func TestMaintenanceStatus(t *testing.T) {
 		one, err := client.Status(ctx, m.endpoint)
 		must(t, err)
 		same(t, "leader", one.Leader, led.Header.MemberId)
-		same(t, "version", strings.HasPrefix(one.Version, "3.6."), true)
+		same(t, "version", strings.HasPrefix(one.Version, "3.7."), true)
 		same(t, "revision", one.Header.Revision, revision)
 		if one.DbSize <= 0 || one.RaftTerm == 0 || one.RaftIndex == 0 || one.RaftAppliedIndex == 0 || one.IsLearner {
 			t.Errorf("status of %s: %+v", m.name, one)

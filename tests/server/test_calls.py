@@ -151,7 +151,7 @@ def test_a_stream_without_an_end_has_answers(client):
 def test_status_and_members(client):
     client.put(b"k", b"v")
     status = client.status()
-    assert re.fullmatch(r"3\.6\.\d+", status.version)
+    assert re.fullmatch(r"3\.7\.\d+", status.version)
     assert status.leader == status.header.member_id and status.header.revision == 2
     assert (status.raftTerm, status.dbSize) == (7, 65536)
     assert status.raftIndex == status.raftAppliedIndex

@@ -130,7 +130,7 @@ def test_txn(web):
 
 def test_status_and_members(web):
     answer = web.good("/v3/maintenance/status")
-    assert answer["version"] == "3.6.0"
+    assert answer["version"] == "3.7.0"
     assert answer["raftTerm"] == "7"
     members = web.good("/v3/cluster/member/list")["members"]
     assert members[0]["clientURLs"] == ["http://127.0.0.1:2379"]
@@ -338,7 +338,7 @@ def test_watchers_at_the_end(start):
 def test_version(web):
     status, answer = web.get("/version")
     assert (status, web.headers["Content-Type"]) == (200, "application/json")
-    assert json.loads(answer) == {"etcdserver": "3.6.0", "etcdcluster": "3.6.0", "storage": "3.6.0"}
+    assert json.loads(answer) == {"etcdserver": "3.7.0", "etcdcluster": "3.7.0", "storage": "3.7.0"}
 
 
 def test_health(web):

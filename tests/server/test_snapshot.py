@@ -46,7 +46,7 @@ class Snapshot:
                 assert next(self.call, None) is None
                 return bytes(data)
             assert len(response.blob) == (BLOB if response.remaining_bytes > 0 else len(response.blob))
-            assert response.version == "3.6.0"
+            assert response.version == "3.7.0"
             assert left is None or response.remaining_bytes == left - len(response.blob)
             left = response.remaining_bytes
             data += response.blob

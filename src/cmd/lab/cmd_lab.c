@@ -291,7 +291,7 @@ static int lab_export(const struct page *page, const char *path)
 /* ---- the server ---- */
 
 #define LAB_POLICY PAGE_POLICY "script-src 'self' 'wasm-unsafe-eval'; connect-src 'self'"
-#define LAB_URL_BYTES (LAB_FRAGMENT_BYTES + 2 * INET6_ADDRSTRLEN)
+#define LAB_URL_BYTES (LAB_FRAGMENT_BYTES + CLUSTER_ADDRESS_BYTES + 1)
 
 struct lab_server {
     uv_loop_t loop;

@@ -153,9 +153,8 @@ static void status_print_etcdctl_fields(const char *endpoint, const ProtobufCMes
            response->dbsize, response->dbsizeinuse, response->dbsizequota);
     printf("\"Leader\" : %" PRIu64 "\n\"IsLearner\" : %s\n", response->leader,
            response->islearner ? "true" : "false");
-    printf("\"RaftIndex\" : %" PRIu64 "\n\"RaftTerm\" : %" PRIu64
-           "\n\"RaftAppliedIndex\" : %" PRIu64 "\n",
-           response->raftindex, response->raftterm, response->raftappliedindex);
+    printf("\"RaftIndex\" : %" PRIu64 "\n\"RaftAppliedIndex\" : %" PRIu64 "\n", response->raftindex,
+           response->raftappliedindex);
     printf("\"Errors\" : [%s]\n\"Endpoint\" : \"%s\"\n", errors, endpoint);
     status_print_text_field("DowngradeTargetVersion",
                             downgrade != NULL ? downgrade->targetversion : "");

@@ -20,8 +20,6 @@
 #include "rpc.pb-c.h"
 #include "services.h"
 
-/* Status reports this as the version of the stored data. */
-#define STORAGE_VERSION "3.6.0"
 #define ALARM_TEXT_BYTES 64u
 #define STATUS_ALARMS_MAX 16u /* The response of Status names at most this many alarms. */
 #define ALARMS_MAX 1024u      /* Clients can raise at most this many alarms. */
@@ -50,7 +48,7 @@ static size_t alarm_texts(struct backend *backend, char texts[STATUS_ALARMS_MAX]
 static void fill_status(Etcdserverpb__StatusResponse *response, const struct backend_status *now)
 {
     response->version = (char *)(uintptr_t)ETCD_VERSION;
-    response->storageversion = (char *)(uintptr_t)STORAGE_VERSION;
+    response->storageversion = (char *)(uintptr_t)ETCD_VERSION;
     response->dbsize = (int64_t)now->storage_bytes;
     response->dbsizeinuse = (int64_t)now->storage_in_use_bytes;
     response->dbsizequota = now->storage_quota_bytes;

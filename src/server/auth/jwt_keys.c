@@ -17,7 +17,6 @@
 
 #define FLAG "--auth-token"
 #define INVALID_OPTIONS FLAG ": invalid auth options: "
-#define LIFE_SECONDS_DEFAULT 300u
 #define LIFE_SECONDS_MAX UINT64_C(4000000000)
 #define RSA_BITS_MIN 2048
 #define DER_SEQUENCE 0x30
@@ -244,8 +243,8 @@ static int jwt_keys_take_options(struct jwt_keys *keys, const struct jwt_options
             INVALID_OPTIONS
             "sign-method must be EdDSA, or one of ES, RS, PS and HS with 256, 384 or 512, such as sign-method=ES256%s",
             options->hint);
-    keys->life_seconds = options->life != NULL ? jwt_life_seconds(options->life)
-                                               : LIFE_SECONDS_DEFAULT;
+    if (options->life != NULL)
+        keys->life_seconds = jwt_life_seconds(options->life);
     if (keys->life_seconds == 0)
         return sentence_fail(error_text, DECREE_INVALID,
                              INVALID_OPTIONS "ttl must be a second or more, such as ttl=10m");
@@ -260,14 +259,14 @@ static int jwt_keys_take_options(struct jwt_keys *keys, const struct jwt_options
     return error;
 }
 
-int jwt_keys_init(struct jwt_keys *keys, const char *options, const struct logger *logger,
-                  char *error_text)
+int jwt_keys_init(struct jwt_keys *keys, const char *options, uint32_t life_seconds,
+                  const struct logger *logger, char *error_text)
 {
     struct jwt_options given = {.hint = ""};
     char *copy = strdup(options);
     int error;
 
-    *keys = (struct jwt_keys){.logger = logger};
+    *keys = (struct jwt_keys){.life_seconds = life_seconds, .logger = logger};
     if (copy == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
     error = jwt_options_split(&given, copy, logger, error_text);

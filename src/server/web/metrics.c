@@ -422,7 +422,7 @@ static void put_version_metrics(struct byte_buffer *out, uint64_t member_id)
     metrics_number(out, "etcd_server_version", "server_version=\"" ETCD_VERSION "\"", 1);
     metrics_family(out, "etcd_cluster_version", "gauge",
                    "Version of the etcd API that the cluster has: the label cluster_version.");
-    metrics_number(out, "etcd_cluster_version", "cluster_version=\"3.6\"", 1);
+    metrics_number(out, "etcd_cluster_version", "cluster_version=\"" ETCD_MINOR_VERSION "\"", 1);
     metrics_family(out, "etcd_server_id", "gauge",
                    "Id of this member in hexadecimal: the label server_id.");
     (void)snprintf(label, sizeof(label), "server_id=\"%" PRIx64 "\"", member_id);

@@ -210,9 +210,10 @@ static void a_cut_link_is_one_finding_with_its_direction(void **)
     assert_string_equal(
         judgement.text,
         "3 of 3 voters run, but not all reach each other: the loss of n1 stops the cluster.");
-    expect_only("link_cut",
-                "The link between n2 and n3 is cut: neither hears the other, although both run.",
-                "n2,n3");
+    expect_only(
+        "link_cut",
+        "The link between n2 and n3 is cut: neither can connect to the other, although both run.",
+        "n2,n3");
     assert_int_equal(judgement.list[0].age_ms, 3001);
     begin(3, "23");
     judge(7);
@@ -222,7 +223,7 @@ static void a_cut_link_is_one_finding_with_its_direction(void **)
     begin(3, "13 31 23 32");
     judge(7);
     assert_int_equal(judgement.margin.running, 2);
-    expect_only("link_cut", "n3 does not hear n1 and n2, nor they it, although all run.",
+    expect_only("link_cut", "n3 cannot connect to n1 and n2, nor they to it, although all run.",
                 "n1,n2,n3");
 }
 
@@ -239,6 +240,10 @@ static void a_member_that_dials_but_cannot_be_dialled_is_cut_in_one_direction(vo
         "The links from n1 and n2 to n3 are cut, although all run. The other direction works.",
         "n3");
     assert_string_equal(judgement_state(&judgement, 2), "cut_off");
+    world.told[0].views[2].connection = world.told[1].views[2].connection = CONNECTION_OPEN;
+    judge(7);
+    expect_only("link_cut", "n3 does not hear n1 and n2, nor they it, although all run.",
+                "n1,n2,n3");
 }
 
 static void a_member_is_down_only_if_nobody_hears_it(void **)

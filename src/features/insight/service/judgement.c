@@ -771,16 +771,19 @@ static void cut_describe(const struct views *views, struct cut cut, char *text, 
 {
     struct shown senders = views_names(views, cut.senders, " and ");
     struct shown receivers = views_names(views, cut.receivers, " and ");
-    bool is_one = cut_size(cut) == 1;
+    bool is_one = cut_size(cut) == 1, has_connection = false;
 
+    for (uint32_t i = 0; i < views->count; i++)
+        has_connection |= (cut.senders & BIT(i)) != 0 && (views->dialled[i] & cut.receivers) != 0;
     if (cut.is_mutual && is_one)
         (void)snprintf(
             text, size,
-            "The link between %s and %s is cut: neither hears the other, although both run.",
-            senders.text, receivers.text);
+            "The link between %s and %s is cut: neither %s the other, although both run.",
+            senders.text, receivers.text, has_connection ? "hears" : "can connect to");
     else if (cut.is_mutual)
-        (void)snprintf(text, size, "%s does not hear %s, nor they it, although all run.",
-                       senders.text, receivers.text);
+        (void)snprintf(text, size, "%s %s %s, nor they %sit, although all run.", senders.text,
+                       has_connection ? "does not hear" : "cannot connect to", receivers.text,
+                       has_connection ? "" : "to ");
     else
         (void)snprintf(text, size, "The %s from %s to %s %s cut, although %s run. %s",
                        is_one ? "link" : "links", senders.text, receivers.text,
