@@ -135,6 +135,8 @@ struct etcd_ports {
     void (*add_job)(void *context, enum auth_job_kind kind, struct auth_job *job);
     void (*audit)(void *context, const struct audit_entry *entry);
     const struct etcd_crypto *crypto;
+    /* If the system's policy leaves `crypto` without SHA-256, this tells clients so. Otherwise it is NULL. */
+    const char *crypto_fault;
     struct etcd_jwt jwt;
 };
 

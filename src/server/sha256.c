@@ -4,7 +4,10 @@
 
 #include <assert.h>
 
+#include <decree/error.h>
 #include <openssl/evp.h>
+
+#include "tls_system.h"
 
 static EVP_MD_CTX *context_of(struct sha256 *sha256)
 {
@@ -20,6 +23,12 @@ struct sha256 *sha256_new(void)
         context = NULL;
     }
     return (struct sha256 *)(void *)context;
+}
+
+int sha256_explain(char *sentence)
+{
+    return tls_system_check(sentence) != 0 ? DECREE_NOMEM
+                                           : sentence_explain(sentence, DECREE_NOMEM);
 }
 
 void sha256_free(struct sha256 *sha256)

@@ -6,8 +6,10 @@
 
 #include "etcd_ports.h"
 
-/* Returns NULL when out of memory. */
+/* Returns NULL when out of memory, or if OpenSSL's configuration allows no SHA-256. */
 struct sha256 *sha256_new(void);
+/* Says which of the two holds, in `sentence`. Returns NOMEM for both, so that no caller takes a file for damaged. */
+[[nodiscard]] int sha256_explain(char *sentence);
 void sha256_free(struct sha256 *sha256); /* NULL is fine */
 
 void sha256_add(struct sha256 *sha256, const void *data, size_t size);

@@ -98,7 +98,7 @@ static int open_file(struct snapshot_file *file)
     file->sha256 = sha256_new();
     file->portion = malloc(PORTION_BYTES);
     if (file->sha256 == NULL || file->portion == NULL)
-        return sentence_fail(file->sentence, DECREE_NOMEM, "%s", decree_error_text(DECREE_NOMEM));
+        return sha256_explain(file->sentence);
     return 0;
 }
 

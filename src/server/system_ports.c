@@ -14,6 +14,7 @@
 #include "sentence.h"
 #include "sha256.h"
 #include "text_decoder.h"
+#include "tls_system.h"
 #include "utf8.h"
 
 #define SALT_DIGITS 22u
@@ -202,6 +203,7 @@ int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_
 {
     const struct settings *settings = &options->settings;
     struct etcd_ports *ports = &options->ports;
+    char sentence[SENTENCE_BYTES];
     int error = read_token_option(&system->jwt, settings, options->logger, error_text);
 
     *ports = (struct etcd_ports){.clock = ports->clock,
@@ -211,6 +213,11 @@ int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_
                                  .add_job = system_add_job,
                                  .audit = system_audit,
                                  .crypto = &system_crypto};
+    if (tls_system_check(sentence) != 0) {
+        (void)snprintf(system->crypto_fault, sizeof(system->crypto_fault),
+                       "decree: at this member, %.800s", sentence);
+        ports->crypto_fault = system->crypto_fault;
+    }
     if (system->jwt.method != NULL)
         ports->jwt = (struct etcd_jwt){
             &system->jwt,   system->jwt.can_sign, system->jwt.life_seconds,

@@ -8,6 +8,7 @@
 #include "auth_workers.h"
 #include "etcd.h"
 #include "jwt_keys.h"
+#include "sentence.h"
 
 struct system_ports {
     /* Hashing and signing have separate threads, so that wrong passwords delay no signature. */
@@ -16,6 +17,7 @@ struct system_ports {
     struct audit_log audit;
     struct jwt_keys jwt; /* all zero for simple tokens */
     char root_hash[PASSWORD_HASH_BYTES + 1];
+    char crypto_fault[SENTENCE_BYTES];
 };
 
 extern const struct etcd_crypto system_crypto;

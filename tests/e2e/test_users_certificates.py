@@ -232,10 +232,25 @@ def test_fips_without_its_provider(etcd, etcdctl, ca, tmp_path):
     etcd(1, **fips).serves().says("openssl_unusable")
     for said in [etcd(2, *serving(pair.cert, pair.key), **fips).refusal(), etcdctl("get", "a", at=HTTPS, **fips).stderr,
                  etcd(2, f"--auth-token=jwt,sign-method=ES256,priv-key={pair.key}", **fips).refusal(),
-                 etcdctl("snapshot", "save", "file", **fips).stderr,
+                 etcdctl("snapshot", "save", "file", **fips).stderr, etcdctl("snapshot", "save", "file").stderr,
                  subprocess.run([DECREE, "cert", "init", "n1=a:1"], cwd=tmp_path, env=fips, capture_output=True,
                                 text=True).stderr]:
         assert "openssl.cnf demands fips=yes, but no FIPS provider is loaded" in said
+
+
+def test_fips_without_its_provider_is_named_to_clients_and_for_files(etcd, etcdctl, tmp_path):
+    fips = policy(tmp_path, "MinProtocol=TLSv1.2", algorithms="default_properties=fips=yes")
+    member = etcd(1).serves()
+    for line in "snapshot save file", "user add root:secret", "auth enable":
+        assert etcdctl(*line.split()).returncode == 0
+    member.stop()
+    etcd(1, **fips).serves()
+    said = [etcdctl("get", "a", "--user=root:secret").stderr]
+    (tmp_path / "etcdutl").symlink_to(DECREE)
+    for words in ["snapshot", "status", "file"], ["snapshot", "restore", "file", "--data-dir=restored"], ["hashkv", "file"]:
+        said.append(subprocess.run(["./etcdutl", *words], cwd=tmp_path, env=fips, capture_output=True, text=True).stderr)
+    for text in said:
+        assert "openssl.cnf demands fips=yes, but no FIPS provider is loaded" in text
 
 
 def test_a_short_secret_founds_no_cluster(etcd, tmp_path):

@@ -275,7 +275,7 @@ int base_file_open(struct base_file **ret_file, const char *folder,
     file->sha256 = sha256_new();
     file->has_thread = file->sha256 != NULL &&
                        thread_start(&file->thread, "base_sum", sum_portions, file) == 0;
-    return file->has_thread ? 0 : sentence_explain(sentence, DECREE_NOMEM);
+    return file->has_thread ? 0 : sha256_explain(sentence);
 }
 
 const struct kv_options *base_file_options(const struct base_file *file)

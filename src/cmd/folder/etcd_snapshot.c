@@ -135,6 +135,8 @@ static int sum_await(struct sum_check *check, const struct etcd_snapshot *snapsh
         uv_sleep(POLL_MS);
         progress_add(&progress, check->done - progress.done);
     }
+    if (check->failure == ENOMEM)
+        return sha256_explain(file->sentence);
     if (check->failure != 0)
         return sentence_fail(file->sentence, DECREE_IO, "cannot read '%.500s': %s", file->path,
                              strerror(check->failure));

@@ -486,6 +486,9 @@ static enum deferred_state auth_login_begin(struct auth_task *task)
                        login_decoy_cost(task));
     task->job = (struct auth_job){
         .lane = auth_task_host(task), .is_wanted = login_needs_hashing, .done = login_on_hashed};
+    if (task->auth->ports->crypto_fault != NULL)
+        return auth_task_fail_as(task, AUDIT_REFUSED, GRPC_FAILED_PRECONDITION,
+                                 task->auth->ports->crypto_fault);
     if (login_cache_print(&task->auth->login_cache, task->auth->ports, request->user,
                           task->job.lane, &task->password, &task->login.print) != 0)
         return auth_task_fail(task, ETCD_NO_MEMORY);

@@ -409,7 +409,9 @@ static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *p
     }
     lessor_checkpoint_stale(call_services(snapshot_call_of(stream))->lessor);
     stream->sum = snapshot_sum_new(pump->ports, stream_wake, stream);
-    if (stream->sum == NULL)
+    if (stream->sum == NULL && pump->ports->crypto_fault != NULL)
+        stream_end(stream, GRPC_FAILED_PRECONDITION, pump->ports->crypto_fault);
+    else if (stream->sum == NULL)
         stream_fail(stream, DECREE_NOMEM);
     else
         tasks_add(pump->tasks, &pump->work);
