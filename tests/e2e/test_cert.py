@@ -3,6 +3,7 @@
 
 The printed commands have fixed ports, so these tests run in sandbox.py.
 """
+import json
 import os
 import re
 import shutil
@@ -186,3 +187,46 @@ def test_a_running_member_follows_revocation_and_rotation(start):
     wait_for_answer("certs/root", "OK")
     cert("client", "alice")
     wait_for_answer("certs/alice", "OK")
+
+
+def test_diagnose_names_who_still_uses_an_old_ca(start):
+    def told():
+        done = decree("diagnose", "--json", "--certs", "certs/root", "--endpoints", "127.0.0.1:2379,127.0.0.2:2379")
+        texts = [each["text"] for each in json.loads(done.stdout)["findings"] if each["kind"] == "old_ca"]
+        return {re.sub(r' CA "[^"]*"| differs .*| \S+ \S+ ago', "", text) for text in texts}
+
+    def wait_for(*texts):
+        wait_until(lambda: (now := told(), print(now))[0] == set(texts), 60, str(texts))
+
+    def of_member(name):
+        return [f"The certificate that {name} uses for its {side} is from the old." for side in ("clients", "peers")]
+
+    def of_client(name, state):
+        return f'The client "{name}" at 127.0.0.1 {state} with a certificate of the old.'
+
+    printed = cert("init", "n1=127.0.0.1", "n2=127.0.0.2")
+    shutil.copytree("certs/n2", "far")
+    start(printed.replace("certs/n2", "far"))
+    for name in "watcher", "job":
+        cert("client", name)
+    shutil.copytree("certs/job", "old-job")
+    assert decree("put", "a", "b", "--certs", "certs/root").returncode == 0
+    with subprocess.Popen([DECREE, "watch", "a", "--rev=1", "--certs", "certs/watcher"], stdout=subprocess.PIPE) as watcher:
+        try:
+            assert watcher.stdout.readline() == b"PUT\n"
+            wait_for()
+            cert("rotate", "trust")
+            connected = of_client("watcher", "is connected")
+            wait_for("The newest CA in --trusted-ca-file", "The newest CA in --peer-trusted-ca-file", *of_member("n1"), connected,
+                     of_client("root", "is connected"))
+            shutil.copytree("certs/n2", "far", dirs_exist_ok=True)
+            wait_for(*of_member("n1"), *of_member("n2"), connected, of_client("root", "is connected"))
+            shutil.copy("certs/job/ca.pem", "old-job")
+            cert("rotate", "reissue")
+            assert decree("get", "a", "--certs", "old-job").returncode == 0
+            wait_for(*of_member("n2"), connected, of_client("job", "connected"))
+        finally:
+            watcher.kill()
+    shutil.copytree("certs/n2", "far", dirs_exist_ok=True)
+    assert decree("get", "a", "--certs", "certs/job").returncode == 0
+    wait_for()

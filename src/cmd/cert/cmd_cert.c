@@ -674,12 +674,13 @@ static int revoke_run(struct cert_store *store, struct cert_arguments *arguments
 struct cert_stage {
     const char *word;
     int (*run)(struct cert_store *store);
-    const char *outcome, *next;
+    const char *outcome, *next, *condition;
 };
 
 static const char rotate_doc[] =
     "Replaces both CAs and all certificates while the cluster runs. After each stage, copy every folder to its machine, "
-    "and wait until each member logs tls_reloaded. Restart clients that read their files only once. Certificates keep "
+    "and restart clients that read their files only once. `decree diagnose` names the members that lack the new CAs, "
+    "and the members and clients that still have a certificate of the old ones. Certificates keep "
     "their names, hosts and dates. Repeat a stage that was interrupted.\v"
     "The stages, in their order:\n"
     "  decree cert rotate trust      # make new CAs; trust the old and the new\n"
@@ -810,10 +811,10 @@ static int rotate_drop(struct cert_store *store)
 
 static const struct cert_stage stages[] = {
     {"trust", rotate_trust, "Stage 1 of 3: all folders trust the old and the new CAs.",
-     "cert rotate reissue"},
+     "cert rotate reissue", "no member that lacks the newest CA"},
     {"reissue", rotate_reissue, "Stage 2 of 3: all folders have certificates of the new CAs.",
-     "cert rotate drop"},
-    {"drop", rotate_drop, "Stage 3 of 3: all folders trust only the new CAs.", NULL},
+     "cert rotate drop", "no member or client with a certificate of an old CA"},
+    {"drop", rotate_drop, "Stage 3 of 3: all folders trust only the new CAs.", NULL, NULL},
 };
 
 static error_t rotate_parse_option(int key, char *argument, struct argp_state *state)
@@ -842,7 +843,7 @@ static int rotate_run(struct cert_store *store, struct cert_arguments *arguments
     printf("%s\nCopy every member's and client's folder in %s/ to its machine.\n", stage->outcome,
            store->folder);
     if (stage->next != NULL) {
-        puts("\nWhen each member has logged tls_reloaded, continue:");
+        printf("\nWhen `decree diagnose` names %s, continue:\n", stage->condition);
         cert_print_next(store, stage->next);
     }
     return 0;

@@ -203,6 +203,7 @@ static void handshake_finish(struct channel_tls *tls)
         status->handshakes++;
         status->resumed += SSL_session_reused(tls->session) == 1;
     }
+    channel_rotation_on_handshake(tls);
     handshake_open(tls);
 }
 
@@ -441,6 +442,7 @@ static void channel_group_dispatch(struct channel_group *group)
 
 static void group_on_reloaded(struct channel_group *group)
 {
+    channel_rotation_on_reload(group);
     for (struct list_link *link = group->open.next; link != &group->open;) {
         struct channel_tls *tls = group_channel(link);
 

@@ -3,6 +3,7 @@
  *
  *     channel.c            opening, reading, writing, failing, closing
  *     channel_handshake.c  the handshakes, with their order and their bounds
+ *     channel_rotation.c   who still has a certificate of an old CA
  *
  *     NEW --a whole record--> QUEUED --> WORKING --> OPEN        any --> ENDED
  *      |                        ^           |         ^
@@ -14,6 +15,7 @@
 #ifndef DECREE_TLS_CHANNEL_INSIDE_H
 #define DECREE_TLS_CHANNEL_INSIDE_H
 
+#include "ca_rotation.h"
 #include "channel_tcp.h"
 #include "channel_wire.h"
 #include "linked_list.h"
@@ -63,6 +65,7 @@ struct channel_tls {
     bool is_server, allows_plain, offers_http2;
     bool is_confirmed; /* the other side is known to have accepted the handshake */
     bool has_opened, handshake_failed;
+    bool has_old_ca; /* The connection was accepted, and the other side's CA is old by now. */
     uint64_t began_ms, session_ms;
     struct list_link session_link;
     /* reports the end of the handshake; NULL once it was called */
@@ -131,6 +134,7 @@ struct channel_group {
     bool takes_newest;
     struct channel_job jobs[CHANNEL_JOBS];
     struct refusal_log refusals;
+    struct old_ca_user old_ca_users[OLD_CA_USERS_MAX];
     struct byte_buffer encrypted;
     uint8_t gathered[CHANNEL_RECORD_BYTES];
     uint8_t received[CHANNEL_READ_BYTES];
@@ -158,5 +162,9 @@ void channel_handshake_refuse(struct channel_tls *tls, int error, const char *re
 struct channel_group *channel_group_of(struct tls_context *context);
 void channel_group_move(struct channel_tls *tls, enum channel_phase phase);
 void channel_group_log(const struct channel_tls *tls, const char *event, const char *reason);
+
+/* These functions are in channel_rotation.c. */
+void channel_rotation_on_handshake(struct channel_tls *tls);
+void channel_rotation_on_reload(struct channel_group *group);
 
 #endif

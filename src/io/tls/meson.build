@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # Connections with or without TLS, and their certificates.
-tls_channel_sources = ['channel.c', 'channel_handshake.c', 'channel_wire.c']
+tls_channel_sources = ['channel.c', 'channel_handshake.c', 'channel_rotation.c', 'channel_wire.c']
 
 tls_context_sources = ['tls_certificate.c', 'tls_chain.c', 'tls_check.c', 'tls_context.c', 'tls_expiry.c', 'tls_explain.c',
   'tls_file.c', 'tls_fitness.c', 'tls_folder.c', 'tls_form.c', 'tls_issue.c', 'tls_items.c', 'tls_names.c', 'tls_rules.c', 'tls_save.c',

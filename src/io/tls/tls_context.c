@@ -241,6 +241,16 @@ struct tls_shared *tls_context_shared(struct tls_context *context)
     return &context->shared;
 }
 
+const struct channel_group *tls_context_group(const struct tls_context *context)
+{
+    return context->shared.group;
+}
+
+const struct tls_set *tls_context_set(const struct tls_context *context)
+{
+    return context->set;
+}
+
 SSL *tls_session_accept(struct tls_context *context, bool offers_http2)
 {
     return tls_session_new_accepting(context->set, offers_http2);

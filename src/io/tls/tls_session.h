@@ -42,4 +42,10 @@ struct tls_shared {
 
 struct tls_shared *tls_context_shared(struct tls_context *context);
 
+/* Returns the context's channels, or NULL before the first. */
+const struct channel_group *tls_context_group(const struct tls_context *context);
+
+/* Returns the present set, which is borrowed until the files are read again. */
+const struct tls_set *tls_context_set(const struct tls_context *context);
+
 #endif

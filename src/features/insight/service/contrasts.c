@@ -153,6 +153,11 @@ static void contrast_clocks(struct contrasts *contrasts, const Decree__V1__Diagn
 
 /* ---- settings ---- */
 
+bool setting_names_ca(const char *flag)
+{
+    return strstr(flag, "trusted-ca-file") != NULL;
+}
+
 /* Returns the member's value of a flag, or NULL if it has not told one. */
 static const char *told_value(const Decree__V1__Diagnosis *diagnosis, const char *flag)
 {
@@ -165,6 +170,12 @@ static const char *told_value(const Decree__V1__Diagnosis *diagnosis, const char
 static void contrast_setting(struct contrasts *contrasts, const Decree__V1__Diagnosis *const *all,
                              size_t count, const Decree__V1__MemberSetting *setting)
 {
+    static const struct contrast OF_SETTINGS = {
+        .kind = "settings_differ",
+        .advice = "Give all members the same value, and restart them one by one."};
+    static const struct contrast OF_CAS = {
+        .kind = "old_ca",
+        .advice = "Before a certificate of a new CA is used, each member must trust that CA."};
     struct contrast *contrast;
     bool differs = false;
 
@@ -175,17 +186,18 @@ static void contrast_setting(struct contrasts *contrasts, const Decree__V1__Diag
     }
     if (!differs || contrasts->count == CONTRASTS_MAX)
         return;
-    contrast = contrast_begin(
-        contrasts, &(struct contrast){
-                       .kind = "settings_differ",
-                       .advice = "Give all members the same value, and restart them one by one."});
-    contrast_say(contrast, "The setting --%s differs between the members", setting->flag);
+    contrast = contrast_begin(contrasts, setting_names_ca(setting->flag) ? &OF_CAS : &OF_SETTINGS);
+    if (setting_names_ca(setting->flag))
+        contrast->severity = "notice";
+    contrast_say(contrast, "The %s --%s differs between the members",
+                 setting_names_ca(setting->flag) ? "newest CA in" : "setting", setting->flag);
     for (size_t i = 0, said = 0; i < count; i++) {
         const char *value = told_value(all[i], setting->flag);
 
         if (value != NULL)
             contrast_say(contrast, "%s %s has %s", said++ == 0 ? ":" : ",",
-                         diagnosis_own_name(all[i]), value);
+                         diagnosis_own_name(all[i]),
+                         value[0] == '\0' && setting_names_ca(setting->flag) ? "none" : value);
     }
     contrast_say(contrast, ".");
 }

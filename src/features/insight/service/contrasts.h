@@ -35,4 +35,7 @@ const Decree__V1__MemberView *diagnosis_view(const Decree__V1__Diagnosis *diagno
 /* Returns the name of the member that has given the diagnosis. */
 const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis);
 
+/* Returns true if the value that a member tells for this flag is the name of the newest CA in that file. */
+bool setting_names_ca(const char *flag);
+
 #endif

@@ -97,6 +97,55 @@ static void find_in_tls(struct findings *findings, const struct tls_figures *tls
                      findings->self.text, side == CERTIFICATE_FOR_CLIENTS ? "clients" : "peers");
 }
 
+/* ---- old CAs ---- */
+
+#define OLD_CA_ADVICE "Before that CA is dropped, give it a certificate of the new one"
+
+static void find_own_old_ca(struct findings *findings, const struct ca_rotation *rotation,
+                            enum certificate_side side)
+{
+    if (rotation->own_old_ca[0] != '\0' && findings->audience != AUDIENCE_STRANGER)
+        findings_add(findings,
+                     &(struct finding){"old_ca", OLD_CA_ADVICE ".", SEVERITY_NOTICE,
+                                       findings->insight->services->backend->member_id,
+                                       .other = side},
+                     "The certificate that %s uses for its %s is from the old CA \"%s\".",
+                     findings->self.text, side == CERTIFICATE_FOR_CLIENTS ? "clients" : "peers",
+                     shown_text(rotation->own_old_ca).text);
+}
+
+/* Only root learns who the clients are. Others learn that there are some. */
+static void find_old_ca_users(struct findings *findings, const struct ca_rotation *rotation)
+{
+    int64_t now = (int64_t)(etcd_wall_ms(findings->insight->services->ports) / 1000);
+
+    for (size_t i = 0; i < OLD_CA_USERS_MAX && findings->audience != AUDIENCE_STRANGER; i++) {
+        const struct old_ca_user *user = &rotation->users[i];
+        struct finding head = {"old_ca", OLD_CA_ADVICE ", and let it connect again.",
+                               SEVERITY_NOTICE, .other = CERTIFICATE_SIDES};
+        char when[SHOWN_BYTES + 32] = "is connected";
+
+        if (user->seen == 0)
+            continue;
+        if (findings->audience != AUDIENCE_ROOT) {
+            findings_add(findings, &head,
+                         "A client has a certificate of the old CA \"%s\". Root sees its name.",
+                         shown_text(user->ca).text);
+            return;
+        }
+        if (!user->is_connected)
+            (void)snprintf(
+                when, sizeof(when), "connected %s ago",
+                shown_time((uint64_t)(now > user->seen ? now - user->seen : 1) * 1000000).text);
+        head.subject = checksum(user->common_name, strlen(user->common_name),
+                                checksum(user->host, strlen(user->host), 0));
+        findings_add(findings, &head,
+                     "The client \"%s\" at %s %s with a certificate of the old CA \"%s\".",
+                     shown_text(user->common_name).text, shown_text(user->host).text, when,
+                     shown_text(user->ca).text);
+    }
+}
+
 /* ---- free space ---- */
 
 static void find_little_space(struct findings *findings, const struct machine_figures *machine,
@@ -165,13 +214,14 @@ void findings_of_upkeep(struct findings *findings, const struct backend_status *
 {
     const struct insight *insight = findings->insight;
     struct backend *backend = insight->services->backend;
-    struct machine_figures machine = {0};
+    const struct machine_figures machine = insight_read_machine(insight);
 
-    if (insight->port.read_machine != NULL)
-        insight->port.read_machine(insight->port.machine, &machine);
     find_endings(findings, &machine);
     find_in_tls(findings, &machine.tls[CERTIFICATE_FOR_CLIENTS], CERTIFICATE_FOR_CLIENTS);
     find_in_tls(findings, &machine.tls[CERTIFICATE_FOR_PEERS], CERTIFICATE_FOR_PEERS);
+    for (enum certificate_side side = CERTIFICATE_FOR_CLIENTS; side < CERTIFICATE_SIDES; side++)
+        find_own_old_ca(findings, &machine.tls[side].rotation, side);
+    find_old_ca_users(findings, &machine.tls[CERTIFICATE_FOR_CLIENTS].rotation);
     find_little_space(findings, &machine, status);
     find_leases(findings, backend->ops->kv(backend));
 }

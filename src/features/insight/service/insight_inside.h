@@ -113,6 +113,15 @@ static inline void insight_unlock(const struct insight *insight)
         insight->port.unlock(insight->port.context);
 }
 
+static inline struct machine_figures insight_read_machine(const struct insight *insight)
+{
+    struct machine_figures machine = {};
+
+    if (insight->port.read_machine != nullptr)
+        insight->port.read_machine(insight->port.machine, &machine);
+    return machine;
+}
+
 /* Converts a time of the tasks' clock to milliseconds since 1970. 0 stays 0. */
 static inline uint64_t insight_wall_ms(const struct insight *insight, uint64_t ms)
 {

@@ -5,6 +5,7 @@
 #ifndef DECREE_INSIGHT_INSIGHT_PORT_H
 #define DECREE_INSIGHT_INSIGHT_PORT_H
 
+#include "ca_rotation.h"
 #include "roster.h"
 #include "service_feature.h"
 
@@ -58,6 +59,7 @@ struct machine_figures {
         } files[CERTIFICATE_FILES];
         /* The files have changed, but the member cannot use them and keeps the previous ones. */
         bool has_unusable_files;
+        struct ca_rotation rotation;
     } tls[CERTIFICATE_SIDES];
 };
 

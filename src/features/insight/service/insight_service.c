@@ -165,6 +165,7 @@ static void compared_fields_write(struct byte_buffer *out, struct insight *insig
                                   uint64_t identity, enum audience audience)
 {
     const struct settings *settings = insight->services->settings;
+    const struct machine_figures machine = insight_read_machine(insight);
     const struct {
         const char *flag, *text;
         int64_t number;
@@ -185,6 +186,8 @@ static void compared_fields_write(struct byte_buffer *out, struct insight *insig
         {"auth-token", .text = settings->auth_token},
         {"auth-token-ttl", .number = settings->token_seconds},
         {"bcrypt-cost", .number = settings->bcrypt_cost},
+        {"trusted-ca-file", .text = machine.tls[CERTIFICATE_FOR_CLIENTS].rotation.newest_ca},
+        {"peer-trusted-ca-file", .text = machine.tls[CERTIFICATE_FOR_PEERS].rotation.newest_ca},
     };
     enum { COUNT = sizeof(rows) / sizeof(rows[0]) };
     Decree__V1__Diagnosis part = DECREE__V1__DIAGNOSIS__INIT;
@@ -194,7 +197,9 @@ static void compared_fields_write(struct byte_buffer *out, struct insight *insig
     uint8_t *room;
 
     for (size_t i = 0; i < COUNT; i++) {
-        if (rows[i].text != NULL)
+        if (rows[i].text != NULL && setting_names_ca(rows[i].flag))
+            values[i] = shown_text(rows[i].text);
+        else if (rows[i].text != NULL)
             values[i] = shown_bytes(rows[i].text, strcspn(rows[i].text, ","));
         else
             (void)snprintf(values[i].text, SHOWN_BYTES, "%" PRId64, rows[i].number);

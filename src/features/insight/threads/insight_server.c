@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* insight_server.c -- gives the insight service what it needs from the server: the metrics of node,
  * disk and certificates, and the file "events". */
+#include "channel_rotation.h"
 #include "cpu_quota.h"
 #include "event_file.h"
 #include "host_metrics.h"
@@ -41,15 +42,17 @@ static struct certificate_figures read_ending(struct tls_ending ending)
     return (struct certificate_figures){ending.end, ending.due, ending.name, ending.path};
 }
 
-static struct tls_figures read_tls(const struct tls_context *context)
+static void read_tls(const struct tls_context *context, struct tls_figures *figures)
 {
-    struct tls_status status = {0};
+    struct tls_status status;
 
-    if (context != NULL)
-        tls_context_status(context, &status);
-    return (struct tls_figures){{read_ending(status.leaf), read_ending(status.chain),
-                                 read_ending(status.ca), read_ending(status.crl)},
-                                status.is_refusing};
+    if (context == NULL)
+        return;
+    tls_context_status(context, &status);
+    *figures = (struct tls_figures){.files = {read_ending(status.leaf), read_ending(status.chain),
+                                              read_ending(status.ca), read_ending(status.crl)},
+                                    .has_unusable_files = status.is_refusing};
+    channel_rotation_read(context, &figures->rotation);
 }
 
 static void read_machine(void *machine, struct machine_figures *figures)
@@ -58,8 +61,8 @@ static void read_machine(void *machine, struct machine_figures *figures)
 
     (void)space_meter_read(web->space, &figures->disk_bytes, &figures->disk_free_bytes);
     figures->lacks_inodes = space_meter_lacks_inodes(web->space);
-    figures->tls[CERTIFICATE_FOR_CLIENTS] = read_tls(web->client_tls);
-    figures->tls[CERTIFICATE_FOR_PEERS] = read_tls(web->peer_tls);
+    read_tls(web->client_tls, &figures->tls[CERTIFICATE_FOR_CLIENTS]);
+    read_tls(web->peer_tls, &figures->tls[CERTIFICATE_FOR_PEERS]);
 }
 
 /* ---- the server's hooks ---- */
