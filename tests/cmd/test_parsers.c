@@ -291,8 +291,7 @@ static uint64_t read_size(void)
     static struct serve_settings settings;
 
     flags = (struct serve_flags){.is_offline = true};
-    HOLDS(serve_flags_set(&flags, flag_find("memory-limit", strlen("memory-limit")), text,
-                          sentence) == 0);
+    HOLDS(serve_flags_set(&flags, FLAG(SETTING(memory_limit), FLAG_OWN), text, sentence) == 0);
     return serve_settings_read(&settings, &flags, sentence) == 0
                ? settings.options.memory_limit.bytes
                : 0;

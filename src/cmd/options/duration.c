@@ -16,8 +16,6 @@ bool duration_parse(const char *text, uint64_t *ret_ms)
     int64_t number;
 
     assert(text != NULL);
-    if (text[0] < '0' || text[0] > '9')
-        return false;
     if (text[strspn(text, "0123456789")] == '\0') {
         if (!go_number_parse(text + strspn(text, "0"), &number) || number > DURATION_MS_MAX / 1000)
             return false;
@@ -25,7 +23,7 @@ bool duration_parse(const char *text, uint64_t *ret_ms)
     } else {
         if (!go_duration_parse(text, &number))
             return false;
-        number = number / MS_NS + (number % MS_NS != 0);
+        number = number / MS_NS + (number % MS_NS > 0);
     }
     if (number <= 0 || number > DURATION_MS_MAX)
         return false;

@@ -138,7 +138,7 @@ static bool take_part(const char **at, uint64_t *ret_ns)
         digits += (size_t)(*at - begin);
     }
     unit = take_unit(at);
-    if (digits == 0 || unit == 0 || whole > (uint64_t)INT64_MAX / unit - 1)
+    if (digits == 0 || unit == 0 || whole > (uint64_t)INT64_MAX / unit)
         return false;
     *ret_ns = whole * unit + (uint64_t)((double)part * ((double)unit / (double)scale));
     return true;
