@@ -182,6 +182,23 @@ def test_a_member_that_cannot_be_dialled_is_named_with_the_direction(make_cluste
                "The links from n1 and n2 to n3 are cut, although all run. The other direction works.", 60, "the direction")
 
 
+def test_a_member_that_catches_up_blames_no_client(make_cluster):
+    def growing(node):
+        return [each["text"] for each in findings(node, "--only-endpoints", "--no-probe") if each["kind"] == "prefix_grows"]
+
+    cluster = make_cluster(3, CALM).started()
+    n1, _, n3 = cluster.nodes
+    n3.terminate()
+    for i in range(60):
+        n1.client.put(b"app/orders/%d" % i, bytes(200000))
+    assert growing(n1)
+    cluster.start(n3)
+    wait_until(lambda: subprocess.run([DECREE, "get", "none", "--endpoints", n3.endpoint], timeout=SECONDS).returncode == 0,
+               60, "n3 has caught up")
+    assert not growing(n3)
+
+
+@pytest.mark.thorough
 def test_writes_that_time_out_are_named(troubled, tmp_path):
     """The disks of the followers stand still, but all members hear each other."""
     leader = troubled.wait_for_leader()
