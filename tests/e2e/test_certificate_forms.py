@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_certificate_forms.py -- decree and a real etcd judge the same unusual chains of certificates, and agree."""
+"""test_certificate_forms.py -- decree and a real etcd judge the same unusual chains of certificates."""
 import http.client
 import os
 import re
@@ -7,9 +7,8 @@ import ssl
 import subprocess
 
 import pytest
-from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat, load_pem_private_key
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
 from etcd_files import program
 from nodes import DECREE, free_ports
@@ -17,20 +16,23 @@ from wait import wait_until
 
 CA = "basicConstraints=critical,CA:true"
 HOST = "subjectAltName=IP:127.0.0.1"
+SAME = HOST + ";authorityKeyIdentifier=none;subject=/CN=s"
 CONSTRAINED = CA + ";nameConstraints=permitted~DNS:example.test,permitted~IP:127.0.0.0/255.0.0.0"
 POLICY = "certificatePolicies=1.2.3.4"
 DEMANDING = f"{CA};policyConstraints=requireExplicitPolicy:0;{POLICY}"
 PSS = "sign=-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:"
-KEYS = {"secp256k1": "EC -pkeyopt ec_paramgen_curve:secp256k1", "RSA": "RSA",
-        "Ed25519": "ED25519", "Ed448": "ED448", "large exponent": "RSA -pkeyopt rsa_keygen_pubexp:4294967297"}
+KEYS = {"secp256k1": "EC -pkeyopt ec_paramgen_curve:secp256k1", "RSA": "RSA", "Ed25519": "ED25519", "Ed448": "ED448"}
 
 # A form is a chain, from the trusted certificate to the leaf. Each has the lines of openssl's extensions, with ; between them
 # and ~ for openssl's own ;. Words of this test: subject=NAME, key=KIND (see KEYS), sign=OPTIONS (of openssl x509), old (it has
-# expired), misprinted (see misprint()), and the kinds of second copies in issue().
+# expired), and the kinds of second copies in issue().
 ACCEPTED = {
     "ordinary": [CA, CA, HOST],
     "no digitalSignature": [CA, HOST + ";keyUsage=keyEncipherment,dataEncipherment"],
     "the subject of its CA": [CA + ";subject=/CN=same", HOST + ";subject=/CN=same;authorityKeyIdentifier=none"],
+    "the subject of its CA, above an intermediate": [CA + ";subject=/CN=twice",
+                                                     CA + ";subject=/CN=twice;authorityKeyIdentifier=none", HOST],
+    "two CAs of one name": [CA + ";other key trusted too", HOST + ";authorityKeyIdentifier=none"],
     "a renewed CA": [CA + ";renewed", HOST + ";authorityKeyIdentifier=keyid,issuer:always"],
     "another key id": [CA + ";renewed;subjectKeyIdentifier=0102", HOST + ";2.5.29.35=DER:300480020102"],
     "an expired copy of the intermediate is trusted": [CA, CA + ";old copy trusted", HOST],
@@ -39,22 +41,23 @@ ACCEPTED = {
     "a CA with any usage": [CA + ";extendedKeyUsage=anyExtendedKeyUsage", HOST],
     "Netscape's type": [CA, HOST + ";nsCertType=objsign"],
     "constraints and a dot in the subject": [CONSTRAINED, HOST + ";subject=/CN=jane.doe"],
-    "constraints on mail and one in the subject": [CA + ";nameConstraints=permitted~email:example.test",
-                                                   HOST + ";subject=/CN=a/emailAddress=a@other.test"],
-    "a printable and a numeric string": [CA, HOST + ";subject=/C=DE/INN=123456789012/CN=a"],
-    "a mapped address beside an excluded network": [CA + ";nameConstraints=excluded~IP:10.0.0.0/255.0.0.0",
-                                                    HOST + ",IP:::ffff:11.1.2.3"],
     "the leaf itself is trusted": [HOST + ";nsCertType=objsign"],
     "the policy that is demanded": [CA, DEMANDING, f"{HOST};{POLICY}"],
     "a policy that nobody demands": [CA, f"{CA};{POLICY}", HOST + ";certificatePolicies=1.2.3.5"],
     "Ed25519 and PSS": [CA + ";key=RSA", f"{CA};key=Ed25519;{PSS}digest", HOST],
     "names of all kinds within the constraints": [
         CONSTRAINED + ",permitted~email:example.test,permitted~URI:.example.test,excluded~DNS:a.b.example.test",
-        HOST + ",DNS:*.EXAMPLE.test,email:a@sub.example.test,URI:spiffe://u@a.example.test:1/%41?%"],
+        HOST + ",DNS:*.EXAMPLE.test,email:a@example.test,URI:spiffe://a.example.test/n1"],
 }
 REFUSED = {
     "an unknown CA": ([CA + ";untrusted", HOST], "unknown CA"),
     "a CA of the same name": ([CA + ";other key trusted", HOST], "has another key"),
+    "the subject of a CA with another key": ([CA + ";subject=/CN=s1;other key trusted", f"{SAME}1"], "has another key"),
+    "the subject of an expired CA": ([CA + ";subject=/CN=s2;old", f"{SAME}2"], "expired at"),
+    "the subject of a trusted leaf": (["basicConstraints=CA:false;subject=/CN=s3", f"{SAME}3"], "is no CA"),
+    "the subject of a CA that excludes it": ([CA + ";subject=/CN=s4;nameConstraints=excluded~IP:127.0.0.0/255.0.0.0",
+                                              f"{SAME}4"], "excluded"),
+    "the subject of a CA that the file rejects": ([CA + ";subject=/CN=s5;rejected", f"{SAME}5"], "needs clientAuth"),
     "an expired leaf": ([CA, HOST + ";old"], "expired at"),
     "an expired intermediate": ([CA, CA + ";old", HOST], "expired at"),
     "an expired root": ([CA + ";old", HOST], "expired at"),
@@ -69,48 +72,41 @@ REFUSED = {
     "a CA with a critical type": ([CA + ";nsCertType=critical,objCA", HOST], "critical extension"),
     "a CA that the file rejects": ([CA + ";rejected", HOST], "rejected"),
     "an unknown critical extension": ([CA, HOST + ";1.2.3.4=critical,ASN1:NULL"], "critical extension"),
-    "a critical extension that only OpenSSL knows": ([CA, HOST + ";noCheck=critical,ignored"], "critical extension"),
-    "a critical name of another kind": ([CA, "subjectAltName=critical,RID:1.2.3"], "critical extension"),
-    "a critical constraint on ids": ([CA, CA + ";nameConstraints=critical,excluded~RID:1.2.3", HOST], "critical extension"),
     "a root without constraints": (["keyUsage=keyCertSign", HOST], "is no CA"),
     "a root with only Netscape's type": (["nsCertType=sslCA", HOST], "is no CA"),
-    "an issuer in other letters": ([CA + ";subject=/CN=letters;capitals trusted", HOST], "another case"),
-    "a copy of the trusted leaf": ([f"{CA};{HOST};copy trusted"], "is another certificate"),
-    "a foreign curve": ([CA, CA + ";key=secp256k1", HOST], "curve"),
-    "Ed448": ([CA + ";key=Ed448", HOST], "another kind of key"),
-    "SHA-224": ([CA, HOST + ";sign=-sha224"], "is signed neither"),
-    "a long salt": ([CA + ";key=RSA", f"{HOST};{PSS}max"], "salt"),
-    "an @ in a printable string": ([CA + ";key=Ed25519", HOST + ";subject=/C=DE/CN=a;misprinted"], "lacks one of its characters"),
-    "an extension in BER": ([CA, HOST + ";2.5.29.14=DER:048101aa"], "malformed extension"),
-    "an address of five bytes": ([CA, "2.5.29.17=DER:300787050102030405"], "malformed subject alternative name"),
-    "a host outside of ASCII": ([CA, "2.5.29.17=DER:30038201e4"], "malformed subject alternative name"),
-    "a URI with a bad port": ([CA, HOST + ",URI:https://a.test:b"], "malformed subject alternative name"),
-    "a mask with a gap": ([CA, CA + ";nameConstraints=excluded~IP:10.0.0.0/255.0.255.0", HOST], "malformed name constraint"),
-    "mail in an excluded subdomain": ([CA + ";nameConstraints=excluded~email:a.test", HOST + ",email:u@b.a.test"], "excluded"),
-    "a URI in an excluded subdomain": ([CA + ";nameConstraints=excluded~URI:a.test", HOST + ",URI:x://b.a.test/"], "excluded"),
     "an address outside of the constraints": ([CONSTRAINED, HOST + ",IP:::1"], "permitted subtree"),
     "a host that only ends alike": ([CONSTRAINED, HOST + ",DNS:anexample.test"], "permitted subtree"),
-    "an empty label under constraints": ([CONSTRAINED, HOST + ",DNS:a..example.test"], "name syntax"),
     "a constrained URI without a host": ([CA + ";nameConstraints=excluded~URI:a.test", HOST + ",URI:urn:a:b"], "name syntax"),
 }
 # Debian's etcd may be built with an older Go than etcd 3.6 is, and then it lets these in.
 REFUSED_BY_NEW_GO = {
-    "no policy where one is demanded": ([CA, DEMANDING, HOST], "lacks a certificate policy"),
-    "another policy than is demanded": ([CA, DEMANDING, HOST + ";certificatePolicies=1.2.3.5"], "lacks a certificate policy"),
+    "no policy where one is demanded": ([CA, DEMANDING, HOST], "no explicit policy"),
+    "another policy than is demanded": ([CA, DEMANDING, HOST + ";certificatePolicies=1.2.3.5"], "no explicit policy"),
     "any policy where that is inhibited": ([CA, DEMANDING + ";inhibitAnyPolicy=0", HOST + ";certificatePolicies=2.5.29.32.0"],
-                                           "lacks a certificate policy"),
-    "a mapping of any policy": ([CA, CA + ";policyMappings=2.5.29.32.0:1.2.3", HOST], "anyPolicy"),
+                                           "no explicit policy"),
     "a wildcard for an excluded host": ([CA + ";nameConstraints=excluded~DNS:n1.a.test", HOST + ",DNS:*.a.test"], "excluded"),
-    "a mapped address in an excluded network": ([CA + ";nameConstraints=excluded~IP:10.0.0.0/255.0.0.0",
-                                                 HOST + ",IP:::ffff:10.1.2.3"], "excluded"),
-    "a negative serial number": ([CA, HOST + ";sign=-set_serial -5"], "negative serial"),
-    "a large exponent": ([CA + ";key=large exponent", HOST], "exponent"),
-    "a critical key id": ([CA, HOST + ";subjectKeyIdentifier=critical,hash"], "as critical"),
 }
-CAUSES = {name: cause for name, (_, cause) in {**REFUSED, **REFUSED_BY_NEW_GO}.items()}
-FORMS = {**ACCEPTED, **{name: chain for name, (chain, _) in {**REFUSED, **REFUSED_BY_NEW_GO}.items()}}
+ACCEPTED_BY_OPENSSL = {
+    "an issuer in other letters": [CA + ";subject=/CN=letters;capitals trusted", HOST],
+    "a copy of the trusted leaf": [f"{CA};{HOST};copy trusted"],
+    "a foreign curve": [CA, CA + ";key=secp256k1", HOST],
+    "Ed448": [CA + ";key=Ed448", HOST],
+    "SHA-224": [CA, HOST + ";sign=-sha224"],
+    "a long salt": [CA + ";key=RSA", f"{HOST};{PSS}max"],
+    "a critical extension that only OpenSSL knows": [CA, HOST + ";noCheck=critical,ignored"],
+    "mail in an excluded subdomain": [CA + ";nameConstraints=excluded~email:a.test", HOST + ",email:u@b.a.test"],
+    "a negative serial number": [CA, HOST + ";sign=-set_serial -5"],
+}
+REFUSED_BY_OPENSSL = {
+    "constraints on mail and one in the subject": ([CA + ";nameConstraints=permitted~email:example.test",
+                                                    HOST + ";subject=/CN=a/emailAddress=a@other.test"], "permitted subtree"),
+    "an intermediate with another key id": ([CA, CA, HOST + ";2.5.29.35=DER:300480020102"], "unknown CA"),
+}
+REFUSALS = {**REFUSED, **REFUSED_BY_NEW_GO, **REFUSED_BY_OPENSSL}
+CAUSES = {name: cause for name, (_, cause) in REFUSALS.items()}
+FORMS = {**ACCEPTED, **ACCEPTED_BY_OPENSSL, **{name: chain for name, (chain, _) in REFUSALS.items()}}
 OWN_WORDS = {"capitals trusted", "copy trusted", "old", "rejected", "renewed", "untrusted", "other key trusted",
-             "old copy trusted", "old copy sent", "misprinted"}
+             "old copy trusted", "old copy sent", "other key trusted too"}
 
 
 def openssl(*words):
@@ -148,15 +144,6 @@ def sign(path, subject, lines, issuer, days):
     return path.with_suffix(".pem").read_text()
 
 
-def misprint(pem, issuer):
-    """Turns the country DE into D@, which openssl refuses to write, and signs again with the issuer's Ed25519 key."""
-    old = x509.load_pem_x509_certificate(pem.encode())
-    body = old.tbs_certificate_bytes.replace(b"\x13\x02DE", b"\x13\x02D@")
-    signature = load_pem_private_key(issuer.with_suffix(".key").read_bytes(), None).sign(body)
-    return ssl.DER_cert_to_PEM_cert(
-        old.public_bytes(Encoding.DER).replace(old.tbs_certificate_bytes, body).replace(old.signature, signature))
-
-
 def issue(folder, name, chain):
     """Writes NAME.pem with the leaf and the intermediates, and NAME.key. Returns the trusted certificates."""
     trusted, sent, issuer = "", "", None
@@ -173,8 +160,8 @@ def issue(folder, name, chain):
         if "capitals trusted" in words:
             renewed = sign(path, subject.upper(), lines, issuer, 9)
         certificate = sign(path, subject, lines, issuer, 0 if "old" in words else 9)
-        if "misprinted" in words:
-            certificate = misprint(certificate, issuer)
+        if "other key trusted too" in words:
+            trusted += sign(folder / f"{name}-other", subject, lines, None, 9)
         if "other key trusted" in words:
             trusted += sign(folder / f"{name}-other", subject, lines, None, 9)
         elif "rejected" in words:
@@ -244,8 +231,9 @@ def serve(files, tmp_path):
 @pytest.mark.parametrize("server", ["etcd", "decree"])
 def test_clients_are_judged_alike(server, serve, files):
     port = serve([program("etcd")], "go.pem") if server == "etcd" else serve([DECREE, "serve"], "ca.pem")
-    names = [name for name in FORMS if server == "decree" or name not in REFUSED_BY_NEW_GO]
-    assert [name for name in names if is_served(port, files, name) != (name in ACCEPTED)] == []
+    names = FORMS if server == "decree" else [*ACCEPTED, *REFUSED, *REFUSED_BY_OPENSSL]
+    accepted = {**ACCEPTED, **(ACCEPTED_BY_OPENSSL if server == "decree" else REFUSED_BY_OPENSSL)}
+    assert [name for name in names if is_served(port, files, name) != (name in accepted)] == []
 
 
 def put(port, files, trusted):
@@ -267,8 +255,3 @@ def test_the_log_names_the_cause(name, serve, files, tmp_path):
     log = tmp_path / f"{port}.log"
     wait_until(lambda: "the client's certificate" in log.read_text(), 30, "the refusal is logged")
     assert CAUSES[name] in log.read_text()
-
-
-def test_a_member_warns_of_its_own_certificate(serve, tmp_path):
-    port = serve([DECREE, "serve"], "a negative serial number.trusted", "a negative serial number")
-    assert re.search("certificate_unfit.*negative serial number", (tmp_path / f"{port}.log").read_text())

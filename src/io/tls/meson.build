@@ -2,9 +2,9 @@
 # Connections with or without TLS, and their certificates.
 tls_channel_sources = ['channel.c', 'channel_handshake.c', 'channel_rotation.c', 'channel_wire.c']
 
-tls_context_sources = ['tls_certificate.c', 'tls_chain.c', 'tls_check.c', 'tls_context.c', 'tls_expiry.c', 'tls_explain.c',
-  'tls_file.c', 'tls_fitness.c', 'tls_folder.c', 'tls_form.c', 'tls_issue.c', 'tls_items.c', 'tls_names.c', 'tls_rules.c', 'tls_save.c',
-  'tls_session.c', 'tls_set.c', 'tls_system.c', 'tls_tickets.c', 'tls_watch.c']
+tls_context_sources = ['tls_certificate.c', 'tls_check.c', 'tls_context.c', 'tls_expiry.c', 'tls_explain.c',
+  'tls_file.c', 'tls_fitness.c', 'tls_folder.c', 'tls_issue.c', 'tls_items.c', 'tls_rules.c', 'tls_save.c',
+  'tls_session.c', 'tls_set.c', 'tls_system.c', 'tls_tickets.c', 'tls_verify.c', 'tls_watch.c']
 
 tls_sources = with_tls ? tls_channel_sources + tls_context_sources : ['channel_plain.c']
 tls_needs = [base_dep, loop_dep] + (with_tls ? [ssl_dep, crypto_dep] : [])

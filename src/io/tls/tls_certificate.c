@@ -5,7 +5,6 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/socket.h>
 #include <time.h>
 
@@ -95,65 +94,42 @@ size_t tls_host_address(const char *host, uint8_t ret_address[static 16])
         return 0;
     memcpy(bare, start, size);
     bare[size] = '\0';
-    return inet_pton(AF_INET6, bare, ret_address) == 1 ? 16 : 0;
+    if (inet_pton(AF_INET6, bare, ret_address) != 1)
+        return 0;
+    if (memcmp(ret_address, (const uint8_t[12]){[10] = 0xff, [11] = 0xff}, 12) != 0)
+        return 16;
+    memcpy(ret_address, ret_address + 12, 4);
+    return 4;
 }
 
-static bool bytes_are_name(const unsigned char *bytes, size_t size, const char *host)
+static bool has_name(X509 *certificate, const char *name, size_t size)
 {
-    size_t host_size = strlen(host);
-
-    return (size == host_size || (size + 1 == host_size && host[size] == '.')) &&
-           strncasecmp((const char *)bytes, host, size) == 0;
+    return X509_check_host(certificate, name, size,
+                           X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_WILDCARDS,
+                           NULL) == 1;
 }
 
-/* Returns true if a certificate's name matches the host. A star stands for the whole first label,
- * if further labels follow it. */
-static bool pattern_matches(const ASN1_STRING *pattern, const char *host)
-{
-    const unsigned char *bytes = ASN1_STRING_get0_data(pattern);
-    size_t size = (size_t)ASN1_STRING_length(pattern);
-    size_t label = strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_");
-
-    if (size == 0 || memchr(bytes, 0, size) != NULL)
-        return false;
-    return bytes_are_name(bytes, size, host) ||
-           (bytes[0] == '*' && size > 2 && bytes[1] == '.' && bytes[size - 1] != '.' && label > 0 &&
-            host[0] != '-' && bytes_are_name(bytes + 1, size - 1, host + label));
-}
-
-/* Returns true if the certificate lists this IP address. An IPv4 address also matches its
- * IPv4-mapped IPv6 form. */
-static bool is_for_address(X509 *certificate, const uint8_t *address, size_t size)
-{
-    uint8_t mapped[16] = {[10] = 0xff, [11] = 0xff};
-
-    if (size == 16 && memcmp(address, mapped, 12) != 0)
-        return X509_check_ip(certificate, address, size, 0) == 1;
-    memcpy(mapped + 12, address + size - 4, 4);
-    return X509_check_ip(certificate, mapped + 12, 4, 0) == 1 ||
-           X509_check_ip(certificate, mapped, 16, 0) == 1;
-}
-
+/* OpenSSL's own wildcards refuse *.etcd and labels with _, which Go accepts. So this asks for the host, and for
+ * the host with a star as its first label. */
 bool tls_certificate_is_for(X509 *certificate, const char *host)
 {
+    size_t label = strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_");
+    char wildcard[TLS_NAME_BYTES] = "*";
     uint8_t address[16];
     size_t size = tls_host_address(host, address);
-    GENERAL_NAMES *names;
-    bool found = false;
 
     if (size > 0)
-        return is_for_address(certificate, address, size);
-    if (host[0] == '\0' || host[0] == '.')
+        return X509_check_ip(certificate, address, size, 0) == 1;
+    size = strlen(host);
+    if (size == 0 || size >= sizeof(wildcard) || host[0] == '.' || strstr(host, "..") != NULL)
         return false;
-    names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
-    for (int i = 0; !found && i < sk_GENERAL_NAME_num(names); i++) {
-        int type;
-        const ASN1_STRING *value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
-
-        found = type == GEN_DNS && pattern_matches(value, host);
-    }
-    GENERAL_NAMES_free(names);
-    return found;
+    size -= host[size - 1] == '.';
+    if (has_name(certificate, host, size))
+        return true;
+    if (label == size || host[label] != '.' || host[0] == '-')
+        return false;
+    memcpy(wildcard + 1, host + label, size - label);
+    return has_name(certificate, wildcard, 1 + size - label);
 }
 
 bool tls_certificate_has_usage(X509 *certificate, uint32_t usage)

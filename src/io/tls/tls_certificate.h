@@ -66,7 +66,7 @@ int64_t tls_certificate_end(const X509 *certificate);
 int64_t tls_time_seconds(const ASN1_TIME *time);
 
 /* Parses a host as an IP address, and returns its size, 4 or 16. Returns 0 if the host is a name.
- * Brackets and a zone are ignored. */
+ * Brackets and a zone are ignored, and ::ffff:10.0.0.1 counts as 10.0.0.1. */
 size_t tls_host_address(const char *host, uint8_t ret_address[static 16]);
 
 /* These make texts that are safe for logs and terminals. Long ones are cut, and end with dots. */

@@ -9,6 +9,7 @@
 
 #include "tls_session_inside.h"
 #include "tls_system.h"
+#include "tls_verify.h"
 
 /* Error texts include these phrases of etcd, because its users search their logs for them. */
 #define ETCD_WRONG_NAME "client certificate authentication failed"
@@ -97,12 +98,8 @@ static void explain_usage(struct explanation *why, bool is_client)
 static void explain_certificate(struct explanation *why, X509 *certificate)
 {
     explain_add(why, "%s's certificate '%s' ", why->other, tls_words_subject(certificate).text);
-    if (why->state->flaw != NULL) {
-        explain_add(why, "%s: issue it again", why->state->flaw);
-        return;
-    }
     switch (why->state->refusal) {
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case TLS_UNKNOWN_CA:
         explain_unknown_ca(why, certificate);
         break;
     case X509_V_ERR_CERT_HAS_EXPIRED:

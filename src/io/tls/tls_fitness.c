@@ -9,7 +9,6 @@
 #include <openssl/x509v3.h>
 
 #include "sentence.h"
-#include "tls_form.h"
 #include "tls_session_inside.h"
 
 /* Returns a reference to the context's present certificates. Returns NULL if they are self-signed
@@ -59,17 +58,6 @@ static void fitness_check_usage(const struct tls_set *set, const SSL_CTX *side, 
     fitness_warn(set, side, reason);
 }
 
-static void fitness_check_form(const struct tls_set *set, const SSL_CTX *side)
-{
-    const char *flaw = tls_form_unusable(SSL_CTX_get0_certificate(side));
-    char reason[SENTENCE_BYTES];
-
-    if (flaw == NULL)
-        return;
-    (void)snprintf(reason, sizeof(reason), "the certificate %s: issue it again", flaw);
-    fitness_warn(set, side, reason);
-}
-
 void tls_fitness_check(struct tls_context *context, bool is_peer)
 {
     struct tls_set *set = fitness_hold_set(context);
@@ -81,7 +69,6 @@ void tls_fitness_check(struct tls_context *context, bool is_peer)
             set, set->accepting,
             "the certificate has no subject alternative name for a host, but needs one for each host "
             "that others connect to; the common name does not count");
-    fitness_check_form(set, set->accepting);
     fitness_check_usage(set, set->accepting, XKU_SSL_SERVER);
     if (is_peer && set->rules->verifies_clients)
         fitness_check_usage(set, set->connecting, XKU_SSL_CLIENT);

@@ -6,9 +6,9 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
-#include "tls_chain.h"
 #include "tls_session_inside.h"
 #include "tls_tickets.h"
+#include "tls_verify.h"
 
 /* ---- verifying the other side's chain, then the CRL and the names, without DNS ---- */
 
@@ -17,17 +17,6 @@ static int verify_refuse(struct tls_session *state, X509 *certificate, int error
     X509_free(state->refused);
     state->refused = certificate != NULL && X509_up_ref(certificate) ? certificate : NULL;
     return error;
-}
-
-static int verify_chain(struct tls_session *state, const SSL *session, X509_STORE_CTX *store)
-{
-    struct tls_chain_verdict verdict = tls_chain_find(
-        store, SSL_is_server(session) ? XKU_SSL_CLIENT : XKU_SSL_SERVER);
-
-    state->flaw = verdict.flaw;
-    X509_free(state->refused);
-    state->refused = verdict.refused;
-    return verdict.error;
 }
 
 static bool verify_is_allowed(const struct tls_settings *settings, X509 *leaf)
@@ -70,13 +59,14 @@ static int64_t verify_resumable_until(const struct tls_set *set, const STACK_OF(
 static int tls_verify(struct tls_session *state, SSL *session, X509_STORE_CTX *store)
 {
     const struct tls_set *set = state->set;
-    X509 *leaf = X509_STORE_CTX_get0_cert(store);
+    X509 *leaf = X509_STORE_CTX_get0_cert(store), *refused = NULL;
     const STACK_OF(X509) *chain;
-    int error = verify_chain(state, session, store);
+    int error = tls_verify_chain(store, SSL_is_server(session) ? XKU_SSL_CLIENT : XKU_SSL_SERVER,
+                                 &refused);
 
     ERR_clear_error(); /* drop the errors of attempts with the wrong CA */
     if (error != X509_V_OK)
-        return error;
+        return verify_refuse(state, refused, error);
     chain = X509_STORE_CTX_get0_chain(store);
     for (int i = 0; i < sk_X509_num(chain); i++)
         if (tls_certificate_is_listed(sk_X509_value(chain, i), set->revoked.crls))

@@ -11,9 +11,8 @@
 
 struct tls_session {
     struct tls_set *set;
-    X509 *refused;    /* the certificate that has failed verification, or NULL */
-    int refusal;      /* the X509_V_ERR_* for it */
-    const char *flaw; /* as in struct tls_chain_verdict */
+    X509 *refused; /* the certificate that has failed verification, or NULL */
+    int refusal;   /* the X509_V_ERR_* for it */
     bool offers_http2;
     bool was_asked_for_certificate;
     char host[]; /* the host that was connected to; empty when accepting */

@@ -8,6 +8,7 @@
 #include "sentence.h"
 #include "tls_system.h"
 #include "tls_tickets.h"
+#include "tls_verify.h"
 
 static const char *set_openssl_reason(void)
 {
@@ -23,8 +24,7 @@ static bool set_configure(SSL_CTX *side)
     (void)SSL_CTX_set_options(side, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                         SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
     (void)SSL_CTX_set_mode(side, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-    /* As in Go, each certificate of the CA file is trusted, even if it is not a root. */
-    return X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(side), X509_V_FLAG_PARTIAL_CHAIN);
+    return tls_verify_configure(side);
 }
 
 static int set_make_sides(struct tls_set *set, char *error_text)
