@@ -13,24 +13,23 @@
 #include "text_lines.h"
 #include "text_number.h"
 
-static void variables_lose_the_syntax_of_their_file(void **)
+/* tests/e2e/test_files.py has those that are refused. */
+static void innocent_variables_are_taken_as_they_are(void **)
 {
-    static const char *const cases[][2] = {
-        {" a b \r", "a b"},  {"\"a\"\r", "a"},       {"'a # b' #c", "a # b"},
-        {"a\t# it's", "a"},  {"disk #2", "disk #2"}, {"\"a\",\"b\"", "\"a\",\"b\""},
-        {"\"", "\""},        {"à\u00A0", "à"},       {"a # c\rB=1", "a # c\rB=1"},
-        {"\"\"\r", "unset"}, {" # c", "unset"},      {"\r", "unset"},
-    };
+    static const char *const values[] = {
+        "a b", "disk #2", "it's", "\"", "à", "東京", "http://a:1, http://b:1\n"};
 
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        const char *value;
-
-        setenv("\uFEFFDECREE_SAMPLE ", cases[i][0], 1);
-        value = environment_setting("DECREE_SAMPLE");
-        assert_string_equal(value != NULL ? value : "unset", cases[i][1]);
+    setenv("#DECREE_SAMPLE", "a", 1);
+    setenv("DECREE_SAMPLE_2", "a", 1);
+    assert_null(environment_setting("DECREE_SAMPLE"));
+    for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
+        setenv("DECREE_SAMPLE", values[i], 1);
+        assert_string_equal(environment_setting("DECREE_SAMPLE"), values[i]);
     }
-    setenv("DECREE_SAMPLE", "'a' \r", 1);
-    assert_string_equal(environment_literal("DECREE_SAMPLE"), "'a' ");
+    setenv("DECREE_SAMPLE", "'a' # ", 1);
+    assert_string_equal(environment_literal("DECREE_SAMPLE"), "'a' # ");
+    setenv("DECREE_SAMPLE", "", 1);
+    assert_null(environment_setting("DECREE_SAMPLE"));
 }
 
 static void numbers_are_exact_or_refused(void **)
@@ -53,9 +52,9 @@ static void lines_arrive_while_the_pipe_is_open(void **)
 
     assert_int_equal(pipe(ends), 0);
     lines.descriptor = ends[0];
-    assert_int_equal(write(ends[1], "ab\r", 3), 3);
+    assert_int_equal(write(ends[1], "ab\n", 3), 3);
     assert_string_equal(text_lines_next(&lines), "ab");
-    assert_int_equal(write(ends[1], "\nc\ndef", 6), 6);
+    assert_int_equal(write(ends[1], "c\r\ndef", 6), 6);
     assert_string_equal(text_lines_next(&lines), "c");
     assert_null(text_lines_next(&lines));
     assert_string_equal(lines.problem, "it is longer than 2 bytes");
@@ -68,7 +67,7 @@ static void lines_arrive_while_the_pipe_is_open(void **)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(variables_lose_the_syntax_of_their_file),
+        cmocka_unit_test(innocent_variables_are_taken_as_they_are),
         cmocka_unit_test(numbers_are_exact_or_refused),
         cmocka_unit_test(lines_arrive_while_the_pipe_is_open),
     };

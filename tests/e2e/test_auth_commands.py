@@ -104,10 +104,11 @@ def test_passwords_from_files_and_hashes(root, decree):
     root("user", "add", "bob", "--password-hash", HASH_OF_SECRET)
     decree("auth", "token", "--user", "bob:secret")
     for data, password in ((b"a b\r\nrest\n", "a b"), (b"\xef\xbb\xbfmark\n", "mark"), (b"no:end", "no:end"),
-                           ("p上é\r\n".encode("utf-16"), "p上é"), (b"mac\rrest\r", "mac"), (b"caf\xe9\n", "caf\udce9")):
+                           (b"caf\xe9\n", "caf\udce9")):
         root("user", "passwd", "bob", stdin=data)
         decree("auth", "token", "--user", f"bob:{password}")
-    for data, reason in ((b"", "empty"), (b"ab\0c\n", "zero"), (b"x" * 5000, "too long")):
+    for data, reason in ((b"", "empty"), (b"ab\0c\n", "zero"), (b"x" * 5000, "too long"),
+                         ("p上é\r\n".encode("utf-16"), "UTF-16"), (b"mac\rrest\r", "carriage return")):
         assert reason in root("user", "passwd", "bob", stdin=data, expect=64)
     assert "single quotes" in root("user", "passwd", "bob", "--password-hash", "a0", expect=64)
     root("user", "passwd", "bob", "--password-hash", HASH_OF_SECRET)

@@ -68,9 +68,9 @@ def ask(shared_single):
     return run
 
 
-@pytest.mark.parametrize("encoding, end", [("utf-8", "\r"), ("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-16-be", "\n")])
+@pytest.mark.parametrize("encoding, end", [("utf-8", "\n"), ("utf-8-sig", "\r\n")])
 def test_scripts_as_editors_save_them(ask, encoding, end):
-    lines = ["# compares", 'value("k") = "v"', "\u00a0", "  # requests", "put é -1", "get 'é'\t"]
+    lines = ["# compares", 'value("k") = "v"', " ", "  # requests\u00a0", "put é -1", "get 'é'\t"]
     assert ask("txn", end.join(lines).encode(encoding)).stdout.decode() == "SUCCESS\n\nOK\n\né\n-1\n"
     assert ask("watch -i", f"# one{end}watch k --rev '1' -- false{end}".encode(encoding)).stdout == b"PUT\nk\nv\n"
 
@@ -78,6 +78,7 @@ def test_scripts_as_editors_save_them(ask, encoding, end):
 @pytest.mark.parametrize("line, error", [
     ("put k --bogus=secret", "unrecognized option '--bogus'\n"), ("del k --help", "unrecognized option '--help'"),
     ("put k -ignore-value", "unrecognized option '-i'"), ("del -x k", "unrecognized option '-x'"),
+    ("del k\u00a0", "no-break space"), ("del a\rdel b", "carriage return"), ("d\0e\0l\0", "UTF-16"),
     ("del a \u2013prefix", "typographic dash"), ("put k one two", "too many arguments: 'two'"),
     ('put k "{"a":1}"', "a space is missing"), ('put k "\\400"', "a backslash"), ('put k "\\ud800"', "a backslash"),
     ('get k --order "\\x1b[2J"', "not '?[2J'"), ("put k \u201cone two\u201d", "warning: the line has")])
@@ -98,7 +99,7 @@ def test_an_unknown_member_fails_as_in_etcdctl(ask, tmp_path, line):
 
 def test_flags_override_variables(ask):
     assert ask("get k --hex=false -w simple", ETCDCTL_HEX="1", DECREE_WRITE_OUT="json").stdout == b"k\nv\n"
-    assert ask("get k", ETCDCTL_HEX="0", DECREE_HEX='"true"\r').stdout == b"\\x6b\n\\x76\n"
+    assert ask("get k", ETCDCTL_HEX="0", DECREE_HEX="true").stdout == b"\\x6b\n\\x76\n"
     assert b"ETCDCTL_DIAL_TIMEOUT: 'x' is not a time" in ask("get k", ETCDCTL_DIAL_TIMEOUT="x").stderr
 
 

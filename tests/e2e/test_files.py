@@ -13,7 +13,6 @@ from pathlib import Path
 
 import pytest
 
-from marks import thorough
 from nodes import DECREE, WITH_PARENT
 from wait import wait_until
 
@@ -21,15 +20,6 @@ pytestmark = pytest.mark.usefixtures("sandbox")
 
 CONFIGURATIONS = sorted((Path(__file__).parent / "configurations").iterdir())
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ETCD")}
-SAVERS = {
-    "notepad": lambda text: text.replace("\n", "\r\n").encode("utf-8-sig") + b"\x1a",
-    "powershell": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
-    "mac": lambda text: text.replace("\n", "\r").encode(),
-}
-saved_in_each_way = pytest.mark.parametrize("save", SAVERS.values(), ids=SAVERS)
-# For the cases that start servers, `make test` tries only the first way.
-saved_for_servers = pytest.mark.parametrize(
-    "save", [SAVERS["notepad"], *thorough(SAVERS["powershell"], SAVERS["mac"])], ids=SAVERS)
 LOG = '{"selfid": 1, "groups": [{"id": 1, "ip": "127.0.0.1", "port": 7001}],\n"path": "d"}'
 
 
@@ -38,6 +28,11 @@ def decree(*words, status=0, stdin=b"", **variables):
                           env={**ENVIRONMENT, "TMPDIR": os.getcwd(), **variables})
     assert done.returncode == status, done.stdout
     return done.stdout.decode(errors="replace")
+
+
+def save(text):
+    """Returns the text as Notepad saves it."""
+    return text.replace("\n", "\r\n").encode("utf-8-sig")
 
 
 class Servers:
@@ -82,8 +77,8 @@ def servers(tmp_path, monkeypatch, certs):
 @pytest.mark.parametrize("path", CONFIGURATIONS, ids=lambda path: path.name)
 def test_configurations_of_installers(servers, path):
     lines = [line for line in path.read_text("utf-8").splitlines() if not line.startswith("#")]
-    if path.suffix == ".env":  # keep a byte order mark and carriage returns, as some readers of such files do
-        log = servers.start("./etcd", **dict(f"{line}\r".split("=", 1) for line in ["\ufeff" + lines[0], *lines[1:]]))
+    if path.suffix == ".env":
+        log = servers.start("./etcd", **dict(word.split("=", 1) for word in shlex.split("\n".join(lines), comments=True)))
     else:
         log = servers.start("./etcd", *(["--config-file", path] if path.suffix == ".yml" else " ".join(lines).split()))
     text = "\n".join(lines)
@@ -93,23 +88,20 @@ def test_configurations_of_installers(servers, path):
     assert Path("data/member/identity").exists() and "_PORT" not in log and "_SERVICE" not in log
 
 
-@saved_for_servers
-def test_yaml_and_log_configuration(servers, save):
+def test_yaml_and_log_configuration(servers):
     Path("c").write_bytes(save("# first\nname: Köln\ndata-dir: d\n"))
     assert "ready name=Köln " in servers.start("./etcd", "--config-file", "c")
     Path("c").write_bytes(save('// "first\n{"SelfID": "2", /* , */ "path": "é#,]",\n'
-                               '\u00a0"groups": [{"id": 2.0, "ip": "127.0.0.1", "port": 7e3},], # last\n}\n'))
+                               ' "groups": [{"id": 2.0, "ip": "127.0.0.1", "port": 7e3},], # last\n}\n'))
     assert re.search("ready name=n2 .* peers=127.0.0.1:7000 data=é#,]", servers.start(DECREE, "log", "c", "127.0.0.1:0"))
 
 
-@saved_in_each_way
-def test_chat_script(save):
-    script = "# first\n0 start 1 0\u00a0# one\n0 msg 1\u00a0café “noir”\n-1 waitForAck 1\n0 get chatLog"
+def test_chat_script():
+    script = "# first\n0 start 1 0 # one\n0 msg 1 café “noir”\n-1 waitForAck 1\n0 get chatLog"
     assert decree("master", stdin=save(script)) == "café “noir”\n"
 
 
-@saved_for_servers
-def test_keys_and_passwords(servers, save):
+def test_keys_and_passwords(servers):
     for name in "server.pem", "server-key.pem":
         Path(name).write_bytes(save(Path("certs/n1", name).read_text().replace("\n", "\n \u00a0")))
     Path("password").write_bytes(save("sésame\n"))
@@ -208,13 +200,28 @@ def test_doubtful_settings_cause_warnings(servers):
         assert words in log
 
 
-def test_data_made_under_quoted_variables_stay_in_use(servers):
-    words = [DECREE, "serve", "--cluster", "n1=127.0.0.1:2380"]
-    servers.start(*words, "--data", '"d"', "--cluster-token", '"t"')
-    decree("put", "k", "kept")
-    servers.stop()
-    servers.start(*words, ETCD_DATA_DIR='"d"', ETCD_INITIAL_CLUSTER_TOKEN='"t"')
-    assert "kept" in decree("get", "k")
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-32-be"])
+def test_other_encodings_are_named(encoding):
+    Path("c").write_text(LOG, encoding)
+    Path("pem").write_text(Path("certs/n1/server-key.pem").read_text(), encoding)
+    for words in (["log", "c", "127.0.0.1:0"], ["--config-file", "c"], [*SERVE, "--reset-root-password=c"],
+                  [*SERVE, JWT + "priv-key=pem"], [*SERVE, "--cert-file=certs/n1/server.pem", "--key-file=pem"]):
+        assert re.search("UTF-16.*save it as UTF-8", decree(*words, status=64))
+
+
+@pytest.mark.parametrize("name, value, cause", [
+    ("ETCD_DATA_DIR", '"d"', "quotes"), ("ETCD_DATA_DIR", "d\r", "a carriage return"), ("ETCD_DATA_DIR", "d ", "a blank"),
+    ("ETCD_DATA_DIR", "d # data", "a comment"), ("ETCD_DATA_DIR", "d\u00a0", "a no-break space"),
+    ("ETCD_DATA_DIR", "“d”", "a typographic quote"), ("\ufeffETCD_DATA_DIR", "d", "a byte order mark"),
+    ("ETCD_DATA_DIR ", " d", "a byte order mark or a blank")])
+def test_a_damaged_variable_is_named_and_nothing_starts(name, value, cause):
+    assert f"the variable ETCD_DATA_DIR has {cause}" in decree(*SERVE, status=64, **{name: value})
+    assert sorted(os.listdir()) == ["certs", "etcd"]
+
+
+def test_a_password_in_a_variable_keeps_no_carriage_return():
+    text = decree("get", "k", "--user=root", SERVED, status=64, ETCDCTL_PASSWORD="sesame\r")
+    assert "ETCDCTL_PASSWORD has a carriage return" in text and "sesame" not in text
 
 
 def test_settings_that_etcd_starts_with(servers):
@@ -228,13 +235,11 @@ def test_settings_that_etcd_starts_with(servers):
     assert "SUCCESS" in decree("txn", stdin=b"\nput k v\n\n\n")
 
 
-@pytest.mark.parametrize("folder, rest", [("disk # 2", "/new/d"), ("d ", ""), ("'d'", "")])
-def test_variables_keep_paths_that_exist(servers, folder, rest):
+@pytest.mark.parametrize("folder", ["disk # 2", "d ", "'d'"])
+def test_variables_keep_paths_that_exist(servers, folder):
     os.mkdir(folder)
-    os.symlink("certs/n1", "keys # 1")
-    servers.start("./etcd", ETCD_DATA_DIR=folder + rest, ETCD_CERT_FILE="keys # 1/server.pem\r",
-                  ETCD_KEY_FILE="keys # 1/server-key.pem # see /etc")
-    assert Path(folder + rest, "member/identity").exists()
+    servers.start("./etcd", ETCD_DATA_DIR=folder, ETCD_LISTEN_CLIENT_URLS=" http://127.0.0.1:2379\n")
+    assert Path(folder, "member/identity").exists()
 
 
 def test_unix_sockets(servers):

@@ -217,15 +217,11 @@ void fuzz_make_seeds(void)
         "put -- -k -1\n\ndel a z --prev-kv=false\ndel '' --from-key\n",
         "\xef\xbb\xbf\nget a --prefix --limit 0x10 --order DESCEND --sort-by=MODIFY --rev=1_0\n"
         "get a -p --consistency s --keys-only\nget \xe2\x80\x9c\xc3\xa9 --count-only\n"};
-    static const char utf16[] = "\xff\xfe\n\0g\0e\0t\0 \0\x3d\xd8\0\xde\n";
 
-    for (size_t i = 0; i <= FUZZ_COUNT(scripts); i++) {
+    for (size_t i = 0; i < FUZZ_COUNT(scripts); i++) {
         struct byte_buffer input = {0};
 
-        if (i < FUZZ_COUNT(scripts))
-            byte_buffer_append(&input, scripts[i], strlen(scripts[i]));
-        else
-            byte_buffer_append(&input, utf16, sizeof(utf16));
+        byte_buffer_append(&input, scripts[i], strlen(scripts[i]));
         fuzz_seed(&input);
         byte_buffer_release(&input);
     }

@@ -153,7 +153,7 @@ class Soak(unittest.TestCase):
         text = self.files()[0].read_text()
         windows = "\ufeff" + text.replace("\n", " \r\n")
         for data, status, expected in [
-                (windows, 1, "This is the failure"), (windows.encode("utf-16-le"), 1, "This is the failure"),
+                (windows, 1, "This is the failure"), (windows.encode("utf-16-le"), 65, "UTF-16"),
                 (text + "note: of a later version", 1, "This is the failure"),
                 (re.sub("version: .*", "version: 0.0.1", text), 1, "from decree 0.0.1"),
                 (text.replace("because: ", "because: not "), 1, "differs"),

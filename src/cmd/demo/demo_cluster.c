@@ -18,7 +18,6 @@
 
 #include <uv.h>
 
-#include "environment.h"
 #include "pid_file.h"
 #include "run_folder.h"
 
@@ -129,11 +128,8 @@ static void forget_settings(void)
     char **kept = environ;
 
     for (char **entry = environ; *entry != NULL; entry++) {
-        size_t size;
-        const char *name = environment_entry_name(*entry, &size);
-
-        if (strncmp(name, "ETCD_", strlen("ETCD_")) != 0 &&
-            strncmp(name, "DECREE_", strlen("DECREE_")) != 0)
+        if (strncmp(*entry, "ETCD_", strlen("ETCD_")) != 0 &&
+            strncmp(*entry, "DECREE_", strlen("DECREE_")) != 0)
             *kept++ = *entry;
     }
     *kept = NULL;

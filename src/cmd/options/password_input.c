@@ -35,51 +35,40 @@ static const char *password_explain_errno(void)
     return text;
 }
 
-/* Reads one line into `password`. It also reads the LF of a CR LF, so that the next reader of the
- * descriptor begins at the next line. */
-static const char *password_decode_line(int descriptor, struct text_decoder *decoder,
-                                        char *password)
+/* Reads no byte behind the line, so that the next reader of the descriptor begins at the next one. */
+static const char *password_decode_line(int descriptor, char *password)
 {
+    const char *problem;
     size_t size = 0;
 
-    for (;;) {
-        uint8_t byte = 0;
-        ssize_t got = read(descriptor, &byte, 1);
+    while (size < PASSWORD_INPUT_BYTES && (size == 0 || password[size - 1] != '\n')) {
+        ssize_t got = read(descriptor, password + size, 1);
 
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got < 0)
-            return password_explain_errno();
-        text_decoder_push(decoder, got == 0 ? TEXT_END : byte);
-        if (size + decoder->output_size > PASSWORD_INPUT_BYTES)
-            return TOO_LONG;
-        memcpy(password + size, decoder->output, decoder->output_size);
-        size += decoder->output_size;
-        if (got == 0 || decoder->problem != NULL ||
-            (size > 0 && password[size - 1] == '\n' && decoder->returns == 0))
+        if (got == 0)
             break;
+        if (got < 0 && errno != EINTR)
+            return password_explain_errno();
+        size += got > 0;
     }
-    for (size_t i = 0; i < size; i++)
-        if (password[i] == '\n')
-            size = i;
-    if (size == PASSWORD_INPUT_BYTES)
+    if (size == PASSWORD_INPUT_BYTES && password[size - 1] != '\n')
         return TOO_LONG;
-    password[size] = '\0';
-    return decoder->problem;
+    problem = text_decode(password, &size);
+    password[size - (size > 0 && password[size - 1] == '\n')] = '\0';
+    return problem;
 }
 
 const char *password_input_line(int descriptor, char password[static PASSWORD_INPUT_BYTES])
 {
-    struct text_decoder decoder = {0};
-    const char *reason = password_decode_line(descriptor, &decoder, password);
+    const char *reason = password_decode_line(descriptor, password);
 
-    explicit_bzero(&decoder, sizeof(decoder));
     if (reason == NULL && !utf8_is_text((const uint8_t *)password, strlen(password)))
         fputs("decree: warning: the password is taken as it is: " TEXT_NOT_UTF8 "\n", stderr);
     if (reason == NULL && !isatty(descriptor) &&
-        text_trimmed_size(password, strlen(password)) < strlen(password))
-        fputs("decree: warning: the line ends with a blank, which is part of the password\n",
-              stderr);
+        (text_trimmed_size(password, strlen(password)) < strlen(password) ||
+         text_edge_advice(password) != NULL))
+        fputs(
+            "decree: warning: the line begins or ends with a blank, which is part of the password\n",
+            stderr);
     return reason;
 }
 

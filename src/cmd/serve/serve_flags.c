@@ -376,31 +376,30 @@ static bool variable_is_of_service(const char *entry)
 static void tell_variable(const struct serve_flags *flags, const char *entry,
                           const struct logger *logger)
 {
-    size_t size;
-    const char *name = environment_entry_name(entry, &size);
-    unsigned flag = find_variable(name, size);
+    size_t size = strcspn(entry, "=");
+    unsigned flag = find_variable(entry, size);
     struct flag_label label;
-    const char *variable;
+    const char *variable, *value;
 
     if (flag == FLAG_COUNT) {
-        if (!variable_is_of_service(name))
-            log_warn(logger, "variable_unknown", "variable=%.*s", (int)size, name);
+        if (!variable_is_of_service(entry))
+            log_warn(logger, "variable_unknown", "variable=%.*s", (int)size, entry);
         return;
     }
     label = flag_variable(flag);
     variable = label.text;
-    if (environment_setting(variable) == NULL)
+    value = getenv(variable);
+    if (value == NULL || value[0] == '\0')
         return;
     if (flags->file != NULL && flag != FLAG(SETTING(config_file), FLAG_ETCD))
         log_warn(logger, "variable_ignored", "variable=%s " FILE_REASON, variable);
     else if (!flags->from_variable[flag] && flags->values[flag] != NULL)
         log_warn(logger, "variable_overridden", "variable=%s flag=--%s", variable, flag_name(flag));
-    else if (strstr(name, "# ") != NULL || strstr(name, " #") != NULL)
-        log_warn(logger, "variable_has_comment",
-                 "variable=%s reason=\"the text from # on is %s; give a comment its own line\"",
-                 variable,
-                 strchr(environment_setting(variable), '#') != NULL ? "part of the value"
-                                                                    : "ignored");
+    else if (strstr(value, "# ") != NULL || strstr(value, " #") != NULL)
+        log_warn(
+            logger, "variable_has_comment",
+            "variable=%s reason=\"the text from # on is part of the value; give a comment its own line\"",
+            variable);
 }
 
 static bool value_has_placeholder(const char *value)
@@ -473,7 +472,7 @@ void serve_flags_tell(const struct serve_flags *flags, const struct logger *logg
             warn_of_value(flags, flag, logger);
     warn_of_file(flags, logger);
     for (char **entry = environ; *entry != NULL; entry++)
-        if (strncasecmp(text_skip_blanks(*entry), VARIABLE_PREFIX, PREFIX_BYTES) == 0)
+        if (strncasecmp(*entry, VARIABLE_PREFIX, PREFIX_BYTES) == 0)
             tell_variable(flags, *entry, logger);
 }
 

@@ -31,27 +31,20 @@ size_t text_file_line_number(const char *text, size_t offset)
     return number;
 }
 
-static int text_file_decode(const char *path, const char *bytes, size_t size, char *error_text,
-                            char **ret_text)
+/* Decodes the bytes in place, and adds a zero byte. */
+static int text_file_decode(const char *path, char *text, size_t size, char *error_text)
 {
-    char *text = malloc(TEXT_DECODED_BYTES(size));
-    const char *problem;
-    size_t valid = 0, step, line;
+    const char *problem = text_decode(text, &size);
+    size_t valid = 0, step;
 
-    if (text == NULL)
-        return sentence_explain(error_text, DECREE_NOMEM);
-    problem = text_decode(bytes, size, text);
-    while (text[valid] != '\0' &&
-           (step = utf8_character((const uint8_t *)text + valid, SIZE_MAX)) > 0)
+    text[size] = '\0';
+    while ((step = utf8_character((const uint8_t *)text + valid, size - valid)) > 0)
         valid += step;
-    if (problem == NULL && text[valid] == '\0') {
-        *ret_text = text;
+    if (problem == NULL && valid == size)
         return 0;
-    }
-    line = text_file_line_number(text, valid);
-    free(text);
-    return sentence_fail(error_text, DECREE_INVALID, "%.512s, line %zu: %s", path, line,
-                         problem != NULL ? problem : TEXT_NOT_UTF8);
+    return sentence_fail(error_text, DECREE_INVALID, "%.512s, line %zu: %s", path,
+                         text_file_line_number(text, valid),
+                         valid < size ? TEXT_NOT_UTF8 : problem);
 }
 
 /* Reads at most FILE_BYTES_MAX bytes of the file. Returns NULL, or the reason of a failure. */
@@ -82,8 +75,10 @@ int text_file_read(const char *path, char *error_text, char **ret_text)
         return sentence_explain(error_text, DECREE_NOMEM);
     reason = text_file_read_bytes(path, bytes, &size);
     error = reason == NULL
-                ? text_file_decode(path, bytes, size, error_text, ret_text)
+                ? text_file_decode(path, bytes, size, error_text)
                 : sentence_fail(error_text, DECREE_IO, "cannot read %.512s: %s", path, reason);
+    if (error == 0 && (*ret_text = strdup(bytes)) == NULL)
+        error = sentence_explain(error_text, DECREE_NOMEM);
     free(bytes);
     return error;
 }

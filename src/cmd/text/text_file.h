@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* text_file.h -- reads a configuration file, and converts it with text_decoder.h. It fails if
- * the result is not UTF-8. */
+/* text_file.h -- reads a configuration file, through text_decoder.h. It fails if the text is not UTF-8. */
 #ifndef DECREE_CMD_TEXT_FILE_H
 #define DECREE_CMD_TEXT_FILE_H
 

@@ -6,13 +6,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define READ_BYTES 4096u
+#include "text_decoder.h"
+#include "text_lookalike.h"
 
-static void lines_push(struct text_lines *lines, int byte)
-{
-    text_decoder_push(&lines->decoder, byte);
-    byte_buffer_append(&lines->text, lines->decoder.output, lines->decoder.output_size);
-}
+#define READ_BYTES 4096u
 
 static void lines_drop_returned(struct text_lines *lines)
 {
@@ -24,7 +21,7 @@ static void lines_drop_returned(struct text_lines *lines)
     lines->begin = 0;
 }
 
-/* Reads once from the descriptor, and decodes the bytes. Returns 0 or an errno. */
+/* Reads once from the descriptor. Returns 0 or an errno. */
 static int lines_read(struct text_lines *lines)
 {
     uint8_t bytes[READ_BYTES];
@@ -33,14 +30,10 @@ static int lines_read(struct text_lines *lines)
     if (size < 0)
         return errno == EINTR ? 0 : errno;
     lines_drop_returned(lines);
-    for (ssize_t i = 0; i < size; i++)
-        lines_push(lines, bytes[i]);
-    if (size == 0) {
-        lines->has_ended = true;
-        lines_push(lines, TEXT_END);
-        if (lines->decoder.is_in_line && lines->decoder.problem == NULL)
-            byte_buffer_append(&lines->text, "\n", 1);
-    }
+    byte_buffer_append(&lines->text, bytes, (size_t)size);
+    lines->has_ended = size == 0;
+    if (lines->has_ended && lines->text.size > 0)
+        byte_buffer_append(&lines->text, "\n", 1);
     return lines->text.failed ? ENOMEM : 0;
 }
 
@@ -51,14 +44,25 @@ static bool lines_find_end(struct text_lines *lines)
     return lines->searched < lines->text.size;
 }
 
+/* Returns the line that has been found, or NULL if it has a problem. */
 static char *lines_take(struct text_lines *lines)
 {
     char *line = (char *)lines->text.data + lines->begin;
+    size_t size = ++lines->searched - lines->begin;
+    const char *problem = text_decode(line, &size);
 
-    lines->text.data[lines->searched++] = '\0';
     lines->begin = lines->searched;
     lines->number++;
-    return line;
+    if (problem != NULL) {
+        snprintf(lines->problem, sizeof(lines->problem), "%s", problem);
+        return NULL;
+    }
+    line[size - 1] = '\0';
+    /* Nobody sees such a blank, but it would become a part of a key or a value. */
+    problem = *text_skip_blanks(line) != '#' ? text_edge_advice(line) : NULL;
+    if (problem != NULL)
+        snprintf(lines->problem, sizeof(lines->problem), "the line has %s", problem);
+    return problem == NULL ? line : NULL;
 }
 
 char *text_lines_next(struct text_lines *lines)
@@ -76,8 +80,6 @@ char *text_lines_next(struct text_lines *lines)
                      lines->line_bytes_max);
         else if (has_line)
             return lines_take(lines);
-        else if (lines->decoder.problem != NULL)
-            snprintf(lines->problem, sizeof(lines->problem), "%s", lines->decoder.problem);
         else if (lines->has_ended ||
                  (lines->wait != NULL && !lines->wait(lines->context, lines->descriptor)))
             return NULL;

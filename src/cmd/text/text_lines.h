@@ -4,7 +4,6 @@
 #define DECREE_CMD_TEXT_LINES_H
 
 #include "byte_buffer.h"
-#include "text_decoder.h"
 
 struct text_lines {
     /* The caller sets the fields up to `context`, and leaves the others zero. */
@@ -17,7 +16,6 @@ struct text_lines {
     unsigned number;   /* the number of the last line, or of the one with the problem */
     char problem[160]; /* the text of an error; empty if there is none */
 
-    struct text_decoder decoder;
     struct byte_buffer text;
     /* These are offsets in `text`: where the next line begins, and how far its end has been
      * searched for. */

@@ -5,8 +5,7 @@
  * indented or follows a byte order mark, so a bundle could lose a CA unnoticed.
  *
  * This reader first removes the lines that begin with #, and all bytes other than visible ASCII
- * and line ends. That also copes with UTF-16 and no-break spaces. It then finds the blocks by
- * their BEGIN and END markers alone.
+ * and line ends. It then finds the blocks by their BEGIN and END markers alone.
  */
 #include "tls_items.h"
 
@@ -273,6 +272,9 @@ int tls_items_decode(struct tls_items *items, const struct tls_file *file,
     *items = (struct tls_items){.certificates = sk_X509_new_null(), .crls = sk_X509_CRL_new_null()};
     if (text == NULL || der == NULL || items->certificates == NULL || items->crls == NULL) {
         error = sentence_explain(error_text, DECREE_NOMEM);
+    } else if (memmem(file->contents->data, size - 1, "-\0B\0E\0G\0I\0N", 11) != NULL ||
+               memmem(file->contents->data, size - 1, "-\0\0\0B\0\0\0E\0\0\0G", 13) != NULL) {
+        error = tls_file_refuse(file, error_text, "is UTF-16 or UTF-32: save it as UTF-8");
     } else {
         pem_squeeze(file->contents, text);
         error = strstr(text, BEGIN) != NULL

@@ -85,18 +85,16 @@ int secret_file_read(struct secret_file *file, const char *path, const char *fla
 int secret_file_read_text(struct secret_file *file, const char *path, const char *flag,
                           char *error_text)
 {
-    char text[TEXT_DECODED_BYTES(SECRET_FILE_BYTES)];
     const char *problem;
+    size_t size;
     int error = secret_file_read(file, path, flag, error_text);
 
     if (error != 0)
         return error;
-    problem = text_decode(file->bytes, file->size, text);
-    file->size = strnlen(text, sizeof(file->bytes));
-    memcpy(file->bytes, text, file->size);
-    explicit_bzero(text, sizeof(text));
-    if (file->size == sizeof(file->bytes))
-        problem = "it is too large";
+    size = file->size;
+    problem = text_decode(file->bytes, &size);
+    if (problem == NULL)
+        file->size = size;
     return problem == NULL
                ? 0
                : sentence_fail(error_text, DECREE_INVALID, "%s: %s: %s", flag, path, problem);

@@ -55,13 +55,8 @@ static void a_time_of_day_has_the_date_of_its_zone(void **)
 
 static void white_space_does_not_count(void **)
 {
-    static const char *const times[] = {"14:00Z\r",
-                                        " 14:00 UTC ",
-                                        "\uFEFF2026-12-26T14:00:00Z\r\n",
-                                        "2026-12-26  14:00\t",
-                                        "2026-12-26\u00A014:00",
-                                        "-1h ",
-                                        "\u20131h"};
+    static const char *const times[] = {"14:00Z\r", " 14:00 UTC ", "2026-12-26T14:00:00Z\r\n",
+                                        "2026-12-26  14:00\t", "-1h "};
     struct backup_wish wish;
     int64_t ms;
 
@@ -71,6 +66,7 @@ static void white_space_does_not_count(void **)
     assert_null(backup_wish_parse(" 1042\r", 0, &wish));
     assert_int_equal(wish.revision, 1042);
     assert_null(backup_wish_parse("latest\n", 0, &wish));
+    assert_non_null(strstr(backup_wish_parse("\u20131h", 0, &wish), "typographic dash"));
     assert_non_null(backup_wish_parse("1 042", 0, &wish));
     assert_non_null(backup_wish_parse(" ", 0, &wish));
     assert_true(backup_duration_parse("1d\r", &ms));

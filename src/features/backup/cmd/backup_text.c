@@ -55,7 +55,7 @@ static bool take_one_of(const char **text, const char *characters)
 }
 
 /* Returns a normalized copy of a text that the user has typed. White space at both ends is
- * removed, each run of white space becomes one blank, and typographic hyphens become plain ones.
+ * removed, and each run of white space becomes one blank.
  * A text that does not fit becomes empty. */
 static struct backup_text plain_text(const char *text)
 {
@@ -63,7 +63,6 @@ static struct backup_text plain_text(const char *text)
     size_t size = 0;
 
     for (text = text_skip_blanks(text); *text != '\0';) {
-        const struct text_lookalike *lookalike = text_lookalike_at(text);
         const char *next = text_skip_blanks(text);
 
         if (size + 1 == sizeof(plain.text))
@@ -71,9 +70,6 @@ static struct backup_text plain_text(const char *text)
         if (next != text) {
             plain.text[size++] = *next != '\0' ? ' ' : '\0';
             text = next;
-        } else if (lookalike != NULL) {
-            plain.text[size++] = lookalike->plain;
-            text += strlen(lookalike->bytes);
         } else {
             plain.text[size++] = *text++;
         }
@@ -269,6 +265,8 @@ static const char *read_wish(const char *text, int64_t now_ms, struct backup_wis
 
 const char *backup_wish_parse(const char *text, int64_t now_ms, struct backup_wish *ret_wish)
 {
+    if (text_lookalike_in_line(text) != NULL)
+        return "it has a typographic dash, space or quote; type it with plain ones";
     return read_wish(plain_text(text).text, now_ms, ret_wish);
 }
 

@@ -26,6 +26,7 @@
 #include "commands.h"
 #include "master_script.h"
 #include "output_finish.h"
+#include "text_decoder.h"
 #include "text_lines.h"
 #include "text_lookalike.h"
 #include "utf8.h"
@@ -175,7 +176,7 @@ static bool master_parse_line(struct master *master, char *text, struct script_l
             fprintf(stderr, "decree master: line %u: warning: " TEXT_NOT_UTF8 "\n", master->line);
         return true;
     }
-    if (lookalike != NULL && lookalike->plain != ' ')
+    if (lookalike != NULL)
         return master_fail(master, "%s. The line has %s", sentence, lookalike->advice);
     return master_fail(master, "%s%s", sentence, is_utf8 ? "" : "; " TEXT_NOT_UTF8);
 }
