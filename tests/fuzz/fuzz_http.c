@@ -14,15 +14,9 @@
 #include "http1.h"
 #include "http1_reader.h"
 
-enum role { SERVER, CLIENT, ROSTER_CLIENT, ROLES };
+enum role { SERVER, CLIENT, ROLES };
 
 #define IDLE_TURNS 3u
-
-/* This is http1_reader.c, compiled a second time with the parser http1_parser_roster.c; see
- * meson.build. */
-void roster_reader_init(struct http1_reader *reader, enum http1_kind kind,
-                        const struct http1_reader_calls *calls, void *context);
-size_t roster_reader_feed(struct http1_reader *reader, const uint8_t *bytes, size_t size);
 
 /* Asserts that the shorter result is a prefix of the longer one. They need not be equal, because
  * whether a library's parser refuses a message may depend on how the bytes are split. */
@@ -37,7 +31,6 @@ static void assert_same_beginning(const struct byte_buffer *a, const struct byte
 
 struct client {
     struct http1_reader reader;
-    size_t (*feed)(struct http1_reader *reader, const uint8_t *bytes, size_t size);
     struct byte_buffer body, seen; /* `seen` collects the complete answers */
 };
 
@@ -59,7 +52,7 @@ static int client_take(void *context, const uint8_t *data, size_t size)
     size_t at = 0;
 
     do {
-        at += client->feed(&client->reader, data + at, size - at);
+        at += http1_reader_feed(&client->reader, data + at, size - at);
         assert(at <= size);
         if (client->reader.outcome != HTTP1_READ_WHOLE)
             break;
@@ -72,15 +65,14 @@ static int client_take(void *context, const uint8_t *data, size_t size)
 }
 
 /* Parses the bytes as answers to a client. Returns false if the reader refuses them. */
-static bool read_answers(enum role role, const uint8_t *data, size_t size, size_t portion,
+static bool read_answers(const uint8_t *data, size_t size, size_t portion,
                          struct byte_buffer *ret_seen)
 {
     static const struct http1_reader_calls calls = {.head = on_head, .body = on_body};
-    struct client client = {.feed = role == CLIENT ? http1_reader_feed : roster_reader_feed};
+    struct client client = {};
     bool is_valid;
 
-    (role == CLIENT ? http1_reader_init : roster_reader_init)(&client.reader, HTTP1_ANSWERS, &calls,
-                                                              &client);
+    http1_reader_init(&client.reader, HTTP1_ANSWERS, &calls, &client);
     is_valid = fuzz_in_portions(data, size, portion, client_take, &client) == 0 &&
                client_take(&client, (const uint8_t *)"", 0) == 0;
     byte_buffer_release(&client.body);
@@ -203,7 +195,7 @@ static bool serve(const uint8_t *data, size_t size, size_t portion, struct byte_
     /* An answer to HEAD has a length but no body. The reader does not know the request, and
      * would fail on it. */
     if (memmem(data, size, "HEAD", strlen("HEAD")) == NULL)
-        assert(read_answers(CLIENT, bed.answers.data, bed.answers.size, 0, &ignored));
+        assert(read_answers(bed.answers.data, bed.answers.size, 0, &ignored));
     byte_buffer_release(&ignored);
     byte_buffer_release(&bed.answers);
     *ret_seen = bed.seen;
@@ -219,11 +211,9 @@ bool fuzz_take(const uint8_t *data, size_t size)
     if (role == ROLES)
         return false;
     for (size_t i = 0; i < 2; i++)
-        is_accepted &= role == SERVER
-                           ? serve(data + 2, size - 2, i * data[1], &seen[i])
-                           : read_answers(role, data + 2, size - 2, i * data[1], &seen[i]);
+        is_accepted &= role == SERVER ? serve(data + 2, size - 2, i * data[1], &seen[i])
+                                      : read_answers(data + 2, size - 2, i * data[1], &seen[i]);
     assert_same_beginning(&seen[0], &seen[1]);
-    assert(role != ROSTER_CLIENT || seen[0].size == seen[1].size);
     byte_buffer_release(&seen[0]);
     byte_buffer_release(&seen[1]);
     return is_accepted;
@@ -244,8 +234,8 @@ void fuzz_make_seeds(void)
                  "Upgrade: h2c\r\n\r\nGET /stream/ HTTP/1.0\r\nConnection: keep-alive\r\n\r\n"},
         {CLIENT, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n"
                  "HTTP/1.1 204 No Content\r\n\r\nHTTP/1.0 200 OK\r\n\r\nto the end"},
-        {ROSTER_CLIENT, "HTTP/1.1 200 OK\r\nContent-Type: a/b\r\nContent-Length: 2\r\n\r\nab"
-                        "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n"}};
+        {CLIENT, "HTTP/1.1 200 OK\r\nContent-Type: a/b\r\nContent-Length: 2\r\n\r\nab"
+                 "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n"}};
 
     for (size_t i = 0; i < FUZZ_COUNT(seeds); i++) {
         struct byte_buffer input = {0};

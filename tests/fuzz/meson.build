@@ -12,14 +12,6 @@ fuzz_store = declare_dependency(dependencies: kv_dep,
 fuzz_node = declare_dependency(dependencies: [engine_dep, net_dep], link_with: static_library('fuzz_node',
   'sample_node.c', 'sample_scenes.c', c_args: fuzz_args, dependencies: [engine_dep, net_dep]))
 
-# The HTTP parser of builds without an HTTP library is compiled again under other names, so that one fuzzer has both parsers.
-roster_names = []
-foreach name : ['reader_init', 'reader_feed', 'parser_init', 'parser_feed']
-  roster_names += '-Dhttp1_@0@=roster_@0@'.format(name)
-endforeach
-fuzz_roster_reader = declare_dependency(link_with: static_library('fuzz_roster_reader', '../../src/io/rpc/http1/http1_reader.c',
-  '../../src/io/rpc/http1/http1_parser_roster.c', c_args: roster_names, include_directories: rpc_rooms))
-
 fuzzers = []
 foreach name, needs : {
   'backup': {'runs': 10000, 'source': 'fuzz_backup.c', 'with': [fuzz_store, etcd_dep]},
@@ -28,7 +20,7 @@ foreach name, needs : {
   'database': {'runs': 20000, 'source': 'fuzz_database.c', 'with': [fuzz_store, etcd_dep]},
   'delta': {'runs': 10000, 'source': 'fuzz_delta.c', 'with': fuzz_store},
   'groups': {'runs': 50000, 'source': 'fuzz_groups.c', 'with': sharing_dep},
-  'http': {'runs': 20000, 'source': 'fuzz_http.c', 'with': [rpc_dep, fuzz_roster_reader]},
+  'http': {'runs': 20000, 'source': 'fuzz_http.c', 'with': rpc_dep},
   'http2': {'runs': 10000, 'source': 'fuzz_http2.c', 'with': rpc_dep},
   'journal': {'runs': 2000, 'source': ['fuzz_journal.c', '../journal/fake_disk.c'], 'with': [fuzz_node, journal_dep]},
   'json': {'runs': 50000, 'source': 'fuzz_json.c', 'with': server_dep},

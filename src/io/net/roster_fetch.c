@@ -1,18 +1,26 @@
 /* SPDX-License-Identifier: MIT */
-/* roster_fetch.c -- see roster_fetch.h. */
+/* roster_fetch.c -- see roster_fetch.h.
+ *
+ * The smallest library has no parser of HTTP, and needs none here: a member's answer is a head with Content-Length,
+ * and that many bytes. Anything else counts as no answer. */
 #include "roster_fetch.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
-#include "http1_call.h"
+#include "client_socket.h"
+#include "number.h"
 #include "peer_links_parts.h"
 
 #define FETCH_CALLS_MAX (PEER_LISTENERS_MAX * DECREE_MEMBERS_MAX)
+#define FETCH_HEAD_BYTES 4096u
 
 struct fetch_call {
     struct fetch *fetch;
+    struct client_socket *socket;
+    struct byte_buffer answer;
     struct peer_address peer; /* one of the peer's addresses */
     char host[ENDPOINT_HOST_BYTES];
     /* The reason of the first TLS failure, or empty. */
@@ -43,36 +51,105 @@ static void fetch_on_tls_failure(struct fetch_call *call, const char *reason)
         options->tls_failed(options->context, call->peer.peer, call->tls_reason);
 }
 
-static void fetch_on_done(void *context, const struct http1_outcome *outcome)
+static void fetch_on_connected(void *context)
+{
+    struct fetch_call *call = context;
+    const char *path = call->fetch->options.path;
+    const char *const parts[] = {"GET ", path != NULL ? path : "/roster",
+                                 " HTTP/1.1\r\nHost: ", call->socket->endpoint.name, "\r\n\r\n"};
+
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+        byte_buffer_append(&call->socket->out, parts[i], strlen(parts[i]));
+    if (call->socket->out.failed)
+        client_socket_end(call->socket, "out of memory");
+    else
+        client_socket_write(call->socket, 0);
+}
+
+/* Returns the status of the answer and the size of its head, or 0 unless the answer is complete. */
+static uint64_t fetch_status(const struct byte_buffer *answer, size_t *ret_head_size)
+{
+    char head[FETCH_HEAD_BYTES] = "", length[64], *end;
+    uint64_t status = 0;
+    size_t size;
+
+    memcpy(head, answer->data, answer->size < sizeof(head) ? answer->size : sizeof(head) - 1);
+    end = strstr(head, "\r\n\r\n");
+    if (end == NULL || strncmp(head, "HTTP/1.1 ", strlen("HTTP/1.1 ")) != 0)
+        return 0;
+    size = (size_t)(end - head) + strlen("\r\n\r\n");
+    head[size] = '\0';
+    (void)snprintf(length, sizeof(length), "\r\nContent-Length: %zu\r\n", answer->size - size);
+    if (strcasestr(head, length) == NULL || answer->size - size > DECREE_NOTES_MAX)
+        return 0;
+    *ret_head_size = size;
+    (void)number_take(head + strlen("HTTP/1.1 "), SIZE_MAX, 599, &status);
+    return status;
+}
+
+static void fetch_on_received(void *context, const uint8_t *bytes, size_t size)
 {
     struct fetch_call *call = context;
     const struct roster_fetch_options *options = &call->fetch->options;
+    struct byte_buffer *answer = &call->answer;
+    size_t head_size = 0;
+    uint64_t status;
 
-    if (outcome->status == 200)
-        options->fetched(options->context, outcome->body, outcome->size);
-    else if (outcome->status != 0 && options->refused != NULL)
-        options->refused(options->context, call->peer.peer, outcome->body, outcome->size);
-    else if (outcome->handshake_failed)
-        fetch_on_tls_failure(call, outcome->reason);
+    byte_buffer_append(answer, bytes, size);
+    if (answer->failed || answer->size > FETCH_HEAD_BYTES + DECREE_NOTES_MAX) {
+        client_socket_end(call->socket, "the answer is too large");
+        return;
+    }
+    status = fetch_status(answer, &head_size);
+    if (status == 0)
+        return;
+    client_socket_end(call->socket, "it has answered");
+    if (status == 200)
+        options->fetched(options->context, answer->data + head_size, answer->size - head_size);
+    else if (options->refused != NULL)
+        options->refused(options->context, call->peer.peer, answer->data + head_size,
+                         answer->size - head_size);
+}
+
+static void fetch_on_written(void *) {}
+
+static void fetch_on_timeout(void *context)
+{
+    client_socket_end(((struct fetch_call *)context)->socket, "no answer in time");
+}
+
+static void fetch_on_closed(void *context)
+{
+    struct fetch_call *call = context;
+    struct client_socket *socket = call->socket;
+
+    byte_buffer_release(&call->answer);
+    if (socket->handshake_failed)
+        fetch_on_tls_failure(call, socket->reason);
+    free(socket);
 }
 
 /* Sends the request to one address. If memory runs out, the peer counts as one that does not
  * answer. */
 static void fetch_begin_call(struct fetch_call *call, struct tls_context *tls)
 {
+    static const struct client_socket_calls calls = {.part.timer = fetch_on_timeout,
+                                                     .connected = fetch_on_connected,
+                                                     .received = fetch_on_received,
+                                                     .written = fetch_on_written,
+                                                     .closed = fetch_on_closed};
     struct fetch *fetch = call->fetch;
-    const struct http1_call_options options = {
-        .path = fetch->options.path != NULL ? fetch->options.path : "/roster",
-        .timeout_ms = fetch->until_ms - uv_now(&fetch->loop),
-        .answer_bytes_max = DECREE_NOTES_MAX,
-        .done = fetch_on_done,
-        .context = call};
     struct endpoint endpoint;
 
     assert(tls != NULL || !call->peer.is_https);
     peer_link_fill_endpoint(&endpoint, call->peer.host, call->peer.port);
     endpoint.tls = tls;
-    (void)http1_call_begin(&fetch->loop, &endpoint, &options);
+    call->socket = calloc(1, sizeof(*call->socket));
+    if (call->socket != NULL &&
+        client_socket_open(call->socket, &fetch->loop, &endpoint, &calls, call))
+        loop_part_set_timer(&call->socket->part, fetch->until_ms - uv_now(&fetch->loop), 0);
+    else
+        free(call->socket);
 }
 
 /* Asks the peer at all of its addresses at once. */

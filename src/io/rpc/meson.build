@@ -2,16 +2,14 @@
 # HTTP and gRPC, server and client; knows nothing of what is asked.
 rpc_rooms = include_directories('.', 'grpc', 'http', 'http1', 'http2', 'json')
 
-# Every build has the client of HTTP/1.1, with which a new member asks its peers for the roster.
-rpc_parsers = {'llhttp': 'http1/http1_parser_llhttp.c', 'http-parser': 'http1/http1_parser_legacy.c',
-  'none': 'http1/http1_parser_roster.c'}
-rpc_sources = ['client_socket.c', 'endpoints.c', 'http1/http1_call.c', 'http1/http1_client.c', 'http1/http1_reader.c', rpc_parsers[http_parser]]
+rpc_parsers = {'llhttp': 'http1/http1_parser_llhttp.c', 'http-parser': 'http1/http1_parser_legacy.c'}
+rpc_sources = ['client_socket.c', 'endpoints.c']
 rpc_call_sources = [
   'http_port.c',
   'grpc/grpc_client.c', 'grpc/grpc_port.c', 'grpc/reply.c',
   'http/http_call.c',
-  'http1/http1_answer.c', 'http1/http1_connection.c', 'http1/http1_parse.c',
-  'http1/http1_server.c', 'http1/http1_turn.c',
+  'http1/http1_answer.c', 'http1/http1_call.c', 'http1/http1_client.c', 'http1/http1_connection.c', 'http1/http1_parse.c',
+  'http1/http1_reader.c', 'http1/http1_server.c', 'http1/http1_turn.c',
   'http2/http2_answer.c', 'http2/http2_connection.c', 'http2/http2_server.c', 'http2/http2_stream.c',
   'http2/http2_flow.c', 'http2/http2_limits.c', 'http2/http2_pings.c', 'http2/http2_turn.c',
   'http2/http2_web_answer.c', 'http2/http2_web_call.c', 'http2/http2_web_client.c',
@@ -20,7 +18,7 @@ rpc_call_sources = [
 ]
 rpc_needs = [base_dep, loop_dep, tls_dep]
 if with_calls
-  rpc_sources += rpc_call_sources
+  rpc_sources += rpc_call_sources + rpc_parsers[http_parser]
   rpc_needs += [calls_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep]
 endif
 

@@ -384,6 +384,73 @@ static void expect_no_answer(void *context, const uint8_t *data, size_t size)
     fail();
 }
 
+struct canned {
+    int listener;
+    const char *answer;
+    char heard[32];
+};
+
+/* Sends the answer byte by byte to one caller. */
+static void canned_serve(void *context)
+{
+    struct canned *canned = context;
+    int caller = accept(canned->listener, NULL, NULL);
+    char request[256];
+
+    if (read(caller, request, sizeof(request)) > 0)
+        for (const char *at = canned->answer; *at != '\0' && write(caller, at, 1) == 1; at++)
+            continue;
+    close(caller);
+}
+
+static void canned_on_fetched(void *context, const uint8_t *data, size_t size)
+{
+    struct canned *canned = context;
+
+    (void)snprintf(canned->heard, sizeof(canned->heard), "ok:%.*s", (int)size, (const char *)data);
+}
+
+static void canned_on_refused(void *context, decree_node_id, const uint8_t *data, size_t size)
+{
+    struct canned *canned = context;
+
+    (void)snprintf(canned->heard, sizeof(canned->heard), "no:%.*s", (int)size, (const char *)data);
+}
+
+static void a_fetch_takes_only_whole_answers(void **)
+{
+    static const char *const cases[][2] = {
+        {"HTTP/1.1 200 OK\r\ncontent-length: 5\r\nA: b\r\n\r\n\r\n\r\nx", "ok:\r\n\r\nx"},
+        {"HTTP/1.1 503 No\r\nContent-Length: 0\r\n\r\n", "no:"},
+        {"HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nx", ""},
+        {"HTTP/1.1 200 OK\r\n\r\n\r\nContent-Length: 21\r\n", ""},
+        {"HTTP/1.1 2000 OK\r\nContent-Length: 0\r\n\r\n", ""},
+        {"Hello\r\nContent-Length: 0\r\n\r\n", ""},
+    };
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof(address);
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+
+    assert_int_equal(bind(listener, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &size), 0);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct canned canned = {listener, cases[i][0], ""};
+        const struct peer_address peer = {1, "127.0.0.1", ntohs(address.sin_port), false, NULL};
+        const struct roster_fetch_options options = {.timeout_ms = LONG_MS,
+                                                     .fetched = canned_on_fetched,
+                                                     .refused = canned_on_refused,
+                                                     .context = &canned};
+        uv_thread_t thread;
+
+        assert_int_equal(uv_thread_create(&thread, canned_serve, &canned), 0);
+        assert_int_equal(roster_fetch(&peer, 1, &options), 0);
+        assert_int_equal(uv_thread_join(&thread), 0);
+        assert_string_equal(canned.heard, cases[i][1]);
+    }
+    close(listener);
+}
+
 /* One peer is silent because its loop never runs, and the lookup of the other's name hangs. This
  * test must be the last one, because that lookup is still running when the test ends. */
 static void a_fetch_does_not_wait_for_silent_peers_or_name_servers(void **state)
@@ -426,6 +493,7 @@ int main(void)
         OF_EACH(only_greetings_of_a_guest_are_delivered),
         OF_KIND("http", 1, a_name_is_looked_up_again_when_calls_are_refused),
         OF_KIND("grpc", 2, a_name_is_looked_up_again_when_calls_are_refused),
+        cmocka_unit_test(a_fetch_takes_only_whole_answers),
         OF_KIND("tcp", 0, a_fetch_does_not_wait_for_silent_peers_or_name_servers),
     };
 

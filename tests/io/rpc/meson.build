@@ -6,10 +6,6 @@ unit_tests += {'folder': 'io/rpc', 'suite': 'rpc', 'marks': 'threads', 'name': '
   'needs': channel_bed_dep}
 unit_tests += {'folder': 'io/rpc', 'suite': 'rpc', 'program': 'fake_hosts', 'name': 'rpc-@0@', 'names': ['client_socket'],
   'needs': rpc_dep}
-unit_tests += {'folder': 'io/rpc', 'suite': 'rpc', 'program': 'roster_parser', 'name': 'rpc-@0@_roster',
-  'names': ['http1_reader'],
-  'with': files('../../../src/io/rpc/http1/http1_reader.c', '../../../src/io/rpc/http1/http1_parser_roster.c'),
-  'needs': declare_dependency(include_directories: rpc_rooms, compile_args: '-DROSTER_PARSER')}
 
 rpc_server = executable('rpc_server', 'rpc_server.c', 'rpc_server_grpc.c', 'rpc_server_http1.c', dependencies: rpc_dep,
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'])

@@ -145,7 +145,6 @@ static void callbacks_stop_the_reader(void **)
     expect_end(OK "Content-Length: 2\r\n\r\na!", HTTP1_READ_STOPPED);
 }
 
-#ifndef ROSTER_PARSER
 static void answers_have_any_framing(void **)
 {
     expect_trace(OK "\r\nabc", "|200:abc.");
@@ -177,7 +176,6 @@ static void all_framing_is_bounded(void **)
     expect_end(endless(GET CHUNKED "1;", 'a'), HTTP1_READ_TOO_LONG);
     expect_end(endless(GET CHUNKED "1\r\nx\r\n0\r\na: ", 'b'), HTTP1_READ_TOO_LONG);
 }
-#endif
 
 int main(void)
 {
@@ -185,12 +183,10 @@ int main(void)
         cmocka_unit_test(answers_of_members_are_read),
         cmocka_unit_test(broken_answers_are_refused),
         cmocka_unit_test(callbacks_stop_the_reader),
-#ifndef ROSTER_PARSER
         cmocka_unit_test(answers_have_any_framing),
         cmocka_unit_test(requests_are_read),
         cmocka_unit_test(only_the_lines_of_a_head_may_end_with_lf),
         cmocka_unit_test(all_framing_is_bounded),
-#endif
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,7 +3,6 @@
  *
  *     http1_parser_llhttp.c   llhttp
  *     http1_parser_legacy.c   http-parser, for systems without llhttp
- *     http1_parser_roster.c   no library, for builds without http and grpc
  */
 #ifndef DECREE_RPC_HTTP1_PARSER_H
 #define DECREE_RPC_HTTP1_PARSER_H
