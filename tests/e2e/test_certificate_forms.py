@@ -7,7 +7,7 @@ import ssl
 import subprocess
 
 import pytest
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
 from etcd_files import program
@@ -84,6 +84,7 @@ REFUSED_BY_NEW_GO = {
     "another policy than is demanded": ([CA, DEMANDING, HOST + ";certificatePolicies=1.2.3.5"], "no explicit policy"),
     "any policy where that is inhibited": ([CA, DEMANDING + ";inhibitAnyPolicy=0", HOST + ";certificatePolicies=2.5.29.32.0"],
                                            "no explicit policy"),
+    "a key with which anybody can sign": ([CA, CA + ";key=exponent 1", HOST], "rejected"),
     "a wildcard for an excluded host": ([CA + ";nameConstraints=excluded~DNS:n1.a.test", HOST + ",DNS:*.a.test"], "excluded"),
 }
 ACCEPTED_BY_OPENSSL = {
@@ -121,7 +122,13 @@ def setting(lines, name, default):
 
 def make_key(key, public, kind):
     """The usual kind, P-256, is made in this process, because a start of openssl costs much more than such a key."""
-    if kind:
+    if kind == "exponent 1":  # which no tool makes
+        real = rsa.generate_private_key(65537, 2048).private_numbers()
+        numbers = [0, real.public_numbers.n, 1, 1, real.p, real.q, 1, 1, real.iqmp]
+        public.write_text("asn1=SEQUENCE:key\n[key]\n" + "".join(f"n{i}=INTEGER:{n}\n" for i, n in enumerate(numbers)))
+        openssl("asn1parse", "-genconf", public, "-noout", "-out", key)
+        openssl("pkey", "-in", key, "-pubout", "-out", public)
+    elif kind:
         openssl("genpkey", "-algorithm", *KEYS[kind].split(), "-out", key)
         openssl("pkey", "-in", key, "-pubout", "-out", public)
     else:
