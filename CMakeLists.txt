@@ -80,7 +80,7 @@ target_link_libraries(decree PRIVATE ${decree_uv} Threads::Threads)
 if(DECREE_TLS)
   target_link_libraries(decree PRIVATE OpenSSL::SSL OpenSSL::Crypto)
 endif()
-if(BUILD_SHARED_LIBS AND NOT APPLE)
+if(BUILD_SHARED_LIBS)
   # A static library is a part of the parent's program, and is hardened as that is.
   string(TOUPPER "${CMAKE_BUILD_TYPE}" decree_type)
   separate_arguments(decree_flags UNIX_COMMAND "${CMAKE_C_FLAGS} ${CMAKE_C_FLAGS_${decree_type}}")

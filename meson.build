@@ -254,6 +254,6 @@ if with_tests
   subdir('tests')
 endif
 
-summary({'os': os_form, 'transports': transports, 'tls': with_tls, 'http_parser': http_parser, 'program': with_program,
+summary({'transports': transports, 'tls': with_tls, 'http_parser': http_parser, 'program': with_program,
   'without': without == [] ? 'nothing' : without,
   'pages': get_option('pages'), 'units': with_units, 'python': with_python, 'tests': with_tests}, bool_yn: true, list_sep: ', ')

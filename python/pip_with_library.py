@@ -51,7 +51,7 @@ def build_library(folder: Path) -> bytes:
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         objects = list(pool.map(compile_one, sorted(folder.glob("*.c"))))
     # Link the library so that it is never unloaded, because OpenSSL keeps a callback into it.
-    rules = [] if sys.platform == "darwin" else ["-Wl,-z,nodelete", "-Xlinker", f"--version-script={SOURCE}/decree.map"]
+    rules = ["-Wl,-z,nodelete", "-Xlinker", f"--version-script={SOURCE}/decree.map"]
     rules += hardening[1].split()
     subprocess.run([*compiler(), "-shared", "-o", SONAME, *objects, *rules, *shlex.split(os.environ.get("LDFLAGS", "")),
                     "-luv", "-pthread", *(["-lssl", "-lcrypto"] if has_tls else [])], cwd=folder, check=True)

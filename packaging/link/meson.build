@@ -38,7 +38,7 @@ pkgconfig = import('pkgconfig')
 pkgconfig.generate(decree_shared, name: 'decree', description: 'Paxos for C: a replicated log to embed',
   libraries_private: static_flags + openssl_flags)
 pkgconfig.generate(name: 'decree-static', description: 'Paxos for C: libdecree.a, with the libraries that it needs',
-  libraries: ['-L${libdir}', host_machine.system() == 'darwin' ? '${libdir}/libdecree.a' : '-l:libdecree.a'] + static_flags, libraries_private: openssl_flags)
+  libraries: ['-L${libdir}', '-l:libdecree.a'] + static_flags, libraries_private: openssl_flags)
 
 # Meson's module for these files would make CMake a requirement of the build.
 foreach name : ['decree-config.cmake', 'decree-config-version.cmake']

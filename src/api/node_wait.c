@@ -17,6 +17,7 @@
 
 #include <decree/machine.h>
 
+#include "arithmetic.h"
 #include "node_inside.h"
 #include "node_members.h"
 #include "time_units.h"
@@ -66,8 +67,7 @@ static int waiter_new(struct waiter **ret_waiter, struct decree_node *node, uint
     waiter->node = node;
     waiter->members = node_members_of(node);
     list_init(&waiter->sleeper.link);
-    waiter->ends_ns = timeout_ms < (UINT64_MAX - now_ns) / MS_NS ? now_ns + timeout_ms * MS_NS
-                                                                 : UINT64_MAX;
+    waiter->ends_ns = saturated_sum(now_ns, saturated_product(timeout_ms, MS_NS));
     *ret_waiter = waiter;
     return 0;
 }

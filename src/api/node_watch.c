@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "arithmetic.h"
 #include "engine_machine.h"
 #include "host_carrier.h"
 #include "host_metrics.h"
@@ -58,8 +59,7 @@ static int node_orders_add(struct node_orders *orders, uint32_t version, uint64_
     if (order == NULL)
         return DECREE_NOMEM;
     *order = (struct node_order){.version = version,
-                                 .ends_ms = timeout_ms < UINT64_MAX - now_ms ? now_ms + timeout_ms
-                                                                             : UINT64_MAX,
+                                 .ends_ms = saturated_sum(now_ms, timeout_ms),
                                  .done = done,
                                  .argument = argument};
     uv_mutex_lock(&orders->lock);
@@ -384,11 +384,10 @@ int node_watch_hand_over(struct node_watch *watch, decree_node_id to, uint64_t t
     uv_mutex_lock(&watch->lock);
     error = watch->is_stopped ? DECREE_CLOSED : watch->has_hand_over ? DECREE_FULL : 0;
     if (error == 0) {
-        watch->hand_over = (struct hand_over){
-            .to = to,
-            .ends_ms = timeout_ms < UINT64_MAX - now_ms ? now_ms + timeout_ms : UINT64_MAX,
-            .done = done,
-            .argument = argument};
+        watch->hand_over = (struct hand_over){.to = to,
+                                              .ends_ms = saturated_sum(now_ms, timeout_ms),
+                                              .done = done,
+                                              .argument = argument};
         watch->has_hand_over = true;
         watch_wake(watch, true);
     }

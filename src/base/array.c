@@ -12,18 +12,19 @@
 
 bool array_grow(void *items, size_t *room, size_t count, size_t room_min, size_t item_bytes)
 {
-    size_t larger = (size_t)max_u64(max_u64(count, room_min), 2 * *room);
+    uint64_t larger = max_u64(max_u64(count, room_min), saturated_product(*room, 2));
+    size_t bytes;
     void *memory;
 
     assert(count > *room);
-    if (*room > SIZE_MAX / 2 || larger > SIZE_MAX / item_bytes)
+    if (ckd_mul(&bytes, larger, item_bytes))
         return false;
     memcpy(&memory, items, sizeof(memory));
-    memory = realloc(memory, larger * item_bytes);
+    memory = realloc(memory, bytes);
     if (memory == NULL)
         return false;
     memcpy(items, &memory, sizeof(memory));
-    *room = larger;
+    *room = (size_t)larger;
     return true;
 }
 

@@ -12,7 +12,7 @@
 struct grpc_token {
     struct grpc_token *next_spare;
     size_t size, room;
-    uint8_t bytes[];
+    uint8_t bytes[] __attribute__((counted_by(room)));
 };
 
 static struct grpc_token *grpc_token_take(struct grpc_server *server, size_t size)

@@ -29,6 +29,6 @@ etcd_sources = [
 etcd_sources = not with_units ? files(etcd_sources) : custom_target(command: [write_units, etcd_sources],
   output: run_command(units, ' '.join(etcd_sources), check: true).stdout().split())
 etcd_lib = static_library('etcd', etcd_sources,
-  descriptor_set_c, etcd_files_sources, features_services,
+  etcd_files_sources, features_services, link_with: descriptor_lib,
   include_directories: etcd_rooms, dependencies: etcd_needs, pic: true)
 etcd_dep = declare_dependency(link_with: etcd_lib, include_directories: etcd_rooms, dependencies: etcd_needs)

@@ -2,6 +2,7 @@
 /* bolt.c -- reads the database file of etcd, which has the format of bbolt; see bolt.h. */
 #include "bolt.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -221,6 +222,7 @@ static int read_page(struct walk *walk, uint64_t number, uint8_t **data, size_t 
 {
     struct bolt *bolt = walk->bolt;
     uint64_t more;
+    size_t size;
     uint8_t *larger;
     int error = claim_pages(walk, number, 1);
 
@@ -239,13 +241,11 @@ static int read_page(struct walk *walk, uint64_t number, uint8_t **data, size_t 
     error = claim_pages(walk, number + 1, more);
     if (error != 0 || more == 0)
         return error;
-    larger = more < SIZE_MAX / bolt->page_bytes
-                 ? realloc(*data, (size_t)(more + 1) * bolt->page_bytes)
-                 : NULL;
+    larger = ckd_mul(&size, more + 1, bolt->page_bytes) ? NULL : realloc(*data, size);
     if (larger == NULL)
         return DECREE_NOMEM;
     *data = larger;
-    *ret_size = (size_t)(more + 1) * bolt->page_bytes;
+    *ret_size = size;
     return bolt->file.read(bolt->file.context, bolt->at + bolt->page_bytes,
                            larger + bolt->page_bytes, *ret_size - bolt->page_bytes);
 }

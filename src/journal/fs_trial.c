@@ -19,7 +19,7 @@ struct trial_write {
     size_t size;
     /* The write has only zeros, and `data` is empty. A new segment consists of such writes. */
     bool is_zeros;
-    uint8_t data[];
+    uint8_t data[] __attribute__((counted_by(size)));
 };
 
 struct trial_file {

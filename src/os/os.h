@@ -1,14 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* os.h -- declares the services of the operating system that decree needs and that are not
- * portable. Everything else comes from ISO C, libuv, and the part of POSIX that every system
- * has.
+/* os.h -- declares the services of Linux that decree needs and that libuv lacks.
  *
- * There are two implementations, and Meson's option `os` chooses one. os_linux.c uses Linux's
- * own calls where they are faster. os_posix.c uses POSIX, and other calls only where macOS or
- * FreeBSD need them for correctness. This header is the same for both, so a test can link either
- * implementation to the same objects.
- *
- * Errors are negative errnos. A function that returns nothing is a hint, which an implementation
+ * Errors are negative errnos. A function that returns nothing is a hint, which the system
  * may ignore. New descriptors are closed on exec.
  */
 #ifndef DECREE_OS_H
@@ -160,8 +153,7 @@ void os_tcp_probes(int socket, int interval_s, int count);
 /* ---- events: a descriptor that any thread can make readable ---- */
 
 struct os_event {
-    /* The descriptor to poll, and the descriptor to write to. They may be the same. */
-    int polled, raised;
+    int descriptor;
 };
 
 int os_event_open(struct os_event *ret_event);

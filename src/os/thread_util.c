@@ -8,8 +8,7 @@
 #include <time.h>
 
 #define NS_PER_S UINT64_C(1000000000)
-/* thread_start() gives at least this much stack. The default is only 128 KiB with musl, and 512 KiB on
- * macOS. */
+/* thread_start() gives at least this much stack. The default is only 128 KiB with musl. */
 #define STACK_BYTES_MIN ((size_t)1 << 20)
 /* The deadline of a wait is capped at this many seconds, because time_t may have only 32 bits. */
 #define WAIT_S_MAX UINT64_C(0x7fffffff)
@@ -20,7 +19,6 @@ uint64_t thread_now_ns(void)
     int result = clock_gettime(CLOCK_MONOTONIC, &now);
 
     assert(result == 0);
-    (void)result;
     return (uint64_t)now.tv_sec * NS_PER_S + (uint64_t)now.tv_nsec;
 }
 
@@ -31,23 +29,6 @@ static struct timespec timespec_of(uint64_t ns)
     return (struct timespec){.tv_sec = (time_t)(seconds < WAIT_S_MAX ? seconds : WAIT_S_MAX),
                              .tv_nsec = (long)(ns % NS_PER_S)};
 }
-
-#ifdef __APPLE__ /* macOS can wait only by the wall clock, or for a length of time */
-
-void thread_condition_init(pthread_cond_t *condition)
-{
-    pthread_cond_init(condition, NULL);
-}
-
-static int wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns)
-{
-    uint64_t now_ns = clock_gettime_nsec_np(CLOCK_MONOTONIC);
-    struct timespec length = timespec_of(deadline_ns > now_ns ? deadline_ns - now_ns : 0);
-
-    return pthread_cond_timedwait_relative_np(condition, mutex, &length);
-}
-
-#else
 
 void thread_condition_init(pthread_cond_t *condition)
 {
@@ -65,8 +46,6 @@ static int wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_
 
     return pthread_cond_timedwait(condition, mutex, &deadline);
 }
-
-#endif
 
 bool thread_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns)
 {
@@ -100,12 +79,8 @@ int thread_start_with_stack(pthread_t *thread, const char *name, size_t stack_by
     error = pthread_create(thread, &attributes, run, argument);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     (void)pthread_attr_destroy(&attributes);
-#ifdef __linux__
     if (error == 0)
         (void)pthread_setname_np(*thread, name);
-#else
-    (void)name;
-#endif
     return error;
 }
 

@@ -33,5 +33,4 @@ foreach name : proto_names
 endforeach
 descriptor_set = custom_target('descriptor_set', input: proto_files, output: 'descriptor_set.pb',
   command: [protoc_c, '--proto_path=@CURRENT_SOURCE_DIR@', '--descriptor_set_out=@OUTPUT@', '@INPUT@'])
-descriptor_set_c = custom_target('descriptor_set_c', input: descriptor_set, output: 'descriptor_set.c',
-  command: [files('../../scripts/embed'), 'descriptor_set', '@INPUT@', '@OUTPUT@'])
+descriptor_lib = static_library('descriptor', 'descriptor_set.c', descriptor_set, c_args: '--embed-dir=' + meson.current_build_dir())

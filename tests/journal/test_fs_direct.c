@@ -165,8 +165,7 @@ int main(void)
     assert_int_equal(fs_write_all(fs_system(), file, wanted, FIRST_OFFSET, 0), 0);
     appender = direct->create(fs_system());
     if (direct->attach(appender, path, end, FILE_BYTES) == -EINVAL)
-        (void)puts(
-            "SKIPPED: the POSIX form, or the file system of the build, has no direct writes");
+        (void)puts("SKIPPED: the file system of the build has no direct writes");
     else
         status = cmocka_run_group_tests(tests, NULL, NULL);
     direct->destroy(appender);

@@ -63,7 +63,7 @@ def test_the_plain_sources_are_those_that_meson_compiles(build, tmp_path):
     # Meson also describes the code of --auto-join and of `decree synod`, which only the program links.
     compiled = {f"{path.parent.name}-{path.name}" for path in files
                 if "subprojects" in path.parts and not re.search("replicas|origins|synod_host", str(path))}
-    assert {path.name for path in tmp_path.glob("*.c")} - {"os-os_posix.c"} == compiled
+    assert {path.name for path in tmp_path.glob("*.c")} == compiled
 
 
 @pytest.mark.parametrize("name", ["libdecree.so", "libdecree.a"])

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_os.c -- tests what os.h promises. Its implementations for Linux and for plain POSIX both
- * pass these tests. */
+/* test_os.c -- tests what os.h promises. */
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -81,14 +80,14 @@ static void test_an_event_takes_any_number_of_raises(void **)
     struct os_event event;
 
     assert_int_equal(os_event_open(&event), 0);
-    assert_true(closes_on_exec(event.polled) && closes_on_exec(event.raised));
+    assert_true(closes_on_exec(event.descriptor));
     os_event_clear(&event);
-    assert_false(is_ready(event.polled, POLLIN, 0));
+    assert_false(is_ready(event.descriptor, POLLIN, 0));
     for (int i = 0; i < 10000; i++)
         os_event_raise(&event);
-    assert_true(is_ready(event.polled, POLLIN, 0));
+    assert_true(is_ready(event.descriptor, POLLIN, 0));
     os_event_clear(&event);
-    assert_false(is_ready(event.polled, POLLIN, 0));
+    assert_false(is_ready(event.descriptor, POLLIN, 0));
     os_event_close(&event);
 }
 

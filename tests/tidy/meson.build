@@ -2,13 +2,13 @@
 tidy_python = import('python').find_installation()
 root = meson.project_source_root()
 
-foreach check : ['layers', 'rooms', 'names', 'private', 'banned', 'portable', 'heads', 'sizes', 'leftovers', 'dead', 'public', 'pages',
+foreach check : ['layers', 'rooms', 'names', 'private', 'banned', 'heads', 'sizes', 'leftovers', 'dead', 'public', 'pages',
     'events', 'features', 'findings', 'errors', 'tables', 'wording', 'format']
   test('tidy-' + check, tidy_python, args: [files('tidy.py'), check, root], suite: ['tidy', 'style', 'thorough'], timeout: 60)
 endforeach
 test('tidy-symbols', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'symbols', root, base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, kv_lib,
-    calls_lib, proto_lib, engine_lib, etcd_lib])
+    calls_lib, proto_lib, descriptor_lib, engine_lib, etcd_lib])
 test('tidy-symbols-journal', tidy_python, suite: 'tidy', timeout: 60, args: [files('tidy.py'), 'symbols', root, journal_pure_lib])
 test('tidy-symbols-groups', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'symbols', root, sharing_pure_lib, base_lib, paxos_lib, register_lib, engine_lib])

@@ -34,17 +34,10 @@ class TidyTest(unittest.TestCase):
         found = self.offences(check, changes)
         self.assertTrue(any(words in offence for offence in found), f"{check} found {found}, not {words!r}")
 
-    def test_only_one_folder_of_the_library_knows_the_system(self):
-        for line in ("#include <sys/epoll.h>", "x = fdatasync(file);", "x = O_RDWR | O_DIRECT;", 'x = "/proc/self/stat";',
-                     "#ifdef __linux__", "x = status.st_mtim;"):
-            self.assert_finds("portable", {"src/journal/file.c": line}, "differs between systems")
-            self.assertEqual(self.offences("portable", {"src/os/os.c": line, "src/cmd/main.c": line}), [])
-        self.assertEqual(self.offences("portable", {"src/io/net/a.c": "x = O_DIRECTORY; wire->socket(link); /* fsync() */"}), [])
-
     def test_clean_tree_passes(self):
         with_header = {"src/io/host/more.c": HEAD % "more.c" + "#include <decree/paxos.h>\n",
                        "src/io/host/meson.build": CLEAN["src/io/host/meson.build"] + "'more.c'\n"}
-        for check in ("layers", "rooms", "names", "banned", "portable", "heads", "sizes",
+        for check in ("layers", "rooms", "names", "banned", "heads", "sizes",
                       "leftovers", "dead", "public", "pages", "wording"):
             self.assertEqual(self.offences(check, with_header), [], check)
 

@@ -96,25 +96,6 @@ PURE_SYMBOLS = re.compile(
     r"|__cpu_model"  # The compiler notes the processor's features there. They change the speed of a checksum, never its result.
     r"|__(popcount|clz|ctz|mul|div|udiv|mod|umod)[dt]i[234]|__(a|ub|t)san_\w+|__asan\w*|__sanitizer_\w+|__tsan_\w+|__ubsan\w*)$")
 
-# The sources of libdecree, but for src/os/. They use what ISO C and POSIX have on Linux, macOS and FreeBSD alike.
-PORTABLE = re.compile(
-    r"include/|src/(base|paxos|register|machines/(broadcast|log)|member|journal|calls|io(?!/slabs)|api|sim(?!/etcd)"
-    r"|features/groups)/")
-PORTABLE_HEADERS = re.compile(
-    r"(assert|ctype|errno|float|inttypes|limits|math|signal|std\w+|strings?|time|arpa/inet|dirent|fcntl|fnmatch|libgen|netdb"
-    r"|netinet/in|poll|pthread|sched|sys/(mman|resource|socket|stat|statvfs|time|types|uio|un)|unistd"
-    r"|uv|xxhash|llhttp|http_parser|(decree|openssl|nghttp2|protobuf-c)/[\w-]+)\.h")
-# fsync() is here because it is not durable on macOS, and socket() because its flags are not portable.
-UNPORTABLE = re.compile(
-    r"(?<![\w.>])(?:(?:f(?:data)?sync|syncfs|sync_file_range|(?:posix_)?fallocate|posix_fadvise|madvise|mremap|mincore|flock"
-    r"|p(?:read|write)v2?|f?statfs|statx|renameat2|copy_file_range|sendfile|mkostemp|ioctl|syscall|prctl|gettid|eventfd\w*"
-    r"|socket|accept4|pipe2|dup3|ppoll|getrandom|getentropy|memrchr|mempcpy|strchrnul|qsort_r|reallocarray"
-    r"|secure_getenv|malloc_\w+|mallopt|clock_nanosleep|sem_\w+"
-    r"|pthread_(?:\w+_np|condattr_setclock|cond_timedwait|barrier\w+))\s*\("
-    r"|(?:O_(?:DIRECT|DSYNC|TMPFILE|PATH|NOATIME)|SOCK_(?:CLOEXEC|NONBLOCK)|MSG_(?:NOSIGNAL|DONTWAIT|MORE)|SEEK_(?:HOLE|DATA)"
-    r"|MAP_(?:ANON\w*|POPULATE|NORESERVE)|MADV_\w+|TCP_(?:INFO|KEEP\w+|CORK|USER_TIMEOUT)|CLOCK_\w+_(?:RAW|COARSE)|CLOCK_BOOTTIME"
-    r"|POLLRDHUP|__(?:linux|APPLE|FreeBSD|GLIBC)__)\b)|\bst_[acm]tim\b")
-
 BANNED = {
     "uv_queue_work": "side_work_start, because libuv aborts if its pool cannot start",
     "uv_getaddrinfo": "name_lookup_start",
@@ -308,7 +289,7 @@ def check_names(root):
 
 PRIVATE_NAME = re.compile(r"^static [^=(;{]*?(\w+)\s*[(\[=;]|^(?:\w+ )*?(?:struct|enum|union) (\w+ \{)|^#define (\w+)", re.M)
 # Each of these is compiled alone, or in the place of a file like it.
-IN_NO_UNIT = re.compile(r"checksum|/os_(linux|posix)|/http1_parser_|/channel_plain|/peer_certificates|/features_of_")
+IN_NO_UNIT = re.compile(r"checksum|/http1_parser_|/channel_plain|/peer_certificates|/features_of_")
 
 
 def check_private(root):
@@ -346,16 +327,6 @@ def check_banned(root):
         banned = BANNED_IN_PAGE_TESTS if path.startswith("web/ui/tests/") else BANNED_IN_PAGES
         for match in re.finditer(r"\.(" + "|".join(banned) + r")\b", text):
             yield f"{path}:{line_of(text, match.start())}: {match[1]} is banned: use {banned[match[1]]}"
-
-
-def check_portable(root):
-    """In the library, only src/os/ knows the operating system. `make cross` tries the headers of other systems too."""
-    for path in filter(PORTABLE.match, sources(root, ".c", ".h")):
-        text = read(root, path)
-        found = [match for match in re.finditer(r"(?<=#include <)[^>]+", text) if not PORTABLE_HEADERS.fullmatch(match[0])]
-        found += [*UNPORTABLE.finditer(without_comments(text)), *re.finditer(r'(?<=")(%s)?/?(proc|sys)/', text)]
-        for match in found:
-            yield f"{path}:{line_of(text, match.start())}: {match[0].rstrip('( ')} differs between systems: use src/os/os.h"
 
 
 def check_heads(root):

@@ -75,7 +75,8 @@ struct auth_task {
         struct jwt_work jwt;
     } login;
     size_t message_size;
-    uint8_t message[]; /* A copy of the request, because the task may outlive its client. */
+    /* A copy of the request, because the task may outlive its client. */
+    uint8_t message[] __attribute__((counted_by(message_size)));
 };
 
 static const struct kv *auth_task_kv(const struct auth_task *task)
@@ -237,8 +238,10 @@ static struct auth_task *auth_task_new(struct grpc_call *call, const struct auth
 {
     struct auth_task *task = calloc(1, sizeof(*task) + size);
 
-    if (task != NULL)
+    if (task != NULL) {
+        task->message_size = size;
         memcpy(task->message, message, size);
+    }
     grpc_wipe_request(call);
     if (task == NULL) {
         etcd_fail(call, ETCD_NO_MEMORY);
@@ -248,7 +251,6 @@ static struct auth_task *auth_task_new(struct grpc_call *call, const struct auth
     task->auth = call_services(call)->auth;
     task->method = method;
     task->event = call_method(call)->audit;
-    task->message_size = size;
     memcpy(task->client, grpc_call_peer(call)->address, sizeof(task->client));
     grpc_keep(call);
     return task;

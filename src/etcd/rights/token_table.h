@@ -21,7 +21,7 @@ struct user_account {
     /* caller.c counts the user's open calls here. The account is not freed while it has any. */
     uint32_t open_calls;
     size_t name_size;
-    uint8_t name[];
+    uint8_t name[] __attribute__((counted_by(name_size)));
 };
 
 struct known_token {

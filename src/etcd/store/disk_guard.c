@@ -108,8 +108,8 @@ static uint64_t replacing_bytes(const struct disk_facts *facts, uint64_t room,
 {
     if (facts->is_journal_apart && journal_room < facts->segment)
         return 0;
-    return stream_bytes_for(beyond(min_u64(room, UINT64_MAX - facts->filed) + facts->filed,
-                                   journal_reserve + facts->tombstones));
+    return stream_bytes_for(
+        beyond(saturated_sum(room, facts->filed), journal_reserve + facts->tombstones));
 }
 
 /* Computes the member's limits and actions from the measurements of its disk.

@@ -42,7 +42,7 @@ int host_common_start_journal(struct host_common *common,
     options.may_go_back = true;
     options.wake = host_common_wake;
     options.wake_context = common;
-    options.wake_descriptor = common->waker.event.raised;
+    options.wake_descriptor = common->waker.event.descriptor;
     error = journal_thread_start(&common->journal_thread, common->disk, &options);
     if (error != 0)
         return sentence_fail(sentence, error, "cannot start the journal's thread: %s",

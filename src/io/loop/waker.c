@@ -27,7 +27,7 @@ int waker_init(struct waker *waker, uv_loop_t *loop)
     if (error != 0)
         return uv_translate_sys_error(-error);
     atomic_init(&waker->asked, false);
-    error = uv_poll_init(loop, &waker->poll, waker->event.polled);
+    error = uv_poll_init(loop, &waker->poll, waker->event.descriptor);
     if (error != 0) {
         os_event_close(&waker->event);
         return error;

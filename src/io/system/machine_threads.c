@@ -16,7 +16,7 @@ struct machine_threads {
     bool stops;
     uint32_t count, count_max;
     uint32_t jobs; /* the jobs that wait or run */
-    pthread_t all[];
+    pthread_t all[] __attribute__((counted_by(count_max)));
 };
 
 /* The main function of each thread. It calls wake() under the lock. A closing engine takes the

@@ -28,7 +28,7 @@ struct holdback_save {
     struct state_writer state;
     size_t count, at;
     bool began, done;
-    struct saved elements[];
+    struct saved elements[] __attribute__((counted_by(count)));
 };
 
 static struct saved *list_origin(struct saved *element, const struct holdback_origin *origin,
@@ -66,12 +66,12 @@ struct holdback_save *holdback_save_new(const struct holdback *holdback)
     save = calloc(1, sizeof(*save) + count * sizeof(struct saved));
     if (save == NULL)
         return NULL;
+    save->count = count;
     element = save->elements;
     for (decree_node_id id = 1; id <= DECREE_MEMBERS_MAX; id++)
         if (holdback->origins[id].incarnation != 0)
             element = list_origin(element, &holdback->origins[id], id);
     /* The last element stays zero, which marks the end of the origins. */
-    save->count = count;
     assert(element == save->elements + count - 1);
     return save;
 }

@@ -34,7 +34,7 @@ struct log_chunk {
     struct log_chunk *next;
     uint64_t last; /* the index of the newest item that has bytes in this chunk */
     size_t size, used;
-    uint8_t bytes[];
+    uint8_t bytes[] __attribute__((counted_by(size)));
 };
 
 void log_items_begin(struct log_items *items, uint64_t next)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* steward.c -- proposes changes of the roster, which is the list of members; see steward.h. */
 #include "steward.h"
+#include "arithmetic.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -474,9 +475,7 @@ int steward_request(struct steward *steward, const struct roster_change *change,
     request->done = done;
     request->argument = argument;
     request->asked_ns = steward->view->now_ns;
-    request->deadline_ns = timeout_ns > UINT64_MAX - steward->view->now_ns
-                               ? UINT64_MAX
-                               : steward->view->now_ns + timeout_ns;
+    request->deadline_ns = saturated_sum(steward->view->now_ns, timeout_ns);
     request->change = *change;
     *link = request;
     steward->out->wants |= WANT_TURN;

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "arithmetic.h"
 #include "engine_inside.h"
 #include "rest.h"
 
@@ -119,7 +120,7 @@ uint64_t engine_due_at(const struct engine *engine)
 
     if (wake_ns <= engine->view.now_ns)
         return 0;
-    return wake_ns > UINT64_MAX - engine->paused_ns ? UINT64_MAX : wake_ns + engine->paused_ns;
+    return saturated_sum(wake_ns, engine->paused_ns);
 }
 
 void engine_rest(struct engine *engine)

@@ -42,7 +42,7 @@ void shortage_on_room(struct shortage *shortage, const struct shortage_room *roo
     assert(admitted <= shortage->admitted_bytes);
     shortage->is_measured = true;
     shortage->room = *room;
-    shortage->limit_bytes = admitted + min_u64(room->command_bytes, UINT64_MAX - admitted);
+    shortage->limit_bytes = saturated_sum(admitted, room->command_bytes);
     left = shortage_left_bytes(shortage);
     if (room->is_stuck) {
         shortage_pause(shortage, 0, now_ns);

@@ -23,7 +23,7 @@ struct sim_packet {
     struct sim_packet *next;
     unsigned from;
     size_t size;
-    uint8_t bytes[];
+    uint8_t bytes[] __attribute__((counted_by(size)));
 };
 
 /* --- the clock --- */

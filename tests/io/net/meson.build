@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: MIT
 net_bed = static_library('net_bed', 'bed.c', 'bed_links.c', 'bed_user.c', 'loop_node.c', 'message_tools.c',
   dependencies: [net_dep, tls_fixture_dep, cmocka_dep], build_by_default: false)
-net_bed_dep = declare_dependency(link_with: net_bed, dependencies: [net_dep, tls_fixture_dep],
-  compile_args: '-DOS_FORM="@0@"'.format(os_form))
+net_bed_dep = declare_dependency(link_with: net_bed, dependencies: [net_dep, tls_fixture_dep])
 
 unit_tests += {'folder': 'io/net', 'suite': 'net',
   'names': ['codec', 'golden_frames', 'http_abuse', 'inbox', 'peer_proto', 'send_queue', 'tcp_abuse'], 'needs': net_bed_dep}

@@ -220,7 +220,7 @@ static void fake_peer_close(struct fake_peer *peer)
 }
 
 /* Returns true if the transport can learn from the kernel which bytes a peer has acknowledged.
- * The build for plain POSIX does not ask, and qemu passes on only four bytes of the answer. */
+ * qemu passes on only four bytes of the answer. */
 static bool sees_acknowledged_bytes(void)
 {
     int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -229,7 +229,7 @@ static bool sees_acknowledged_bytes(void)
 
     assert_int_equal(getsockopt(probe, IPPROTO_TCP, TCP_INFO, answer, &size), 0);
     assert_int_equal(close(probe), 0);
-    return strcmp(OS_FORM, "linux") == 0 && size == sizeof(answer);
+    return size == sizeof(answer);
 }
 
 /* The peer's process is stopped, so its kernel accepts bytes only until its buffer is full. */
@@ -240,7 +240,7 @@ static void a_peer_that_takes_nothing_more_is_connected_anew(void **)
     struct loop_node node;
     uv_loop_t loop;
 
-    need(sees_acknowledged_bytes(), "qemu and the POSIX form do not report acknowledged bytes");
+    need(sees_acknowledged_bytes(), "qemu does not report acknowledged bytes");
     fake_peer_open(&peer, 4096);
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_node_open(&node, tcp_open, &loop,

@@ -145,7 +145,7 @@ struct bundle {
     struct bundle *next;
     size_t capacity;
     bool is_urgent;
-    uint8_t bytes[];
+    uint8_t bytes[] __attribute__((counted_by(capacity)));
 };
 
 /*

@@ -431,7 +431,7 @@ static int host_open_journal(struct groups_host *host, char *sentence)
                                             .wake = host_wake,
                                             .wake_context = host,
                                             .is_flushed = true,
-                                            .wake_descriptor = host->waker.event.raised,
+                                            .wake_descriptor = host->waker.event.descriptor,
                                             .logger = options->logger,
                                             .watch = host->watch,
                                             .checkpoint_bytes = CUT_BYTES};

@@ -20,7 +20,7 @@ struct chat_text {
     struct hash_entry entry;
     decree_slot slot;
     uint32_t size;
-    char bytes[];
+    char bytes[] __attribute__((counted_by(size)));
 };
 
 struct chat_log {

@@ -31,7 +31,7 @@ struct client_request {
     void *context;
     bool is_head;
     size_t size; /* the bytes to send; 0 once they are in the socket's buffer */
-    uint8_t bytes[];
+    uint8_t bytes[] __attribute__((counted_by(size)));
 };
 
 struct http1_client {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* os_linux.c -- implements os.h for Linux, with glibc or musl. */
+/* os.c -- implements os.h, with glibc or musl. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/random.h>
@@ -20,11 +21,12 @@
 #include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <sys/utsname.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "os.h"
 
-_Static_assert(sizeof(off_t) == 8, "files may be larger than 2 GiB");
+static_assert(sizeof(off_t) == 8, "files may be larger than 2 GiB");
 
 static int result_of(int outcome)
 {
@@ -63,6 +65,58 @@ int os_reserve(int file, uint64_t bytes)
 int os_open_unnamed(const char *directory)
 {
     return result_of(open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+}
+
+/* This uses flock() instead of fcntl(). A lock of fcntl() belongs to the whole process, so it
+ * would not keep two nodes in one process from opening the same data directory. */
+int os_lock(int file)
+{
+    return flock(file, LOCK_EX | LOCK_NB) == 0 ? 0 : -errno;
+}
+
+ssize_t os_write_at(int file, const struct iovec *pieces, int count, uint64_t offset)
+{
+    ssize_t put;
+
+    do
+        put = pwritev(file, pieces, count, (off_t)offset);
+    while (put < 0 && errno == EINTR);
+    return put < 0 ? -errno : put;
+}
+
+void os_file_advise(int file, uint64_t offset, uint64_t size, enum os_file_use use)
+{
+    static const int advice[] = {[OS_FILE_IN_ORDER] = POSIX_FADV_SEQUENTIAL,
+                                 [OS_FILE_SOON] = POSIX_FADV_WILLNEED,
+                                 [OS_FILE_NOT_SOON] = POSIX_FADV_DONTNEED};
+
+    (void)posix_fadvise(file, (off_t)offset, (off_t)size, advice[use]);
+}
+
+int os_reserve_surely(int file, uint64_t bytes)
+{
+    static const uint8_t zeros[4096];
+    int result = os_reserve(file, bytes);
+
+    if (result != -EOPNOTSUPP)
+        return result;
+    for (uint64_t at = 0; at < bytes;) {
+        struct iovec piece = {(void *)(uintptr_t)zeros,
+                              bytes - at < sizeof(zeros) ? (size_t)(bytes - at) : sizeof(zeros)};
+        ssize_t put = os_write_at(file, &piece, 1, at);
+
+        if (put <= 0)
+            return put < 0 ? (int)put : -EIO;
+        at += (uint64_t)put;
+    }
+    return 0;
+}
+
+int os_open_temporary(char *pattern)
+{
+    int file = mkostemp(pattern, O_CLOEXEC);
+
+    return file < 0 ? -errno : file;
 }
 
 /* ---- direct writes: O_DIRECT, O_DSYNC and asynchronous I/O ---- */
@@ -169,7 +223,7 @@ int os_direct_begin(struct os_direct_queue *queue, int file, const void *bytes, 
                            .aio_resfd = (uint32_t)event};
     struct iocb *requests[] = {&request};
 
-    _Static_assert(sizeof(queue->context) == sizeof(aio_context_t), "the kernel fills it in");
+    static_assert(sizeof(queue->context) == sizeof(aio_context_t), "the kernel fills it in");
     if (queue->context == 0 && syscall(SYS_io_setup, 1, &queue->context) != 0)
         return -errno;
     return syscall(SYS_io_submit, queue->context, 1L, requests) == 1 ? 0 : -errno;
@@ -253,6 +307,13 @@ size_t os_block_bytes(void *block)
     return malloc_usable_size(block);
 }
 
+void *os_map_zeros(size_t size)
+{
+    void *pages = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+    return pages == MAP_FAILED ? NULL : pages;
+}
+
 /* ---- sockets ---- */
 
 int os_socket(int family, int type, bool blocks)
@@ -298,6 +359,34 @@ uint64_t os_tcp_waiting(int socket)
     return ioctl(socket, SIOCOUTQ, &waiting) == 0 && waiting > 0 ? (uint64_t)waiting : 0;
 }
 
+ssize_t os_send(int socket, const void *bytes, size_t size)
+{
+    return send(socket, bytes, size, MSG_NOSIGNAL);
+}
+
+ssize_t os_receive_now(int socket, void *bytes, size_t size)
+{
+    return recv(socket, bytes, size, MSG_DONTWAIT);
+}
+
+bool os_tcp_is_reset(int socket)
+{
+    struct sockaddr_storage peer;
+
+    return getpeername(socket, (struct sockaddr *)&peer, &(socklen_t){sizeof(peer)}) != 0;
+}
+
+void os_tcp_limit_unsent(int socket, int bytes)
+{
+    (void)setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
+}
+
+void os_tcp_probes(int socket, int interval_s, int count)
+{
+    (void)setsockopt(socket, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s));
+    (void)setsockopt(socket, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
+}
+
 /* ---- the rest ---- */
 
 int os_event_open(struct os_event *ret_event)
@@ -306,8 +395,32 @@ int os_event_open(struct os_event *ret_event)
 
     if (descriptor < 0)
         return -errno;
-    *ret_event = (struct os_event){descriptor, descriptor};
+    *ret_event = (struct os_event){descriptor};
     return 0;
+}
+
+void os_event_raise(const struct os_event *event)
+{
+    (void)eventfd_write(event->descriptor, 1);
+}
+
+void os_event_clear(const struct os_event *event)
+{
+    (void)eventfd_read(event->descriptor, &(eventfd_t){0});
+}
+
+void os_event_close(struct os_event *event)
+{
+    (void)close(event->descriptor);
+    event->descriptor = -1;
+}
+
+int64_t os_wall_ms(void)
+{
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 bool os_random(uint64_t *ret_number)
