@@ -575,7 +575,7 @@ void disk_journal_seal(struct disk_journal *journal)
 {
     assert(journal->recovered);
     if (!journal->dead)
-        disk_journal_write_seal(journal);
+        (void)disk_journal_write_seal(journal);
 }
 
 decree_lsn disk_journal_written_lsn(const struct disk_journal *journal)
@@ -606,9 +606,9 @@ void disk_journal_close(struct disk_journal *journal)
         return;
     if (journal->recovered && !journal->dead && disk_journal_sync(journal, &ignored) == 0) {
         if (disk_journal_write_seal(journal) == 0 && !journal->spares_syncs)
-            disk_journal_sync_file(journal, &ignored);
-        end_mark_write_both(&journal->end_mark, disk_journal_end_mark(journal),
-                            !journal->spares_syncs);
+            (void)disk_journal_sync_file(journal, &ignored);
+        (void)end_mark_write_both(&journal->end_mark, disk_journal_end_mark(journal),
+                                  !journal->spares_syncs);
     }
     end_mark_close(&journal->end_mark);
     journal_drop_appender(journal);

@@ -396,8 +396,9 @@ static void set_reading(struct line_connection *connection)
 {
     bool wanted = !connection->ended && (connection->finishing || may_hand_over(connection));
 
-    if (wanted && !connection->reading)
-        channel_read_start(&connection->channel, on_allocate, on_bytes_read);
+    if (wanted && !connection->reading &&
+        channel_read_start(&connection->channel, on_allocate, on_bytes_read) != 0)
+        line_drop(connection);
     if (!wanted && connection->reading)
         channel_read_stop(&connection->channel);
     connection->reading = wanted;

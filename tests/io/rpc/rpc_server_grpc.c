@@ -168,7 +168,7 @@ static void hold_half_close(struct grpc_call *call)
     char text[16];
     int size = snprintf(text, sizeof(text), "%u", state_of(call)->count);
 
-    grpc_stream_send(call, (const uint8_t *)text, (size_t)size);
+    (void)grpc_stream_send(call, (const uint8_t *)text, (size_t)size);
     grpc_stream_end(call, GRPC_OK, NULL);
 }
 

@@ -191,7 +191,7 @@ static void tick(struct http_call *call)
     } else if (request->body_size == 5 && memcmp(request->body, "break", 5) == 0) {
         http_stream_break(server->ticker);
     } else {
-        http_stream_write(server->ticker, request->body, request->body_size);
+        (void)http_stream_write(server->ticker, request->body, request->body_size);
     }
     http_call_answer(call, 204, NULL, NULL, 0);
 }

@@ -136,7 +136,7 @@ static void refuse_http1(struct http2_server *server, struct channel *channel, u
 
     server->counters.broken++;
     if (first_byte >= 'A' && first_byte <= 'Z')
-        channel_try_write(channel, &answer, 1);
+        (void)channel_try_write(channel, &answer, 1);
     http2_server_drop(server, channel);
 }
 
