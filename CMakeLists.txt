@@ -1,14 +1,24 @@
 # SPDX-License-Identifier: MIT
 # The library for projects that take decree with FetchContent or add_subdirectory(): docs/embedding/linking.md.
 # It is built from the folder that scripts/plain-sources writes. Meson builds everything else.
+if(CMAKE_VERSION VERSION_LESS 4.4)
+  message(FATAL_ERROR "decree's sources need CMake 4.4, but this is ${CMAKE_VERSION}. find_package(decree) finds an installed decree "
+    "from CMake 3.25 on. A release's static program and its wheel for Python need no build.")
+endif()
 cmake_minimum_required(VERSION 4.4)
 project(decree LANGUAGES C)
+
+execute_process(RESULT_VARIABLE decree_status ERROR_VARIABLE decree_error
+  COMMAND "${PROJECT_SOURCE_DIR}/scripts/check-compiler" "${CMAKE_C_COMPILER}")
+if(NOT decree_status EQUAL 0)
+  message(FATAL_ERROR "${decree_error}")
+endif()
 
 if(PROJECT_IS_TOP_LEVEL)
   message(STATUS "decree: CMake builds only the library. For the program and the tests, run make in ${PROJECT_SOURCE_DIR}.")
 endif()
 
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 find_package(Threads REQUIRED)
 find_package(OpenSSL 3.0 QUIET)
 if(NOT DEFINED DECREE_ONLY)

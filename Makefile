@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-# The commands a person types; Meson and Ninja do the work. `make demo` and `make test` need nothing but a
-# Debian machine: scripts/install-deps installs what is missing, and says what and why.
+# The commands a person types; Meson and Ninja do the work. `make demo` and `make test` need a Debian
+# machine with the README's three tools: scripts/install-deps installs what is missing, and says what and why.
 BUILD ?= build
 PREFIX ?= /usr/local
 DESTDIR ?=
@@ -8,7 +8,7 @@ DESTDIR ?=
 MESON_OPTIONS ?=
 # Whether `make install` and `make deb` include the lab and the console: auto (if they can be built), yes or no.
 export PAGES ?= auto
-# Whether `make install`, `make deb` and `make bench` optimise with a profile, which takes twice as long: yes or no.
+# Whether `make deb`, `make dist` and `make bench` optimise with a profile, which takes twice as long: yes or no.
 export PGO ?= yes
 # The length of `make soak`, such as 8h, and further options of `decree sim`. Without TIME it runs until Ctrl-C.
 # For `make fuzz` it is the time of each fuzzer, one minute by default.
@@ -22,10 +22,12 @@ STEPS =
 # The fuzzers that `make fuzz` runs, such as FUZZER=wire.
 FUZZERS = $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
 FUZZER = $(FUZZERS)
-# Their compiler, such as CLANG=clang-19.
-CLANG = clang
-# What is installed and measured: optimised as a whole. Asserts stay on.
-RELEASE = -Doptimization=2 -Ddebug=false -Db_lto=true
+# Their compiler.
+CLANG = clang-22
+# What `make install` installs. Asserts stay on.
+OPTIMISED = -Doptimization=2 -Ddebug=false
+# What is measured: optimised as a whole, as the packages are.
+RELEASE = $(OPTIMISED) -Db_lto=true
 # The checks are most of the code: with -O2 they take a minute longer to compile, and the tests save half of that.
 ASAN = -Db_sanitize=address,undefined -Db_lundef=false -Doptimization=1
 FUZZ = $(ASAN) -Ddebug=false -Dtests=enabled -Dc_args="-g1 -fsanitize=fuzzer-no-link -fno-sanitize-recover=all"
@@ -48,11 +50,11 @@ test -w "$$folder" || { echo "You may not write to $$folder: run sudo make $(str
 endef
 
 # Files that root has built belong to the owner of the sources, also after a failure or Ctrl-C.
-give_to_owner = if [ "$$(id -u)" = 0 ] && [ -e $(BUILD)-release ]; then chown -R --reference=. $(BUILD)-release; fi
+give_to_owner = if [ "$$(id -u)" = 0 ] && [ -e $(BUILD)-install ]; then chown -R --reference=. $(BUILD)-install; fi
 
 # MESON_OPTIONS may name the pages itself, or leave out the program that holds them.
 options_decide_pages = $(filter -Dpages=% -Dprogram=disabled,$(MESON_OPTIONS))
-release_pages = $(BUILD)-release/web/ui
+installed_pages = $(BUILD)-install/web/ui
 
 # Builds what `make install` installs. `make test` builds the tests.
 all: $(BUILD)/build.ninja
@@ -65,8 +67,9 @@ demo:
 	$(BUILD)/decree demo
 
 lab:
-	scripts/install-deps build lab
+	scripts/install-deps build node
 	web/ui/install-modules
+	scripts/install-deps lab
 	$(MAKE) $(BUILD)/build.ninja
 	ninja -C $(BUILD) build.ninja
 	meson configure $(BUILD) -Dpages=build
@@ -76,7 +79,7 @@ lab:
 		"  $(BUILD)/decree serve    starts a store, with its console at http://127.0.0.1:2379/console" \
 		"The folder $(BUILD)/web/ui/lab holds the lab for any static web server."
 
-# Without the npm registry, the results list the tests of the pages as skipped. Many of these tests mostly wait, so more of them run
+# Without Node.js 26 or the npm registry, the results list the tests of the pages as skipped. Many of these tests mostly wait, so more of them run
 # at a time than elsewhere.
 test:
 	scripts/install-deps build test lab browser
@@ -114,10 +117,10 @@ mutation:
 	scripts/install-deps build test thorough
 	python3 -B tests/mutation/run.py --folder $(BUILD)-mutation $(MUTATION_OPTIONS)
 
-# Other processors, musl, and the headers of macOS and FreeBSD: docs/embedding/linking.md.
-cross: CROSS ?= headers powerpc posix aarch64 armhf s390x musl
+# Other processors, and musl: docs/embedding/linking.md.
+cross: CROSS ?= powerpc aarch64 armhf s390x musl
 cross: CROSS_GROUP = cross
-cross-quick: CROSS ?= --seeds 2 headers-quick powerpc
+cross-quick: CROSS ?= --seeds 2 powerpc
 cross cross-quick:
 	scripts/install-deps build cross-quick $(CROSS_GROUP)
 	$(MAKE) $(APART)/build.ninja
@@ -181,15 +184,14 @@ install:
 	PYTHONDONTWRITEBYTECODE=1 $(MAKE) --no-print-directory install-steps
 
 install-steps:
-	test -f $(BUILD)-release/build.ninja || meson setup $(BUILD)-release $(RELEASE) $(MESON_OPTIONS)
-	ninja -C $(BUILD)-release build.ninja
-	$(if $(options_decide_pages),,pages=$$(scripts/build-pages $(release_pages)) &&) \
-	meson configure $(BUILD)-release --prefix="$(PREFIX)" $(libdir) $(if $(options_decide_pages),,-Dpages="$$pages")
-	scripts/profile-build $(BUILD)-release
-	ninja -C $(BUILD)-release installed
-	$(staging) meson install -C $(BUILD)-release --no-rebuild
-	@$(staging) PREFIX="$(PREFIX)" scripts/installed record $(BUILD)-release/meson-logs/install-log.txt
-	$(if $(options_decide_pages),,@test ! -e $(release_pages)/left-out || cat $(release_pages)/left-out)
+	test -f $(BUILD)-install/build.ninja || meson setup $(BUILD)-install $(OPTIMISED) $(MESON_OPTIONS)
+	ninja -C $(BUILD)-install build.ninja
+	$(if $(options_decide_pages),,pages=$$(scripts/build-pages $(installed_pages)) &&) \
+	meson configure $(BUILD)-install --prefix="$(PREFIX)" $(libdir) $(if $(options_decide_pages),,-Dpages="$$pages")
+	ninja -C $(BUILD)-install installed
+	$(staging) meson install -C $(BUILD)-install --no-rebuild
+	@$(staging) PREFIX="$(PREFIX)" scripts/installed record $(BUILD)-install/meson-logs/install-log.txt
+	$(if $(options_decide_pages),,@test ! -e $(installed_pages)/left-out || cat $(installed_pages)/left-out)
 
 uninstall:
 	$(call check_rights,uninstall)
@@ -228,13 +230,13 @@ format:
 	scripts/format
 
 clean:
-	rm -rf $(BUILD) $(APART) $(BUILD)-lint $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb $(BUILD)-dist $(BUILD)-cross $(BUILD)-mutation $(BUILD)-guest
+	rm -rf $(BUILD) $(APART) $(BUILD)-lint $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-install $(BUILD)-release $(BUILD)-deb $(BUILD)-dist $(BUILD)-cross $(BUILD)-mutation $(BUILD)-guest
 	rm -rf build-ci build-ci-*
 	rm -f decree_*.deb libdecree*.deb python3-decree_*.deb
 
 # Line numbers are enough for backtraces, and the rest of the debug information takes a fifth of a build.
 $(BUILD)/build.ninja:
-	CFLAGS="-g1 $(CFLAGS)" meson setup $(BUILD) -Ddebug=false --prefix="$(PREFIX)" $(MESON_OPTIONS) || { scripts/install-deps --missing build; exit 1; }
+	CFLAGS="-g1 $(CFLAGS)" meson setup $(BUILD) -Ddebug=false -Dquick=true --prefix="$(PREFIX)" $(MESON_OPTIONS) || { scripts/install-deps --missing build; exit 1; }
 
 $(APART)/build.ninja:
 	meson setup $(APART) -Ddebug=false -Dc_args=-g1 -Dunits=false -Dtests=enabled $(MESON_OPTIONS)

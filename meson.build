@@ -5,8 +5,14 @@ project('decree', 'c',
   version: '0.7.0', # include/decree/version.h has it too
   license: 'MIT',
   meson_version: '>=1.0',
-  # c2x is C23, by the name that Debian 12's Meson and compilers know too.
+  # c2x is C23, by the name that Debian 12's Meson knows too.
   default_options: ['c_std=c2x', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
+
+cc = meson.get_compiler('c')
+compiler_check = run_command(files('scripts/check-compiler'), cc.cmd_array(), check: false)
+if compiler_check.returncode() != 0
+  error(compiler_check.stderr())
+endif
 
 # ---- the parts that are built; see meson_options.txt ----
 
@@ -41,7 +47,6 @@ endif
 
 # ---- the compiler ----
 
-cc = meson.get_compiler('c')
 add_project_arguments('-Wconversion', '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes',
   '-Wvla', language: 'c')
 add_project_arguments('-D_GNU_SOURCE', language: 'c')
@@ -84,8 +89,7 @@ if get_option('b_sanitize') != 'none' and get_option('optimization') == '1'
   cold_args = cc.get_id() == 'gcc' ? ['-Og'] : ['-O0']
 endif
 cold_rules = library_rules + {'c_args': library_args + cold_args}
-# The commands mostly wait for servers and files, so the build of `make` saves the optimiser's time on them.
-cmd_args = with_units and get_option('optimization') == '2' and not get_option('b_lto') ? ['-Og'] : cold_args
+cmd_args = get_option('quick') and get_option('optimization') == '2' ? ['-Og'] : cold_args
 
 # No fuzzer runs the simulator, so their build compiles it only for clang's warnings.
 with_libfuzzer = '-fsanitize=fuzzer-no-link' in get_option('c_args')
@@ -184,9 +188,11 @@ decree_shared = shared_library('decree', link_whole: decree_parts, dependencies:
 
 archive_command = [files('scripts/archive'), '@OUTPUT@', '--layers', decree_parts]
 # Unless a variable or a cross file names a tool, the compiler knows the right one, which may not be in PATH.
-foreach tool : host_machine.system() == 'darwin' ? ['ar', 'nm'] : ['ar', 'nm', 'objcopy']
+foreach role : ['ar', 'nm', 'objcopy']
+  # Only gcc-nm is sure to have the plugin that reads what gcc leaves for the link to optimise.
+  tool = role == 'nm' and cc.get_id() == 'gcc' and get_option('b_lto') ? 'gcc-nm' : role
   compilers_own = run_command(cc.cmd_array(), '-print-prog-name=' + tool, check: false).stdout().strip()
-  archive_command += ['--' + tool, find_program(compilers_own.startswith('/') ? compilers_own : tool, tool)]
+  archive_command += ['--' + role, find_program(compilers_own.startswith('/') ? compilers_own : tool, tool)]
 endforeach
 foreach name, layers : archive_members
   archive_command += ['--member', name, layers]

@@ -37,15 +37,16 @@ setup_strictly() {
 # A user's build continues after a warning, and a test is skipped without its package. Neither may happen here.
 demand_all() {
     ! grep -E "$WARNING|^skipped: .*(no pages|not installed|is missing|needs lib)" "$scratch/counted" ||
-        { echo "The two commands must give no warning, and must install all that the tests need."; return 1; }
+        { echo "The README's commands must give no warning, and must install all that the tests need."; return 1; }
 }
 
-# two_commands ARGUMENT... -- the arguments are those of scripts/bare-debian.
-two_commands() {
+# readme_commands ARGUMENT... -- the arguments are those of scripts/bare-debian.
+readme_commands() {
     local commands='make demo && make test' status=0
-    counted scripts/bare-debian "$@" sh -c "$commands" || status=$?
+    local install='time $(command -v sudo) make install && tests/packages/first-steps --pages'
+    counted scripts/bare-debian "$@" bash -c "$commands && $install" || status=$?
     if [ $status -eq 69 ]; then
-        not_run "$(tail -n 1 "$scratch/counted"); the two commands run on this system instead"
+        not_run "$(tail -n 1 "$scratch/counted"); make demo and make test run on this system instead, and make install not at all"
         [ ! -e "$scratch/clone" ] || return 0
         git clone -q . "$scratch/clone"
         status=0

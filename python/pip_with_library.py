@@ -18,23 +18,26 @@ import pip_backend
 from decree._library import SONAME
 
 SOURCE = Path(__file__).resolve().parents[1]
-NEEDS = """decree's C library needs a C compiler and the headers of libuv and xxHash.
-On Debian: apt install gcc libuv1-dev libxxhash-dev"""
+NEEDS = """decree's C library needs the headers of libuv and xxHash.
+On Debian: apt install libuv1-dev libxxhash-dev"""
+
+
+def compiler_name() -> list[str]:
+    return shlex.split(os.environ.get("CC", "cc"))
 
 
 def compiler() -> list[str]:
-    return [*shlex.split(os.environ.get("CC", "cc")), "-O2", "-fPIC", "-w", *shlex.split(os.environ.get("CFLAGS", ""))]
+    return [*compiler_name(), "-std=c23", "-O2", "-fPIC", "-w", *shlex.split(os.environ.get("CFLAGS", ""))]
 
 
 def compiles(text: str) -> bool:
     command = [*compiler(), "-fsyntax-only", "-x", "c", "-"]
-    try:
-        return subprocess.run(command, input=text.encode(), capture_output=True).returncode == 0
-    except OSError:
-        return False
+    return subprocess.run(command, input=text.encode(), capture_output=True).returncode == 0
 
 
 def build_library(folder: Path) -> bytes:
+    if subprocess.run(["sh", SOURCE / "scripts/check-compiler", *compiler_name()]).returncode != 0:
+        sys.exit(1)
     if not compiles("#include <uv.h>\n#include <xxhash.h>\n"):
         sys.exit(NEEDS)
     has_tls = compiles("#include <openssl/ssl.h>\n#if OPENSSL_VERSION_MAJOR < 3\n#error\n#endif\n")
@@ -71,8 +74,9 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
 
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
-    patterns = ["decree.map", "pyproject.toml", "scripts/plain-sources", "scripts/hardening", "include/decree/*.h",
-                "src/**/*.[ch]", "python/pyproject.toml", "python/pip_*.py", "python/decree/*.py", "python/decree/py.typed"]
+    patterns = ["decree.map", "pyproject.toml", "scripts/plain-sources", "scripts/hardening", "scripts/check-compiler",
+                "include/decree/*.h", "src/**/*.[ch]", "python/pyproject.toml", "python/pip_*.py", "python/decree/*.py",
+                "python/decree/py.typed"]
     files = {str(path.relative_to(SOURCE)): path.read_bytes() for pattern in patterns for path in sorted(SOURCE.glob(pattern))}
     sdist_directory = os.path.abspath(sdist_directory)
     with contextlib.chdir(SOURCE / "python"):

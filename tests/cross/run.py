@@ -4,10 +4,7 @@
 
 aarch64, armhf, s390x, musl   builds all, runs the unit tests, compares the digests of seeds with those of this
                               machine, and passes a data folder there and back
-posix                         the same on this machine, with -Dos=posix
 powerpc                       only the digests, with 32 bits and big-endian
-headers                       compiles the library against the headers of macOS and FreeBSD; nothing runs
-headers-quick                 the same for the files that include headers of POSIX
 
 A second run continues in the folders of the first. It uses all processors that `taskset` leaves it.
 The exit status is 69 if nothing has failed but something could not run. The last line then says why.
@@ -28,15 +25,10 @@ import toolchains
 import units
 from debian import Archive, Unavailable, output
 from folders import pass_folder
-from toolchains import CCACHE, JOBS, ROOT, Toolchain, quietly
+from toolchains import JOBS, ROOT, quietly
 
-WHOLE = ["aarch64", "armhf", "s390x", "musl", "posix"]
+WHOLE = ["aarch64", "armhf", "s390x", "musl"]
 DIGESTS = "tests/cross/digests"
-SYSTEMS = {"arm64-apple-macos12": ["any-macos-any"], "x86_64-unknown-freebsd14": ["x86_64-freebsd-none", "generic-freebsd"]}
-# These headers are the same on all systems, so a file that includes only them is portable. tests/tidy/ checks that it uses
-# no other names of the system.
-ISO_C = re.compile(r"(assert|ctype|errno|inttypes|limits|math|std\w+|strings?|uv|jansson"
-                   r"|(decree|protobuf-c|openssl|nghttp2)/.*)\.h")
 
 
 class Failure(Exception):
@@ -121,30 +113,6 @@ def check_powerpc(options: argparse.Namespace) -> None:
     compare_digests(native, [*toolchain.runner, folder / "digests"], options.seeds)
 
 
-def check_headers(options: argparse.Namespace, is_quick: bool) -> None:
-    headers = toolchains.zig_headers(options.cache)
-    if shutil.which("clang") is None:
-        raise Unavailable("clang is missing")
-    library = f"libdecree.so.{version(options.build)}"
-    native = Native(options.build, "build.ninja", "src/proto/libproto.a")  # for its generated headers
-    objects = [name for name in native.objects_of(library) if "os_linux" not in name]
-    if is_quick:
-        objects = [name for name in objects if not all(map(ISO_C.fullmatch, re.findall(
-            r"#include <(.*)>", (native.folder / native.commands[name]["file"]).read_text())))]
-    posix = native.commands[next(name for name in objects if "os_common" in name)]
-    native.commands["os_posix"] = {**posix, "file": posix["file"].replace("os_common", "os_posix")}
-    libuv = Archive(options.cache, "source").source("libuv1") / "include"  # Debian's package has only the headers for Linux
-    for target, folders in SYSTEMS.items():
-        places = [libuv, *(headers / folder for folder in folders), portable_headers(options.cache)]
-        native.compile(["clang", f"--target={target}", "-nostdlibinc", *(f"-isystem{place}" for place in places)],
-                       [*objects, "os_posix"], lambda name: ["-fsyntax-only", "-Werror", "-Wno-unknown-warning-option"])
-        print(f"{len(objects) + 1} files compile for {target}")
-
-
-def version(build: Path) -> str:
-    return str(json.loads((build / "meson-info/intro-projectinfo.json").read_text())["version"])
-
-
 def run_unit_tests(options: argparse.Namespace, build: Path) -> None:
     tests, left_out = units.split(build, options.suite)
     for reason, names in left_out.items():
@@ -165,9 +133,7 @@ def run_unit_tests(options: argparse.Namespace, build: Path) -> None:
 
 
 def check_whole(options: argparse.Namespace, name: str) -> None:
-    if name == "posix":
-        toolchain = Toolchain([*CCACHE, "cc"], options=["-Dos=posix"])
-    elif name == "musl":
+    if name == "musl":
         toolchain = toolchains.musl(options.cache)
     else:
         toolchain = toolchains.foreign(options.cache, "arm64" if name == "aarch64" else name)
@@ -186,7 +152,7 @@ def check_whole(options: argparse.Namespace, name: str) -> None:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("checks", nargs="+", choices=[*WHOLE, "powerpc", "headers", "headers-quick"], metavar="CHECK")
+    parser.add_argument("checks", nargs="+", choices=[*WHOLE, "powerpc"], metavar="CHECK")
     parser.add_argument("--build", default="build", help="this machine's build, with tests (default: build)")
     parser.add_argument("--cache", help="for compilers and builds (default: BUILD-cross)")
     parser.add_argument("--seeds", type=int, default=20, help="of each kind of run (default: 20)")
@@ -202,10 +168,8 @@ def main() -> int:
         try:
             if name in WHOLE:
                 check_whole(options, name)
-            elif name == "powerpc":
-                check_powerpc(options)
             else:
-                check_headers(options, name == "headers-quick")
+                check_powerpc(options)
         except Unavailable as reason:
             not_run.append(f"{name}: {reason}")
         except (Failure, AssertionError, subprocess.SubprocessError) as reason:

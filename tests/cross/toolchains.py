@@ -67,7 +67,7 @@ def cross_file(root: Path, machine: Machine, binaries: dict[str, list[str]], pro
 
 
 def foreign(cache: Path, architecture: str, with_updates: bool = False) -> Toolchain:
-    """Returns Debian's cross compiler with the libraries of that architecture. Debian has only the C library for powerpc."""
+    """Returns clang with Debian's libraries for that architecture. Debian has only the C library for powerpc."""
     machine, root = MACHINES[architecture], cache / architecture / "root"
     native = output("dpkg", "--print-architecture").strip() if shutil.which("dpkg") else ""
     if shutil.which(machine.qemu) is None:
@@ -76,9 +76,9 @@ def foreign(cache: Path, architecture: str, with_updates: bool = False) -> Toolc
         raise Unavailable("it is this machine's own architecture, which `make test` covers")
     if not (root / "whole").exists():
         tools = Archive(cache, native)
-        # Unpack only the packages for the target. The host libraries that these tools need came with this machine's own gcc.
+        # Of Debian's cross compiler, clang needs only the start files and libgcc.
         names = [name for name in tools.with_dependencies(f"gcc-{machine.triple}", f"libc6-dev-{architecture}-cross")
-                 if machine.triple in name or name.startswith(("gcc-", "libgcc-")) and "-cross" in name
+                 if name.startswith("libgcc-") and "-cross" in name
                  or architecture == "powerpc" and name.startswith(("libc6-", "linux-", "libatomic")) and name.endswith("-cross")]
         tools.unpack(names, root)
         if architecture != "powerpc":
@@ -86,12 +86,10 @@ def foreign(cache: Path, architecture: str, with_updates: bool = False) -> Toolc
             parser = "libllhttp-dev" if Path("/usr/include/llhttp.h").exists() else "libhttp-parser-dev"
             libraries.unpack(libraries.with_dependencies(*LIBRARIES, parser), root)
         (root / "whole").touch()
-    own_libraries = shlex.quote(str(root / "usr/lib" / output("gcc", "-print-multiarch").strip()))
-    tool = {}
-    for name in ("gcc", "ar", "nm", "objcopy", "strip"):
-        program = [str(root / f"usr/bin/{machine.triple}-{name}"), *([f"--sysroot={root}"] if name == "gcc" else [])]
-        tool[name] = [write_script(root / "tools" / name, f'LD_LIBRARY_PATH={own_libraries} exec {shlex.join(program)} "$@"')]
-    cc = CCACHE + tool.pop("gcc")
+    clang = ["clang-22", f"--target={machine.triple}", f"--sysroot={root}",
+             "--start-no-unused-arguments", "-fuse-ld=lld", "--end-no-unused-arguments"]
+    cc = [*CCACHE, write_script(root / "tools/clang", f'exec {shlex.join(clang)} "$@"')]
+    tool = {name: [f"llvm-{name}-22"] for name in ("ar", "nm", "objcopy", "strip")}
     runner = [machine.qemu, "-L", str(root)]
     options = cross_file(root, machine, {"c": cc, "exe_wrapper": runner, **tool},
                          {"sys_root": repr(str(root)), "needs_exe_wrapper": "true",
@@ -217,18 +215,3 @@ def musl(cache: Path) -> Toolchain:
     options = cross_file(root, Machine("", cpu, "little", ""), {"c": CCACHE + cc, "ar": ["ar"], "strip": ["strip"]},
                          {"needs_exe_wrapper": "false", "pkg_config_libdir": repr(f"{prefix}/lib/pkgconfig")})
     return Toolchain(CCACHE + cc, [], options)
-
-
-# ---- macOS and FreeBSD ----
-
-def zig_headers(cache: Path) -> Path:
-    """Returns the folder in which zig keeps the headers of other systems. It has those of FreeBSD from 0.15 on."""
-    zig = shutil.which("zig") or cache / "zig/bin/zig"
-    if not Path(zig).exists() and shutil.which("micromamba"):
-        subprocess.run(["micromamba", "create", "-y", "-q", "-p", cache / "zig", "--override-channels",
-                        "-c", "conda-forge", "zig>=0.15,<0.16"])
-    place = Path(zig).resolve().parent
-    for folder in (place / "lib/libc/include", place.parent / "lib/zig/libc/include"):
-        if (folder / "generic-freebsd").exists():
-            return folder
-    raise Unavailable("Debian has no zig; put zig 0.15 into PATH, or micromamba, which then fetches it")

@@ -17,9 +17,9 @@ def user_of(header):
 
 
 @pytest.mark.parametrize("standard", ["c11", "c2x", "c++17", "c++20", "c++2b"])
-@pytest.mark.parametrize("compiler", ["gcc", "clang"])
+@pytest.mark.parametrize("compiler", ["gcc", "clang-22"])
 def test_each_header_compiles_alone(compiler, standard, tmp_path):
-    if compiler == "clang" and shutil.which(compiler) is None:
+    if compiler == "clang-22" and shutil.which(compiler) is None:
         pytest.skip("clang is missing; `scripts/install-deps ci` installs it")
     ending, flag = (".cpp", "-Wold-style-cast") if "++" in standard else (".c", "-Wstrict-prototypes")
     for header in HEADERS:

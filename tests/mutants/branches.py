@@ -53,7 +53,7 @@ def output_of(command: list[str], folder: Path) -> str:
 def compile_unit(build: Path, command: str, target: Path) -> str:
     words = shlex.split(command)
     options = [word for word in words if word.startswith(("-I", "-D", "-U", "-std"))]
-    output_of(["clang", *options, "-w", "-fprofile-instr-generate", "-fcoverage-mapping", "-o", str(target),
+    output_of(["clang-22", *options, "-w", "-fprofile-instr-generate", "-fcoverage-mapping", "-o", str(target),
                "-c", words[words.index("-c") + 1]], build)
     return str(target)
 
@@ -63,7 +63,7 @@ def run_tests(build: Path, program: str, names: str, objects: list[str], folder:
     of its own. Two linkers give build ids of different lengths, and their programs would damage a common file."""
     copy = str(folder / Path(program).name)
     words = link_command(str(build), program)
-    output_of(["clang", "-fprofile-instr-generate", "-o", copy, *objects, *words[words.index("-o") + 2:]], build)
+    output_of(["clang-22", "-fprofile-instr-generate", "-o", copy, *objects, *words[words.index("-o") + 2:]], build)
     for test in json.loads((build / "meson-info/intro-tests.json").read_text(encoding="utf-8")):
         if Path(test["cmd"][0]).resolve() == build / program and re.fullmatch(names, test["name"]):
             output_of(["env", f"LLVM_PROFILE_FILE={copy}-%m.profraw", copy, *test["cmd"][1:]], build)
@@ -72,8 +72,8 @@ def run_tests(build: Path, program: str, names: str, objects: list[str], folder:
 
 def read_counts(program: str, folder: Path) -> Counter[Branch]:
     """An inline function or a macro has several copies. Their counts are added."""
-    output_of(["llvm-profdata", "merge", "-o", "counts", *map(str, folder.glob("*.profraw"))], folder)
-    report = json.loads(output_of(["llvm-cov", "export", "-instr-profile=counts", program], folder))
+    output_of(["llvm-profdata-22", "merge", "-o", "counts", *map(str, folder.glob("*.profraw"))], folder)
+    report = json.loads(output_of(["llvm-cov-22", "export", "-instr-profile=counts", program], folder))
     counts: Counter[Branch] = Counter()
     for function in report["data"][0]["functions"]:
         paths = [Path(name).resolve() for name in function["filenames"]]

@@ -15,3 +15,5 @@ test('scripts-release', import('python').find_installation(), suite: ['scripts',
   args: ['-B', files('../release/test_judge.py')])
 test('scripts-copy-manual', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 60,
   args: ['-B', files('test_copy_manual.py'), meson.project_source_root()])
+test('scripts-compiler', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 60,
+  args: [files('test_compiler.py'), meson.project_source_root()])

@@ -14,7 +14,7 @@ REAL = ["Makefile", "scripts/build-pages", "scripts/make-deb", "web/ui/install-m
 STAND_INS = {
     "scripts/install-deps": "",
     "scripts/installed": "",
-    "scripts/profile-build": 'echo "pgo $PGO" >>"$CALLS"',
+    "scripts/profile-build": "",
     "web/ui/build": 'mkdir -p "$1/lab"',
     "bin/node": "echo v26.0.0",
     "bin/npm": "mkdir -p node_modules/half",
@@ -62,7 +62,7 @@ class InstallTest(unittest.TestCase):
         return calls.read_text(), "\n".join(done.stdout.splitlines()[-3:])
 
     def test_the_pages_are_included(self):
-        options = {"install": f"-Dpages={self.tree}/build-release/web/ui", "deb": f"pages {self.tree}/build-deb/ui"}
+        options = {"install": f"-Dpages={self.tree}/build-install/web/ui", "deb": f"pages {self.tree}/build-deb/ui"}
         for target, given in options.items():
             self.make(target, fails="npm")
             calls, end = self.make(target)
@@ -70,7 +70,7 @@ class InstallTest(unittest.TestCase):
             self.assertNotIn("left out", end)
 
     def test_a_failure_leaves_them_out_and_says_why(self):
-        reasons = {"install-deps node": "Node.js", "npm": "npm could not", "install-deps lab": "clang", "build": "their build"}
+        reasons = {"npm": "Node.js 26 is missing, or npm", "install-deps lab": "clang", "build": "their build"}
         for tool, reason in reasons.items():
             calls, end = self.make("install", fails=tool)
             self.assertRegex(calls, "(?s)-Dpages=none\n.*meson install")
@@ -78,7 +78,7 @@ class InstallTest(unittest.TestCase):
         calls, end = self.make("deb", fails="npm")
         self.assertIn("pages none\n", calls)
         self.assertNotIn("install-deps lab", calls)
-        self.assertIn("left out, because npm", end)
+        self.assertIn("left out, because Node.js 26 is missing, or npm", end)
 
     def test_an_old_node_is_named_before_anything_is_fetched(self):
         (self.tree / "bin/node").write_text("#!/bin/sh\necho v24.9.0\n")
@@ -97,13 +97,13 @@ class InstallTest(unittest.TestCase):
         for words in (["install", "PAGES=no"], ["deb", "PAGES=no"], ["install", "MESON_OPTIONS=-Dprogram=disabled"], ["demo"]):
             self.assertNotRegex(self.make(*words)[0], "npm|install-deps.* (node|lab)|-Dpages=[^n]")
 
-    def test_the_profile_is_made_before_the_build(self):
-        for words, wanted in (([], "yes"), (["PGO=no"], "no")):
-            self.assertIn(f"profile-build build-release\npgo {wanted}\nninja -C build-release installed\n",
-                          self.make("install", *words)[0])
+    def test_an_installation_needs_no_profile_and_no_optimising_link(self):
+        calls = self.make("install")[0]
+        self.assertIn("ninja -C build-install installed\n", calls)
+        self.assertNotRegex(calls, "profile-build|b_lto")
 
     def test_a_failed_build_leaves_no_files_of_root(self):
-        self.make("install", fails="ninja -C build-release installed", succeeds=False)
+        self.make("install", fails="ninja -C build-install installed", succeeds=False)
 
 
 if __name__ == "__main__":

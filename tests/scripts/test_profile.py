@@ -33,7 +33,7 @@ class ProfileTest(unittest.TestCase):
         self.write("build/decree", MEMBER)
         self.write("build/meson-info/intro-targets.json",
                    json.dumps([{"name": "decree", "type": "executable", "target_sources": [{"compiler": ["cc"]}]}]))
-        self.stand_in("bin/cc", "echo 'gcc version 12.2.0 (Debian)' >&2")
+        self.stand_in("bin/cc", "echo 'gcc version 16.1.0 (Debian)' >&2")
         self.stand_in("bin/meson", f'echo "${{3#-Db_pgo=}}" >>{self.calls}')
         self.stand_in("bin/ninja", "")
         self.stand_in("build/bench/kube_load", "")
@@ -70,15 +70,14 @@ class ProfileTest(unittest.TestCase):
         self.write("src/base/bytes.c", "int two;")
         self.assertEqual(self.run_script()[0], ["generate", "use"])
         self.assertFalse((self.build / "old.gcda").exists())
-        self.stand_in("bin/cc", "echo 'gcc version 14.2.0 (Debian)' >&2")
+        self.stand_in("bin/cc", "echo 'gcc version 16.2.0 (Debian)' >&2")
         self.assertEqual(self.run_script()[0], ["generate", "use"])
 
     def test_each_failure_gives_an_ordinary_build_and_its_reason(self):
         failures = [("build/bench/kube_load", "exit 1", "the load has failed; see /"),
                     ("build/decree", "exit 1", "a member did not start; see /"),
                     ("bin/ninja", "exit 1", "the build that counts has failed"),
-                    ("bin/cc", "echo 'gcc version 9.3.0' >&2", "that needs gcc 10"),
-                    ("bin/cc", "echo 'Debian clang version 14.0.6' >&2", "that needs gcc 10")]
+                    ("bin/cc", "echo 'Debian clang version 22.1.8' >&2", "that needs gcc")]
         for name, work, reason in failures:
             self.stand_in(name, work)
             modes, output = self.run_script()

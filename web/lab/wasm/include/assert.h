@@ -8,8 +8,5 @@ __attribute__((import_module("page"), import_name("fail"))) _Noreturn void page_
     const char *file, int line);
 
 #define assert(condition) ((condition) ? (void)0 : page_fail(__FILE__, __LINE__))
-#if __is_identifier(static_assert) /* Later releases of clang have it as a keyword of C23. */
-#define static_assert _Static_assert
-#endif
 
 #endif
