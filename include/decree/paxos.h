@@ -93,8 +93,8 @@ struct decree_pvalue { /* PMMC's triple <ballot, slot, command> */
 
 /* X(name, text, meaning of the fields). All messages have decided: the sender knows that every
  * slot up to it is decided. A heartbeat_ack mostly leaves it at zero. All other fields are zero.
- * The last four types are not for the core. They are the forms of release 0.5.0, which a node sends until its peer
- * has reported that it knows the newer ones. */
+ * The last four types are not for the core, and are ignored. Only a node of release 0.6.0 (PROTOCOL_0_6) may send
+ * them, before it has heard its peer. */
 #define DECREE_MESSAGE_TABLE(X)                                                                  \
     X(P1A, "p1a",                                                                                \
       "ballot asks for a promise; slot: first slot wanted; count: 1 if it was asked for before") \

@@ -82,8 +82,6 @@ struct schedule_limits {
      * 0, the bytes are ignored. */
     uint32_t record_bytes;
     uint32_t fetch_slots; /* One answer to a fetch has at most this many slots. */
-    /* An earlier release must be able to open the directory; see journal_thread.h. */
-    bool may_go_back;
 };
 
 enum worker { WORKER_OWNER = 1, WORKER_WRITER, WORKER_SEGMENTS, WORKER_CHECKPOINTS, WORKERS_END };
@@ -295,8 +293,6 @@ struct journal_schedule {
     uint64_t kept_bytes;
     bool wants_permit, wants_renewal;
     bool may_have_spares;
-    /* The last checkpoint that was begun has a format that earlier releases cannot read. */
-    bool is_upgraded;
     /* The earliest times at which JOB_MEMBERS, JOB_PERMIT, JOB_CUT and JOB_CHECK may run. */
     uint64_t members_ns, permit_ns, cut_ns, check_ns;
 

@@ -110,15 +110,6 @@ void schedule_done_permit(struct journal_schedule *schedule, const struct job *j
     wake_owner(schedule);
 }
 
-/* Returns true if the checkpoint begins with a section that earlier releases cannot read
- * (member/checkpoint/loader.h). Such sections are written only once no member runs such a
- * release. */
-static bool has_new_head(const struct decree_value *piece)
-{
-    return piece->size >= 4 &&
-           (memcmp(piece->data, "DSUM", 4) == 0 || memcmp(piece->data, "DLOC", 4) == 0);
-}
-
 /* If the checkpoint holds a state that came from a peer, its order has no first_lsn, because it
  * replaces no records of this node. The previous first_lsn then stays in force. */
 void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order)
@@ -130,7 +121,6 @@ void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpo
     if (order->first) {
         assert(order->piece != NULL);
         schedule->checkpoint.is_cancelled = false;
-        schedule->is_upgraded = has_new_head(order->piece);
     }
     if (order->cut.first_lsn != 0)
         schedule->policy.rewritten_bytes = order->cut.again_bytes;
@@ -218,9 +208,7 @@ void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes)
  */
 void schedule_give_tail(const struct journal_schedule *schedule, struct job *job)
 {
-    bool may_reuse = schedule->is_upgraded || !schedule->limits.may_go_back;
-
-    job->u.cut.spare_bytes = may_reuse ? schedule->limits.spare_bytes : 0;
+    job->u.cut.spare_bytes = schedule->limits.spare_bytes;
     job->u.cut.tail_bytes = schedule->limits.tail_bytes;
     if (is_sending(schedule, job->began_ns) && schedule->sending.bytes > job->u.cut.tail_bytes)
         job->u.cut.tail_bytes = schedule->sending.bytes;

@@ -162,8 +162,7 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         .hasty_records = 3750,
         /* With this size, writes of about 20 MB a second also count as 75,000 records a second. */
         .record_bytes = 256,
-        .fetch_slots = 4096,
-        .may_go_back = options->may_go_back};
+        .fetch_slots = 4096};
     struct journal_thread *thread = calloc(1, sizeof(*thread));
 
     assert(options->wake != NULL);

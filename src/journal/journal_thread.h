@@ -48,11 +48,6 @@ struct journal_thread_options {
      * threshold depends on the size of the last checkpoint. */
     uint64_t checkpoint_bytes;
     bool has_no_threads; /* The owner does the work of the threads, with journal_thread_work(). */
-    /* Set this while an earlier release must be able to open the directory, that is, until all
-     * members are upgraded. Earlier releases cannot read reused segments, so no segment is reused
-     * then. That restriction ends when the owner writes a checkpoint that those releases cannot
-     * read anyway. */
-    bool may_go_back;
 };
 
 /* Starts the threads. disk is open and recovered, and belongs to the journal from here on; on

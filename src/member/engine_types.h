@@ -177,7 +177,7 @@ struct engine_progress {
     bool in_doubt; /* The member has lost records, and does not vote until it is repaired. */
     /* The member has come back with another data directory, and must be replaced. */
     bool emptied;
-    bool is_old_release; /* The member was last heard with a release before 0.4.0. */
+    bool is_old_release; /* The member was last heard with a protocol that is too old. */
     bool
         lacks_part; /* The peer was last heard with a build that lacks a part (engine_members.h). */
     /* This voter's state has differed from this node's, and no majority has settled that; see

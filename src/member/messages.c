@@ -24,8 +24,6 @@
     X(holds_registers, 1u << 19)  \
     X(agrees, 1u << 20)           \
     X(is_before_oldest, 1u << 21) \
-    X(tells_checked, 1u << 22)    \
-    X(has_types, 1u << 23)        \
     X(recognises, 1024u)          \
     X(can_exchange, 2048u)
 
@@ -47,7 +45,8 @@
     X(your_mark.incarnation) \
     X(your_mark.lsn)
 
-#define RELEASE_FLAGS (64u | 256u | 512u | 1u << 17)
+/* PROTOCOL_0_6 sends no number, but these flags, and demands them of its peers. */
+#define FLAGS_OF_0_6 (64u | 256u | 512u | 1u << 17 | 1u << 22 | 1u << 23)
 #define OLDEST_SHIFT 32u
 #define NEWEST_SHIFT 48u
 #define GREETING_BYTES_MAX ((size_t)18 * VARINT_BYTES_MAX + ROSTER_CONTACT_BYTES_MAX)
@@ -60,7 +59,7 @@ enum note_kind { NOTE_GREETING = 1, NOTE_SAMPLES = 3 };
 
 static uint64_t greeting_flags(const struct greeting *greeting)
 {
-    uint64_t flags = greeting->is_old_release ? 0 : RELEASE_FLAGS;
+    uint64_t flags = FLAGS_OF_0_6;
 
 #define GREETING_SET(field, bit) flags |= greeting->field ? (bit) : 0u;
     GREETING_FLAGS(GREETING_SET)
@@ -79,7 +78,7 @@ static void greeting_set_flags(struct greeting *greeting, uint64_t flags)
     greeting->versions.oldest = (uint32_t)max_u64(1, flags >> OLDEST_SHIFT &
                                                          DECREE_MACHINE_VERSION_MAX);
     greeting->versions.newest = (uint32_t)max_u64(1, flags >> NEWEST_SHIFT);
-    greeting->is_old_release = (flags & RELEASE_FLAGS) != RELEASE_FLAGS;
+    greeting->protocol = (flags & FLAGS_OF_0_6) == FLAGS_OF_0_6 ? PROTOCOL_0_6 : 0;
 }
 
 struct decree_value *greeting_encode(const struct greeting *greeting, const struct roster *roster)

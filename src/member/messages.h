@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* messages.h -- encodes the values of the messages in base/port/member_message.h, and builds these messages.
  *
- * That file has the types and their fields. base/port/forms_0_5.h converts them for a peer of 0.5.0.
+ * That file has the types and their fields.
  *
  * GREETINGS, SAMPLES AND LISTS OF REGISTERS are called notes. Their values consist of varints. The first is a number for the
- * kind, by which 0.5.0 tells them apart:
+ * kind:
  *
  *     1 greeting    flags; the numbers of struct greeting in their order; the sender's contact; and, if the receiver
  *                   is behind, the sender's roster (roster.h)
@@ -22,10 +22,8 @@
  *     8    is_fresh           2048   can_exchange
  *     16   wants_renewal
  *
- *     64, 256, 512, 2^17      all four are set from release 0.4.0 on; else is_old_release
  *     2^18, 2^19              lacks_part, holds_registers (from commit 2649a295)
- *     2^22                    tells_checked, which is set from release 0.6.0 on (from commit a10c4632)
- *     2^23                    has_types, likewise (from commit df7ad2c7)
+ *     64, 256, 512, 2^17, 2^22, 2^23   always set, for PROTOCOL_0_6
  *
  * If the sender's machine has versions, the flags also have (from commit f5ac819d):
  *
@@ -52,6 +50,7 @@
 #include "engine_types.h"
 #include "journal.h"
 #include "peer_message.h"
+#include "protocol.h"
 #include "roster.h"
 
 /* The highest incarnation (count of a node's starts) that a greeting may report. The registers have
@@ -87,7 +86,6 @@ static inline struct stamp stamp_of_mark(struct greeting_mark mark)
 }
 
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
-    bool is_old_release; /* The sender runs a release before 0.4.0, and is refused. */
     bool can_load, has_registers;
     bool holds_registers; /* The sender stores at least one register. */
     /* The sender's machine implements machine_exchange.h. */
@@ -105,16 +103,15 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     /* The sender's program no longer supports the version of the machine that is in force at its
      * applied slot. */
     bool is_before_oldest;
-    bool has_types; /* The sender needs none of forms_0_5.h. */
-    bool asks;      /* The sender asks for a greeting in return. */
+    bool asks; /* The sender asks for a greeting in return. */
     /* The sender has checked that its journal has everything that the receiver remembers of it.
      * So as far as the receiver can know, the sender's data directory is not an old copy
      * (marks.h). */
     bool recognises;
-    /* `checked` is the last your_mark that has passed this check. It is a field of the
-     * message, and not of its value. */
-    bool tells_checked;
+    /* The next two are fields of the message, and not of its value. `checked` is the last your_mark
+     * that has passed this check. */
     struct stamp checked;
+    uint32_t protocol;                /* see protocol.h; 0: older than all that have a number */
     uint64_t identity, former, epoch; /* These describe the sender's latest roster. */
     uint64_t applied_epoch;
     decree_slot applied;

@@ -10,7 +10,7 @@ sim_sources = [
   'cluster/broadcasts.c', 'cluster/liveness.c', 'cluster/sim_cluster.c', 'cluster/sim_journal.c',
   'cluster/sim_machine.c', 'cluster/sim_member.c', 'cluster/sim_member_witness.c', 'cluster/sim_node.c',
   'cluster/sim_node_open.c',
-  'cluster/sim_mixed.c', 'cluster/sim_state.c', 'cluster/sim_transport.c', 'cluster/sim_witness.c', 'cluster/workload.c',
+  'cluster/sim_state.c', 'cluster/sim_transport.c', 'cluster/sim_witness.c', 'cluster/workload.c',
   'cluster/sim_exchange.c', 'cluster/sim_tally.c',
   'draw/sim_describe.c', 'draw/sim_svg.c', 'draw/sim_svg_draw.c', 'draw/sim_trace.c',
   'faults/admin.c', 'faults/admin_risk.c',

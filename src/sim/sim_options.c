@@ -293,7 +293,6 @@ static void choose_old_copies(struct sim_options *options)
     options->old_copy = choose_fault(&prng, options->election / 4, 2 * options->election);
     options->counters = prng_below(&prng, 3) == 0;
     options->clone = prng_below(&prng, 8) == 0 ? options->election : 0;
-    options->old_forms = prng_below(&prng, 4) == 0 ? RANDOM_MILLION / 2 : 0;
 }
 
 static void choose_medium(struct sim_options *options)
@@ -615,7 +614,7 @@ static void override_roster(struct sim_options *options, const struct sim_overri
     if (asked->change != 0 || asked->wipe != 0 || asked->damage != 0 || asked->founders != 0 ||
         asked->old_copy != 0 || asked->clone != 0 || asked->counters != 0 || asked->diverge != 0 ||
         asked->compare != 0 || asked->exchange != 0 || asked->ranks != 0 ||
-        asked->changed_apply != 0 || asked->old_forms != 0)
+        asked->changed_apply != 0)
         options->roster = 1;
     else if (asked->members != 0)
         options->roster = 0;

@@ -71,7 +71,6 @@
     X(files, DURATION, "mean time until files of running nodes are moved, hidden or copied")      \
     X(old_copy, DURATION, "mean time between tries to copy a disk or put it back; with a roster") \
     X(clone, DURATION, "mean time between tries to run a member twice; with a roster")            \
-    X(old_forms, CHANCE, "share of starts with the messages of release 0.5.0; with a roster")     \
     X(counters, COUNT, "1: counters of rounds start near their ends; with a roster")              \
     X(compare, COUNT, "1: nodes with a roster compare their commands and states")                 \
     X(diverge, DURATION, "mean time between tries to make a node's state wrong; with compare")    \

@@ -104,35 +104,14 @@ static void test_a_write_on_a_full_disk_delays_no_cut(void **)
     assert_true(news.has_trouble && news.trouble.code == 0);
 }
 
-/* Completes a checkpoint that begins with these four bytes. Returns how many bytes of spares the
- * cut then keeps. */
-static uint64_t spares_after(const char *head)
+static void test_a_cut_keeps_spare_segments(void **)
 {
-    struct decree_value *piece = value_new(4);
-    uint64_t bytes;
-
-    memcpy(value_room(piece), head, 4);
-    schedule_checkpoint(&schedule, &(struct checkpoint_order){.piece = piece, .first = true});
-    (void)take(WORKER_CHECKPOINTS, JOB_PIECE);
-    done(WORKER_CHECKPOINTS);
-    (void)reported();
-    decree_value_unref(piece);
+    schedule.limits.spare_bytes = TAIL_BYTES;
     name_checkpoint()->outcome.is_complete = true;
     done(WORKER_CHECKPOINTS);
     (void)reported();
-    bytes = take(WORKER_WRITER, JOB_CUT)->u.cut.spare_bytes;
+    assert_int_equal(take(WORKER_WRITER, JOB_CUT)->u.cut.spare_bytes, TAIL_BYTES);
     done(WORKER_WRITER);
-    return bytes;
-}
-
-static void test_no_segment_is_reused_while_a_member_may_go_back(void **)
-{
-    schedule.limits.spare_bytes = TAIL_BYTES;
-    assert_int_equal(spares_after("\1\0\0\0"), TAIL_BYTES);
-    schedule.limits.may_go_back = true;
-    assert_int_equal(spares_after("\1\0\0\0"), 0);
-    assert_int_equal(spares_after("DSUM"), TAIL_BYTES);
-    assert_int_equal(spares_after("DLOC"), TAIL_BYTES);
 }
 
 static void test_a_failed_checkpoint_brings_no_cut(void **)
@@ -325,7 +304,7 @@ int main(void)
         STORY(test_records_that_nobody_awaits_are_synced_after_the_idle_time),
         STORY(test_nothing_follows_a_failed_sync),
         STORY(test_a_write_on_a_full_disk_delays_no_cut),
-        STORY(test_no_segment_is_reused_while_a_member_may_go_back),
+        STORY(test_a_cut_keeps_spare_segments),
         STORY(test_a_failed_checkpoint_brings_no_cut),
         STORY(test_a_checkpoint_that_a_peer_reads_keeps_its_bytes_and_the_tail),
         STORY(test_the_writer_awaits_no_maker_that_has_ended),

@@ -150,7 +150,6 @@ static void test_a_full_disk_drops_a_checkpoint_without_a_name(void **)
     const struct decree_value piece = {.size = 3, .data = (const uint8_t *)"DSUM"};
 
     schedule_checkpoint(&schedule, &(struct checkpoint_order){.piece = &piece, .first = true});
-    assert_false(schedule.is_upgraded);
     (void)take(WORKER_CHECKPOINTS, JOB_PIECE);
     done(WORKER_CHECKPOINTS);
     (void)reported();

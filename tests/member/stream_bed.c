@@ -132,22 +132,20 @@ static void keep_member_message(struct letter *letter, const struct member_messa
     }
 }
 
-static void send_message(struct transport *, const struct peer_message *sent)
+static void send_message(struct transport *, const struct peer_message *message)
 {
     struct letter *letter = &letters[letters_sent++ % LETTERS_MAX];
-    struct member_message room;
-    struct peer_message message = form_0_5_read(sent, &room);
 
     assert_true(letters_sent - letters_delivered < LETTERS_MAX);
     letter->of_registers = (struct decree_register_message){.type = DECREE_REGISTER_NONE};
     letter->of_member = (struct member_message){.type = MEMBER_MESSAGE_NONE};
-    letter->extra = message.extra;
-    if (message.protocol == PEER_REGISTER)
-        keep_register_message(letter, message.u.reg);
-    else if (message.protocol == PEER_MEMBER)
-        keep_member_message(letter, message.u.member);
+    letter->extra = message->extra;
+    if (message->protocol == PEER_REGISTER)
+        keep_register_message(letter, message->u.reg);
+    else if (message->protocol == PEER_MEMBER)
+        keep_member_message(letter, message->u.member);
     else
-        letter->message = *message.u.paxos;
+        letter->message = *message->u.paxos;
     letter->is_lost = false;
     assert_true(letter->message.pvalue_count <= PVALUES_MAX);
     for (uint32_t i = 0; i < letter->message.pvalue_count; i++) {

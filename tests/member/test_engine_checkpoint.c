@@ -90,8 +90,8 @@ static void send_message(struct transport *transport, const struct peer_message 
 {
     struct bed *bed = (struct bed *)(void *)((char *)transport - offsetof(struct bed, transport));
 
-    if (message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_CHECKPOINT_ASK)
-        bed->asked = message->u.paxos->to;
+    if (peer_message_is(message, MEMBER_CHECKPOINT_ASK))
+        bed->asked = message->u.member->to;
 }
 
 static void flush(struct transport *) {}
@@ -255,15 +255,12 @@ static void send_state(struct bed *bed, decree_node_id from, uint64_t more_bytes
 {
     const struct transport_sink *sink = engine_transport_sink(bed->engine);
     struct decree_value *value = peer_state();
-    struct decree_pvalue pvalue = {.slot = 1, .ballot = {1, 2}, .command = {2, 1, 1, value}};
-    struct decree_message message = {.type = DECREE_CHECKPOINT,
+    struct member_message message = {.type = MEMBER_CHECKPOINT,
                                      .from = from,
                                      .to = 1,
-                                     .round = 77,
-                                     .slot = value->size + more_bytes,
-                                     .pvalue_count = 1,
-                                     .pvalues = &pvalue};
-    struct peer_message wrapped = {.protocol = PEER_PAXOS, .u.paxos = &message};
+                                     .value = value,
+                                     .u.piece = {.digest = 77, .bytes = value->size + more_bytes}};
+    struct peer_message wrapped = {.protocol = PEER_MEMBER, .u.member = &message};
 
     sink->message(sink->context, &wrapped);
     decree_value_unref(value);

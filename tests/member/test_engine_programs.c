@@ -147,45 +147,6 @@ static void a_lost_agreement_to_a_switch_is_soon_repeated(void **)
     assert_true(engine_switch_progress(nodes[0].engine, 2).is_done);
 }
 
-static void give_token_ids(struct engine_config *, struct engine_members_config *members)
-{
-    static const uint64_t ids[NODES] = {101, 102, 103, 104, 105};
-
-    members->token_id = 100;
-    members->token_ids = ids;
-}
-
-static void make_n2_greet_as_0_5(struct letter *letter)
-{
-    static struct roster roster;
-    struct greeting greeting;
-
-    if (letter->message.from != 2 || letter->of_member.type != MEMBER_GREETING)
-        return;
-    assert_true(greeting_decode(letter->of_member.value, &greeting, &roster));
-    greeting.tells_checked = false;
-    decree_value_unref(letter->of_member.value);
-    letter->of_member.value = greeting_encode(&greeting, roster.count != 0 ? &roster : NULL);
-}
-
-/* Such a founder takes its id and the cluster's from the token, whatever the roster says. */
-static void the_roster_takes_the_ids_of_a_founder_of_0_5(void **)
-{
-    const struct roster *roster;
-
-    found_cluster(NODES);
-    on_open = give_token_ids;
-    on_letter = make_n2_greet_as_0_5;
-    for (struct node *node = nodes; node < nodes + NODES; node++)
-        start_node(node);
-    RUN_UNTIL((roster_find(engine_roster(n4->engine), 2)->flags & ROSTER_STARTED) != 0);
-    assert_int_not_equal(leader_of(n4), 2);
-    roster = engine_roster(n4->engine);
-    assert_int_equal(roster->public_id, 100);
-    assert_int_equal(roster_find(roster, 2)->public_id, 102);
-    assert_int_not_equal(roster_find(roster, 4)->public_id, 104);
-}
-
 #define PROGRAM_CASE(name) cmocka_unit_test_setup_teardown(name, set_up, stop_all)
 
 int main(void)
@@ -196,7 +157,6 @@ int main(void)
         PROGRAM_CASE(a_switch_is_under_way_only_if_it_is_proposed),
         PROGRAM_CASE(a_lost_agreement_to_a_switch_is_soon_repeated),
         cmocka_unit_test(a_journal_is_cut_only_if_the_latest_program_of_each_peer_can_load),
-        cmocka_unit_test_teardown(the_roster_takes_the_ids_of_a_founder_of_0_5, stop_all),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

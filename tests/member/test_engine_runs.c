@@ -136,31 +136,60 @@ static void a_copy_that_hears_nothing_is_named_and_disturbs_nobody(void **)
     propose(1);
 }
 
-/* Delivers the kept greeting as either release would send it. Returns true if n1 then sends types. */
-static bool greet_as_run(uint64_t run_id, bool has_types)
+/* Delivers a message of the log from n5 to n1, without an extra. */
+static void deliver_bare(struct decree_message message)
 {
-    struct member_message message = kept_greeting;
-    struct greeting greeting;
-    struct roster roster;
+    const struct transport_sink *sink = engine_transport_sink(nodes[0].engine);
 
-    assert_true(greeting_decode(message.value, &greeting, &roster));
-    greeting.mark.run = run_id;
-    greeting.recognises = run_id == first_run;
-    greeting.has_types = has_types;
-    message.value = greeting_encode(&greeting, roster.count > 0 ? &roster : NULL);
-    deliver_of_member(&message);
-    member_message_drop(&message);
-    assert_int_equal(counted_run(), first_run);
-    return peer_has_types(peers_find(&nodes[0].engine->peers, 5));
+    message.from = 5;
+    message.to = 1;
+    sink->message(sink->context,
+                  &(struct peer_message){.protocol = PEER_PAXOS, .u.paxos = &message});
 }
 
-static void a_run_of_0_5_gets_no_types_whatever_the_other_run_reads(void **)
+static const struct peer *n5_at_n1(void)
 {
+    return peers_find(&nodes[0].engine->peers, 5);
+}
+
+/* PROTOCOL_0_6 */
+static void a_first_contact_is_read_and_refuses_nobody(void **)
+{
+    struct decree_pvalue carrier = {.ballot = {1, 5}, .slot = 1, .command.origin = 5};
+
     catch_greeting();
-    assert_false(greet_as_run(first_run, false));
-    assert_false(greet_as_run(first_run + 1, true));
-    assert_true(greet_as_run(first_run, true));
-    assert_false(greet_as_run(first_run + 1, false));
+    assert_int_equal(n5_at_n1()->greeting.protocol, PROTOCOL_OWN);
+    carrier.command.value = kept_greeting.value;
+    deliver_bare((struct decree_message){.type = DECREE_HEARTBEAT_ACK,
+                                         .last = 11,
+                                         .age_ns = 12,
+                                         .pvalue_count = 1,
+                                         .pvalues = &carrier});
+    assert_int_equal(n5_at_n1()->greeting.protocol, PROTOCOL_0_6);
+    assert_true(n5_at_n1()->greeting.checked.lsn == 11 && n5_at_n1()->greeting.checked.run == 12);
+    deliver_bare((struct decree_message){.type = DECREE_HEARTBEAT, .last = 1, .count = 1});
+    assert_int_equal(n5_at_n1()->state, PEER_RECOGNISED);
+}
+
+static bool refuses_protocol(uint32_t protocol)
+{
+    kept_greeting.u.greeting.protocol = protocol;
+    deliver_of_member(&kept_greeting);
+    return engine_progress(nodes[0].engine, 5).is_old_release;
+}
+
+static void a_peer_below_the_protocol_in_force_is_refused(void **)
+{
+    struct roster *roster = &nodes[0].engine->view.standing.roster;
+
+    catch_greeting();
+    assert_int_equal(roster->protocol, PROTOCOL_OLDEST);
+    assert_true(refuses_protocol(PROTOCOL_OLDEST - 1));
+    assert_false(refuses_protocol(PROTOCOL_OLDEST));
+    assert_false(refuses_protocol(PROTOCOL_OWN + 1));
+    roster->protocol = PROTOCOL_OWN;
+    assert_true(refuses_protocol(PROTOCOL_OLDEST));
+    assert_false(refuses_protocol(PROTOCOL_OWN));
 }
 
 static void a_quick_restart_with_late_greetings_is_no_copy(void **)
@@ -348,7 +377,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_RECORDS(a_copy_that_hears_nothing_is_named_and_disturbs_nobody),
-        WITH_RECORDS(a_run_of_0_5_gets_no_types_whatever_the_other_run_reads),
+        WITH_RECORDS(a_first_contact_is_read_and_refuses_nobody),
+        WITH_RECORDS(a_peer_below_the_protocol_in_force_is_refused),
         WITH_RECORDS(a_quick_restart_with_late_greetings_is_no_copy),
         WITH_RECORDS(a_replaced_run_counts_in_no_quorum_and_then_ends),
         WITH_RECORDS(a_replaced_run_answers_no_read_of_a_register),

@@ -191,6 +191,26 @@ static void a_standing_has_fixed_bytes(void **)
     decree_value_unref(value);
 }
 
+static void a_later_protocol_in_force_keeps_this_release_out(void **)
+{
+    static struct standing standing, read;
+
+    found(3, 0, 0);
+    standing = (struct standing){.self = 1, .roster = roster};
+    standing.roster.flags = ROSTER_FRESH;
+    for (uint32_t protocol = PROTOCOL_OLDEST; protocol <= PROTOCOL_OWN + 1; protocol++) {
+        struct decree_value *value;
+
+        standing.roster.protocol = protocol;
+        value = standing_encode(&standing);
+        assert_int_equal(standing_decode(value, &read),
+                         protocol > PROTOCOL_OWN ? DECREE_VERSION : 0);
+        assert_int_equal(read.roster.protocol, protocol);
+        assert_int_equal(read.roster.flags, ROSTER_FRESH);
+        decree_value_unref(value);
+    }
+}
+
 static void a_changed_greeting_is_refused_or_usable(void **)
 {
     struct greeting greeting = {.identity = 1, .epoch = 1, .mark.run = 7, .contact = contact(1)};
@@ -228,6 +248,7 @@ int main(void)
         cmocka_unit_test(only_a_stuck_move_is_ended_by_force),
         cmocka_unit_test(limits_are_named),
         cmocka_unit_test(a_standing_has_fixed_bytes),
+        cmocka_unit_test(a_later_protocol_in_force_keeps_this_release_out),
         cmocka_unit_test(a_changed_greeting_is_refused_or_usable),
     };
 

@@ -103,9 +103,9 @@ def judge(program, mutant, seeds):
     """How it was found, or None."""
     registers = ["--registers"] if all("register" in change.file for change in mutant.changes) else []
     options = mutant.options or [*registers, "--roster", "0", "--seeds", seeds]
-    for fault in "--files", "--old-forms":  # Only the mutants that ask for such a fault have seeds that were chosen with it.
-        if not {"--scenario", "--migration", fault} & set(options):
-            options = [*options, fault, "0"]
+    # Only the mutants that ask for the fault --files have seeds that were chosen with it.
+    if not {"--scenario", "--migration", "--files"} & set(options):
+        options = [*options, "--files", "0"]
     for narrowing in [["--seed", mutant.first], []] if mutant.first else [[]]:
         result = subprocess.run([program, *options, *narrowing], capture_output=True, text=True, timeout=TIMEOUT_S)
         if result.returncode != 0:

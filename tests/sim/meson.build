@@ -102,16 +102,13 @@ test('sim-etcd-many-leases', simulate, suite: unsanitized, timeout: 180, args: [
   '--value-bytes', '1k', '--seconds', '60s', '--lease-time', '60s', '--think', '1ms', '--operations', '20000', '--clients', '1', '--watchers', '0',
   '--seed', '2'])
 
-# Rolling upgrades and ways back, with every transport's form of the messages.
-test('sim-old-forms', simulate, suite: 'sim', timeout: 180, args: ['--old-forms', '50%', '--seeds', '1..40'])
-
 test('sim-migration-seeds-1..320', simulate, args: ['--migration', '--seeds', '1..320'], suite: 'sim', timeout: 180)
 test('sim-migration', import('python').find_installation(), suite: further_seeds, timeout: 180, args: [files('test_migration.py'), simulate])
 
 # Each of these single runs once reached a rare case, which its comment tells. A change of timing gives a run another course, so
 # direct tests and mutants guard the mends in the shipped code.
 # These options take away what the seeds have come to draw since.
-even_pace = ['--terms', '0', '--old-forms', '0', '--timer-slack', '0', '--hasty-records', '0']
+even_pace = ['--terms', '0', '--timer-slack', '0', '--hasty-records', '0']
 etcd_alone = even_pace + ['--etcd', '--leaf-keys', '0', '--key-bytes', '0', '--odd-values', '0', '--dead-link', '0', '--snapshot', '0', '--inspect', '0',
   '--outage', '0', '--auto-join', '0', '--recover', '0', '--drill', '0']
 without_files = etcd_alone + ['--exchange', '0', '--slab-bytes', '0', '--spare-bytes', '0', '--value-bytes', '2k']
@@ -137,13 +134,13 @@ foreach seed : [
     '945304245528', # A new member could not write the file "synced", and took its folder for damaged after a crash.
     '945304298130', # Behind a link that was cut in one direction, a member counted as unable to vote for ever.
 ]
-  test('sim-etcd-seed-' + seed, simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--terms', '0', '--old-forms', '0', '--seed', seed])
+  test('sim-etcd-seed-' + seed, simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--terms', '0', '--seed', seed])
 endforeach
 # A member took a state with a damaged value. The options let slab files rot at most starts, during long partitions.
 test('sim-etcd-damaged-state-seed-287', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '287', '--keys', '10', '--nodes', '3',
   '--slab-rot', '90%', '--spare-bytes', '0', '--checkpoint-bytes', '1k', '--crash', '1500ms', '--partition', '3s', '--partition-time', '6s',
   '--election', '100ms', '--seconds', '20s'])
-damaged_states = ['--etcd', '--terms', '0', '--old-forms', '0',
+damaged_states = ['--etcd', '--terms', '0',
   '--calm', '--drill', '0', '--roster', '1', '--nodes', '3', '--watchers', '0', '--sessions', '0', '--users', '0',
   '--compact', '0', '--exchange', '100%', '--slab-rot', '100%', '--slab-bytes', '40k', '--value-bytes', '4k', '--odd-values', '100%',
   '--checkpoint-bytes', '1k', '--tail-bytes', '0', '--segment-bytes', '16k', '--log-slots-max', '16', '--crash', '400ms',

@@ -28,8 +28,9 @@
 /* X(type, field of the union below, its name in protobuf, its type in C). Frames have the fields of a
  * type in this order. */
 #define MEMBER_FIELD_TABLE(X)                                  \
-    X(GREETING, checked.lsn, checked_lsn, uint64_t)            \
-    X(GREETING, checked.run, checked_run, uint64_t)            \
+    X(GREETING, greeting.checked.lsn, checked_lsn, uint64_t)   \
+    X(GREETING, greeting.checked.run, checked_run, uint64_t)   \
+    X(GREETING, greeting.protocol, protocol, uint32_t)         \
     X(CHECKPOINT, piece.digest, digest, uint64_t)              \
     X(CHECKPOINT, piece.bytes, size, uint64_t)                 \
     X(CHECKPOINT, piece.offset, offset, uint64_t)              \
@@ -83,6 +84,11 @@ struct peer_extra {
     bool is_requested; /* In a hand-over: an operator has asked for it; see preference.h. */
 };
 
+struct greeting_fields {
+    struct stamp checked; /* see struct greeting */
+    uint32_t protocol;    /* see protocol.h. Commit FIRSTCOMMIT is the first that sends it. */
+};
+
 struct piece_place {
     uint64_t digest, bytes; /* the checksum and the size of the whole checkpoint */
     uint64_t offset;
@@ -122,7 +128,7 @@ struct member_message {
     bool again;                 /* as in struct decree_message */
     struct decree_value *value; /* NULL in place of an empty one */
     union {
-        struct stamp checked; /* see struct greeting */
+        struct greeting_fields greeting;
         struct piece_place piece;
         struct piece_ask piece_ask;
         struct survey_ask survey_ask;

@@ -9,7 +9,7 @@
 #ifndef DECREE_PORT_TRANSPORT_H
 #define DECREE_PORT_TRANSPORT_H
 
-#include "forms_0_5.h"
+#include "first_contact.h"
 #include "peer_message.h"
 
 /* Returns true for the messages by which a node introduces itself to a peer: the notes, and the urgent
@@ -17,7 +17,7 @@
 static inline bool peer_message_is_greeting(const struct peer_message *message)
 {
     if (message->protocol != PEER_MEMBER)
-        return form_0_5_is_note(message);
+        return first_contact_is_note(message); /* PROTOCOL_0_6 */
     return member_message_is_note(message->u.member) ||
            peer_message_is(message, MEMBER_URGENT_BUNDLE);
 }

@@ -39,7 +39,6 @@ int host_common_start_journal(struct host_common *common,
     struct journal_thread_options options = *given;
     int error;
 
-    options.may_go_back = true;
     options.wake = host_common_wake;
     options.wake_context = common;
     options.wake_descriptor = common->waker.event.descriptor;

@@ -208,10 +208,6 @@ int host_open_engine(struct host *host, const struct host_start *start)
                       (!LIBRARY_HAS_REGISTERS && !options->without_registers),
         .saves_slots = options->members.saves_slots,
         .keeps_term = options->members.public_id != 0,
-        .token_id = options->members.public_id,
-        .token_ids = options->members.varies_ids && !options->members.join
-                         ? host->members.public_ids
-                         : NULL,
         .rank = options->members.rank,
         .compares = true,
         .on_event = host_on_event,

@@ -255,11 +255,11 @@ static void log_second_run(const struct host *host, const char *peer, uint64_t r
 
 static void log_old_release(const struct host *host, const char *peer)
 {
-    log_warn(
-        host->logger, "peer_old_release",
-        "node=%s peer=%s reason=\"the peer runs an earlier release, and is ignored until it"
-        " is upgraded; this release shares a cluster only with 0.5.0, so upgrade one release at a time\"",
-        host->name, peer);
+    log_warn(host->logger, "peer_old_release",
+             "node=%s peer=%s reason=\"the peer runs an earlier release, and is ignored until it"
+             " is upgraded; this release shares a cluster only with " PROTOCOL_OLDEST_RELEASE
+             ", so upgrade one release at a time, through that one\"",
+             host->name, peer);
 }
 
 static void note_peer_differs(const struct host *host, const char *peer,

@@ -43,8 +43,8 @@ struct host_member_options {
     /* The ids that clients see for the cluster and the founders. With 0, they see the internal
      * ids. */
     uint64_t public_id, public_ids[DECREE_MEMBERS_MAX];
-    /* If set, a new cluster gets ids of its own. Those above are then only for clusters that a
-     * release before 0.6.0 has helped to found. */
+    /* If set, a new cluster gets ids of its own. Those above are then only for the data
+     * of a release without rosters. */
     bool varies_ids;
     /* If set, a cluster of one writes no roster to the log until its members change. */
     bool saves_slots;

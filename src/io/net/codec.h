@@ -25,7 +25,7 @@
  *            (from commit b8cccf0d)
  *   17  3    0, reserved
  *   20  4    a random number for the connecting process. It is 0 in the answer. Commit a10c4632 is the first
- *            that sends it; release 0.5.0 sends 0, and ignores it
+ *            that sends it
  *
  * Sender and receiver of a message are those of the hello, so that a frame is the same for every peer. A ballot is
  * two varints, round and node.
@@ -72,7 +72,7 @@
  *    ...     NUMBERS: the type's fields of MEMBER_FIELD_TABLE
  *    ...     the value, to the end of the payload. A survey has its votes here, as a PAXOS MESSAGE with only pvalues
  *
- * Commit df7ad2c7 is the first that sends extras and the members' messages. Release 0.5.0 gets those of forms_0_5.h.
+ * Commit df7ad2c7 is the first that sends extras and the members' messages.
  *
  * A frame with one wrong bit, with bytes missing or left over, or above the bounds below is refused whole. Memory is
  * allocated only for bytes that have arrived, whatever lengths a frame claims.

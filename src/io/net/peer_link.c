@@ -165,7 +165,6 @@ static void give_up_connecting(struct peer_link *link, bool is_refused)
     if (!is_gone || !link->is_urgent)
         return;
     links->counters.refused++;
-    peer_links_find(links, link->peer)->has_types = false;
     if (links->sink.on_unreachable != NULL)
         links->sink.on_unreachable(links->sink.context, link->peer);
 }

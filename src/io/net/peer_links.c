@@ -42,20 +42,11 @@ bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed)
 
 struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id peer)
 {
-    const struct peer_pair *pair = peer_links_find(links, peer);
     struct member_message probe = {.type = MEMBER_PROBE, .from = links->config.self, .to = peer};
-    struct form_0_5 room;
-    struct peer_message message = form_0_5_write(
-        &(struct peer_message){.protocol = PEER_MEMBER, .u.member = &probe},
-        pair != NULL && pair->has_types, &room);
+    struct peer_message message = {.protocol = PEER_MEMBER, .u.member = &probe};
     struct frame *frame;
 
     return links->wire->encode(links, &message, &frame) == 0 ? frame : NULL;
-}
-
-bool peer_links_is_probe(const struct peer_message *message)
-{
-    return peer_message_is(message, MEMBER_PROBE) || form_0_5_is_probe(message);
 }
 
 /* ---- receiving ---- */
@@ -80,13 +71,12 @@ void peer_links_deliver(struct peer_links *links, const struct peer_message *mes
                                     ? peer_links_find(links, peer_message_from(message))
                                     : NULL;
 
-    if (links->sink.message == NULL || peer_links_is_probe(message) ||
+    if (links->sink.message == NULL || peer_message_is(message, MEMBER_PROBE) ||
         peer_message_is(message, MEMBER_UNKNOWN))
         return;
     /* When a peer sends a greeting, connect to it without waiting for the back-off. The peer may
      * have just started, and be waiting for the answer. */
     if (greeter != NULL) {
-        greeter->has_types = message->protocol == PEER_MEMBER;
         peer_link_hurry(greeter->ordinary);
         peer_link_hurry(greeter->urgent);
     }

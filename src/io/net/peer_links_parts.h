@@ -179,7 +179,6 @@ struct peer_pair {
     decree_node_id peer;
     struct peer_link *urgent, *ordinary;
     uint64_t bytes_received;
-    bool has_types; /* The peer's last greeting was not in the form of forms_0_5.h. */
 };
 
 /* The links to all peers. This is the first field of a transport's own struct. */
@@ -240,7 +239,6 @@ bool peer_links_wants(struct peer_links *links, const struct peer_message *messa
 /* Encodes a probe, which tests a connection, or a receipt, which answers a probe. Both are the same
  * message. Returns NULL when out of memory. */
 struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id peer);
-bool peer_links_is_probe(const struct peer_message *message);
 
 /* Delivers a message to the node's callback (the sink), unless it is a probe or unknown. That callback may
  * change the peers or close the transport. */

@@ -71,18 +71,6 @@ static bool steward_note_member(struct roster_member *member, const struct greet
     return true;
 }
 
-/* A founder of a release before 0.6.0 derives its own id and the cluster's from the token, and uses
- * them until it restarts. So the roster gives way to it. After a change of members that is not
- * needed, because such a founder then begins with its peers' roster. */
-static void steward_yield_ids(struct steward *steward, struct roster_member *member)
-{
-    if (steward->token_ids == NULL || (member->flags & ROSTER_STARTED) != 0 ||
-        (steward->next.flags & ROSTER_CHANGED) != 0 || member->id > DECREE_MEMBERS_MAX)
-        return;
-    steward->next.public_id = steward->token_id;
-    member->public_id = steward->token_ids[member->id - 1];
-}
-
 /* Prepares steward->next from the latest roster. It adds the cluster's identity if that is missing,
  * and what members have reported in their greetings. Returns true if these additions alone are
  * worth a proposal. */
@@ -93,13 +81,12 @@ static bool steward_draft(struct steward *steward)
 
     roster_copy(next, &steward->view->standing.roster);
     next->epoch++;
+    next->protocol = roster_protocol(next);
     for (uint32_t i = 0; i < next->count; i++) {
         const struct greeting *greeting = steward_greeting(steward, next->members[i].id);
 
         if (greeting == NULL)
             continue;
-        if (greeting != steward->own && !greeting->tells_checked) /* a release before 0.6.0 */
-            steward_yield_ids(steward, &next->members[i]);
         changed = steward_note_member(&next->members[i], greeting) || changed;
         fresh = fresh && greeting->is_fresh;
     }

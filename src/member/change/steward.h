@@ -31,8 +31,6 @@ struct steward {
     struct prng *prng;
     /* These fields are explained in struct engine_members_config. */
     bool saves_slots;
-    uint64_t token_id;
-    const uint64_t *token_ids;
     bool (*may_promote)(void *context, const struct roster_member *member);
     void *context;
 

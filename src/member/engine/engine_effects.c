@@ -30,15 +30,12 @@ static bool engine_may_send(const struct engine *engine, const struct peer *peer
 bool engine_send(struct engine *engine, struct peer_message *message)
 {
     const struct peer *peer = peers_find(&engine->peers, peer_message_to(message));
-    struct peer_message sent;
-    struct form_0_5 room;
 
     if (engine->view.has_roster && !engine_may_send(engine, peer, message))
         return false;
     if (stamp_names_run_in(message))
         message->extra.stamp.run = engine->view.run & STAMP_RUN_MASK;
-    sent = form_0_5_write(message, peer_has_types(peer), &room);
-    engine->transport->ops->send(engine->transport, &sent);
+    engine->transport->ops->send(engine->transport, message);
     return true;
 }
 

@@ -315,7 +315,9 @@ void members_on_note(struct engine *engine, const struct member_message *note)
         if (engine->config.compares && samples_decode(note->value, &samples))
             compare_on_note(&engine->compare, note->from, &samples);
     } else if (greeting_decode(note->value, &greeting, &engine->scratch)) {
-        greeting.checked = note->u.checked;
+        greeting.checked = note->u.greeting.checked;
+        if (note->u.greeting.protocol != 0) /* PROTOCOL_0_6 */
+            greeting.protocol = note->u.greeting.protocol;
         members_on_greeting(engine, note->from, &greeting, &engine->scratch);
     }
     engine_carry_out(engine);
@@ -544,8 +546,6 @@ void members_open(struct engine *engine, const struct engine_members_config *con
     prng_init(&engine->prng, ~core->seed ^ config->folder);
     engine->preference.rank = config->rank;
     engine->steward.saves_slots = config->saves_slots;
-    engine->steward.token_id = config->token_id;
-    engine->steward.token_ids = config->token_ids;
     engine->kept_term = max_u64(config->standing->term, 1);
     engine->steward.may_promote = config->may_promote;
     engine->steward.context = config->context;

@@ -47,10 +47,6 @@ struct engine_members_config {
      * saves a slot, and the member has no peer to recognise. */
     bool saves_slots;
     bool keeps_term; /* The owner needs engine_term(), which costs a write for each new leader. */
-    /* The ids that a founder of a release before 0.6.0 takes for the cluster, and for itself by its
-     * place. token_ids is borrowed. It is NULL if these are the ids of all founders anyway. */
-    uint64_t token_id;
-    const uint64_t *token_ids;
     /* If set, this node does not send its peers the lists by which they find missing register
      * versions (register/catch_up.h). The interactive lab in web/ needs that, because only its user
      * may begin requests there. */

@@ -204,26 +204,37 @@ bool engine_is_dispensable(const struct engine *engine)
            engine->spared_from_ns + SPARED_NS + 3 * engine->view.election_ns;
 }
 
-static void engine_on_peer_message(void *context, const struct peer_message *received)
+/* Returns true if it has dealt with a message in a form of PROTOCOL_0_6; see first_contact.h. */
+static bool engine_takes_first_contact(struct engine *engine, const struct peer_message *message)
+{
+    struct member_message greeting;
+
+    if (!first_contact_is_note(message))
+        return first_contact_is_heartbeat(message);
+    greeting = first_contact_greeting(message);
+    members_on_note(engine, &greeting);
+    return true;
+}
+
+static void engine_on_peer_message(void *context, const struct peer_message *message)
 {
     struct engine *engine = context;
-    struct member_message room;
-    const struct peer_message message = form_0_5_read(received, &room);
-    const struct peer *peer = peers_find(&engine->peers, peer_message_from(&message));
+    const struct peer *peer = peers_find(&engine->peers, peer_message_from(message));
     bool has_roster = engine->view.has_roster;
 
-    if (engine->has_lost_file && message.protocol == PEER_PAXOS)
-        engine_overhear(engine, message.u.paxos);
-    if (has_roster && (engine_is_silent(engine) || peer_message_to(&message) != engine->view.self))
+    if (engine->has_lost_file && message->protocol == PEER_PAXOS)
+        engine_overhear(engine, message->u.paxos);
+    if (has_roster && (engine_is_silent(engine) || peer_message_to(message) != engine->view.self ||
+                       engine_takes_first_contact(engine, message)))
         return;
-    if (peer != NULL && stamp_names_run_in(&message) && peer_disowns(peer, message.extra.stamp))
+    if (peer != NULL && stamp_names_run_in(message) && peer_disowns(peer, message->extra.stamp))
         return;
-    if (has_roster && message.protocol == PEER_MEMBER && member_message_is_note(message.u.member))
-        members_on_note(engine, message.u.member);
-    else if (message.protocol != PEER_PAXOS)
-        engine_on_other_message(engine, peer, &message);
-    else if (!has_roster || engine_admit(engine, peer, message.u.paxos, &message.extra))
-        engine_on_message(engine, message.u.paxos, &message.extra);
+    if (has_roster && message->protocol == PEER_MEMBER && member_message_is_note(message->u.member))
+        members_on_note(engine, message->u.member);
+    else if (message->protocol != PEER_PAXOS)
+        engine_on_other_message(engine, peer, message);
+    else if (!has_roster || engine_admit(engine, peer, message->u.paxos, &message->extra))
+        engine_on_message(engine, message->u.paxos, &message->extra);
 }
 
 static void engine_on_unreachable(void *context, decree_node_id peer)

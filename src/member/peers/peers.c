@@ -298,12 +298,11 @@ static void greet_send(struct peers *peers, const struct peer *peer, struct gree
 
     greeting->your_folder = greet_expected_folder(peers, peer);
     greeting->your_mark = marks_of_peer(peers->marks, peer->id).mark;
-    greeting->tells_checked = greeting->has_types = true;
     bytes = greeting_encode(greeting, is_behind ? roster : NULL);
     if (bytes == NULL)
         return;
     note = letter_of(MEMBER_GREETING, peer->id, bytes);
-    note.u.member.u.checked = peer->checked;
+    note.u.member.u.greeting = (struct greeting_fields){peer->checked, PROTOCOL_OWN};
     effects_send(peers->out, note);
 }
 
@@ -533,9 +532,8 @@ struct peer *greet_receive(struct peers *peers, decree_node_id from,
 
     if (peer == NULL)
         return NULL;
-    peer->has_types = greeting->has_types;
     /* Such a peer's start is never echoed, so it does not count on this node either. */
-    if (greeting->is_old_release) {
+    if (greeting->protocol < roster_protocol(&peers->view->standing.roster)) {
         peer->greeting.contact = greeting->contact;
         peers_refuse_release(peers, peer);
         return NULL;

@@ -24,7 +24,7 @@
 enum peer_state {
     PEER_UNKNOWN = 1, /* The peer has not answered a greeting since this node's start. */
     PEER_RECOGNISED,
-    PEER_OLD_RELEASE, /* The peer runs a release before 0.4.0, so it counts as down. */
+    PEER_OLD_RELEASE, /* The peer's protocol is too old, so it counts as down. */
     /* The peer has another cluster's identity, or refuses this node's data directory. */
     PEER_FOREIGN,
     PEER_EMPTIED /* This node refuses the peer's data directory. */
@@ -37,8 +37,6 @@ struct peer {
     bool is_member;
     uint64_t until_ns; /* A peer that is no member is forgotten at this time. */
     bool needs_answer;
-    /* The latest greeting under this id had has_types, even if it came from a claimant. */
-    bool has_types;
     /* The peer's last answer to a heartbeat said that it would not take the lead now. */
     bool declines_lead;
     /* An answer that the peer cannot vote holds until this time. It has to expire, because a peer
@@ -117,19 +115,10 @@ static inline bool peers_is_partner(const struct peers *peers, const struct peer
            peer->state == PEER_RECOGNISED;
 }
 
-/* Returns true if the stamp is from another run of the peer than the one that counts. Release 0.5.0
- * names its run only in votes. */
+/* Returns true if the stamp is from another run of the peer than the one that counts. */
 static inline bool peer_disowns(const struct peer *peer, struct stamp stamp)
 {
-    return (stamp.run != 0 || peer->greeting.has_types) &&
-           stamp.run != stamp_of_mark(peer->greeting.mark).run;
-}
-
-/* Returns false if the peer, which may be NULL, needs the forms of forms_0_5.h. A peer that has
- * stopped may come back with either release, and two runs of it may have different ones. */
-static inline bool peer_has_types(const struct peer *peer)
-{
-    return peer != NULL && peer->has_types && peer->greeting.has_types && peer->heard_ns != 0;
+    return stamp.run != stamp_of_mark(peer->greeting.mark).run;
 }
 
 /* ---- the table ---- */

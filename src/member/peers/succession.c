@@ -22,8 +22,7 @@ bool succession_is_proved(const struct greeting *greeting, struct greeting_mark 
     /* The former holder returns only if its successor has ended without giving a mark. */
     if (greeting->mark.run == known.run)
         return !holder_runs;
-    /* Release 0.5.0 has compared some mark, but does not say which. */
-    if (!greeting->tells_checked || known.incarnation == 0)
+    if (known.incarnation == 0)
         return true;
     return greeting->checked.run == stamp_of_mark(known).run && greeting->checked.lsn >= known.lsn;
 }

@@ -117,6 +117,7 @@ void roster_membership(const struct roster *roster, decree_node_id self,
 
 #define ROSTER_VERSION 1u
 #define ROSTER_VERSION_SWITCHED 2u
+#define PROTOCOL_SHIFT 8u
 #define NEXT_VERSION_SHIFT 16u
 #define HEADER_BYTES_MAX ((size_t)19 * VARINT_BYTES_MAX)
 #define MEMBER_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX + ROSTER_CONTACT_BYTES_MAX)
@@ -188,7 +189,8 @@ void roster_write(const struct roster *roster, struct writer *writer)
     write_varint(writer, roster->former);
     write_varint(writer, roster->wire_id);
     write_varint(writer, roster->public_id);
-    write_varint(writer, roster->flags | roster->next_version << NEXT_VERSION_SHIFT);
+    write_varint(writer, roster->flags | roster->protocol << PROTOCOL_SHIFT |
+                             roster->next_version << NEXT_VERSION_SHIFT);
     write_varint(writer, roster->founders);
     write_varint(writer, roster->era);
     roster_write_quorums(writer, roster->first_quorums);
@@ -339,7 +341,8 @@ bool roster_read(struct reader *reader, struct roster *roster)
     roster->public_id = read_varint(reader);
     roster->flags = roster_read_up_to(reader, UINT32_MAX);
     roster->next_version = roster->flags >> NEXT_VERSION_SHIFT;
-    roster->flags &= (1u << NEXT_VERSION_SHIFT) - 1;
+    roster->protocol = roster->flags >> PROTOCOL_SHIFT & UINT8_MAX;
+    roster->flags &= (1u << PROTOCOL_SHIFT) - 1;
     roster->founders = roster_read_up_to(reader, DECREE_MEMBERS_MAX);
     roster->era = roster_read_up_to(reader, UINT32_MAX);
     roster->first_quorums = roster_read_quorums(reader);

@@ -18,8 +18,8 @@
  *     founders, era; four pairs of quorums: first, now, before, next; number of members
  *     each member: id, flags, public id, folder, renewed, renewed era, name, host, port, urls
  *
- * next_version is stored in the flags, from bit 16 on. Earlier releases pass these bits on
- * unchanged. If machine_version is not 0, the format has version 2, and machine_version follows
+ * The flags hold `protocol` in bits 8 to 15 (from commit FIRSTCOMMIT), and next_version from bit 16 on.
+ * Earlier releases pass these bits on unchanged. If machine_version is not 0, the format has version 2, and machine_version follows
  * that 2. No release before 0.4.0 can read version 2. Commit f5ac819d is the first that writes
  * next_version or machine_version.
  */
@@ -28,6 +28,7 @@
 
 #include "bytes.h"
 #include "membership.h"
+#include "protocol.h"
 
 #define ROSTER_SEATS 32u
 #define ROSTER_EPOCH_MAX (INT32_MAX / ROSTER_SEATS)
@@ -102,6 +103,7 @@ struct roster {
     uint64_t wire_id;  /* the transports' cluster id; never changes */
     uint64_t public_id;
     uint32_t flags;
+    uint32_t protocol; /* the protocol in force (protocol.h); 0 if no release has noted it */
     /* The version of the state machine that applies from the slot in which this roster was
      * decided. 0 stands for the first version. */
     uint32_t machine_version;
@@ -121,6 +123,12 @@ struct roster {
     uint32_t count;
     struct roster_member members[DECREE_MEMBERS_MAX];
 };
+
+/* Returns the protocol that each member must have at least. */
+static inline uint32_t roster_protocol(const struct roster *roster)
+{
+    return roster->protocol > PROTOCOL_OLDEST ? roster->protocol : PROTOCOL_OLDEST;
+}
 
 static inline uint32_t roster_seat(decree_node_id id)
 {

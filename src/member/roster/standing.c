@@ -98,5 +98,7 @@ int standing_decode(const struct decree_value *bytes, struct standing *standing)
     standing->doubt = read_varint(&reader);
     if (agreed > DECREE_MACHINE_VERSION_MAX || self > INT32_MAX || roster_seat(standing->self) == 0)
         return DECREE_CORRUPT;
-    return roster_read(&reader, &standing->roster) && reader_done(&reader) ? 0 : DECREE_CORRUPT;
+    if (!roster_read(&reader, &standing->roster) || !reader_done(&reader))
+        return DECREE_CORRUPT;
+    return standing->roster.protocol > PROTOCOL_OWN ? DECREE_VERSION : 0;
 }

@@ -291,8 +291,7 @@ static struct schedule_limits draw_limits(struct sim_journal *journal)
         .fill_bytes = journal->options->segment_bytes / 4 / FS_BLOCK_BYTES * FS_BLOCK_BYTES,
         .hasty_records = (uint32_t)journal->options->hasty_records,
         .record_bytes = 256,
-        .fetch_slots = 64,
-        .may_go_back = journal->options->exchange != 0};
+        .fetch_slots = 64};
 }
 
 /* Reads the file "members", and reports its contents to the owner. This is needed after a write

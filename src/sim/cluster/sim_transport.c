@@ -20,7 +20,6 @@
 #include "engine_cores.h"
 #include "give_way.h"
 #include "sim_describe.h"
-#include "sim_mixed.h"
 #include "solo_transport.h"
 
 /* ---- showing messages of the log ---- */
@@ -275,7 +274,7 @@ static void transport_send(struct transport *transport, const struct peer_messag
     if (peer_message_is_again(message) && network_waiting(&cluster->network, node->id, to) > 0)
         return;
     sim_sendings_add(node, to, message);
-    if (sim_mixed_write(node, message) != 0) {
+    if (sim_wire_write(&cluster->wire, message) != 0) {
         verdict_fail(cluster->verdict, "codec", cluster->world->now_ns,
                      "node %u: cannot encode a message of %s", node->id,
                      peer_protocol_name(message->protocol));
@@ -303,6 +302,7 @@ const struct transport_ops sim_transport_ops = {
 static bool transport_deliver(struct sim_node *node, decree_node_id from, const uint8_t *bytes,
                               size_t size)
 {
+    const struct transport_sink *sink = engine_transport_sink(node->engine);
     struct sim_cluster *cluster = node->cluster;
     struct peer_message message;
     struct peer_letter letter;
@@ -316,7 +316,7 @@ static bool transport_deliver(struct sim_node *node, decree_node_id from, const 
         return false;
     }
     message = peer_letter_message(&letter);
-    sim_mixed_deliver(node, &message);
+    sink->message(sink->context, &message);
     sim_wire_drop(&cluster->wire, &letter);
     return true;
 }

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "random_range.h"
-#include "sim_mixed.h"
 #include "sim_node_inside.h"
 
 /* A second run lasts for at most this many election timeouts. */
@@ -59,6 +58,7 @@ static void second_run_deliver(void *context, uint64_t life, void *memory)
     struct peer_letter sent = {.protocol = PEER_PAXOS,
                                .u.paxos = letter->answer,
                                .extra.stamp = stamp_of_mark(letter->greeting.mark)};
+    const struct transport_sink *sink;
     struct peer_message message;
 
     if (life != peer->life || peer->state != SIM_NODE_UP ||
@@ -69,10 +69,12 @@ static void second_run_deliver(void *context, uint64_t life, void *memory)
         sent = letter_of(MEMBER_GREETING, peer->member.id,
                          greeting_encode(&letter->greeting, NULL));
         sent.u.member.from = member;
+        sent.u.member.u.greeting.protocol = PROTOCOL_OWN;
     }
     message = peer_letter_message(&sent);
     sim_node_set_now(peer);
-    sim_mixed_deliver(peer, &message);
+    sink = engine_transport_sink(peer->engine);
+    sink->message(sink->context, &message);
     if (sent.protocol == PEER_MEMBER)
         member_message_drop(&sent.u.member);
     sim_node_turn_soon(peer);
@@ -106,19 +108,18 @@ static void second_run_answer(const struct second_run *second, struct sim_node *
 void second_run_on_send(struct second_run *second, struct sim_node *sender,
                         const struct peer_message *message)
 {
-    struct member_message room;
-    struct peer_message sent = form_0_5_read(message, &room);
     struct greeting greeting;
     struct roster roster;
 
     if (sender->cluster->world->now_ns >= second->until_ns)
         return;
     if (second->greeting.mark.run != 0) {
-        if (sent.protocol == PEER_PAXOS && sent.u.paxos->to == second->member &&
-            (sent.u.paxos->type == DECREE_P2A || sent.u.paxos->type == DECREE_HEARTBEAT))
-            second_run_answer(second, sender, sent.u.paxos);
-    } else if (peer_message_is(&sent, MEMBER_GREETING) && sent.u.member->from == second->member &&
-               greeting_decode(sent.u.member->value, &greeting, &roster) &&
+        if (message->protocol == PEER_PAXOS && message->u.paxos->to == second->member &&
+            (message->u.paxos->type == DECREE_P2A || message->u.paxos->type == DECREE_HEARTBEAT))
+            second_run_answer(second, sender, message->u.paxos);
+    } else if (peer_message_is(message, MEMBER_GREETING) &&
+               message->u.member->from == second->member &&
+               greeting_decode(message->u.member->value, &greeting, &roster) &&
                greeting.mark.incarnation != 0 && greeting.identity != 0) {
         second->greeting = greeting;
     }

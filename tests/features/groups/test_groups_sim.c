@@ -36,7 +36,6 @@ struct packet {
     struct packet *next;
     uint64_t due_ns;
     struct member_message message;
-    bool has_type;
 };
 
 static struct {
@@ -68,9 +67,7 @@ static unsigned draw(unsigned bound)
 void world_send(struct transport *transport, const struct peer_message *message)
 {
     size_t from = (size_t)(list_owner(transport, struct sim_process, transport) - world.processes);
-    bool has_type = message->protocol == PEER_MEMBER;
-    const struct decree_value *value = has_type ? message->u.member->value
-                                                : form_0_5_value(message);
+    const struct decree_value *value = message->u.member->value;
     struct packet *packet, **end;
     unsigned to = 0;
 
@@ -91,8 +88,7 @@ void world_send(struct transport *transport, const struct peer_message *message)
         {.type = peer_message_is_urgent(message) ? MEMBER_URGENT_BUNDLE : MEMBER_BUNDLE,
          .from = peer_message_from(message),
          .to = peer_message_to(message),
-         .value = decree_value_copy(value->data, value->size)},
-        has_type};
+         .value = decree_value_copy(value->data, value->size)}};
     for (end = &network.first[from][to]; *end != NULL;)
         end = &(*end)->next;
     *end = packet;
@@ -104,10 +100,7 @@ static void network_deliver(unsigned from, unsigned to)
     struct sim_process *sender = &world.processes[from], *receiver = &world.processes[to];
     struct transport_sink sink = sharing_transport_sink(receiver->is_up ? &receiver->sharing
                                                                         : &sender->sharing);
-    struct form_0_5 room;
-    struct peer_message message = form_0_5_write(
-        &(struct peer_message){.protocol = PEER_MEMBER, .u.member = &packet->message},
-        packet->has_type, &room);
+    struct peer_message message = {.protocol = PEER_MEMBER, .u.member = &packet->message};
 
     network.first[from][to] = packet->next;
     if (receiver->is_up)

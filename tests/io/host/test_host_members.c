@@ -771,7 +771,7 @@ static struct engine_progress n2_at_n1(void)
     return engine_progress(host_engine(n1->host), 2);
 }
 
-static void a_peer_before_0_4_counts_as_down_until_it_is_upgraded(void **)
+static void too_old_a_peer_counts_as_down_until_it_is_upgraded(void **)
 {
     struct greeting greeting;
     struct member_message note = {.type = MEMBER_GREETING, .from = 2, .to = 1};
@@ -779,7 +779,7 @@ static void a_peer_before_0_4_counts_as_down_until_it_is_upgraded(void **)
     found(2);
     UNTIL(n2_at_n1().heard);
     greeting = host_engine(n1->host)->peers.all[0].greeting;
-    greeting.is_old_release = true;
+    note.u.greeting.protocol = PROTOCOL_OLDEST - 1;
     note.value = greeting_encode(&greeting, NULL);
     members_on_note(host_engine(n1->host), &note);
     member_message_drop(&note);
@@ -865,7 +865,7 @@ int main(void)
         OVER("tcp", folders_without_a_standing_get_one),
         OVER("tcp", a_folder_without_a_standing_joins_no_new_cluster),
         OVER("tcp", a_founder_starts_for_the_first_time_after_an_upgrade),
-        OVER("tcp", a_peer_before_0_4_counts_as_down_until_it_is_upgraded),
+        OVER("tcp", too_old_a_peer_counts_as_down_until_it_is_upgraded),
         OVER("tcp", an_outside_proposer_waits_for_the_peers_after_a_start),
         OVER("tcp", an_incomplete_first_start_is_harmless),
     };

@@ -94,7 +94,7 @@ static void frames_of_members_are_golden(void **state)
     struct decree_value *value = decree_value_copy("bread", 5);
     const struct decree_pvalue vote = {{7, 1}, 300, {2, 3, 4, value}};
     const struct member_message messages[] = {
-        {.type = MEMBER_GREETING, .value = value, .u.checked = {11, 12}},
+        {.type = MEMBER_GREETING, .value = value, .u.greeting = {{11, 12}, 13}},
         {.type = MEMBER_SAMPLES, .value = value},
         {.type = MEMBER_REGISTER_LIST, .value = value},
         {.type = MEMBER_STREAM, .value = value},

@@ -12,7 +12,7 @@ enum {
     REPORT_BEGAN_EMPTY = 1,
     REPORT_WANTS_CENSUS = 2,
     REPORT_TAKES_LEADS = 4,
-    REPORT_HAS_TYPES = 8
+    REPORT_OF_0_6 = 8 /* Without it, PROTOCOL_0_6 stays at the forms of first_contact.h. */
 };
 
 struct bundle *bundle_new(uint64_t run, uint64_t number, size_t room)
@@ -76,7 +76,7 @@ bool bundle_open(const struct peer_message *message, struct reader *ret_sections
     bool is_typed = peer_message_is(message, MEMBER_BUNDLE) ||
                     peer_message_is(message, MEMBER_URGENT_BUNDLE);
     const struct decree_value *value = is_typed ? message->u.member->value
-                                                : form_0_5_value(message);
+                                                : first_contact_value(message); /* PROTOCOL_0_6 */
 
     if (value == NULL || value->size == 0)
         return false;
@@ -121,8 +121,7 @@ size_t report_encode(const struct process_report *report, uint8_t data[REPORT_BY
     write_u64(&writer, report->your_disk);
     write_varint(&writer, (report->began_empty ? REPORT_BEGAN_EMPTY : 0u) |
                               (report->wants_census ? REPORT_WANTS_CENSUS : 0u) |
-                              (report->takes_leads ? REPORT_TAKES_LEADS : 0u) |
-                              (report->has_types ? REPORT_HAS_TYPES : 0u));
+                              (report->takes_leads ? REPORT_TAKES_LEADS : 0u) | REPORT_OF_0_6);
     write_varint(&writer, report->leads);
     if (report->other_disk != 0) {
         write_varint(&writer, report->other);
@@ -144,7 +143,6 @@ bool report_decode(const struct section *section, struct process_report *report)
     report->began_empty = (flags & REPORT_BEGAN_EMPTY) != 0;
     report->wants_census = (flags & REPORT_WANTS_CENSUS) != 0;
     report->takes_leads = (flags & REPORT_TAKES_LEADS) != 0;
-    report->has_types = (flags & REPORT_HAS_TYPES) != 0;
     report->leads = read_varint(&body);
     if (body.failed || report->leads > UINT32_MAX)
         return false;

@@ -42,7 +42,7 @@
  *      8 report    The first section of each urgent bundle.
  *                  8 bytes   the sender's disk
  *                  8 bytes   the disk that the sender has noted for the receiver
- *                  varint    flags: 1 began_empty, 2 wants_census, 4 takes_leads; 8 has_types, from commit df7ad2c7
+ *                  varint    flags: 1 began_empty, 2 wants_census, 4 takes_leads; 8 always, for PROTOCOL_0_6
  *                  varint    the number of groups that the sender leads
  *                  Since commit d3e56bd5, one of the disks that the sender has recorded may follow.
  *                  They take turns:
@@ -67,7 +67,7 @@
 #include <sys/uio.h>
 
 #include "bytes.h"
-#include "forms_0_5.h"
+#include "first_contact.h"
 #include "roster.h"
 
 #define GROUP_NAME_BYTES 65u /* with the zero at the end */
@@ -98,7 +98,6 @@ struct process_report {
     uint64_t disk, your_disk;
     bool began_empty, wants_census;
     bool takes_leads;
-    bool has_types; /* The sender needs none of forms_0_5.h. */
     uint64_t leads; /* the number of groups that it leads */
     decree_node_id other;
     /* The random number that identifies the data directory of the process `other` (disk_notes.h),

@@ -48,11 +48,10 @@ void group_lead_on_send(const struct group_lead *lead, struct sharing *sharing,
                         const struct engine *engine, const struct peer_message *message)
 {
     const struct decree_message *paxos = message->protocol == PEER_PAXOS ? message->u.paxos : NULL;
-    struct member_message room;
     uint64_t now_ns;
 
     if (paxos == NULL || paxos->type != DECREE_HAND_OVER || lead->hands_over ||
-        form_0_5_read(message, &room).extra.is_requested ||
+        message->extra.is_requested ||
         engine_progress(engine, paxos->to).rank > engine_progress(engine, paxos->from).rank)
         return;
     now_ns = sharing->executor->now_ns(sharing);

@@ -101,7 +101,6 @@ static struct bundle *neighbour_begin_urgent(const struct shared_links *links,
                                     .wants_census = notes->is_in_doubt &&
                                                     !disk_notes_have_census(notes, neighbour->id),
                                     .takes_leads = links->takes_leads,
-                                    .has_types = true,
                                     .leads = links->leads,
                                     .other = other,
                                     .other_disk = disk_notes_of(notes, other)};
@@ -270,7 +269,7 @@ void shared_links_on_refused(struct shared_links *links, decree_node_id id)
     if (neighbour == NULL || neighbour->has_refused)
         return;
     neighbour->has_refused = true;
-    neighbour->is_up = neighbour->report.has_types = false;
+    neighbour->is_up = false;
     neighbour_tell(links, neighbour, ROUTE_REFUSED);
 }
 

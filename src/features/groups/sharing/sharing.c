@@ -170,12 +170,10 @@ struct transport_sink sharing_transport_sink(struct sharing *sharing)
 }
 
 static void sharing_send(struct sharing *sharing, struct transport *transport, decree_node_id to,
-                         bool has_types, struct bundle *bundle)
+                         struct bundle *bundle)
 {
     struct member_message typed = bundle_seal(bundle, sharing->links.self, to);
-    struct form_0_5 room;
-    struct peer_message message = form_0_5_write(
-        &(struct peer_message){.protocol = PEER_MEMBER, .u.member = &typed}, has_types, &room);
+    struct peer_message message = {.protocol = PEER_MEMBER, .u.member = &typed};
 
     transport->ops->send(transport, &message);
     decree_value_unref(&bundle->value);
@@ -194,10 +192,8 @@ void sharing_flush_links(struct sharing *sharing, struct transport *transport)
         struct neighbour *neighbour = links->neighbours[i];
 
         while (neighbour->is_linked && (bundle = neighbour_next(links, neighbour)) != NULL) {
-            bool has_types = neighbour->report.has_types;
-
             sharing_unlock(sharing);
-            sharing_send(sharing, transport, neighbour->id, has_types, bundle);
+            sharing_send(sharing, transport, neighbour->id, bundle);
             has_sent = true;
             sharing_lock(sharing);
         }

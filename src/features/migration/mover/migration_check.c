@@ -382,7 +382,7 @@ static void check_target(struct migration_check *check)
         report(check, FINDING_OBSTACLE, "decree has an alarm; see `decree alarm list`");
     if (!room->all_can_migrate)
         report(check, FINDING_OBSTACLE,
-               "a member of decree has not started yet, runs a release before 0.4.0, "
+               "a member of decree has not started yet, runs too old a release, "
                "or is built without the part 'migration'; start or upgrade all members");
 }
 

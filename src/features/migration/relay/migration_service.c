@@ -180,7 +180,7 @@ static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder
              !all_can_migrate(call_backend(call)))
         grpc_fail(
             call, GRPC_FAILED_PRECONDITION,
-            "decree: a member has not started yet, or runs a release before 0.4.0; start or upgrade all members");
+            "decree: a member has not started yet, or runs too old a release; start or upgrade all members");
     return grpc_is_awaited(call);
 }
 

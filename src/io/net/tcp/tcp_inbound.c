@@ -294,7 +294,7 @@ static const char *take_message(struct inbound *inbound, const struct frame_head
     if (error != 0) /* no memory: the message is lost */
         return NULL;
     message = peer_letter_message(&decoded);
-    if (peer_links_is_probe(&message))
+    if (peer_message_is(&message, MEMBER_PROBE))
         inbound->receipt_due_ms = 0;
     else if (peer_links_wants(&tcp->links, &message))
         peer_links_deliver(&tcp->links, &message, inbound->remote);
