@@ -32,7 +32,7 @@ from ._effects import CONTAINERS, VALUES_MAX, ReadGuard, Snapshot, cached_proper
 from ._errors import LockLostError, MisuseError, Rejected, Unknown
 from ._fields import Changes, fields_of, is_positional
 from ._machine import NotSaved
-from ._values import BUILT_IN, Codec, Digester, Writer, all_attributes, attributes_of, replace_attributes
+from ._values import BUILT_IN, Codec, Digester, all_attributes, attributes_of, replace_attributes
 from ._waiting import Budget
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -412,16 +412,11 @@ class Objects:
     def _tables(self) -> bytes:
         return TABLES.encode(self._dicts.tables).encode(errors="surrogatepass") if self._dicts.tables else b"{}"
 
-    def contents(self, writer_class: type[Writer] = Digester) -> bytes | None:
+    def contents(self) -> bytes | None:
         """Returns bytes that are equal for equal states, or None if this state has no such bytes."""
-        # The digests of earlier releases prove nothing about a state that shares a value with the program.
-        if writer_class is not Digester:
-            own, outside = (reachable(each, {*CONTAINERS, *self._listed}) for each in (self.target, self._program.unsaved()))
-            if any(not isinstance(own[each], (tuple, frozenset)) for each in own.keys() & outside):
-                return None
         try:
-            state = writer_class.attributes(attributes_of(self.target)), self._locks.last, self._locks.holders
-            head = self.codec.canonical(state, self.target, writer_class=writer_class)
+            state = Digester.attributes(attributes_of(self.target)), self._locks.last, self._locks.holders
+            head = self.codec.canonical(state, self.target)
         except (TypeError, ValueError) as error:
             self._report_unsaved(error)
             return None

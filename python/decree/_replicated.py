@@ -8,6 +8,7 @@ import inspect
 import logging
 import os
 import re
+import secrets
 import zlib
 from collections.abc import Callable, Iterable
 from typing import Any, NoReturn
@@ -23,7 +24,7 @@ from ._threads import pause
 from ._upgrades import CODE, VERSIONS, Upgrades
 from ._values import Codec
 from ._waiting import Deadline, Future
-from ._witness import KIND, KIND_0_5, Witness, Writer05
+from ._witness import KIND, Witness
 
 # A member that is alone in its cluster checks its state at the start, with a read that has this timeout. That read takes long
 # only if the disk is full.
@@ -106,22 +107,21 @@ def save_before_close(session: Session, machine: Upgrades) -> None:
 
 def open_node(machine: Upgrades, compares: bool, options: dict[str, Any]) -> Node[Upgrades]:
     # With a version of its own, a member checks its replays, but compares with no peer.
-    own, witness = zlib.crc32(ascii(options.get("name")).encode()), machine.witness
-    version, earlier = (KIND, KIND_0_5) if compares else (own ^ 1, own)
+    version = KIND if compares else zlib.crc32(ascii(options.get("name")).encode()) ^ 1
+    witness = machine.witness
     is_missing = bool(witness.path) and not os.path.exists(witness.path)
-    # A used folder without that file is of 0.5.0, or the user has deleted the file. So only the notes of 0.5.0 count.
-    is_earlier = is_missing and bool(glob.glob("*", root_dir=os.path.dirname(witness.path)))
+    # Without that file, a used folder accepts whatever its replay gives. So it opens with a version that no note has.
+    accepts = is_missing and bool(glob.glob("*", root_dir=os.path.dirname(witness.path)))
     try:
-        node = Node(machine, digest=(lambda each: each.digest(Writer05)) if is_earlier else Upgrades.digest,
-                    digest_version=earlier if is_earlier else version, versions=VERSIONS, **options)
+        node = Node(machine, digest=Upgrades.digest, digest_version=secrets.randbits(32) if accepts else version,
+                    versions=VERSIONS, **options)
     except VersionError as error:
-        remedy = f"run the member once with compare_states={not compares}, and make a call" if is_earlier else witness.remedy
-        raise VersionError(str(error).replace("raise the version of the digest", remedy)) from None
+        raise VersionError(str(error).replace("raise the version of the digest", witness.remedy)) from None
     except LockedError as error:
         raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
                           "for gunicorn, use --preload") from None
     node._session.cleanups.callback(witness.close)
-    if is_earlier:
+    if accepts:
         node.compare_states(Upgrades.digest, version=version)
     if is_missing:
         witness.create()

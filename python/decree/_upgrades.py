@@ -43,7 +43,6 @@ from ._errors import EndedError, Fate, LostError, Rejected, Unknown, VersionErro
 from ._exact import MissingZone
 from ._machine import NotSaved
 from ._objects import Objects
-from ._values import Digester, Writer
 from ._witness import Witness
 
 CALLS, FROZEN, SHARED = "calls", "frozen", "shared"
@@ -310,15 +309,15 @@ class Upgrades:
 
     # ---- the state ----
 
-    def digest(self, writer_class: type[Writer] = Digester) -> bytes:
+    def digest(self) -> bytes:
         """Raises NotSaved if this member has no state that must equal that of its peers, and that of its last run."""
         contents = self.image if self.progress.mode == SHARED else None
         if self.takes_calls:
             self._load_image()
             # A load may rightly change the state, as by a new attribute.
             if self.witness.slot == 0 if self.image is None else self.objects.save() == self.image:
-                noted = self.witness.contents if self.image is None and writer_class is Digester else None
-                contents = noted or self.objects.contents(writer_class)
+                noted = self.witness.contents if self.image is None else None
+                contents = noted or self.objects.contents()
         if contents is None:
             raise NotSaved
         return hashlib.blake2b(contents).digest()

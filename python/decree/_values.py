@@ -213,9 +213,9 @@ class Codec:
             return target.decode(), name.decode(), tuple(DECODER.decode(arguments.decode())[1:]), {}, None
         return self.decode(call)
 
-    def canonical(self, value: object, *known: object, writer_class: "type[Writer] | None" = None) -> bytes | None:
+    def canonical(self, value: object, *known: object) -> bytes | None:
         """Returns bytes that are equal for equal states in all processes, or None if this state has no such bytes."""
-        writer = (writer_class or Digester)(self.names, known, takes_views=False)
+        writer = Digester(self.names, known, takes_views=False)
         data = dump(writer.write(value, 0))
         return None if writer.has_twins else data
 

@@ -6,57 +6,24 @@ The file is not synced, and under load it skips calls. To delete it accepts what
 
 The file has a kind (4 bytes), a slot (8), the CRC-32 of its command (4), the digest of the state after it (16), and the CRC-32 of
 all that (4), little-endian. A digest of zeros says that the state differed from that of a majority. Commit 5d60385f is the first
-that writes it, with KIND_0_4. Commit db5d7de6 is the first that writes the digests of KIND and KIND_UNCOMPARED.
+that writes it, and commit db5d7de6 the first that writes the digests of KIND and KIND_UNCOMPARED. Other digests are ignored.
 """
 import contextlib
 import hashlib
-import math
 import os
 import struct
 import zlib
-from collections.abc import Iterable
 from typing import Any
 
 from ._convert import to_path
 from ._errors import VersionError
 from ._objects import Objects
-from ._values import BUILT_IN, DEPTH_MAX, TEXTS, Digester, Writer, attributes_of
 from ._waiting import Budget
 
 FILE_NAME = "python.witness"
 NOTE = struct.Struct("<IQI16sI")
-KIND_0_4, KIND_0_5, KIND, KIND_UNCOMPARED = range(0x70790001, 0x70790005)
+KIND_DIVERGED, KIND, KIND_UNCOMPARED = 0x70790001, 0x70790003, 0x70790004
 TIME_SHARE = 0.05
-
-
-class Writer05(Writer):
-    """The digest of 0.5.0 counts which values are one object, except those of a frozen dataclass."""
-
-    key_depths = (DEPTH_MAX,)
-
-    def write(self, value: Any, depth: int) -> Any:
-        if id(value) not in self.seen and getattr(getattr(value, "__dataclass_params__", None), "frozen", False):
-            return [self.names.get(type(value)), self.write(attributes_of(value), depth + 1)]
-        return super().write(value, depth)
-
-
-class Writer04(Writer05):
-    """That of 0.4.0 ignores the order and the empty values of a defaultdict."""
-
-    def parts(self, value: Any, depth: int) -> Iterable[object]:
-        if not isinstance(value, dict) or (factory := getattr(value, "default_factory", type)) not in BUILT_IN.values():
-            return super().parts(value, depth)
-        keys = self.sorted_items([key for key, each in value.items() if type(each) is not factory or each], depth)
-        return [self.names[factory], *(part for key in keys for part in (key, value[key]))]
-
-
-class PlainWriter04(Writer04):
-    """Until the first change of the class, it also ignores the details that _exact.py keeps."""
-
-    def write(self, value: Any, depth: int) -> Any:
-        if type(value) in TEXTS and type(value) is not int:
-            return [self.names[type(value)], TEXTS[type(value)][0](value)]
-        return math.nan if type(value) is float and value != value else super().write(value, depth)
 
 
 def digest_of(contents: bytes) -> bytes:
@@ -76,8 +43,9 @@ class Witness:
         self.contents: bytes | None = None  # those of the state after that command, if it has a note
         self._descriptor: int | None = None
         with contextlib.suppress(OSError, struct.error), open(self.path, "rb") as file:
-            self._kind, slot, self._crc, self._digest, seal = NOTE.unpack(data := file.read(NOTE.size))
-            if self._kind in (KIND_0_4, KIND_UNCOMPARED, self._own_kind) and seal == zlib.crc32(data[:-4]):
+            kind, slot, self._crc, self._digest, seal = NOTE.unpack(data := file.read(NOTE.size))
+            is_known = kind in (KIND_UNCOMPARED, self._own_kind) or not any(self._digest)
+            if is_known and seal == zlib.crc32(data[:-4]):
                 self.slot = slot
 
     def is_wrong(self, slot: int, command: bytes, replayed: Objects | None) -> bool:
@@ -86,9 +54,8 @@ class Witness:
         noted, self.slot = self.slot, self.slot if slot < self.slot else 0
         if replayed is None or slot != noted or zlib.crc32(command) != self._crc:
             return False
-        writers: list[type[Writer]] = [Writer04, PlainWriter04] if self._kind == KIND_0_4 else [Digester]
-        if any(self._digest) and (digests := [digest_of(each) for each in map(replayed.contents, writers) if each]):
-            if self._digest not in digests:
+        if any(self._digest) and (contents := replayed.contents()):
+            if self._digest != digest_of(contents):
                 raise VersionError(f"the calls up to slot {slot} have given another state than before. If the program has "
                                    "changed, start the earlier one, and stop it cleanly; nothing is lost. If a method is not "
                                    "deterministic, replace the member, and restart the new one if it ends as diverged. "
@@ -104,7 +71,7 @@ class Witness:
 
     def mark_diverged(self) -> None:
         """Makes the next start ask a peer for the state. Running the calls again would give the same wrong result."""
-        self.write(KIND_0_4, b"")
+        self.write(KIND_DIVERGED, b"")
         self.close()
 
     def write(self, kind: int, digest: bytes) -> None:

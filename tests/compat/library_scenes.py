@@ -19,9 +19,9 @@ FILLING = 200000  # the size in bytes of a command that only fills the journal
 class Talk:
     """The base of scenes whose program answers each line of input with one line. The data are left as a crash leaves them."""
 
-    def open(self, *words, **variables):
+    def open(self, *words, stderr=None, **variables):
         self.process = subprocess.Popen([*WITH_PARENT, *words], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-                                        encoding="utf-8", bufsize=1, env=dict(os.environ, **variables))
+                                        stderr=stderr, encoding="utf-8", bufsize=1, env=dict(os.environ, **variables))
 
     def ask(self, line):
         self.process.stdin.write(line + "\n")
@@ -115,12 +115,12 @@ class Replicated(Talk):
 
     starts = 0
 
-    def start(self, folder):
+    def start(self, folder, **variables):
         self.starts += 1
         self.open(sys.executable, "-X", "utf8", os.path.join(HERE, "shelf.py"), os.path.join(folder, "n1"),
                   *["exact"] * (self.release >= (0, 4)),
                   PYTHONPATH=os.path.join(os.environ["DECREE_SOURCE"], "python"), PYTHONDONTWRITEBYTECODE="1",
-                  DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so"))
+                  DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so"), **variables)
 
     def write(self, folder):
         self.start(folder)
@@ -132,18 +132,18 @@ class Replicated(Talk):
         return values
 
     def check_files(self, folder, values):
-        if self.release[:2] == (0, 4):
-            assert (folder / "n1/python.witness").read_bytes()[:4] == b"\x01\x00yp"
+        if kind := {(0, 4): b"\x01\x00yp", (0, 6): b"\x03\x00yp"}.get(self.release[:2]):
+            assert (folder / "n1/python.witness").read_bytes()[:4] == kind
         if self.release >= (0, 4):
             for pattern in "*.checkpoint", "*.journal":
                 assert any(b"class:decree.offset" in path.read_bytes() for path in folder.rglob(pattern))
 
     def check(self, values):
         assert self.ask("check -").split() == values["names"]
-        # Release 0.5.0 was killed before it had noted the digest after its last call, so the first start says that.
-        unchecked = ["replay_unchecked commands=1"] * (self.release[:2] == (0, 5) and self.starts == 1)
-        warnings = [each.partition(" reason=")[0] for each in ast.literal_eval(self.ask("warnings -"))]
-        assert self.release < (0, 4) or warnings == unchecked
+        warnings = [each.split()[0] for each in ast.literal_eval(self.ask("warnings -"))]
+        # The digests of releases before 0.6.0 are ignored, so the first start cannot check its replay.
+        allowed = {"replay_unchecked"} if self.release < (0, 6) and self.starts == 1 else set()
+        assert self.release < (0, 4) or set(warnings) <= allowed
 
     def add(self, values):
         values["names"].append(f"today{len(values['names'])}")
@@ -253,5 +253,28 @@ class Digests:
         assert self.run(3) == str(values["sum"])
 
 
+class Witnessed(Replicated):
+    """The digest in the file python.witness, from release 0.6.0 on. It must still keep a changed method out."""
+
+    def start(self, folder, **variables):
+        super().start(folder, SHELF_CODE="same", **variables)
+
+    def write(self, folder):
+        self.start(folder)
+        self.ask("add called")
+        values = {"names": self.ask("check -").split(), "token": 0}
+        noted = (pathlib.Path(folder) / "n1/python.witness").read_bytes
+        before = noted()
+        wait_until(lambda: self.ask("fill 1") and noted() != before, TIMEOUT, "a later call has a note")
+        self.kill()
+        return values
+
+    def check_files(self, folder, values):
+        shutil.copytree(folder / "n1", folder / "changed/n1")
+        self.start(folder / "changed", stderr=subprocess.PIPE, SHELF_CHANGED="1")
+        assert "another state than before" in self.process.communicate(timeout=TIMEOUT)[1] and self.process.returncode == 1
+        shutil.rmtree(folder / "changed")
+
+
 SCENES = {"groups": Groups, "disk": Disk, "replicated": Replicated, "switched_disk": SwitchedDisk,
-          "switched_groups": SwitchedGroups, "digests": Digests}
+          "switched_groups": SwitchedGroups, "digests": Digests, "witnessed": Witnessed}

@@ -7,7 +7,7 @@ tally = executable('tally', 'tally.c', include_directories: public_inc, link_wit
 # The addresses of a synod, of added members and of a followed etcd are a part of their data, so they need all ports for themselves.
 with_addresses = '(synod or changed or migration)'
 # An interpreter cannot load a library that has sanitizers.
-possible_scenes = with_python and get_option('b_sanitize') == 'none' ? '' : ' and not replicated'
+possible_scenes = with_python and get_option('b_sanitize') == 'none' ? '' : ' and not replicated and not witnessed'
 
 # Data folders that the releases have written, opened by today's programs.
 test('compat-data', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 600, priority: 20, env: e2e_environment,

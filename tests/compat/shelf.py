@@ -8,6 +8,7 @@
     warnings -    prints the warnings that the package has logged
 
 With "exact", the samples include values that only release 0.4.0 and later ones keep exactly.
+The variable SHELF_CODE replaces the fingerprint of the class, and SHELF_CHANGED changes a method.
 
 The releases' data have these classes, methods and samples, so none of them may change.
 """
@@ -17,6 +18,7 @@ import datetime
 import decimal
 import enum
 import logging.handlers
+import os
 import sys
 import uuid
 
@@ -91,8 +93,11 @@ def warnings(*_):
 def main(folder, exact=None):
     if exact:
         SAMPLES.extend(EXACT_SAMPLES)
+    if "SHELF_CHANGED" in os.environ:
+        Shelf.fill = lambda self, filling: self.names.append(filling)
     logging.basicConfig(handlers=[logging.StreamHandler(), LOGGED])
-    with decree.Replicated(Shelf(), types=[Book, Color, Place], data_dir=folder, journal_bytes=1 << 20) as shelf:
+    with decree.Replicated(Shelf(), types=[Book, Color, Place], data_dir=folder, journal_bytes=1 << 20,
+                           code=os.environ.get("SHELF_CODE")) as shelf:
         for line in sys.stdin:
             verb, word = line.split()
             print({"add": add, "check": check, "lock": lock, "fill": fill, "warnings": warnings}[verb](shelf, word), flush=True)

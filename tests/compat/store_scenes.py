@@ -13,6 +13,7 @@ from scenes import TIMEOUT, Serve, call, dump, run, text  # must come first: it 
 
 import rpc
 from etcd_members import Member
+from library_scenes import varints
 from nodes import DECREE, WITH_PARENT, Cluster
 from registers import Registers
 from rpc import messages
@@ -558,5 +559,87 @@ class Damaged:
         self.node.client.put(b"together", values["together"].encode())
 
 
+class Term:
+    """The term in the file "members", from release 0.6.0 on. A member that starts alone has no leader, and still reports it."""
+
+    def start(self, folder):
+        self.cluster = Cluster(folder, 3)
+        self.cluster.start(self.cluster.nodes[0])
+
+    stop = Serve.stop
+
+    def term(self):
+        return wait_until(lambda: answer(self.cluster.nodes[0].client.status), TIMEOUT, "the member answers").raftTerm
+
+    def write(self, folder):
+        self.cluster = Cluster(folder, 3).started()
+        for _ in range(3):
+            leader = self.cluster.wait_for_leader()
+            leader.client.put(b"key", b"value")
+            leader.kill()
+            self.cluster.wait_for_leader()
+            self.cluster.start(leader)
+        self.cluster.nodes[0].client.put(b"key", b"value")
+        values = {"term": self.term()}
+        wait_until(lambda: stored_term(pathlib.Path(folder)) == values["term"], TIMEOUT, "the term is stored")
+        self.cluster.close()
+        return values
+
+    def check_files(self, folder, values):
+        assert stored_term(folder) == values["term"] > 3
+
+    def check(self, values):
+        assert self.term() == values["term"]
+
+    def add(self, values):
+        self.cluster.start(self.cluster.nodes[1])
+        wait_until(lambda: answer(lambda: self.cluster.nodes[0].client.put(b"key", b"today")), TIMEOUT, "two members serve")
+        assert self.term() > values["term"]
+        self.cluster.nodes[1].kill()
+        values["term"] = self.term()
+
+
+def stored_term(folder):
+    """See standing.h."""
+    return varints((folder / "n1/members").read_bytes()[16:100], 3)[2] >> 16
+
+
+class Copies:
+    """A copy in object storage, as packaging/copy-backup lays it out from release 0.6.0 on. The backup at the top has the higher
+    revision, and that in the subfolder later-* is the newer one."""
+
+    def write(self, folder):
+        top = pathlib.Path(folder) / "copy"
+        for name, writes, place in ("first", 9, top), ("second", 1, top / "later-20270108T030000Z-0000"):
+            scene, work = Backups(), pathlib.Path(folder) / name
+            work.mkdir()
+            scene.start(work)
+            Registers(scene.node).set(b"color", b"any")
+            for _ in range(writes):
+                scene.node.client.put(b"store", name.encode())
+            keys = scene.follow(None)["keys"]
+            scene.stop()
+            shutil.move(work / "backups", place)
+            shutil.rmtree(work)
+        return {"keys": keys}
+
+    def start(self, folder):
+        self.member, restored = Alone(), pathlib.Path(folder) / "restored"
+        if not restored.exists():
+            restored.mkdir()
+            run("snapshot", "restore", pathlib.Path(folder) / "copy", "--name", "n1", "--data", restored / "n1")
+        self.member.start(restored)
+
+    def stop(self):
+        self.member.stop()
+
+    def check(self, values):
+        assert dump(self.member.node) == values["keys"]
+
+    def add(self, values):
+        self.member.node.client.put(b"store", b"of today")
+        values["keys"] = dump(self.member.node)
+
+
 SCENES = {"slabs": Slabs, "reused": Reused, "nested": Nested, "takeover": TakenOver, "migration": Migration, "annex": Annex,
-          "backups": Backups, "listed": Listed, "damaged": Damaged}
+          "backups": Backups, "listed": Listed, "damaged": Damaged, "term": Term, "copies": Copies}

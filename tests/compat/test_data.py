@@ -30,10 +30,11 @@ def test_data_of_a_release(archive, tmp_path):
 
 
 def test_there_are_data():
-    since_0_5 = {"digests"}
+    since_0_6 = {"term", "copies", "witnessed"}
+    since_0_5 = since_0_6 | {"digests"}
     since_0_4 = since_0_5 | {"listed", "damaged", "switched_disk", "switched_groups"}
     expected = {"0.1.0": set(scenes.SCENES) - {"changed"}, "0.2.0": scenes.SCENES, "0.3.0": set(archives.SCENES) - since_0_4,
-                "0.4.0": set(archives.SCENES) - since_0_5, "0.5.0": archives.SCENES}
+                "0.4.0": set(archives.SCENES) - since_0_5, "0.5.0": set(archives.SCENES) - since_0_6, "0.6.0": archives.SCENES}
     for release, names in expected.items():
         found = {os.path.basename(path)[:-len(".tar.xz")] for path in ARCHIVES if path.split(os.sep)[-3] == release}
         assert found == set(names)

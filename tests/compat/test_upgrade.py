@@ -2,12 +2,14 @@
 """test_upgrade.py -- a rolling upgrade: three members of the last release, replaced one by one by today's program, while clients
 write, read, watch, renew a lease and set registers.
 
-DECREE_RELEASED names a folder with the programs, such as 0.5.0/decree. Without it, they are built from git's history into the
+DECREE_RELEASED names a folder with the programs, such as 0.6.0/decree. Without it, they are built from git's history into the
 build folder.
 """
+import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -20,24 +22,24 @@ sys.path.append(os.path.join(HERE, os.pardir, "e2e"))
 import rpc
 from etcd_operator import join
 from load import Load, brought_up_to_date
-from nodes import DECREE, STEADY, Cluster
+from nodes import DECREE, STEADY, WITH_PARENT, Cluster
 from registers import RegisterLoad
 from rpc import messages
-from store_scenes import Damaged
-from test_backup import Follower, begin_anew, histories, put
+from store_scenes import Damaged, answer
+from test_backup import Follower, histories, put
 from test_identities import agreed_ids
 from wait import wait_until
 from watches import Stream, grpc
 
-LAST = "0.5.0"
-COMMITS = {LAST: "1546003d", "0.4.0": "9dd3c2d9", "0.3.0": "29becf36", "0.2.0": "61494883", "0.1.0": "c2cacbc"}
-BEFORE_0_3 = ["0.1.0", "0.2.0"]  # these lack slab files, and etcd's hashes and snapshots
+LAST = "0.6.0"
+COMMITS = {LAST: "a994284b", "0.5.0": "1546003d", "0.2.0": "61494883", "0.1.0": "c2cacbc"}
+BEFORE_0_3 = ["0.1.0", "0.2.0"]  # these lack slab files
 ETCD_HASH = 2587454935  # etcd's hash of a store with one put
 OF_A_RESTART = {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"}
 PREFIX = b"load/"
 
 
-@pytest.fixture(scope="module", params=COMMITS)
+@pytest.fixture(scope="module", params=[LAST])
 def released(request):
     commit = COMMITS[request.param]
     if "DECREE_RELEASED" in os.environ:
@@ -48,7 +50,7 @@ def released(request):
     if done.returncode == 69:
         pytest.skip(done.stderr.strip())
     assert done.returncode == 0, done.stderr
-    return os.path.join(folder, "build", "decree")
+    return os.path.join(folder, "decree")
 
 
 class Client:
@@ -153,7 +155,7 @@ def upgrade(cluster, node, load, program=DECREE):
     brought_up_to_date(node)
 
 
-@pytest.mark.parametrize("released", [*BEFORE_0_3, "0.3.0"], indirect=True)
+@pytest.mark.parametrize("released", [*BEFORE_0_3, "0.5.0"], indirect=True)
 def test_an_older_peer_is_refused_until_it_is_upgraded(released, tmp_path):
     cluster = Cluster(tmp_path)
     first = cluster.nodes[0]
@@ -166,16 +168,15 @@ def test_an_older_peer_is_refused_until_it_is_upgraded(released, tmp_path):
             assert node.terminate() == 0
             node.program = DECREE
             cluster.start(node)
-            wait_until(lambda: "upgrade one release at a time" in first.text_of_log(), 60, "the peers are refused")
+            wait_until(lambda: f"only with {LAST}, so upgrade one release" in first.text_of_log(), 60, "the peers are refused")
         cluster.wait_for_leader()
         assert [node.client.range(b"a").kvs[0].value for node in cluster.nodes] == [b"1"] * 3
     finally:
         cluster.close()
 
 
-@pytest.mark.parametrize("released, transport", [(LAST, "tcp"), (LAST, "grpc"), ("0.4.0", "tcp")], indirect=["released"])
+@pytest.mark.parametrize("transport", ["tcp", "grpc"])
 def test_rolling_upgrade(released, tmp_path, transport):
-    """Nothing in a greeting tells 0.4.0 from 0.5.0. So 0.4.0 cannot be refused, and skipping a release must lose nothing."""
     cluster = Cluster(tmp_path, 3, [*STEADY, "--transport", transport])
     for node in cluster.nodes:
         node.program = released
@@ -207,7 +208,6 @@ def test_rolling_upgrade(released, tmp_path, transport):
         cluster.close()
 
 
-@pytest.mark.parametrize("released", [LAST], indirect=True)
 def test_the_way_back_after_all_members_were_upgraded(released, tmp_path):
     cluster = Cluster(tmp_path, 3, [*STEADY, "--journal-bytes", str(1 << 20)])
     for node in cluster.nodes:
@@ -232,10 +232,9 @@ def test_the_way_back_after_all_members_were_upgraded(released, tmp_path):
         cluster.close()
 
 
-@pytest.mark.parametrize("released", [LAST], indirect=True)
 @pytest.mark.parametrize("transport", ["tcp", "grpc", "http"])
 def test_killed_members_come_back_with_either_release(released, tmp_path, transport):
-    """The peers of a member that returns with 0.5.0 must stop sending it types that it does not know."""
+    """Votes count only with their sender's run. So the writes prove that both releases read each other's stamps."""
     cluster = Cluster(tmp_path, 3, [*STEADY, "--transport", transport])
     try:
         cluster.started()
@@ -248,6 +247,52 @@ def test_killed_members_come_back_with_either_release(released, tmp_path, transp
                 brought_up_to_date(node)
                 before = load.count()
                 wait_until(lambda: load.count() > before + 50, 60, "writes go on")
+        load.check()
+        registers.check()
+        assert not any("peer_old_release" in node.text_of_log() for node in cluster.nodes)
+    except BaseException:
+        cluster.print_logs()
+        raise
+    finally:
+        cluster.close()
+
+
+@pytest.mark.parametrize("transport", ["tcp", "grpc", "http"])
+@pytest.mark.parametrize("goes_back", [False, True], ids=["up", "back"])
+def test_a_member_that_was_away_keeps_its_release(released, tmp_path, transport, goes_back):
+    """Meanwhile the others change theirs, and a fourth member joins. In the end the two that have never met must both vote."""
+    before, after = (DECREE, released) if goes_back else (released, DECREE)
+    cluster = Cluster(tmp_path, 3, ["--transport", transport, "--strict-reconfig-check=false"])
+    first, second, away = cluster.nodes
+    for node in cluster.nodes:
+        node.program = before
+    try:
+        cluster.started()
+        brought_up_to_date(away)
+        with Load(cluster) as load, RegisterLoad(cluster) as registers:
+            def writes_go_on():
+                count = load.count()
+                wait_until(lambda: load.count() > count + 50, 60, "writes go on")
+
+            writes_go_on()
+            away.kill()
+            for node in first, second:
+                node.kill()
+                node.program = after
+                cluster.start(node)
+                writes_go_on()
+            fourth = cluster.spare()
+            fourth.program = after
+            join(cluster, first, fourth)
+            writes_go_on()
+            cluster.start(away)
+            brought_up_to_date(away)
+            first.process.send_signal(signal.SIGSTOP)
+            try:
+                wait_until(lambda: answer(lambda: away.client.put(b"without", b"the first")), 60, "the other three serve")
+            finally:
+                first.process.send_signal(signal.SIGCONT)
+            writes_go_on()
         load.check()
         registers.check()
         assert not any("peer_old_release" in node.text_of_log() for node in cluster.nodes)
@@ -284,7 +329,6 @@ def fall_behind_and_catch_up(cluster, away, program):
     assert "checkpoint_received" in away.text_of_log()[log_begin:]
 
 
-@pytest.mark.parametrize("released", [LAST], indirect=True)
 def test_checkpoints_pass_between_releases(released, tmp_path):
     cluster = Cluster(tmp_path, 3, [*STEADY, "--journal-bytes", str(4 << 20)])
     first, second, third = cluster.nodes
@@ -309,7 +353,6 @@ def test_checkpoints_pass_between_releases(released, tmp_path):
         cluster.close()
 
 
-@pytest.mark.parametrize("released", [LAST], indirect=True)
 @pytest.mark.parametrize("old_member", [0, 2], ids=["from_the_release", "to_the_release"])
 def test_a_state_with_a_damaged_value_passes_between_releases(released, tmp_path, old_member):
     scene = Damaged()
@@ -328,54 +371,40 @@ def test_a_state_with_a_damaged_value_passes_between_releases(released, tmp_path
         cluster.close()
 
 
-def test_hashes_and_snapshots_across_releases(released, tmp_path, request):
+@pytest.mark.parametrize("old_server", [True, False], ids=["from_the_release", "to_the_release"])
+def test_snapshots_and_backups_pass_between_releases(released, tmp_path, old_server):
     def run(program, *words):
         return subprocess.run([program, *map(str, words)], capture_output=True, text=True, timeout=120, check=True).stdout
 
-    def hashes(**fields):
-        request = messages.HashKVRequest(revision=revision, **fields)
-        return {node.client.call("/etcdserverpb.Maintenance/HashKV", request, messages.HashKVResponse, 20).hash
-                for node in cluster.nodes if node.client.range(b"a")}
-
-    def each_program_can_use_its_backup(node):
-        for program, options, reader in (released, [], released), (DECREE, [], DECREE), (DECREE, ["--native"], released):
-            run(program, "snapshot", "save", tmp_path / "backup", "--endpoints", node.endpoint, *options)
-            run(reader, "snapshot", "status", tmp_path / "backup")
-
-    cluster = Cluster(tmp_path, 3 if request.node.callspec.params["released"] == LAST else 1)
+    cluster, follower = Cluster(tmp_path, 1), Follower(tmp_path)
+    node = cluster.nodes[0]
+    node.program, client = (released, DECREE) if old_server else (DECREE, released)
     try:
-        for node in cluster.nodes:
-            node.program = released
         revision = cluster.started().nodes[0].client.put(b"a", b"1").header.revision
-        if request.node.callspec.params["released"] in BEFORE_0_3:
-            before = native = hashes()
-        else:
-            wait_until(lambda: hashes() == {ETCD_HASH}, 60, "the members have met each other")
-            before, native = {ETCD_HASH}, hashes(native=True)
-        for node in cluster.nodes:
-            assert hashes() == before
-            each_program_can_use_its_backup(cluster.nodes[0])
-            assert node.terminate() == 0
-            node.program = DECREE
-            cluster.start(node)
-            cluster.wait_for_leader()
-        wait_until(lambda: hashes() == {ETCD_HASH}, 60, "all give the hash of etcd")
-        assert hashes(native=True) == native
-        each_program_can_use_its_backup(cluster.nodes[0])
-        run(DECREE, "snapshot", "save", tmp_path / "backup", "--endpoints", cluster.nodes[0].endpoint)
-        run(DECREE, "snapshot", "convert", "--native", tmp_path / "backup", tmp_path / "converted")
-        run(released, "snapshot", "restore", tmp_path / "converted", "--data", tmp_path / "back")
-        if request.node.callspec.params["released"] not in BEFORE_0_3:
-            # A rotated snapshot has a bucket that names its cluster, which release 0.3.0 does not know.
-            run(DECREE, "snapshot", "save", tmp_path / "db-1", "--rotate=db-*", "--keep=1",
-                "--endpoints", cluster.nodes[0].endpoint)
-            run(released, "snapshot", "restore", tmp_path / "db-1", "--data", tmp_path / "rotated")
+        assert str(ETCD_HASH) in run(client, "hash", "--endpoints", node.endpoint)
+        run(client, "snapshot", "save", tmp_path / "db-1", "--rotate=db-*", "--keep=1", "--endpoints", node.endpoint)
+        assert b"decreeCluster" in (tmp_path / "db-1").read_bytes()
+        run(node.program, "snapshot", "restore", tmp_path / "db-1", "--data", tmp_path / "restored")
+        for _ in range(2):
+            words = ["backup", "--follow", follower.folder, "--endpoints", node.endpoint]
+            with subprocess.Popen([*WITH_PARENT, client, *words], stderr=subprocess.PIPE, text=True) as following:
+                try:
+                    wait_until(lambda: has_revision(follower.folder, revision), 60, "the backup is up to date", 0.1)
+                finally:
+                    following.kill()
+                assert "test restore" not in following.stderr.read()
+            last, revision = revision, put(node, b"later")
+        assert follower.hash(last) == node.client.hash_kv(last).hash and histories(follower) == 1
     finally:
         cluster.close()
 
 
-@pytest.mark.parametrize("released", ["0.5.0"], indirect=True)
-@pytest.mark.parametrize("founders", ["old old new", "new old new", "new new old", "new new new"])
+def has_revision(folder, revision):
+    done = subprocess.run([DECREE, "backup", "status", folder, "--json"], capture_output=True, timeout=60)
+    return json.loads(done.stdout or "{}").get("revision") == revision
+
+
+@pytest.mark.parametrize("founders", ["old old new", "new old new", "new new old"])
 def test_founders_of_two_releases_agree_on_ids_and_keep_them(released, tmp_path, founders):
     """The third founder comes when the others have decided their first roster. Then all go back, and forward again."""
     cluster = Cluster(tmp_path)
@@ -397,34 +426,6 @@ def test_founders_of_two_releases_agree_on_ids_and_keep_them(released, tmp_path,
 
 
 # ---- folders with more than a checkpoint has in itself ----
-
-@pytest.mark.parametrize("released", ["0.3.0"], indirect=True)
-def test_a_backup_follows_one_history_of_a_server_without_digests(released, tmp_path):
-    cluster, follower = Cluster(tmp_path, 1), Follower(tmp_path)
-    node = cluster.nodes[0]
-
-    def follow(*values):
-        last = [put(node, b"a", value) for value in values][-1]
-        follower.start(node.endpoint)
-        follower.reach(last)
-        follower.kill()
-        assert follower.hash("latest") == node.client.hash_kv(last).hash
-        return histories(follower)
-
-    try:
-        node.program = released
-        cluster.started()
-        assert follow(b"first", b"ready") == follow(b"ready") == 1
-        begin_anew(cluster)
-        assert follow(b"second", b"ready", b"ready") == 2
-        for node.program in DECREE, released:
-            node.kill()
-            cluster.started()
-            assert follow(b"later") == 2
-    finally:
-        follower.kill()
-        cluster.close()
-
 
 def large_value(number):
     return str(number).encode().ljust(1 << 20, b".")

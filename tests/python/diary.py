@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""diary.py OPTIONS -- a member for this package and that of release 0.5.0. Each line of the input is an expression."""
+"""diary.py OPTIONS -- a member for this package and that of release 0.6.0. Each line of the input is an expression."""
 import collections
 import datetime
 import json
@@ -19,16 +19,12 @@ VALUES = [NOON, Place(1, 2), collections.defaultdict(int, c=1, b=0, a=2), -float
 
 class Diary:
     HOME: object = pathlib.PurePath("/a/b")
-    PLAN = ["rest"]
 
     def __init__(self):
         self.entries = []
 
     def note(self, value):
         self.entries.append(value)
-
-    def plan(self):
-        self.entries.append(self.PLAN)
 
     def book(self):
         self.entries.append(10 - FEE - int(os.environ.get("DIARY_UNSEEN_FEE", 0)))

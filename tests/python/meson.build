@@ -12,6 +12,6 @@ if with_python
     priority: 20, args: [pytest, python_files, '-m', 'not thorough'])
   test('python-long', e2e_python, suite: python_suites + 'thorough', timeout: 600, depends: decree_shared, env: python_environment,
     args: [pytest, python_files, '-m', 'thorough'])
-  test('python-with-release-0.5.0', e2e_python, suite: python_suites + 'thorough', timeout: 300, depends: decree_shared,
+  test('python-with-last-release', e2e_python, suite: python_suites + 'thorough', timeout: 300, depends: decree_shared,
     env: python_environment, args: [pytest, files('test_earlier.py')])
 endif

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_earlier.py -- members with the package of release 0.5.0 share a cluster with members that have this one."""
+"""test_earlier.py -- members with the package of release 0.6.0 share a cluster with members that have this one."""
 import json
 import os
 import subprocess
@@ -11,12 +11,12 @@ import pytest
 from bed import NAMES, QUICK, SOURCE, WAIT
 from ports import free_ports
 
-RELEASE = "1546003d"
+RELEASE = "a994284b"
 
 
 @pytest.fixture(scope="module")
 def released(tmp_path_factory):
-    """Unpacks the package of release 0.5.0 from git, and returns its folder."""
+    """Unpacks the package of release 0.6.0 from git, and returns its folder."""
     archive = subprocess.run(["git", "-C", SOURCE, "archive", RELEASE, "python/decree"], capture_output=True)
     if archive.returncode != 0:
         pytest.skip(f"commit {RELEASE} is missing; fetch the whole history: git fetch --unshallow")
@@ -100,12 +100,3 @@ def test_the_notes_of_the_release_are_checked(members):
     members.start("a")
     members.expect("diary.entries[1:]", "[10]")
     assert "unchecked" not in members.log("a")
-
-
-def test_a_folder_opens_whose_notes_count_identity(members):
-    members.cluster = {"a": members.cluster["a"]}
-    members.start("a", is_released=True)
-    members.do("a", "diary.plan() or diary.node.save() or diary.plan() or close_unsaved()")
-    members.start("a")
-    members.expect("diary.entries", "[['rest'], ['rest']]")
-    assert "replay_unchecked commands=1" in members.log("a")
