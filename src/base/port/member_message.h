@@ -86,7 +86,7 @@ struct peer_extra {
 
 struct greeting_fields {
     struct stamp checked; /* see struct greeting */
-    uint32_t protocol;    /* see protocol.h. Commit FIRSTCOMMIT is the first that sends it. */
+    uint32_t protocol;    /* see protocol.h. Commit 05eea47e is the first that sends it. */
 };
 
 struct piece_place {
