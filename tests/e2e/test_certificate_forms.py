@@ -87,7 +87,9 @@ REFUSED_BY_NEW_GO = {
     "a key with which anybody can sign": ([CA, CA + ";key=exponent 1", HOST], "rejected"),
     "a wildcard for an excluded host": ([CA + ";nameConstraints=excluded~DNS:n1.a.test", HOST + ",DNS:*.a.test"], "excluded"),
 }
+MAPPED = "a mapped address in an excluded network"
 ACCEPTED_BY_OPENSSL = {
+    MAPPED: [CA + ";nameConstraints=excluded~IP:127.0.0.0/255.0.0.0", "subjectAltName=IP:::ffff:127.0.0.1"],
     "an issuer in other letters": [CA + ";subject=/CN=letters;capitals trusted", HOST],
     "a copy of the trusted leaf": [f"{CA};{HOST};copy trusted"],
     "a foreign curve": [CA, CA + ";key=secp256k1", HOST],
@@ -253,6 +255,11 @@ def put(port, files, trusted):
 def test_servers_are_accepted(name, serve, files):
     done = put(serve([DECREE, "serve"], f"{name}.trusted", name), files, f"{name}.trusted")
     assert done.stdout == "OK\n", done.stderr
+
+
+def test_a_mapped_address_does_not_evade_an_exclusion(serve, files):
+    done = put(serve([DECREE, "serve"], f"{MAPPED}.trusted", MAPPED), files, f"{MAPPED}.trusted")
+    assert done.returncode != 0 and "is for ::ffff:127.0.0.1, not for 127.0.0.1" in done.stderr
 
 
 @pytest.mark.parametrize("name", CAUSES)
