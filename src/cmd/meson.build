@@ -17,7 +17,7 @@ cmd_sources = [
   'folder/given_snapshot.c', 'folder/lost_commands.c', 'folder/recovery_trial.c', 'folder/snapshot_extras.c',
   'folder/snapshot_target.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c', 'keys/key_request.c',
-  'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_session.c',
+  'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_job.c', 'lease/lock_session.c',
   'maintenance/cmd_alarm.c', 'maintenance/cmd_defrag.c', 'maintenance/cmd_endpoint.c', 'maintenance/cmd_hash.c',
   'maintenance/cmd_move_leader.c', 'maintenance/cmd_snapshot.c', 'maintenance/cmd_status.c', 'maintenance/endpoint_health.c',
   'maintenance/etcdutl.c', 'maintenance/snapshot_convert.c',

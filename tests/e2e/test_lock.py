@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pty
 import select
 import signal
 import socket
@@ -230,6 +231,65 @@ def test_a_lost_lock_is_no_success(single):
         signal.sigtimedwait([signal.SIGTERM], 60)""")
     decree(single, "lease", "revoke", held.stdout.readline().strip()[2:]).communicate(timeout=SECONDS)
     assert "the lease has ended" in held.communicate(timeout=SECONDS)[1] and held.returncode == 1
+
+
+# The script's children: one that ignores SIGTERM, and an orphan in a session of its own. All keep standard output open.
+JOB = """(setsid sleep 100 &); sh -c 'trap "" TERM; echo $ETCD_LOCK_KEY; sleep 100'; echo next line"""
+
+
+@pytest.mark.parametrize("loss", ["lease", "key", "SIGKILL", "SIGSTOP", "SIGTERM"])
+def test_the_whole_job_ends_with_the_lock(single, loss):
+    held = decree(single, "lock", "--ttl=3", "l", "sh", "-c", JOB)
+    key = held.stdout.readline().strip()
+    if loss.startswith("SIG"):
+        held.send_signal(signal.Signals[loss])
+    else:
+        decree(single, *(["del", key] if loss == "key" else ["lease", "revoke", key[2:]])).communicate(timeout=SECONDS)
+    if loss == "SIGSTOP":
+        wait_until(lambda: keys(single, b"l/") == [], SECONDS, "the lease ends")
+        with open(f"/proc/{held.pid}/task/{held.pid}/children", encoding="ascii") as children:
+            guard = os.pidfd_open(int(children.read()))
+        assert select.select([guard], [], [], SECONDS)[0], "the job ends while decree is stopped"
+        os.close(guard)
+        held.send_signal(signal.SIGCONT)
+    assert held.communicate(timeout=SECONDS)[0] == "" and held.returncode != 0
+
+
+def test_a_daemon_outlives_a_job_that_ends_by_itself(single):
+    held = decree(single, "lock", "l", "sh", "-c", "sleep 100 >&- 2>&- & echo $!")
+    daemon = os.pidfd_open(int(held.communicate(timeout=SECONDS)[0]))
+    assert held.returncode == 0 and not select.select([daemon], [], [], 0)[0]
+    signal.pidfd_send_signal(daemon, signal.SIGKILL)
+    os.close(daemon)
+
+
+def test_a_job_reads_its_terminal_and_gets_ctrl_c(single):
+    keyboard, terminal = pty.openpty()
+    script = 'trap "exit 5" INT; read word; echo "got $word"; read word'
+    held = subprocess.Popen([*WITH_PARENT, "setsid", "--ctty", DECREE, "lock", "--endpoints", single.endpoints, "l", "sh", "-c",
+                             script], stdin=terminal, stdout=subprocess.PIPE, text=True)
+    os.write(keyboard, b"tea\n")
+    assert held.stdout.readline() == "got tea\n"
+    os.write(keyboard, b"\x03")
+    held.communicate(timeout=SECONDS)
+    assert held.returncode == 5 and keys(single, b"l/") == []
+    os.close(keyboard)
+    os.close(terminal)
+
+
+@pytest.mark.parametrize("words", [
+    ["lock", "--ttl=60", "l"], ["elect", "l", "me"],
+    ["lock", "--ttl=60", "l", "sh", "-c", "trap exit TERM; echo $ETCD_LOCK_KEY; sleep 100 & wait"]])
+def test_a_failed_release_is_reported(single, words):
+    with contextlib.closing(LateProxy(single.nodes[0].client_port)) as proxy:
+        held = decree(single, words[0], "--endpoints", proxy.endpoint, "--timeout=2s", *words[1:])
+        assert held.stdout.readline().startswith("l/")
+        proxy.cut()
+        held.terminate()
+        errors = held.communicate(timeout=SECONDS)[1]
+    assert held.returncode != 0 and "the release has failed" in errors and keys(single, b"l/")
+    decree(single, *errors.split("`")[1].split()[1:]).communicate(timeout=SECONDS)
+    assert keys(single, b"l/") == []
 
 
 def run_ignoring(number, cluster, verb, *words):

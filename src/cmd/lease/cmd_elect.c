@@ -40,7 +40,7 @@ static const char elect_doc[] =
     "fails, it continues at the next one.\n"
     "\n"
     "Exit status: 0 ended by Ctrl-C as leader or observer; 1 ended by Ctrl-C before it was the leader, or "
-    "leadership was lost; 64 wrong command line; 69 no server answered.";
+    "leadership was lost or not given up; 64 wrong command line; 69 no server answered.";
 
 static error_t elect_parse_option(int key, char *argument, struct argp_state *state)
 {

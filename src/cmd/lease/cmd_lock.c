@@ -15,7 +15,6 @@
 #include "command_line.h"
 #include "commands.h"
 #include "lock_session.h"
-#include "user_program.h"
 
 /* This is the default time to live of the lease. etcdctl uses the same. */
 #define TTL_SECONDS 10
@@ -41,7 +40,8 @@ static const struct argp_option lock_options[] = {
 
 static const char lock_doc[] =
     "Waits for the lock NAME, and holds it while COMMAND runs. COMMAND finds ETCD_LOCK_KEY and ETCD_LOCK_REV in its "
-    "environment. If the lock is lost, COMMAND receives a SIGTERM. Without COMMAND, decree prints the key of the "
+    "environment. If the lock is lost or decree is killed, COMMAND and all its children receive a SIGTERM, and a "
+    "SIGKILL after a third of the TTL, or 5 s at most. Without COMMAND, decree prints the key of the "
     "lock and holds it until Ctrl-C.\v"
     "Options come before COMMAND. All later words belong to it.\n"
     "\n"
@@ -54,7 +54,8 @@ static const char lock_doc[] =
     "system can refuse writes of an earlier holder.\n"
     "\n"
     "Exit status: that of COMMAND; 0 ended by Ctrl-C while it held the lock; 1 ended by Ctrl-C before, or the lock "
-    "was refused or lost; 64 wrong command line; 69 no server answered; 127 COMMAND could not be started.";
+    "was refused, lost or not released; 64 wrong command line; 69 no server answered; "
+    "127 COMMAND could not be started.";
 
 static void lock_parse_argument(struct lock_arguments *arguments, char *argument,
                                 struct argp_state *state)
@@ -101,29 +102,20 @@ static bool set_environment(const struct client_claim *claim)
 
 static int lock_run(const struct lock_arguments *arguments, struct lock_session *session)
 {
-    int error = set_environment(&session->claim) ? 0 : ENOMEM;
-    int outcome;
-    pid_t pid = 0;
+    struct lock_job_end end = {.start_error = ENOMEM};
 
-    pthread_mutex_lock(&session->mutex);
-    if (error == 0)
-        error = user_program_start(arguments->program, environ, &session->old_signals, &pid);
-    if (error == 0)
-        session->program = pid;
-    pthread_mutex_unlock(&session->mutex);
-    if (error != 0)
+    if (set_environment(&session->claim))
+        lock_session_run(session, arguments->program, &end);
+    if (end.start_error != 0)
         return command_fail(etcdctl_status(NOT_STARTED, EXIT_FAILED),
                             "decree lock: cannot run '%s': %s\n", arguments->program[0],
-                            strerror(error));
-    while (waitpid(pid, &outcome, 0) < 0)
-        if (errno != EINTR)
-            return EXIT_FAILED;
+                            strerror(end.start_error));
     /* If the lock was lost, the program got SIGTERM. It may then exit with 0 although its work is
      * not done, so report a failure. */
-    if (outcome == 0 && atomic_load(&session->is_lost))
+    if (end.outcome == 0 && atomic_load(&session->is_lost))
         return EXIT_FAILED;
-    return WIFEXITED(outcome) ? WEXITSTATUS(outcome)
-                              : etcdctl_status(SIGNALLED + WTERMSIG(outcome), UINT8_MAX);
+    return WIFEXITED(end.outcome) ? WEXITSTATUS(end.outcome)
+                                  : etcdctl_status(SIGNALLED + WTERMSIG(end.outcome), UINT8_MAX);
 }
 
 int cmd_lock(int argc, char **argv)

@@ -4,6 +4,7 @@
 #include "lock_session.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,29 +19,38 @@
 
 #define SESSION_AGAIN_MS 100u
 #define SESSION_ATTEMPT_MS_MIN 1000u
+#define SESSION_CHECK_MS_MAX 10000u
+#define SESSION_GRACE_MS_MAX 5000u
+#define SESSION_EXPIRED "the lease has ended: no server renewed it in time"
 
-static uint64_t now_ms(void)
+/* A lock that was not released keeps others waiting, so that is no success. */
+static _Noreturn void revoke_and_exit(const struct lock_session *session, struct client *client,
+                                      int status)
 {
-    return uv_hrtime() / 1000000u;
-}
+    enum grpc_status code = client != NULL ? client_lease_revoke(client, session->lease)
+                                           : GRPC_UNAVAILABLE;
 
-static _Noreturn void revoke_and_exit(struct client *client, int64_t lease, int status)
-{
-    (void)client_lease_revoke(client, lease);
     fflush(stdout);
-    _Exit(status);
+    if (code == GRPC_OK)
+        _Exit(status);
+    command_error("%s: the release has failed, so others may wait for up to %" PRId64
+                  " s; `decree lease revoke %016" PRIx64 "` ends that sooner\n",
+                  session->command, session->seconds, (uint64_t)session->lease);
+    if (client != NULL)
+        (void)client_print_error(client, code);
+    _Exit(status != EXIT_OK ? status : EXIT_FAILED);
 }
 
 static void lock_session_on_signal(struct lock_session *session, int number)
 {
     pthread_mutex_lock(&session->mutex);
-    if (session->program > 0) {
-        (void)kill(session->program, number);
+    if (session->job.guard != 0) {
+        (void)kill(session->job.guard, number);
     } else if (atomic_load(&session->held)) {
-        revoke_and_exit(session->client, session->lease, EXIT_OK);
+        revoke_and_exit(session, session->client, EXIT_OK);
     } else {
         command_error("%s: a signal has ended the wait\n", session->command);
-        revoke_and_exit(session->client, session->lease, EXIT_FAILED);
+        revoke_and_exit(session, session->client, EXIT_FAILED);
     }
     pthread_mutex_unlock(&session->mutex);
 }
@@ -53,30 +63,37 @@ static bool lock_session_is_denied(enum grpc_status code)
            code == GRPC_INVALID_ARGUMENT;
 }
 
-/* Handles the loss of the lease. The user's program is stopped, because it must not continue
- * without its lock. */
-static void on_lost(struct lock_session *session, enum grpc_status code)
+/* Handles the loss of the lock. The user's job is ended, because it must not continue without it. A
+ * `code` other than GRPC_OK is that of the renewing thread's last call. */
+static void on_lost(struct lock_session *session, const char *cause, enum grpc_status code)
 {
     pthread_mutex_lock(&session->mutex);
-    atomic_store(&session->is_lost, true);
-    command_error("%s: %s\n", session->command,
-                  lock_session_is_denied(code)
-                      ? "the lease's renewal was refused"
-                      : "the lease has ended: no server renewed it in time");
-    if (code != GRPC_OK)
-        (void)client_print_error(session->client, code);
-    if (session->program == 0) {
+    if (!atomic_exchange(&session->is_lost, true)) {
+        command_error("%s: %s\n", session->command, cause);
+        if (code != GRPC_OK)
+            (void)client_print_error(session->client, code);
+    }
+    if (session->job.guard == 0) {
         fflush(stdout);
         _Exit(EXIT_FAILED);
     }
-    (void)kill(session->program, SIGTERM);
+    lock_job_set_end(&session->job, 0);
+    pthread_mutex_unlock(&session->mutex);
+}
+
+static void lock_session_set_end(struct lock_session *session, uint64_t until_ms)
+{
+    pthread_mutex_lock(&session->mutex);
+    session->until_ms = until_ms;
+    if (session->job.guard != 0 && !atomic_load(&session->is_lost))
+        lock_job_set_end(&session->job, until_ms);
     pthread_mutex_unlock(&session->mutex);
 }
 
 /* Handles signals until the given time. */
 static void lock_session_pause(struct lock_session *session, uint64_t until_ms)
 {
-    for (uint64_t at_ms = now_ms(); at_ms < until_ms; at_ms = now_ms()) {
+    for (uint64_t at_ms = lock_job_now_ms(); at_ms < until_ms; at_ms = lock_job_now_ms()) {
         uint64_t left_ms = until_ms - at_ms;
         const struct timespec pause = {.tv_sec = (time_t)(left_ms / 1000),
                                        .tv_nsec = (long)(left_ms % 1000) * 1000000L};
@@ -92,23 +109,25 @@ static void lock_session_pause(struct lock_session *session, uint64_t until_ms)
 static enum grpc_status lock_session_renew(struct lock_session *session)
 {
     uint64_t third_ms = (uint64_t)session->seconds * 1000 / 3;
-    uint64_t until_ms = now_ms() + (uint64_t)session->seconds * 1000;
+    uint64_t until_ms = session->until_ms;
     enum grpc_status code = GRPC_OK;
 
     while (!lock_session_is_denied(code)) {
-        uint64_t begun_ms = now_ms() + (code == GRPC_OK ? third_ms : SESSION_AGAIN_MS);
+        uint64_t begun_ms = lock_job_now_ms() + (code == GRPC_OK ? third_ms : SESSION_AGAIN_MS);
         uint64_t timeout_ms;
         int64_t seconds = 0;
 
         lock_session_pause(session, MIN(begun_ms, until_ms));
-        begun_ms = now_ms();
+        begun_ms = lock_job_now_ms();
         if (begun_ms >= until_ms)
             break;
         timeout_ms = MIN(third_ms, MAX((until_ms - begun_ms) / 2, SESSION_ATTEMPT_MS_MIN));
         code = client_lease_keep_alive(session->client, session->lease,
                                        MIN(timeout_ms, until_ms - begun_ms), &seconds);
-        if (code == GRPC_OK)
-            until_ms = begun_ms + (uint64_t)MAX(seconds, 0) * 1000;
+        if (code != GRPC_OK)
+            continue;
+        until_ms = begun_ms + (uint64_t)MAX(seconds, 0) * 1000;
+        lock_session_set_end(session, until_ms);
     }
     return code;
 }
@@ -116,10 +135,13 @@ static enum grpc_status lock_session_renew(struct lock_session *session)
 static void lock_session_keep(void *argument)
 {
     struct lock_session *session = argument;
+    enum grpc_status code = lock_session_renew(session);
 
-    on_lost(session, lock_session_renew(session));
+    on_lost(session,
+            lock_session_is_denied(code) ? "the lease's renewal was refused" : SESSION_EXPIRED,
+            code);
     for (;;)
-        lock_session_pause(session, now_ms() + LOCK_WAIT_MS);
+        lock_session_pause(session, lock_job_now_ms() + LOCK_WAIT_MS);
 }
 
 /* Blocks the signals that lock_session_pause() waits for. Call it before libuv starts any
@@ -163,24 +185,66 @@ int lock_session_begin(struct lock_session *session, const struct client_setting
         client_free(session->client);
         return status;
     }
+    session->until_ms = lock_job_now_ms() + (uint64_t)seconds * 1000;
     if (uv_thread_create(&session->thread, lock_session_keep, session) == 0)
         return EXIT_OK;
     return command_fail(EXIT_FAILED, "%s: cannot start a thread that renews the lease\n", command);
 }
 
+/* Notices if somebody deletes the key, which gives the lock to the next in line although the lease
+ * lives. It has a thread of its own, so that a slow answer delays no renewal. */
+static void lock_session_check_key(void *argument)
+{
+    struct lock_session *session = argument;
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    bool is_gone = false;
+
+    request.key = client_bytes(session->claim.key);
+    while (!is_gone) {
+        Etcdserverpb__RangeResponse *response = NULL;
+
+        uv_sleep((unsigned)MIN((uint64_t)session->seconds * 1000 / 3, SESSION_CHECK_MS_MAX));
+        is_gone = client_range(session->checker, &request, &response) == GRPC_OK &&
+                  response->n_kvs == 0;
+        etcdserverpb__range_response__free_unpacked(response, NULL);
+    }
+    on_lost(session, "the lease has ended, or its key was deleted", GRPC_OK);
+}
+
 int lock_session_contend(struct lock_session *session, const char *name, const char *value)
 {
-    struct client *client;
     enum grpc_status code;
-    int status = client_connect(session->settings, &client);
+    int status = client_connect(session->settings, &session->checker);
 
     if (status != EXIT_OK)
         return status;
-    code = client_contend(client, name, value, session->lease, &session->claim);
+    code = client_contend(session->checker, name, value, session->lease, &session->claim);
     if (code != GRPC_OK)
-        status = client_failure(client, code);
-    client_free(client);
-    return status;
+        return client_failure(session->checker, code);
+    if (uv_thread_create(&session->checking_thread, lock_session_check_key, session) == 0)
+        return EXIT_OK;
+    return command_fail(EXIT_FAILED, "%s: cannot start a thread that checks the key\n",
+                        session->command);
+}
+
+/* After decree's death, two thirds of the lease are left. So a third is a safe period of grace. */
+void lock_session_run(struct lock_session *session, char **program, struct lock_job_end *ret_end)
+{
+    struct lock_job_plan plan = {
+        .program = program,
+        .mask = &session->old_signals,
+        .passed = &session->signals,
+        .grace_ms = MIN((uint64_t)session->seconds * 1000 / 3, SESSION_GRACE_MS_MAX)};
+
+    pthread_mutex_lock(&session->mutex);
+    plan.until_ms = session->until_ms;
+    *ret_end = (struct lock_job_end){.start_error = lock_job_start(&session->job, &plan)};
+    pthread_mutex_unlock(&session->mutex);
+    if (ret_end->start_error == 0 && !lock_job_wait(&session->job, ret_end))
+        _Exit(command_fail(EXIT_FAILED, "%s: the job's guard was killed, so '%s' may still run\n",
+                           session->command, program[0]));
+    if (ret_end->was_cut)
+        on_lost(session, SESSION_EXPIRED, GRPC_OK);
 }
 
 _Noreturn void lock_session_rest(struct lock_session *session)
@@ -189,15 +253,15 @@ _Noreturn void lock_session_rest(struct lock_session *session)
         uv_thread_join(&session->thread);
 }
 
-/* Revokes the lease, and exits. It makes a client of its own, because the renewing thread still
- * uses the session's client. */
+/* Revokes the lease, and exits. It makes a client of its own, because the other threads still use
+ * theirs. The mutex keeps them from taking the release for a loss. */
 _Noreturn void lock_session_end(struct lock_session *session, int status)
 {
-    struct client *client;
+    struct client *client = NULL;
 
-    if (client_connect(session->settings, &client) == EXIT_OK)
-        revoke_and_exit(client, session->lease, status);
-    _Exit(status);
+    pthread_mutex_lock(&session->mutex);
+    (void)client_connect(session->settings, &client);
+    revoke_and_exit(session, client, status);
 }
 
 static int lock_session_print_pairs(const struct client_settings *settings,

@@ -6,8 +6,8 @@
  * the process. If a program runs under the lock, the signal is passed to it instead, and the
  * command waits for its end.
  *
- * If the lease is lost, the thread prints an error. It then sends SIGTERM to the program, or ends
- * the process if no program runs.
+ * If the lease or the key is lost, the session prints an error. It then ends the program with all
+ * its processes (lock_job.h), or this process if no program runs.
  */
 #ifndef DECREE_CMD_LOCK_SESSION_H
 #define DECREE_CMD_LOCK_SESSION_H
@@ -21,6 +21,7 @@
 
 #include "client_contend.h"
 #include "client_options.h"
+#include "lock_job.h"
 
 struct lock_session {
     const struct client_settings *settings;
@@ -28,12 +29,14 @@ struct lock_session {
     const char *command;   /* such as "decree lock", for error texts */
     int64_t lease, seconds;
     struct client_claim claim; /* valid once the session has won the lock or the election */
-    uv_thread_t thread;
-    /* This guards `program`, and is held while the program starts. The renewing thread holds it
+    struct client *checker;    /* waits for the lock, and then belongs to checking_thread */
+    uv_thread_t thread, checking_thread;
+    /* This guards `job` and `until_ms`, and is held while the program starts. The renewing thread holds it
      * while it ends the process, so no program is left running without the lock. */
     pthread_mutex_t mutex;
-    pid_t program;    /* the pid of the user's program; 0 if none runs */
-    atomic_bool held; /* The session has won, so an end by a signal counts as success. */
+    struct lock_job job;
+    uint64_t until_ms; /* The lease lasts at least until then. */
+    atomic_bool held;  /* The session has won, so an end by a signal counts as success. */
     atomic_bool is_lost;
     sigset_t signals;
     sigset_t old_signals;
@@ -51,10 +54,13 @@ int lock_session_begin(struct lock_session *session, const struct client_setting
  * returns an exit status. */
 int lock_session_contend(struct lock_session *session, const char *name, const char *value);
 
+/* Runs the user's program under the lock, and waits for its end. */
+void lock_session_run(struct lock_session *session, char **program, struct lock_job_end *ret_end);
+
 /* Waits for a signal. Does not return. */
 _Noreturn void lock_session_rest(struct lock_session *session);
 
-/* Revokes the lease and ends the process. */
+/* Revokes the lease and ends the process. If the revocation fails, so does the process. */
 _Noreturn void lock_session_end(struct lock_session *session, int status);
 
 /* Marks the session as having won, and prints its key and value. Returns EXIT_OK, or prints an
