@@ -70,7 +70,7 @@ def ask(shared_single):
 
 @pytest.mark.parametrize("encoding, end", [("utf-8", "\n"), ("utf-8-sig", "\r\n")])
 def test_scripts_as_editors_save_them(ask, encoding, end):
-    lines = ["# compares", 'value("k") = "v"', " ", "  # requests\u00a0", "put é -1", "get 'é'\t"]
+    lines = ["# compares", 'value("k") = "v"', " ", "  # requests\u00a0", "put é -- -1", "get 'é'\t", "", "", ""]
     assert ask("txn", end.join(lines).encode(encoding)).stdout.decode() == "SUCCESS\n\nOK\n\né\n-1\n"
     assert ask("watch -i", f"# one{end}watch k --rev '1' -- false{end}".encode(encoding)).stdout == b"PUT\nk\nv\n"
 
@@ -110,19 +110,46 @@ def test_a_flag_of_etcd_is_not_taken_for_a_short_flag(ask):
 
 @pytest.mark.parametrize("value", ["-Xmx1g", "-p", "--name x"])
 def test_a_txn_takes_words_with_dashes(ask, value):
-    script = f'\nput -1 "{value}"\nget -1\nget "" -2\n'
-    assert ask("txn", script.encode()).stdout.decode() == "SUCCESS\n\nOK\n" + f"\n-1\n{value}\n" * 2
+    assert ask("txn", f'\nput k "{value}"\n\n\n'.encode()).returncode == 64
+    script = f'\nput -- -1 "{value}"\nget -- -1\n\n\n'
+    assert ask("txn", script.encode()).stdout.decode() == f"SUCCESS\n\nOK\n\n-1\n{value}\n"
+
+
+@pytest.mark.parametrize("name", ["decree", "etcdctl"])
+def test_slips_are_refused_under_every_name(ask, tmp_path, name):
+    (tmp_path / name).symlink_to(DECREE)
+    whole = b"\nput k 90\n\nput k 110\n\n"
+    slips = [("put k", b""), ("register set k", b""), ("del k --endpoints=", b""), ("del k --cacert=", b""),
+             ("del k --certs=", b""), ("del k --password=x", b""), ("put k two words", b""), ("get k x y", b""),
+             ("endpoint health 127.0.0.1:9", b""), ("endpoint status 127.0.0.1:9", b""), ("member list 127.0.0.1:9", b""),
+             ("txn", b'\ndel "" z\n\n\n'), ("txn", whole + b"put k 7\n"), *(("txn", whole[:size]) for size in range(len(whole)))]
+    for line, data in slips:
+        done = ask(line, data, program=tmp_path / name)
+        assert done.returncode != 0 and done.stderr and not done.stdout, (line, data)
+    assert ask("get k").stdout == b"k\nv\n"
+    assert ask("txn", whole.replace(b"k", b"other"), program=tmp_path / name).stdout == b"SUCCESS\n\nOK\n"
+
+
+def test_empty_values_and_endpoints_need_to_be_meant(shared_single):
+    def run(*words, **variables):
+        return subprocess.run([DECREE, *words], input="", capture_output=True, text=True, timeout=60,
+                              env=dict(os.environ, **variables), check=False)
+
+    at = f"--endpoints={shared_single.endpoints}"
+    assert 'give ""' in run("put", "empty", "-", at).stderr
+    assert run("put", "empty", "", at).stdout == "OK\n"
+    assert "DECREE_ENDPOINTS is empty" in run("endpoint", "health", DECREE_ENDPOINTS="").stderr
+    assert run("get", "empty", at, DECREE_ENDPOINTS="").stdout == "empty\n\n"
 
 
 def test_meanings_under_the_name_decree(ask):
-    ask("txn", b"".join(b"\nput n%d v" % i for i in range(11)))
+    ask("txn", b"".join(b"\nput n%d v" % i for i in range(11)) + b"\n\n\n")
     assert len(ask("get n --prefix --keys-only --limit 010").stdout.splitlines()) == 10
     assert ask("get k --keys-only --print-value-only").stdout == b""
-    assert ask("watch --prefix --rev 1 -- false", ETCDCTL_WATCH_KEY="").stdout.startswith(b"PUT\nk\nv\n")
 
 
 def test_native_output(ask):
-    assert ask("txn -i --native").stdout == b"SUCCESS\n"
+    assert ask("txn -i --native", b"\n\n\n").stdout == b"SUCCESS\n"
     assert ask("lease keep-alive 1f --native").stdout == b""
 
 

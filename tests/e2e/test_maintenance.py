@@ -163,6 +163,7 @@ get old --prefix
 del nothing
 
 get city
+
 """
 
 
@@ -172,10 +173,10 @@ def test_txn(single):
     decree("put", "city", "Paris", **at)
     assert decree("txn", data=TXN, **at) == b'SUCCESS\n\nOK\ncity\nParis\n\nOK\n\nold "city"\na \\b\n\n0\n'
     assert decree("txn", data=TXN.replace(b"\n", b"\r\n"), **at) == b"FAILURE\n\ncity\nRome\n"
-    answer = json.loads(decree("txn", "--json", data=b'lease("city") = "0"\nversion("city") != 7\n\nget city', **at))
+    answer = json.loads(decree("txn", "--json", data=b'lease("city") = "0"\nversion("city") != 7\n\nget city\n\n\n', **at))
     assert answer["succeeded"] and answer["responses"][0]["Response"]["ResponseRange"]["count"] == 1
-    assert decree("txn", data=b"", **at) == b"SUCCESS\n"
-    assert b"duplicate key" in decree("txn", data=b"\nput a b\nput a c", expect=1, **at)
+    assert decree("txn", data=b"\n\n\n", **at) == b"SUCCESS\n"
+    assert b"duplicate key" in decree("txn", data=b"\nput a b\nput a c\n\n\n", expect=1, **at)
 
 
 def test_txn_lines_that_make_no_sense(single):

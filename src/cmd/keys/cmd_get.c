@@ -98,7 +98,6 @@ static error_t get_parse_option(int key, char *argument, struct argp_state *stat
         etcdserverpb__range_request__init(&request->get);
         request->op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
         request->op.request_range = &request->get;
-        request->range.drops_surplus = true;
         state->child_inputs[0] = &request->range;
         return 0;
     case OPTION_ORDER:

@@ -23,7 +23,8 @@ static const struct argp_option put_options[] = {
 
 static const char put_doc[] =
     "Writes VALUE to KEY. Prints OK when a quorum of nodes has stored it on disk.\v"
-    "If VALUE is - or missing, the value is read from standard input, byte for byte.\n"
+    "If VALUE is - or missing, the value is read from standard input, byte for byte. Empty input is refused; "
+    "\"\" as VALUE stores an empty value.\n"
     "\n"
     "Examples:\n"
     "  decree put city Paris\n"
@@ -104,15 +105,9 @@ static int put_read_value(struct key_request *request)
     ProtobufCBinaryData *value = &request->put.value;
     int status = input_value(NULL, "decree put", &value->data, &value->len);
 
-    if (status != EXIT_OK)
-        return status;
-    if (value->len == 0 && etcdctl_is_name()) {
-        command_error("decree put: the value is missing, and standard input is empty\n");
-        free(value->data);
-        return EXIT_USAGE;
-    }
-    request->memory = value->data;
-    return EXIT_OK;
+    if (status == EXIT_OK)
+        request->memory = value->data;
+    return status;
 }
 
 int cmd_put(int argc, char **argv)

@@ -188,7 +188,7 @@ static const char *txn_read_request(struct txn_line *line, unsigned number)
     static const char *const verbs[] = {"put", "get", "del", NULL};
     static const char *const commands[] = {"decree put", "decree get", "decree del"};
     static const struct argp *const parsers[] = {&put_argp, &get_argp, &del_argp};
-    struct command_line_place place = {"decree txn", number, ETCDCTL_EXIT_INPUT, GO_DASHES_NONE};
+    struct command_line_place place = {"decree txn", number, ETCDCTL_EXIT_INPUT};
     struct line_words words = {0};
     const char *problem = line_words_split(&words, line->text);
     int verb = words.count > 0 ? command_word_find(verbs, words.items[0]) : -1;
@@ -199,8 +199,6 @@ static const char *txn_read_request(struct txn_line *line, unsigned number)
         return "a request must be a put, get or del; compares come before the first empty line";
     if (words.count == 1)
         return "the key is missing";
-    if (!etcdctl_is_name())
-        place.dashes = parsers[verb] == &put_argp ? GO_DASHES_WORDS : GO_DASHES_SIGNS;
     etcdserverpb__request_op__init(&line->request.op);
     line->request.range.words = &words;
     command_line_parse_at(parsers[verb], &place, commands[verb], words.count, words.items,
@@ -264,14 +262,15 @@ static const struct argp_option txn_options[] = {
 
 static const char txn_doc[] =
     "Runs several requests as one transaction, if all conditions hold. Reads lines from standard input: compares, "
-    "an empty line, the requests to run if all compares are true, an empty line, the requests to run otherwise. "
+    "the requests to run if all compares are true, and the requests to run otherwise. An empty line ends each of "
+    "these three parts, also the last, so that a text that was cut off does not run. "
     "Prints SUCCESS if the first requests were run or FAILURE if the others were, and then their results.\v"
     "A compare is TARGET(\"KEY\") OP \"VALUE\". TARGET is value, version, create, mod or lease; OP is =, !=, < or "
     ">. A request is a put, get or del, with the arguments and options of those commands. A word with spaces needs "
     "quotes. Double quotes take Go's escapes, such as \\n and \\x00. A line that begins with # is a comment.\n"
     "\n"
     "Examples:\n"
-    "  printf '%s\\n' 'mod(\"lock\") = \"0\"' '' 'put lock me' '' | decree txn\n"
+    "  printf '%s\\n' 'mod(\"lock\") = \"0\"' '' 'put lock me' '' '' | decree txn\n"
     "  decree txn --json < change.txt\n"
     "\n"
     "  $ cat change.txt\n"
@@ -282,6 +281,8 @@ static const char txn_doc[] =
     "  put \"old city\" \"Paris, France\"\n"
     "\n"
     "  get city\n"
+    "\n"
+    "  # the end, after the third empty line\n"
     "\n"
     "Exit status: 0 SUCCESS or FAILURE was printed; 1 the server refused the transaction; 64 a line is wrong, or "
     "the command line; 69 no server answered.";
@@ -359,9 +360,7 @@ static const char *txn_read_part(struct txn_lines *txn, enum txn_part part,
         if (problem != NULL)
             return problem;
     }
-    return etcdctl_is_name()
-               ? "the input ends early; each of the three parts needs an empty line after it"
-               : NULL;
+    return "the input ends early, so nothing was done; each of the three parts needs an empty line after it";
 }
 
 /* Checks that no text follows the third and last part of the transaction, which has the requests
@@ -384,7 +383,7 @@ static int txn_read(struct txn_lines *txn, const struct txn_arguments *arguments
         txn_prompt(part, arguments);
         problem = txn_read_part(txn, part, &lines);
     }
-    if (problem == NULL && !arguments->interactive && !isatty(STDIN_FILENO) && !etcdctl_is_name())
+    if (problem == NULL && !arguments->interactive && !isatty(STDIN_FILENO))
         problem = txn_read_rest(&lines);
     if (lines.problem[0] != '\0')
         problem = lines.problem;

@@ -212,7 +212,7 @@ static void member_parse_argument(struct member_arguments *arguments, char *text
     char error_text[SENTENCE_BYTES];
 
     if (part->run == member_run_list) {
-        fprintf(stderr, "%s: the argument '%s' is ignored, as in etcdctl\n", state->name, text);
+        client_options_refuse_argument(text, state);
         return;
     }
     if (state->arg_num >= part->word_count)

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "environment.h"
-#include "etcdctl_name.h"
 #include "go_values.h"
 #include "password_input.h"
 #include "sentence.h"
@@ -120,7 +119,7 @@ static void access_take_option(int index, char *argument, struct argp_state *sta
 
     if (argument == NULL)
         access_set(index, "true", FROM_OPTION);
-    else if (argument[0] == '\0' && index <= ACCESS_KEY && etcdctl_is_name())
+    else if (argument[0] == '\0' && index <= ACCESS_KEY)
         argp_error(state, "--%s is empty", shown_options[index].name);
     else if (index == ACCESS_AUTH_JWT_TOKEN)
         access_take_token(argument, state);
@@ -241,7 +240,7 @@ static void access_settle_user(struct client_access *settled, struct argp_state 
         return;
     }
     if (user->text == NULL) {
-        if (given.values[ACCESS_PASSWORD].text == given.password && !etcdctl_is_name())
+        if (given.values[ACCESS_PASSWORD].text == given.password)
             argp_error(state, "--password needs --user");
         return;
     }

@@ -2,6 +2,7 @@
 /* client_options.c -- common options of the commands that ask a server. */
 #include "client_options.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -156,8 +157,9 @@ static const char *client_add_endpoints(const struct client_settings *settings, 
     static char all[ENDPOINTS_TEXT_BYTES];
     size_t size = settings->endpoints == all ? strlen(all) : 0;
 
-    if (text[0] == '\0' && etcdctl_is_name())
-        command_line_fail(state, ETCDCTL_EXIT_CONNECTION, "--endpoints is empty");
+    if (text[0] == '\0')
+        command_line_fail(state, ETCDCTL_EXIT_CONNECTION,
+                          "--endpoints is empty; name a server, or leave the option out");
     if (!etcdctl_is_name() || settings->access.is_settled)
         return text;
     if ((size_t)snprintf(all + size, sizeof(all) - size, "%s%s", size > 0 ? "," : "", text) >=
@@ -231,6 +233,12 @@ static void client_settle(struct client_settings *settings, struct argp_state *s
 
     client_read_variables("DECREE", state);
     client_read_variables("ETCDCTL", state);
+    if (settings->endpoints == NULL && settings->discovery.domain == NULL &&
+        !settings->access.is_unused && getenv("DECREE_ENDPOINTS") != NULL &&
+        environment_setting("DECREE_ENDPOINTS") == NULL &&
+        environment_setting("ETCDCTL_ENDPOINTS") == NULL)
+        command_line_fail(state, ETCDCTL_EXIT_CONNECTION,
+                          "DECREE_ENDPOINTS is empty; name a server, or unset it");
     if (etcdctl_is_name() || settings->keepalive_ms > 0 || settings->keepalive_timeout_ms > 0)
         client_options_use_pings(settings);
     if (settings->discovery.domain == NULL || settings->access.is_unused ||
@@ -287,6 +295,14 @@ int client_options_count(int argc, char **argv)
         count += words;
     }
     return count < argc ? count : argc;
+}
+
+void client_options_refuse_argument(const char *argument, const struct argp_state *state)
+{
+    if (argument[0] != '\0')
+        command_line_fail(state, ETCDCTL_EXIT_ARGUMENTS,
+                          "this command takes no arguments: '%s'; --endpoints names a server",
+                          argument);
 }
 
 int client_options_refuse_protobuf(void)

@@ -55,4 +55,8 @@ int client_options_count(int argc, char **argv);
  * if its output is not a message of the API. */
 int client_options_refuse_protobuf(void);
 
+/* Refuses an argument of a command that asks servers about themselves. If it were ignored, another
+ * server would answer than the one it names. Only an empty argument, as scripts leave it, passes. */
+void client_options_refuse_argument(const char *argument, const struct argp_state *state);
+
 #endif

@@ -45,7 +45,7 @@ void command_line_catch_errors(struct argp_state *state)
     state->err_stream = caught.stream;
 }
 
-static void command_line_report(const char *command, char *text, bool is_error)
+static void command_line_report(const char *command, char *text)
 {
     char where[160];
 
@@ -56,10 +56,7 @@ static void command_line_report(const char *command, char *text, bool is_error)
         snprintf(where, sizeof(where), "%s: line %u", place->command, place->line);
     else
         snprintf(where, sizeof(where), "%s", command);
-    if (is_error)
-        command_error("%s: %s\n", where, text);
-    else
-        fprintf(stderr, "%s: %s\n", where, text);
+    command_error("%s: %s\n", where, text);
 }
 
 static _Noreturn void command_line_exit(const struct argp *argp, char *command, int as_etcdctl)
@@ -79,19 +76,14 @@ _Noreturn void command_line_fail(const struct argp_state *state, int as_etcdctl,
     va_start(arguments, format);
     vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
-    command_line_report(state->name, text, true);
+    command_line_report(state->name, text);
     command_line_exit(state->root_argp, state->name, as_etcdctl);
 }
 
-void command_line_surplus(const char *argument, const struct argp_state *state)
+_Noreturn void command_line_surplus(const char *argument, const struct argp_state *state)
 {
-    char text[160];
-
-    snprintf(text, sizeof(text), "too many arguments: '%.60s'%s; a text with spaces needs quotes",
-             argument, etcdctl_is_name() ? " is ignored" : "");
-    command_line_report(state->name, text, !etcdctl_is_name());
-    if (!etcdctl_is_name())
-        command_line_exit(state->root_argp, state->name, ETCDCTL_EXIT_ARGUMENTS);
+    command_line_fail(state, ETCDCTL_EXIT_ARGUMENTS,
+                      "too many arguments: '%.60s'; a text with spaces needs quotes", argument);
 }
 
 static void command_line_parse_go(struct go_flags *flags, int argc, char **argv, void *input)
@@ -101,7 +93,7 @@ static void command_line_parse_go(struct go_flags *flags, int argc, char **argv,
     unsigned how = flags->has_help ? 0 : ARGP_NO_HELP;
 
     if (!go_flags_rewrite(flags, argc, argv)) {
-        command_line_report(argv[0], flags->problem, true);
+        command_line_report(argv[0], flags->problem);
         command_line_exit(flags->argp, argv[0], COMMAND_LINE_BAD_FLAG);
     }
     if (argp_parse(flags->argp, flags->argc, flags->argv, how, NULL, input) != 0)
@@ -112,7 +104,7 @@ static void command_line_parse_go(struct go_flags *flags, int argc, char **argv,
 void command_line_parse_at(const struct argp *argp, const struct command_line_place *at,
                            const char *command, int argc, char **argv, void *input)
 {
-    struct go_flags flags = {.argp = argp, .dashes = at->dashes};
+    struct go_flags flags = {.argp = argp};
 
     argv[0] = (char *)(uintptr_t)command;
     place = at;

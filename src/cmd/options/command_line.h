@@ -25,7 +25,6 @@ struct command_line_place {
     const char *command; /* the command that reads the script */
     unsigned line;
     int bad_flag_status; /* etcdctl's exit status for a wrong flag here */
-    enum go_dashes dashes;
 };
 
 /* Parses a line of a script, as for `decree txn`. Error texts name the line, and --help is an
@@ -73,9 +72,8 @@ error_t command_line_default(const struct argp_option *options, int key, const c
 __attribute__((format(printf, 3, 4))) _Noreturn void command_line_fail(
     const struct argp_state *state, int as_etcdctl, const char *format, ...);
 
-/* Handles a surplus argument. Normally that is an error, which ends the process. Under the name
- * etcdctl, it only warns and returns, because etcdctl ignores such arguments. */
-void command_line_surplus(const char *argument, const struct argp_state *state);
+/* Refuses a surplus argument. */
+_Noreturn void command_line_surplus(const char *argument, const struct argp_state *state);
 
 /* Under the name etcdctl, makes the texts of argp_error() and argp_failure() begin with the
  * prefix of command_error(). A parser calls this at ARGP_KEY_INIT. The texts are printed only

@@ -23,13 +23,9 @@ static const struct argp_option cluster_options[] = {
 
 static error_t each_endpoint_parse_option(int key, char *argument, struct argp_state *state)
 {
-    struct each_endpoint_settings *settings = state->input;
-
     switch (key) {
     case ARGP_KEY_ARG:
-        if (settings->client.native)
-            argp_error(state, "this command takes no arguments: '%s'", argument);
-        fprintf(stderr, "%s: the argument '%s' is ignored, as in etcdctl\n", state->name, argument);
+        client_options_refuse_argument(argument, state);
         return 0;
     default:
         return command_line_default(cluster_options, key, argument, state);

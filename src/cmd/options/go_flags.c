@@ -2,7 +2,6 @@
 /* go_flags.c -- rewrites etcdctl's forms of flags for argp; see go_flags.h. */
 #include "go_flags.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -166,19 +165,9 @@ static int go_flags_read_letters(struct go_flags *flags, char *word, char *next)
     return 1;
 }
 
-static bool go_flags_is_argument(const struct go_flags *flags, const char *word)
+static bool go_flags_is_argument(const char *word)
 {
-    if (word[0] != '-' || word[1] == '\0')
-        return true;
-    if (flags->dashes == GO_DASHES_WORDS && word[1] != '-') {
-        struct flag_search search = {.name = word + 1};
-
-        go_flags_search(flags->argp, &search);
-        return search.exact == NULL;
-    }
-    return flags->dashes != GO_DASHES_NONE &&
-           (!isalpha((unsigned char)word[word[1] == '-' ? 2 : 1]) ||
-            word[strcspn(word, "= ")] == ' ');
+    return word[0] != '-' || word[1] == '\0';
 }
 
 static bool go_flags_read(struct go_flags *flags, int argc, char **argv)
@@ -194,7 +183,7 @@ static bool go_flags_read(struct go_flags *flags, int argc, char **argv)
             at++;
             break;
         }
-        if (go_flags_is_argument(flags, argv[at])) {
+        if (go_flags_is_argument(argv[at])) {
             go_flags_add(flags, NULL, argv[at]);
             arguments++;
             taken = 1;

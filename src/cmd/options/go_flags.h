@@ -10,21 +10,11 @@
 
 #include <argp.h>
 
-/* Says which words are arguments though they begin with a dash. */
-enum go_dashes {
-    GO_DASHES_NONE = 0,
-    GO_DASHES_SIGNS, /* Words that cannot name a flag are arguments, such as -1, --- and "--a b". */
-    /* Like GO_DASHES_SIGNS, but a word such as -abc is an argument too, unless there is a flag
-     * --abc. */
-    GO_DASHES_WORDS
-};
-
 struct go_flags {
-    /* The caller sets the fields up to `dashes`, and leaves the others zero. */
+    /* The caller sets the fields up to `has_program`, and leaves the others zero. */
     const struct argp *argp;
     bool has_help;
     bool has_program; /* the second argument and all later words belong to another program */
-    enum go_dashes dashes;
 
     int argc;
     char **argv;

@@ -75,7 +75,15 @@ int input_value(const char *argument, const char *command, uint8_t **ret_data, s
         fprintf(stderr, "%s: reads from the terminal; Ctrl-D at the start of a line ends it\n",
                 command);
     error = is_given ? copy_argument(argument, ret_data, ret_size) : read_input(ret_data, ret_size);
-    if (error == 0)
+    if (error != 0)
+        return command_fail(EXIT_FAILED, "%s: cannot read the value: %s\n", command,
+                            strerror(-error));
+    if (is_given || *ret_size > 0)
         return EXIT_OK;
-    return command_fail(EXIT_FAILED, "%s: cannot read the value: %s\n", command, strerror(-error));
+    free(*ret_data);
+    *ret_data = NULL;
+    return command_fail(
+        EXIT_USAGE,
+        "%s: the value is missing, and standard input is empty; for an empty value, give \"\" as the argument\n",
+        command);
 }

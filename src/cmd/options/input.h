@@ -6,8 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Gets the bytes of `argument`, or all of standard input if `argument` is NULL or "-". The caller
- * frees the data. Returns 0, or an exit status after printing an error that begins with
+/* Gets the bytes of `argument`, or all of standard input if `argument` is NULL or "-". Empty input
+ * is refused, because a program that fails before a pipe leaves it so. The caller frees the data.
+ * Returns 0, or an exit status after printing an error that begins with
  * `command`. */
 int input_value(const char *argument, const char *command, uint8_t **ret_data, size_t *ret_size);
 

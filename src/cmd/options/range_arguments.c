@@ -35,10 +35,8 @@ static void range_parse_argument(struct range_arguments *range, const char *argu
         range->key = argument;
     else if (range->end == NULL)
         range->end = argument;
-    else if (range->drops_surplus)
-        command_line_surplus(argument, state);
     else
-        command_line_fail(state, ETCDCTL_EXIT_ARGUMENTS, "too many arguments: '%s'", argument);
+        command_line_surplus(argument, state);
 }
 
 /* Returns true if the word begins with a typographic dash, into which web pages often turn the
@@ -54,9 +52,8 @@ static bool range_is_typeset_option(const char *word)
 
 static void range_check(const struct range_arguments *range, struct argp_state *state)
 {
-    bool is_own_script = range->words != NULL && !etcdctl_is_name();
     bool may_be_empty = range->prefix || range->from_key ||
-                        ((range->may_lack_key || is_own_script) && range->end != NULL);
+                        (range->may_lack_key && range->end != NULL);
 
     if (range->key == NULL && !range->may_lack_key)
         command_line_fail(state, ETCDCTL_EXIT_ARGUMENTS, "the key is missing");

@@ -16,7 +16,6 @@ struct range_arguments {
     /* A missing key is no error here, because the command handles that case. Set this before the
      * arguments are parsed. */
     bool may_lack_key;
-    bool drops_surplus;             /* etcdctl ignores a third argument of this command */
     const struct line_words *words; /* the words of a script's line; NULL on the command line */
 };
 

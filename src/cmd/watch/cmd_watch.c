@@ -201,8 +201,6 @@ static void use_environment(struct watch_task *task)
     if (task->range.key != NULL || task->interactive)
         return;
     task->range.key = environment_literal("ETCDCTL_WATCH_KEY");
-    if (task->range.key == NULL && getenv("ETCDCTL_WATCH_KEY") != NULL && !etcdctl_is_name())
-        task->range.key = "";
     if (task->range.key != NULL && !task->range.prefix && !task->range.from_key)
         task->range.end = environment_literal("ETCDCTL_WATCH_RANGE_END");
 }
@@ -254,8 +252,7 @@ static void watch_task_parse(struct watch_task *task, unsigned line, int argc, c
         options, watch_parse_option, "KEY [RANGE_END] [-- COMMAND [ARG...]]\n-i",
         doc,     children,           NULL,
         NULL};
-    const struct command_line_place place = {"decree watch", line, ETCDCTL_EXIT_ARGUMENTS,
-                                             GO_DASHES_NONE};
+    const struct command_line_place place = {"decree watch", line, ETCDCTL_EXIT_ARGUMENTS};
     int count = 1;
 
     while (count < argc && strcmp(argv[count], "--") != 0)
