@@ -29,4 +29,5 @@ VOLUME /var/lib/decree
 EXPOSE 2379 2380
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["decree", "endpoint", "health"]
 ENTRYPOINT ["decree"]
-CMD ["serve", "--listen", "0.0.0.0:2379"]
+# The store has no users yet, so other containers reach it only after `serve --listen 0.0.0.0:2379`.
+CMD ["serve"]

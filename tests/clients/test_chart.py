@@ -361,6 +361,18 @@ def test_a_deleted_member_serves_until_it_has_left_the_service():
     assert container["lifecycle"]["preStop"]["exec"]["command"] == ["sleep", "5"]
 
 
+@pytest.mark.parametrize("values, clients", [
+    ("replicas=3", [{"podSelector": {}}]), ("clientsFrom=null,service=null", [{"podSelector": {}}]),
+    ("clientsFrom[0].namespaceSelector.matchLabels.team=shop",
+     [{"podSelector": {}}, {"namespaceSelector": {"matchLabels": {"team": "shop"}}}]),
+    ("service.type=LoadBalancer", None),
+    ("service.type=NodePort,clientsFrom[0].ipBlock.cidr=192.0.2.0/24",
+     [{"podSelector": {}}, {"ipBlock": {"cidr": "192.0.2.0/24"}}])])
+def test_only_the_own_namespace_has_clients_by_default(values, clients):
+    rules = objects_of(helm_template(values))["NetworkPolicy", "db"]["spec"]["ingress"]
+    assert [rule.get("from") for rule in rules if {"port": 2379} in rule["ports"]] == [clients]
+
+
 def test_members_may_have_no_resources():
     assert objects_of(helm_template("resources=null"))["StatefulSet", "db"]
 

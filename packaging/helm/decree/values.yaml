@@ -66,8 +66,11 @@ auth:
   # A job adds root with that password, and switches users on. To switch them off again, run `decree auth disable`.
   enabled: false
 
-# Lets only members reach the peer port. Without TLS, any pod could vote otherwise.
+# Lets only members reach the peer port, and only pods of the release's namespace the client port.
 networkPolicy: true
+# Further clients, as in `from` of a NetworkPolicy, such as [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}}].
+# Without any, a Service of the type NodePort or LoadBalancer admits all.
+clientsFrom: []
 
 backup:
   enabled: false

@@ -20,7 +20,17 @@ spec:
       {{- include "decree.labels" (list . "member") | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 2379}, {port: 2381}]
+    # Metrics and probes show no keys.
+    - ports: [{port: 2381}]
+    - ports: [{port: 2379}]
+      {{- /* A Service of another type is meant for clients outside, whose addresses only clientsFrom can tell. */}}
+      {{- if or .Values.clientsFrom (eq ((.Values.service).type | default "ClusterIP") "ClusterIP") }}
+      from:
+        - podSelector: {}
+        {{- range .Values.clientsFrom }}
+        - {{ toJson . }}
+        {{- end }}
+      {{- end }}
     - ports: [{port: 2380}]
       from:
         - podSelector:
