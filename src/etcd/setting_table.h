@@ -255,10 +255,13 @@
     X(certs, PATH, NULL, .own = "certs", .word = "DIR", .group = GROUP_DAILY, \
       .help = "This member's folder from `decree cert member`. Clients and members then need TLS and a certificate. Single " \
               "flags override its files; --client-cert-auth=false admits clients without a certificate") \
-    X(clients_allow_plain, SWITCH, false, .own = "client-allow-plaintext", .group = GROUP_SECURITY, \
-      .help = "Also admit clients without TLS, while a running cluster changes to TLS") \
-    X(peers_allow_plain, SWITCH, false, .own = "peer-allow-plaintext", .group = GROUP_SECURITY, \
-      .help = "Also work with members without TLS, while a running cluster changes to TLS") \
+    X(clients_allow_plain, SWITCH, false, .own = "client-allow-plaintext", .variable = "DECREE_CLIENT_ALLOW_PLAINTEXT", \
+      .group = GROUP_SECURITY, \
+      .help = "Admit clients without TLS although this member has certificates, as while a cluster changes to TLS") \
+    X(peers_allow_plain, SWITCH, false, .own = "peer-allow-plaintext", .variable = "DECREE_PEER_ALLOW_PLAINTEXT", \
+      .group = GROUP_SECURITY, \
+      .help = "Admit members without TLS or a certificate although this member has certificates, as while a cluster changes " \
+              "to TLS") \
     X(cert_file, TEXT, NULL, .etcd = "cert-file", .client_key = "cert-file", .word = "FILE", SETTING_GUARDS, \
       .help = "Certificate that this member shows to clients") \
     X(key_file, TEXT, NULL, .etcd = "key-file", .client_key = "key-file", .word = "FILE", SETTING_GUARDS, \
@@ -306,7 +309,7 @@
     \
     /* ---- browsers ---- */ \
     X(cors, TEXT, NULL, .etcd = "cors", .word = "ORIGIN,...", .sharing = SHARED_AS_GIVEN, \
-      .help = "Web origins whose pages may use the JSON API (default *: all)") \
+      .help = "Further origins whose web pages may use the JSON API, beside localhost and the members' own; * is all") \
     X(host_whitelist, TEXT, NULL, .etcd = "host-whitelist", .word = "HOST,...", .sharing = SHARED_AS_GIVEN, \
       .help = "Names for this host that clients of the JSON API may use (default *: all)") \
     X(console, SWITCH, true, .etcd = "console", .wins_over_file = true, .group = GROUP_MEMBER, .sharing = SHARED_AS_USED, \

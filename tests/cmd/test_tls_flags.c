@@ -67,6 +67,9 @@ static void no_rule_is_dropped_in_silence(void **)
         {"--listen-metrics-urls=https://a:1", "--listen-metrics-urls needs a certificate"},
         {PAIR "--listen-peer-urls=https://a:1", "--listen-peer-urls needs a certificate"},
         {"--initial-cluster=a=https://a:1", "--initial-cluster needs a certificate"},
+        {PAIR "--listen=a:1,http://a:2", "client port on a would admit anybody"},
+        {PEER_PAIR "--listen-peer-urls=http://a:1", "peer port on a would admit anybody"},
+        {PEER_PAIR "--listen-peer-urls=https://a:1", "would demand no certificate"},
         {"--tls-min-version=TLS1.1", "must be TLS1.2 or TLS1.3"},
         {"--tls-min-version=TLS1.3 --tls-max-version=TLS1.2", "is above"},
         {"--tls-min-version=TLS1.3 --cipher-suites=A", "only to TLS 1.2"},
@@ -90,11 +93,12 @@ static void assert_client_urls(const char *line, const char *expected)
 static void a_certificate_gives_tls_to_addresses_without_a_scheme(void **)
 {
     assert_client_urls("--listen=a:1", "http://a:1");
-    assert_client_urls(PAIR "--listen=a:1,http://a:2", "https://a:1,http://a:2");
+    assert_client_urls(PAIR "--listen=a:1,http://localhost:2", "https://a:1,http://localhost:2");
     assert_client_urls(PAIR "--listen=a:1 --client-allow-plaintext", "https://a:1,http://a:1");
-    assert_client_urls(PAIR "--listen=a:1,http://a:1", "https://a:1,http://a:1");
-    assert_client_urls(PAIR "--listen-client-urls=http://a:1,https://a:1",
-                       "https://a:1,http://a:1");
+    assert_client_urls(PAIR "--listen=localhost:1,http://localhost:1",
+                       "https://localhost:1,http://localhost:1");
+    assert_client_urls(PAIR "--listen-client-urls=http://localhost:1,https://localhost:1",
+                       "https://localhost:1,http://localhost:1");
     assert_int_equal(settings.options.clients.count, 1);
 }
 
@@ -117,11 +121,14 @@ static void defaults_of_etcd_do_not_weaken_certs(void **)
 static void members_allow_plaintext_only_on_request(void **)
 {
     assert_false(options_of(PEER_PAIR)->tls.peers_allow_plain);
-    assert_false(options_of(PEER_PAIR "--listen-peer-urls=https://a:1")->tls.peers_allow_plain);
-    assert_true(options_of(PEER_PAIR "--listen-peer-urls=http://a:1")->tls.peers_allow_plain);
-    assert_true(options_of(PEER_PAIR "--peer-allow-plaintext")->tls.peers_allow_plain);
+    assert_false(
+        options_of(PEER_PAIR "--listen-peer-urls=https://localhost:1")->tls.peers_allow_plain);
     assert_true(
-        options_of(PEER_PAIR "--initial-cluster=a=https://a:1")->cluster.members[0].is_https);
+        options_of(PEER_PAIR "--listen-peer-urls=http://localhost:1")->tls.peers_allow_plain);
+    assert_true(options_of(PEER_PAIR "--peer-allow-plaintext")->tls.peers_allow_plain);
+    assert_true(options_of(PEER_PAIR "--initial-cluster=a=https://localhost:1")
+                    ->cluster.members[0]
+                    .is_https);
     assert_false(options_of(PEER_PAIR "--peer-auto-tls")->tls.peers.skip_verify);
     options_of(PEER_PAIR "--listen-peer-urls=http://127.0.0.1:1,https://127.0.0.1:2380");
     assert_int_equal(settings.options.peers.list[0].port, 2380);

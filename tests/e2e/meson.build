@@ -44,6 +44,8 @@ e2e_thorough += ['reloads']
 e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders', 'full_disk', 'machines', 'partition', 'readme',
   'small_disks', 'start_scripts', 'synod_partition', 'users_certificates']
 e2e_sandboxed += ['freeing_room']
+e2e_usual += ['etcd_unit', 'open_ports']
+e2e_sandboxed += ['etcd_unit', 'open_ports']
 e2e_sandboxed += ['changing_limit', 'surroundings']
 e2e_thorough += ['handled_files', 'lost_files']
 e2e_sandboxed += ['handled_files', 'lost_files']

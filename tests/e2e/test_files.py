@@ -192,6 +192,7 @@ def test_mistakes_name_their_cause():
 
 
 def test_doubtful_settings_cause_warnings(servers):
+    Path("${DATA}").mkdir()
     Path("c").write_text("name: a\nname: b\ndata-dir: ${DATA}\nmax-txn-ops: 1e5\n"
                          "initial-advertise-peer-urls: http://192.0.2.1:2380\n")
     log = servers.start("./etcd", "--config-file", "c")

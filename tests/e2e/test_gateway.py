@@ -122,6 +122,6 @@ def test_pages_and_names_of_hosts(make_cluster):
     ask = lambda *headers: subprocess.run(["curl", "-s", "-i", "-m", "20", "--noproxy", "*", *headers, address], check=True,
                                           capture_output=True, text=True, timeout=30).stdout
     assert "Access-Control-Allow-Origin: http://page.example\n" in ask("-H", "Origin: http://page.example")
-    assert "Access-Control" not in ask("-H", "Origin: http://other.example")
+    assert ask("-H", "Origin: http://other.example").startswith("HTTP/1.1 403 ")
     assert ask("-H", "Host: known.example:1234").startswith("HTTP/1.1 200 ")
     assert ask("-H", "Host: evil.example").startswith("HTTP/1.1 421 ")

@@ -135,5 +135,5 @@ def test_the_gateway_takes_no_common_name(make_cluster, tmp_path):
             400, b"CommonName of client sending a request against gateway will be ignored and not used as expected\n")
     assert [ask(named, path).status for path in ("/health", "/metrics", "/version")] == [200] * 3
     assert json.load(ask(nameless, "/v3/kv/put"))["message"] == NO_USER[1]
-    response = ask(nameless, "/v3/kv/put", Authorization=root.token)
+    response = ask(nameless, "/v3/kv/put", Authorization=root.token, Origin="http://localhost")
     assert response.status == 200 and "authorization" in response.headers["Access-Control-Allow-Headers"]

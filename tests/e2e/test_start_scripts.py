@@ -178,5 +178,6 @@ def test_without_a_ca_file_discovered_peers_need_a_certificate_for_the_domain(et
     records["_etcd-server-ssl._tcp.db.test"] = [srv(0, 7000 + i, "peer.db.test") for i in (1, 2)]
     members = [etcd(i, "--discovery-srv=db.test", f"--initial-advertise-peer-urls=https://peer.db.test:700{i}",
                     "--peer-cert-file", pair.cert, "--peer-key-file", pair.key,
-                    *(["--peer-trusted-ca-file", ca.cert] if has_ca_file else []), SSL_CERT_FILE=ca.cert) for i in (1, 2)]
+                    *(["--peer-trusted-ca-file", ca.cert] if has_ca_file else ["--peer-allow-plaintext"]),
+                    SSL_CERT_FILE=ca.cert) for i in (1, 2)]
     members[0].says("ready to serve" if works else "is for peer.db.test, not for db.test")

@@ -169,7 +169,7 @@ def test_the_address_in_the_folder_counts_for_missing_certificates(etcd, tmp_pat
     assert any("ready to serve client requests" in line for line in first.stderr)
     first.terminate()
     first.communicate()
-    missing = ["--peer-cert-file=none", "--peer-key-file=none"]
+    missing = ["--peer-cert-file=none", "--peer-key-file=none", "--peer-trusted-ca-file=none"]
     assert "No such file" in etcd(1, *missing).refusal()
     assert not (tmp_path / "m1.etcd/member/decree/base.snapshot").exists()
     etcd(1, "--initial-advertise-peer-urls=http://0.0.0.0:7001").serves().stop()

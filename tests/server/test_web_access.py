@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_web_access.py -- what browsers are told: which pages may read, by which names we are known, and that no WebSocket is spoken."""
 import json
+import socket
 
 import pytest
 
@@ -15,23 +16,77 @@ def ask(server, method="GET", path="/version", body=None, **headers):
     return status, answer, web.headers
 
 
-def test_all_origins_by_default(server):
+PUT = "/v3/kv/put", json.dumps({"key": "YQ=="})
+BROWSER = {"Accept-Language": "en"}
+
+
+def has_key(server):
+    return "kvs" in json.loads(ask(server, "POST", "/v3/kv/range", PUT[1])[1])
+
+
+def test_an_asterisk_allows_all_origins(start):
+    server = start("cors=a,*")
     for path in ("/version", "/health", "/metrics", "/nothing"):
-        _, _, headers = ask(server, path=path)
+        _, _, headers = ask(server, path=path, Host="any.example", **BROWSER)
         assert headers[ALLOW] == "*", path
         assert headers["Access-Control-Allow-Methods"] == "POST, GET, OPTIONS, PUT, DELETE"
         assert headers["Access-Control-Allow-Headers"] == "accept, content-type, authorization"
-    status, answer, headers = ask(server, "POST", "/v3/kv/put", json.dumps({"key": "YQ=="}), Origin="http://x")
+    status, answer, headers = ask(server, "POST", *PUT, Origin="http://x")
     assert (status, headers[ALLOW]) == (200, "*")
     assert headers["Grpc-Metadata-Content-Type"] == "application/grpc"
     status, _, headers = ask(server, "POST", "/v3/kv/put", "{}")
     assert (status, headers[ALLOW]) == (400, "*")
 
 
+@pytest.mark.parametrize("flags", [[], ["cors="], ["cors=http://mine.example"], ["hosts=*"]])
+def test_foreign_pages_are_refused(start, flags):
+    server = start(*flags)
+    foreign = [{"Origin": origin} for origin in (
+        "https://page.example", "null", "", "*", "http://localhost.example", "http://127.0.0.1.example", "http://192.0.2.1",
+        "http://localhost:1@page.example", "ftp://localhost", "http://[::1", "http://" + "a" * 300)]
+    foreign += [{"Origin": f"{scheme}://{host}", "Host": host} for scheme in ("http", "https")
+                for host in ("page.example:2379", "page.example")]
+    foreign += [{"Origin": "http://192.0.2.1:81", "Host": "192.0.2.1:2379"},
+                {"Origin": "https://page.example", "Sec-Fetch-Site": "cross-site"},
+                {"Origin": "https://page.example", "Sec-Fetch-Site": "same-site"},
+                {"Origin": "http://page.example", "Host": "page.example", "Sec-Fetch-Site": "same-origin"}]
+    for sent in foreign:
+        for method in ("POST", "OPTIONS", "GET"):
+            status, answer, headers = ask(server, method, *PUT, **sent)
+            assert (status, headers[ALLOW]) == (403, None) and b"--cors" in answer, (method, sent)
+    assert not has_key(server)
+    for method in ("GET", "HEAD"):
+        assert ask(server, method, "/metrics", Host="page.example:2379", **BROWSER)[0] == 403
+
+
+def test_own_pages_and_other_programs_are_served(server):
+    hosts = ["localhost:2379", "127.0.0.1:1", "192.0.2.1:2379", "192.0.2.1", "[2001:db8::1]:2379", f"{socket.gethostname()}:2379"]
+    own = [{"Origin": f"http://{host}", "Host": host} for host in hosts]
+    own += [{"Origin": origin} for origin in ("http://localhost:5173", "https://localhost", "http://[::1]:1", "http://127.0.0.2")]
+    own += [{"Origin": "https://proxy.example", "Sec-Fetch-Site": "same-origin"}]
+    for sent in own:
+        for method in ("POST", "OPTIONS"):
+            status, _, headers = ask(server, method, *PUT, **sent)
+            assert (status, headers[ALLOW]) == (200, sent["Origin"]), (method, sent)
+    for host in hosts:
+        assert ask(server, Host=host, **BROWSER)[0] == 200, host
+    assert ask(server, Host="proxy.example", **{"Sec-Fetch-Mode": "cors"}, **BROWSER)[0] == 200
+    status, _, headers = ask(server, "POST", *PUT, Host="any.example", **BROWSER)
+    assert (status, headers[ALLOW]) == (200, None)
+
+
+@pytest.mark.parametrize("flag", ["cors=http://db.example:2379", "hosts=db.example"])
+def test_the_console_under_a_name_that_is_given(start, flag):
+    server = start(flag)
+    assert ask(server, Host="db.example:2379", **BROWSER)[0] == 200
+    assert ask(server, "POST", *PUT, Host="db.example:2379", Origin="http://db.example:2379")[0] == 200
+    assert ask(server, "POST", *PUT, Host="db.example:2379", Origin="http://db.example:81")[0] == 403
+
+
 @pytest.mark.parametrize("path", ["/v3/kv/range", "/v3beta/kv/put", "/health", "/nothing", "*"])
 def test_options(server, path):
-    status, answer, headers = ask(server, "OPTIONS", path, Origin="http://page")
-    assert (status, answer, headers[ALLOW]) == (200, b"", "*")
+    status, answer, headers = ask(server, "OPTIONS", path, Origin="http://localhost")
+    assert (status, answer, headers[ALLOW]) == (200, b"", "http://localhost")
 
 
 def test_listed_origins(start):
@@ -41,9 +96,7 @@ def test_listed_origins(start):
         assert (status, headers[ALLOW]) == (200, origin)
     for origin in ("http://a.example.evil", "https://b.example", "null", "*", "http://A.example", ""):
         status, _, headers = ask(server, Origin=origin)
-        assert (status, headers[ALLOW]) == (200, None), origin
-        status, _, headers = ask(server, "OPTIONS", "/v3/kv/put", Origin=origin)
-        assert (status, headers[ALLOW]) == (200, None), origin
+        assert (status, headers[ALLOW]) == (403, None), origin
     assert ask(server)[2][ALLOW] is None
 
 
@@ -66,9 +119,9 @@ def test_all_hosts(start, hosts):
 
 def test_listed_hosts(start):
     server = start("hosts=node.example,127.0.0.1,::1,[::2]")
-    for host in ("node.example", "node.example:2379", "127.0.0.1:1", "[::1]:2379", "[::2]"):
+    for host in ("node.example", "node.example:2379", "127.0.0.1:1", "[::1]:2379", "[::1]", "[::2]", "[::2]:1", "Node.example"):
         assert ask(server, Host=host)[0] == 200, host
-    for host in ("evil.example", "node.example.evil:2379", "", ":2379", "node.example:1:2", "[::1]", "[::1", "]", "::3", "*"):
+    for host in ("evil.example", "node.example.evil:2379", "", ":2379", "node.example:1:2", "[::3]", "[::1", "]", "::3", "*"):
         for method, path in (("GET", "/version"), ("OPTIONS", "/v3/kv/put"), ("GET", "/nothing")):
             status, answer, headers = ask(server, method, path, Host=host)
             assert status == 421, (host, method)

@@ -50,7 +50,7 @@ export default defineConfig({
         "--enable-features=NetworkServiceInProcess2",
         "--js-flags=--no-opt",
         "--no-proxy-server",
-        "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost",
+        "--host-resolver-rules=MAP *.example 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost",
         // Chromium treats a page that the tests serve by interception as public, and would block its calls to loopback.
         // So this declares the members' addresses public too.
         ...(arePagesEmbedded ? [] : ["--ip-address-space-overrides=127.0.0.0/8=public"]),

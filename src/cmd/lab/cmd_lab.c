@@ -305,6 +305,12 @@ static void lab_answer_request(struct http_call *call)
     page_answer(&embedded_lab, call, http_call_request(call)->path + 1, LAB_POLICY);
 }
 
+/* The lab has only public files, so any browser may ask. */
+static unsigned lab_admit(struct http_call *, const char **)
+{
+    return 0;
+}
+
 static void lab_server_set_url(struct lab_server *server, const char *host, uint16_t port,
                                const char *fragment)
 {
@@ -365,7 +371,7 @@ static int lab_serve(const struct lab_arguments *arguments)
                                                {NULL, NULL, NULL}};
     static struct lab_server server; /* lives as long as the process */
     struct http1_limits limits = {.connections_max = 900, .body_bytes_max = 1024};
-    struct http1_options options = {.routes = routes, .limits = &limits};
+    struct http1_options options = {.routes = routes, .limits = &limits, .admit = lab_admit};
     int error = uv_loop_init(&server.loop);
 
     if (error == 0 && http1_open(&server.http, &server.loop, &options) != 0)

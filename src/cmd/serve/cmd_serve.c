@@ -24,6 +24,7 @@
 #include "replica_start.h"
 #include "serve_arguments.h"
 #include "serve_settings.h"
+#include "serve_slips.h"
 #include "shared_flags.h"
 #include "snapshot_file.h"
 #include "sudden_end.h"
@@ -383,7 +384,9 @@ static int serve_with(const struct serve_flags *flags, const char *command)
         print_end(settings.format, command, sentence);
         return exit_status(error);
     }
-    error = serve_check(&settings, sentence);
+    error = serve_slips_check(flags, sentence);
+    if (error == 0)
+        error = serve_check(&settings, sentence);
     if (error == 0) {
         member_memory_prepare_process(&settings.options.memory_limit);
         error = serve_logged(&settings, flags, sentence);

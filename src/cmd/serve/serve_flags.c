@@ -348,7 +348,7 @@ int serve_flags_read(const struct serve_flags *flags, struct settings *settings,
 
 /* ---- log lines about flags and variables ---- */
 
-static unsigned find_variable(const char *variable, size_t size)
+unsigned serve_flags_find_variable(const char *variable, size_t size)
 {
     for (unsigned flag = 0; flag < FLAG_COUNT; flag++) {
         struct flag_label name = flag_variable(flag);
@@ -377,7 +377,7 @@ static void tell_variable(const struct serve_flags *flags, const char *entry,
                           const struct logger *logger)
 {
     size_t size = strcspn(entry, "=");
-    unsigned flag = find_variable(entry, size);
+    unsigned flag = serve_flags_find_variable(entry, size);
     struct flag_label label;
     const char *variable, *value;
 
@@ -402,7 +402,7 @@ static void tell_variable(const struct serve_flags *flags, const char *entry,
             variable);
 }
 
-static bool value_has_placeholder(const char *value)
+bool serve_flags_has_placeholder(const char *value)
 {
     static const char *const marks[] = {"${", "$(", "{{", "<no value>", "<nil>"};
 
@@ -425,7 +425,7 @@ static void warn_of_value(const struct serve_flags *flags, unsigned flag,
     if (flags->repeated_lines[flag] != 0)
         log_warn(logger, "config_key_repeated", "key=%s line=%zu reason=\"the last value counts\"",
                  flag_name(flag), flags->repeated_lines[flag]);
-    if (flags->values[flag] != NULL && value_has_placeholder(flags->values[flag]))
+    if (flags->values[flag] != NULL && serve_flags_has_placeholder(flags->values[flag]))
         log_warn(
             logger, "value_not_expanded",
             "flag=%s reason=\"the value has a placeholder of a shell or template, and is used literally\"",

@@ -69,6 +69,12 @@ void serve_flags_release(struct serve_flags *flags);
 
 /* ---- one flag ---- */
 
+/* Returns the flag of a variable such as ETCD_DATA_DIR, or FLAG_COUNT. */
+unsigned serve_flags_find_variable(const char *variable, size_t size);
+
+/* Returns true if a shell or a template should have replaced a part of this value. */
+bool serve_flags_has_placeholder(const char *value);
+
 bool flag_is_given(const struct serve_flags *flags, unsigned flag);
 struct flag_label flag_label(const struct serve_flags *flags, unsigned flag);
 

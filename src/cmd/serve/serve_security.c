@@ -8,6 +8,7 @@
 
 #include "data_folder.h"
 #include "listen_address.h"
+#include "open_ports.h"
 
 /* ---- addresses ---- */
 
@@ -126,6 +127,36 @@ static void find_spare_sides(struct serve_options *options, const struct serve_f
                                      (flags->as_etcd || given->advertise_peer_urls != NULL)));
 }
 
+/* Without --listen-peer-urls, the member listens on its address in the list of members, which the
+ * data folder may record differently from the flags. */
+static int check_open_ports(const struct serve_options *options, char *error_text)
+{
+    const struct serve_tls_options *tls = &options->tls;
+    struct open_side clients = {.is_allowed = options->settings.clients_allow_plain};
+    struct open_side peers = {.is_allowed = options->settings.peers_allow_plain};
+    bool peers_take_plain = !serve_tls_is_on(&tls->peers) || tls->peers_allow_plain;
+    struct folder_members known;
+
+    for (size_t i = 0; i < options->clients.count; i++)
+        if (!options->clients.list[i].is_unix)
+            open_side_add(&clients, options->clients.list[i].host,
+                          options->clients.list[i].has_plain);
+    if (options->log_host != NULL)
+        open_side_add(&clients, options->log_host, !serve_tls_is_on(&tls->clients));
+    for (size_t i = 0; i < options->more_peers.count; i++)
+        open_side_add(&peers, options->more_peers.list[i].host,
+                      peers_take_plain && options->more_peers.list[i].has_plain);
+    if (options->peers.count > 0) {
+        open_side_add(&peers, options->peers.list[0].host, peers_take_plain);
+    } else {
+        open_side_add(&peers, options->cluster.members[options->self - 1].host, peers_take_plain);
+        if (data_folder_read_members(options->data_dir, &known) && known.self != 0 &&
+            known.cluster.members[known.self - 1].port != 0)
+            open_side_add(&peers, known.cluster.members[known.self - 1].host, peers_take_plain);
+    }
+    return open_ports_check(tls, &clients, &peers, error_text);
+}
+
 /* Appends a host, unless it is a wildcard or listed already. `hosts` has a comma before and after
  * each entry. */
 static void add_auto_host(char *hosts, const char *host)
@@ -171,6 +202,8 @@ int serve_security_read(struct serve_security *security, struct serve_options *o
         error = secure_clients(options, error_text);
     if (error == 0)
         error = secure_peers(options, flags, error_text);
+    if (error == 0)
+        error = check_open_ports(options, error_text);
     if (error != 0)
         return error;
     find_spare_sides(options, flags);

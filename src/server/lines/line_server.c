@@ -10,6 +10,8 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
+#include <strings.h>
 #include <sys/resource.h>
 
 #include "address_list.h"
@@ -205,6 +207,12 @@ void line_finish(struct line_connection *connection)
 }
 
 /* ---- lines ---- */
+
+bool line_is_http(const uint8_t *bytes, size_t size)
+{
+    return size >= strlen("Host:") &&
+           strncasecmp((const char *)bytes, "Host:", strlen("Host:")) == 0;
+}
 
 static bool may_hand_over(const struct line_connection *connection)
 {

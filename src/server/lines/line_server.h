@@ -64,6 +64,11 @@ struct line_limits { /* 0 takes the default */
 
 uint32_t line_server_connections_default(void);
 
+/* Returns true if the line is HTTP's Host header; a handler then ends the connection. A web page can
+ * make a browser send commands in the body of a POST, with the browser's certificate. This header
+ * precedes the body, whereas the first line may be skipped as too long. */
+bool line_is_http(const uint8_t *bytes, size_t size);
+
 /* Makes a server. `handler` and `limits` are copied, and `logger` is borrowed. The last two may be
  * NULL. Errors: NOMEM. */
 int line_server_open(struct line_server **ret_server, uv_loop_t *loop,

@@ -11,7 +11,6 @@
  */
 #include <assert.h>
 #include <inttypes.h>
-#include <strings.h>
 
 #include "log_service_inside.h"
 #include "member_memory.h"
@@ -183,15 +182,6 @@ static void begin_gathering(struct log_session *session, const struct log_line *
     gather->state = GATHER_VALUE;
 }
 
-/* Returns true if the line is HTTP's Host header. A web page can make a browser send requests in
- * the body of a POST, with the browser's certificate. This header precedes the body, whereas the
- * first line may be skipped as too long. */
-static bool gather_is_http(const uint8_t *bytes, size_t size)
-{
-    return size >= strlen("Host:") &&
-           strncasecmp((const char *)bytes, "Host:", strlen("Host:")) == 0;
-}
-
 static void take_request(struct log_session *session, const uint8_t *bytes, size_t size)
 {
     struct log_gather *gather = &session->gather;
@@ -199,7 +189,7 @@ static void take_request(struct log_session *session, const uint8_t *bytes, size
 
     if (size == 0)
         return; /* an empty line is ignored */
-    if (gather_is_http(bytes, size)) {
+    if (line_is_http(bytes, size)) {
         log_complain(&gather->complaint, LOG_ERROR_UNKNOWN,
                      "this port speaks the log's line protocol, not HTTP");
         log_session_give_up(session, &gather->complaint);

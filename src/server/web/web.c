@@ -107,6 +107,13 @@ static unsigned web_admit(struct http_call *call, const char **ret_text)
     return web_access_admit(&web->access, call, ret_text);
 }
 
+static unsigned web_admit_to_metrics(struct http_call *call, const char **ret_text)
+{
+    const struct web *web = http_call_context(call);
+
+    return web_access_admit_page(&web->access, call, ret_text);
+}
+
 /* Returns the limit for an HTTP body. A request in JSON is a third larger than in Protocol Buffers,
  * plus the names of its fields. */
 static uint32_t body_bytes_max(size_t request_bytes_max)
@@ -141,7 +148,7 @@ int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *
                                   .limits = &limits,
                                   .logger = options->etcd.logger,
                                   .admit = web_admit};
-    int error = web_access_open(&web->access, options->etcd.settings.cors,
+    int error = web_access_open(&web->access, options->etcd.backend, options->etcd.settings.cors,
                                 options->etcd.settings.host_whitelist);
 
     web->backend = options->etcd.backend;
@@ -164,8 +171,11 @@ int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *
 int web_listen_metrics(struct web *web, const char *host, uint16_t port,
                        const struct tls_policy *tls, uint16_t *ret_port)
 {
-    struct http1_options http1 = {
-        .context = web, .routes = METRICS_ROUTES, .limits = &web->limits, .logger = web->logger};
+    struct http1_options http1 = {.context = web,
+                                  .routes = METRICS_ROUTES,
+                                  .limits = &web->limits,
+                                  .logger = web->logger,
+                                  .admit = web_admit_to_metrics};
 
     if (web->metrics == NULL && http1_open(&web->metrics, web->loop, &http1) != 0)
         return UV_ENOMEM;

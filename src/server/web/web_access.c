@@ -2,14 +2,81 @@
 /* web_access.c -- decides which web pages may use the HTTP routes; see web_access.h. */
 #include "web_access.h"
 
-#include <assert.h>
+#include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include <decree/error.h>
 
+#include "backend.h"
+#include "listen_address.h"
+
 #define ORIGIN_BYTES_MAX 200u
+
+/* ---- sites ---- */
+
+/* The parts of an origin, a client URL or a Host header. */
+struct web_site {
+    bool is_https;
+    char host[WEB_HOST_BYTES]; /* IPv6 without brackets */
+    const char *port;          /* points into the parsed text, or to the scheme's default */
+};
+
+/* Parses "name" or "[address]", perhaps with ":port". The site's scheme must be set. */
+static bool site_parse_host(struct web_site *site, const char *text)
+{
+    bool has_brackets = text[0] == '[';
+    size_t size = strcspn(text + has_brackets, has_brackets ? "]" : ":");
+    const char *rest = text + has_brackets + size;
+
+    if (size == 0 || size >= sizeof(site->host) || (has_brackets && *rest++ != ']'))
+        return false;
+    memcpy(site->host, text + has_brackets, size);
+    site->host[size] = '\0';
+    if (rest[0] == '\0')
+        rest = site->is_https ? ":443" : ":80";
+    site->port = rest + 1;
+    return rest[0] == ':' && site->port[strspn(site->port, "0123456789")] == '\0';
+}
+
+static bool site_parse_url(struct web_site *site, const char *url)
+{
+    const char *scheme;
+
+    site->is_https = strncmp(url, "https:", strlen("https:")) == 0;
+    scheme = site->is_https ? "https://" : "http://";
+    return strncmp(url, scheme, strlen(scheme)) == 0 && site_parse_host(site, url + strlen(scheme));
+}
+
+static bool site_equals(const struct web_site *a, const struct web_site *b)
+{
+    return a->is_https == b->is_https && strcasecmp(a->host, b->host) == 0 &&
+           strcmp(a->port, b->port) == 0;
+}
+
+/* Returns true if the URL is that of the site. With `any_port`, only their hosts count. */
+static bool site_has_url(const struct web_site *site, const char *url, bool any_port)
+{
+    struct web_site other;
+
+    return url != NULL && site_parse_url(&other, url) &&
+           (any_port ? strcasecmp(site->host, other.host) == 0 : site_equals(site, &other));
+}
+
+/* Returns true if a member of the cluster serves clients at this site. */
+static bool site_is_member(const struct web_site *site, struct backend *backend, bool any_port)
+{
+    size_t count;
+    const struct kv_member *members = kv_members(backend->ops->kv(backend), &count);
+
+    for (size_t i = 0; i < count; i++)
+        for (size_t url = 0; url < members[i].url_count; url++)
+            if (site_has_url(site, (const char *)members[i].urls[url].data, any_port))
+                return true;
+    return site_has_url(site, backend->client_url, any_port);
+}
 
 /* ---- lists ---- */
 
@@ -29,15 +96,15 @@ static size_t count_items(const char *text)
     return count;
 }
 
-static bool has_item(char **list, const char *item, size_t size)
+static bool has_item(char **list, const char *item)
 {
-    for (; *list != NULL; list++)
-        if (strlen(*list) == size && strncmp(*list, item, size) == 0)
+    for (; list != NULL && *list != NULL; list++)
+        if (strcmp(*list, item) == 0)
             return true;
     return false;
 }
 
-/* Splits a comma-separated list. *ret_list is NULL if all are allowed. Errors: NOMEM. */
+/* Splits a comma-separated list. *ret_list is NULL if it is empty. Errors: NOMEM. */
 static int read_list(const char *text, char ***ret_list)
 {
     size_t count = 0;
@@ -61,10 +128,6 @@ static int read_list(const char *text, char ***ret_list)
             break;
         text += size + 1;
     }
-    if (has_item(list, "*", 1)) {
-        free_list(list);
-        list = NULL;
-    }
     *ret_list = list;
     return 0;
 }
@@ -83,11 +146,13 @@ static int check_origins(char **origins)
     return 0;
 }
 
-int web_access_open(struct web_access *access, const char *origins, const char *hosts)
+int web_access_open(struct web_access *access, struct backend *backend, const char *origins,
+                    const char *hosts)
 {
     int error;
 
-    *access = (struct web_access){0};
+    *access = (struct web_access){.backend = backend};
+    (void)gethostname(access->machine, sizeof(access->machine) - 1);
     error = read_list(origins, &access->origins);
     if (error == 0)
         error = read_list(hosts, &access->hosts);
@@ -105,18 +170,6 @@ void web_access_release(struct web_access *access)
     *access = (struct web_access){0};
 }
 
-/* Returns the value for the header Access-Control-Allow-Origin, or NULL if the page may not read
- * the answers. */
-static const char *allowed_origin(const struct web_access *access, const char *origin)
-{
-    if (access->origins == NULL)
-        return "*";
-    for (size_t i = 0; origin != NULL && access->origins[i] != NULL; i++)
-        if (strcmp(access->origins[i], origin) == 0)
-            return access->origins[i];
-    return NULL;
-}
-
 static void add_cors_headers(struct http_call *call, const char *origin)
 {
     http_call_add_header(call, (struct http_field){"Access-Control-Allow-Methods",
@@ -128,23 +181,93 @@ static void add_cors_headers(struct http_call *call, const char *origin)
 
 /* ---- requests ---- */
 
-/* Returns true if the list has the name in a Host header, which is "name", "name:port" or
- * "[address]:port". Any other form is compared as a whole. */
-static bool host_allowed(const struct web_access *access, const char *host)
+static bool host_is_listed(const struct web_access *access, const char *host)
 {
-    const char *colon, *bracket;
+    for (char **item = access->hosts; item != NULL && *item != NULL; item++) {
+        struct web_site listed = {0};
 
-    if (access->hosts == NULL)
+        if (strcasecmp(*item, host) == 0 || (**item == '[' && site_parse_host(&listed, *item) &&
+                                             strcasecmp(listed.host, host) == 0))
+            return true;
+    }
+    return false;
+}
+
+/* Finds the site that the client has called. */
+static bool site_of_call(const struct http_call *call, struct web_site *ret_site)
+{
+    const char *host = http_call_header(call, "host");
+
+    ret_site->is_https = http_call_peer(call)->has_tls;
+    return host != NULL && site_parse_host(ret_site, host);
+}
+
+static bool passes_whitelist(const struct web_access *access, const struct http_call *call)
+{
+    struct web_site called;
+
+    return access->hosts == NULL || has_item(access->hosts, "*") || http_call_peer(call)->has_tls ||
+           (site_of_call(call, &called) && host_is_listed(access, called.host));
+}
+
+/* Returns true if no stranger can have served a page under this site's name. */
+static bool site_is_own(const struct web_access *access, const struct web_site *site)
+{
+    struct in6_addr numeric;
+
+    for (char **origin = access->origins; origin != NULL && *origin != NULL; origin++)
+        if (site_has_url(site, *origin, true))
+            return true;
+    return site->is_https || inet_pton(AF_INET, site->host, &numeric) == 1 ||
+           inet_pton(AF_INET6, site->host, &numeric) == 1 ||
+           listen_address_is_loopback(site->host) || strcasecmp(site->host, access->machine) == 0 ||
+           (strcmp(site->host, "*") != 0 && host_is_listed(access, site->host)) ||
+           site_is_member(site, access->backend, true);
+}
+
+static bool origin_is_allowed(const struct web_access *access, const struct http_call *call,
+                              const char *origin)
+{
+    const char *relation = http_call_header(call, "sec-fetch-site");
+    struct web_site page, called;
+
+    if (has_item(access->origins, origin))
         return true;
-    if (host == NULL)
+    if (!site_parse_url(&page, origin))
         return false;
-    bracket = *host == '[' ? strchr(host, ']') : NULL;
-    if (bracket != NULL && bracket[1] == ':')
-        return has_item(access->hosts, host + 1, (size_t)(bracket - host - 1));
-    colon = strchr(host, ':');
-    if (colon == NULL || strchr(colon + 1, ':') != NULL)
-        colon = host + strlen(host);
-    return has_item(access->hosts, host, (size_t)(colon - host));
+    /* This is the console behind a proxy with TLS: the browser has checked the name, and has
+     * called the page's own server. A page cannot set that header. */
+    if (page.is_https && relation != NULL && strcmp(relation, "same-origin") == 0)
+        return true;
+    return listen_address_is_loopback(page.host) || site_is_member(&page, access->backend, false) ||
+           (site_of_call(call, &called) && site_equals(&page, &called) &&
+            site_is_own(access, &called));
+}
+
+/* A browser names no origin in a GET to the page's own server, so the name in Host is judged. It
+ * sends Sec-Fetch-Mode only if that name is beyond doubt: with TLS, or for localhost. */
+static bool page_is_allowed(const struct web_access *access, const struct http_call *call)
+{
+    const char *origin = http_call_header(call, "origin");
+    struct web_site called;
+
+    if (has_item(access->origins, "*"))
+        return true;
+    if (origin != NULL)
+        return origin_is_allowed(access, call, origin);
+    return !http_call_is_of_browser(call) || http_call_header(call, "sec-fetch-mode") != NULL ||
+           (site_of_call(call, &called) && site_is_own(access, &called));
+}
+
+unsigned web_access_admit_page(const struct web_access *access, const struct http_call *call,
+                               const char **ret_text)
+{
+    if (page_is_allowed(access, call))
+        return 0;
+    *ret_text =
+        "decree: this web page is not known as the cluster's own; if it is yours, add its origin to "
+        "the members' --cors, as in --cors http://name.example:2379";
+    return 403;
 }
 
 static bool wants_websocket(const struct http_call *call)
@@ -157,14 +280,17 @@ static bool wants_websocket(const struct http_call *call)
 unsigned web_access_admit(const struct web_access *access, struct http_call *call,
                           const char **ret_text)
 {
-    const char *origin;
+    const char *origin = has_item(access->origins, "*") ? "*" : http_call_header(call, "origin");
+    unsigned status;
 
-    if (!host_allowed(access, http_call_header(call, "host")) && !http_call_peer(call)->has_tls) {
+    if (!passes_whitelist(access, call)) {
         *ret_text =
             "decree: the name in the Host header is not allowed; add it to the server's --host-whitelist";
         return 421;
     }
-    origin = allowed_origin(access, http_call_header(call, "origin"));
+    status = web_access_admit_page(access, call, ret_text);
+    if (status != 0)
+        return status;
     if (origin != NULL)
         add_cors_headers(call, origin);
     if (strcmp(http_call_request(call)->method, "OPTIONS") == 0) {

@@ -266,7 +266,7 @@ static void process_lines_on_line(void *context, struct line_connection *connect
     char *rest = line;
     bool known = true;
 
-    if (line == NULL || process->host == NULL) {
+    if (line == NULL || process->host == NULL || line_is_http(bytes, size)) {
         free(line);
         line_drop(connection);
         return;

@@ -166,6 +166,9 @@ int cmd_log(int argc, char **argv)
         error = log_config_read(&config, arguments.config, &arguments.tls, sentence);
     if (error == 0)
         error = log_tls_read(&arguments.tls, &member.tls, sentence);
+    if (error == 0)
+        error = log_tls_check_ports(&member.tls, host, config.cluster.members[config.self - 1].host,
+                                    sentence);
     if (error != 0)
         return log_complain(error, sentence);
     logger_stderr_init(&logger, arguments.level, arguments.format);

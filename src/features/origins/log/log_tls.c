@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "open_ports.h"
+
 #define KEY_FIRST 0x200
 #define TEXT(index, name, word, help) [index] = {name, KEY_FIRST + (index), word, 0, help, 0}
 #define SWITCH(index, name, help) \
@@ -108,4 +110,15 @@ int log_tls_read(struct log_tls *tls, struct serve_tls_options *options, char *e
     if (error != 0)
         return error;
     return tls_flags_read(&flags, TLS_SIDE_PEERS, &tls->peer_paths, &options->peers, error_text);
+}
+
+int log_tls_check_ports(const struct serve_tls_options *options, const char *client_host,
+                        const char *peer_host, char *error_text)
+{
+    struct open_side clients = {.is_allowed = options->clients_allow_plain};
+    struct open_side peers = {.is_allowed = options->peers_allow_plain};
+
+    open_side_add(&clients, client_host, !serve_tls_is_on(&options->clients));
+    open_side_add(&peers, peer_host, !serve_tls_is_on(&options->peers));
+    return open_ports_check(options, &clients, &peers, error_text);
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "address_list.h"
 #include "fork_guard.h"
@@ -111,6 +112,18 @@ static bool question_is_complete(const uint8_t *data, size_t size)
     return memmem(data, size, "\r\n\r\n", 4) != NULL || memmem(data, size, "\n\n", 2) != NULL;
 }
 
+/* Returns true if the request has Accept-Language, which a web page cannot remove. A page could
+ * otherwise send queries here, and read the answers after it has pointed its own name at this node. */
+static bool question_is_of_browser(const uint8_t *data, size_t size)
+{
+    static const char header[] = "\naccept-language:";
+
+    for (size_t at = 0; at + strlen(header) <= size; at++)
+        if (strncasecmp((const char *)data + at, header, strlen(header)) == 0)
+            return true;
+    return false;
+}
+
 static bool question_is(const char *asked, const uint8_t *data, size_t size)
 {
     size_t length = strlen(asked);
@@ -147,7 +160,9 @@ static void question_take(struct inbound *inbound, const uint8_t *data, size_t s
 {
     assert(inbound->peer == 0);
     assert(question_begins(data, size));
-    if (question_is_complete(data, size)) {
+    if (question_is_of_browser(data, size)) {
+        inbound_reject(inbound, "a request of a browser");
+    } else if (question_is_complete(data, size)) {
         question_pass_query(inbound->tcp->links.config.roster, data, size);
         answer_question(
             inbound, question_source(&inbound->tcp->links.config, data, size),

@@ -96,6 +96,8 @@ unsigned http_call_judge(struct http_call *call, uint64_t body_size,
 
     if (status != 0)
         return refusal(ret_text, status, "%s", text);
+    if (site->admit == NULL && http_call_is_of_browser(call))
+        return refusal(ret_text, 403, "this port is not for browsers");
     call->route = site_find_route(site, request->method, request->path, &allowed);
     if (call->route == NULL && allowed != NULL) {
         http_call_add_header(call, (struct http_field){"Allow", allowed});
@@ -166,6 +168,13 @@ const char *http_call_header(const struct http_call *call, const char *name)
         at = value + strlen(value) + 1;
     }
     return NULL;
+}
+
+bool http_call_is_of_browser(const struct http_call *call)
+{
+    return http_call_header(call, "origin") != NULL ||
+           (method_fits("GET", call->request.method) &&
+            http_call_header(call, "accept-language") != NULL);
 }
 
 void http_call_add_header(struct http_call *call, struct http_field field)

@@ -61,6 +61,10 @@ const struct channel_peer *http_call_peer(const struct http_call *call);
  * appears as the header "host". */
 const char *http_call_header(const struct http_call *call, const char *name);
 
+/* Returns true if a web page may have made the request. A browser names the page's Origin, except
+ * in a GET or HEAD. Those have its Accept-Language, which a page cannot remove. */
+bool http_call_is_of_browser(const struct http_call *call);
+
 /* Adds a header to the answer. An answer can get at most HTTP_ADDED_HEADERS_MAX such headers. The
  * field's strings are borrowed until the answer is given. */
 void http_call_add_header(struct http_call *call, struct http_field field);

@@ -57,7 +57,7 @@ struct http1_options { /* `limits` is copied. The other pointers are borrowed un
     const struct logger *logger;
     /* If set, this is called for every request once its headers are complete. It returns 0 to
      * admit the request. Any other result is the HTTP status to answer with, and *ret_text, if
-     * set, is the answer's text. */
+     * set, is the answer's text. Without it, the requests of browsers are refused. */
     unsigned (*admit)(struct http_call *call, const char **ret_text);
 };
 

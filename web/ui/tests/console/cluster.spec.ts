@@ -82,7 +82,7 @@ test("behind a proxy's path, members that CORS hides are healthy, and a hidden t
   expectedErrors,
 }) => {
   expectedErrors.push(/CORS policy|net::ERR_FAILED/);
-  const cluster = await startCluster(3, ["--cors=http://localhost"]);
+  const cluster = await startCluster(3);
   const proxy = await listen((request, response) => {
     if (!request.url?.startsWith("/ops/db/")) return void response.writeHead(404).end();
     const url = cluster.member(1).url + request.url.slice("/ops/db".length);
@@ -96,7 +96,8 @@ test("behind a proxy's path, members that CORS hides are healthy, and a hidden t
       route.fulfill(fileAnswer(builtPage("console"), "/ops/db/console/", route.request().url())),
     );
   await page.clock.install();
-  await page.goto(`${proxy.url}/ops/db/console/`);
+  // The proxy drops Origin, so its member serves the page. The other members see a foreign name.
+  await page.goto(`${proxy.url.replace("127.0.0.1", "proxy.example")}/ops/db/console/`);
   await expectHealth(page, HEALTHY);
   await expect(card(page, "n2")).toContainText("The cluster hears n2, but this browser cannot read its figures");
   await expect(card(page, "n1")).toContainText("free of");

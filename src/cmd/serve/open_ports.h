@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT */
+/* open_ports.h -- refuses a start that would leave a port open beside one that has TLS. Either port
+ * gives all data, so such a member is as open as one without any certificate. Ports on loopback
+ * and unix sockets are exempt. */
+#ifndef DECREE_CMD_OPEN_PORTS_H
+#define DECREE_CMD_OPEN_PORTS_H
+
+#include "serve_tls.h"
+
+/* What other machines can reach of a member's ports for clients, or of those for peers. */
+struct open_side {
+    const char *host;       /* a host that is not loopback, or NULL; borrowed */
+    const char *plain_host; /* such a host that takes connections without TLS, or NULL */
+    bool is_allowed;        /* The side's flag --...-allow-plaintext is given. */
+};
+
+void open_side_add(struct open_side *side, const char *host, bool takes_plain);
+
+/* Errors: INVALID. */
+[[nodiscard]] int open_ports_check(const struct serve_tls_options *tls,
+                                   const struct open_side *clients, const struct open_side *peers,
+                                   char *error_text);
+
+#endif
