@@ -119,8 +119,7 @@ int main(int argc, char **argv)
     struct decree_groups_options process = {.struct_size = sizeof(process),
                                             .name = argc == 3 ? argv[1] : "n1",
                                             .cluster = argc == 3 ? argv[2] : NULL,
-                                            .data_dir = argc == 3 ? argv[1] : "n1",
-                                            .waits_for_founders = true};
+                                            .data_dir = argc == 3 ? argv[1] : "n1"};
     struct decree_groups *groups = NULL;
     char *why = NULL, *line = NULL, name[32];
     size_t room = 0;

@@ -6,7 +6,6 @@
  *         .name = "n1",
  *         .cluster = "n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003",
  *         .data_dir = "./n1",
- *         .waits_for_founders = true,
  *     };
  *     decree_groups_open(&groups, &process, NULL);
  *
@@ -16,6 +15,9 @@
  *
  * A group is a node of node.h, with its own members, leader, log and machine. All functions of node.h
  * work on it, except decree_node_spin(). Each process opens the group under the same name, at any time.
+ *
+ * FOUNDERS. A process takes part in a new group only after it has met each of the group's founders. Any
+ * contact since its data_dir was made counts. So a lost disk never founds a group a second time.
  *
  * THREADS. Where node.h says "the loop thread", a group uses one of the shared threads, and not always the
  * same one. During decree_group_open(), it uses the caller's thread. The callbacks of one group never run at
@@ -72,14 +74,7 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
     /* Receives log lines, on any thread; NULL: standard error. Those of a group have its name. */
     void (*log)(void *context, enum decree_log_level level, const char *line);
     void *log_context;
-    /* By default, a quorum of the founders is enough to create a group. After the loss of a
-     * disk, a quorum may then create the same group a second time, which loses commands.
-     *
-     * If this is set, the process takes part in a new group only after it has met each of the
-     * group's founders. Any contact since its data_dir was made counts. If all processes set
-     * this, one lost disk never loses a command.
-     */
-    bool waits_for_founders;
+    bool waits_for_founders; /* has no effect: a process always waits; see FOUNDERS above */
 };
 
 /* Locks the data directory, listens, and starts the threads. No group runs yet. ret_error_text and the

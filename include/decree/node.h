@@ -15,14 +15,13 @@
  * decree_node_read(). apply and the completions are called on the loop thread and must not block.
  * member.h opens the same node without threads, and groups.h many of them on shared threads.
  *
- * The option cluster names the first members, the founders. decree_node_change() changes the members
- * while the cluster runs; the data directories remember them, so the options of a member stay as they
- * are. A damaged directory is repaired from the other members. A member whose directory is lost must
- * be replaced.
+ * The option cluster names the first members, the founders. A new cluster begins when all of them run.
+ * decree_node_change() changes the members while the cluster runs; the data directories remember them, so
+ * the options of a member stay as they are. A damaged directory is repaired from the other members. A
+ * member whose directory is lost must be replaced.
  *
  * A member without data_dir forgets its votes when it is closed, so it must be replaced too. If it is
- * opened again while its cluster runs, it logs the reason and ends with DECREE_FATE_EMPTIED. Only the
- * members that have met its earlier run are sure to notice this.
+ * opened again while its cluster runs, it logs the reason and ends with DECREE_FATE_EMPTIED.
  *
  * If the disk fails a sync, the node logs the reason and ends with DECREE_FATE_FAILED. It acknowledges
  * nothing more, and the process continues. A full disk only makes the node wait.

@@ -64,6 +64,10 @@ enum engine_event_type {
     ENGINE_EVENT_PEER_OLD_RELEASE, /* peer is ignored until it is upgraded */
     /* A second run of `peer` is ignored; `slot` is its id. This is repeated while it lasts. */
     ENGINE_EVENT_PEER_RUNS_TWICE,
+    /* This founder waits for others; `slot` is the set of their roster_seat_bit(). This is repeated
+     * from time to time, until the next event ends it. */
+    ENGINE_EVENT_FOUNDERS_MISSING,
+    ENGINE_EVENT_FOUNDERS_MET,
     /* A repair waits for `peer`, or for a leader. This is repeated from time to time. */
     ENGINE_EVENT_REPAIR_WAITS,
     /* No member has a copy of `slot`. This is repeated from time to time. */
@@ -183,7 +187,8 @@ struct engine_progress {
     /* This voter's state has differed from this node's, and no majority has settled that; see
      * OBJECTIONS in engine_compare.h. */
     bool differs;
-    bool is_stalled; /* Commands cannot be decided (stall.h). This is set only for this node. */
+    bool is_founding; /* This node itself still waits for other founders. */
+    bool is_stalled;  /* Commands cannot be decided (stall.h). This is set only for this node. */
     /* The member would not take the lead now, because it receives a peer's state, or its disk has no
      * room. This is set only for peers. */
     bool declines_lead;

@@ -52,8 +52,9 @@ struct view {
     /* The following fields are all zero if the members cannot change. */
     bool has_roster;
     bool is_volatile, lacks_base; /* see engine_members.h */
-    bool is_repairing; /* The node has lost records, or is making a new cluster of itself. */
-    bool took_effect;  /* The configuration that was decided last has taken effect. */
+    bool is_repairing;   /* The node has lost records, or is making a new cluster of itself. */
+    bool lacks_founders; /* Not all founders have answered yet; see engine_founders.c. */
+    bool took_effect;    /* The configuration that was decided last has taken effect. */
     enum engine_fate fate;
     uint64_t run, folder;
     uint64_t started_ns, heartbeat_ns, election_ns;

@@ -266,6 +266,10 @@ static void node_explain_leaderless(struct host_store *store, struct backend_sta
     char *reason = store->leaderless_reason;
     size_t used = 0;
 
+    if (host_progress(store->host, host_self(store->host)).is_founding) {
+        status->leaderless_reason = status->trouble; /* It names the missing founders. */
+        return;
+    }
     host_missing_members(store->host, false, absent, sizeof(absent));
     host_missing_members(store->host, true, silent, sizeof(silent));
     status->is_unanswered = silent[0] != '\0';

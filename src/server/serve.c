@@ -268,6 +268,7 @@ static struct host_member_options member_roster_options(struct member *member)
         memcpy(members.public_ids, options->founding->member_ids,
                sizeof(options->founding->member_ids));
         members.public_id = options->founding->cluster_id;
+        members.founds_by_quorum = true; /* These founders have already agreed with each other. */
     }
     return members;
 }

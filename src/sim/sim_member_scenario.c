@@ -301,6 +301,71 @@ void scenario_script_wiped_alone(struct sim_run *run)
     register_clients_start(&run->registers, FIRST_THREE);
 }
 
+/* ---- founders without data ---- */
+
+/* Lets the clients try these nodes for a while. They must get nothing decided, and read nothing. */
+static void script_expect_no_founding(struct sim_run *run, unsigned set)
+{
+    decree_slot decided = run->cluster.agreement.highest;
+
+    workload_start(&run->workload, set);
+    register_clients_start(&run->registers, set);
+    sim_run_for(run, 6 * run->options.election);
+    sim_run_expect(run,
+                   run->cluster.agreement.highest == decided &&
+                       sim_cluster_top_leader(&run->cluster) == 0,
+                   "no leader and no decision without the other founder");
+}
+
+void scenario_prepare_founders_wait(struct sim_options *options)
+{
+    scenario_prepare_roster(options);
+    options->late_founder = 1;
+}
+
+/* Two founders wait for the third. One of them begins again on another folder meanwhile, which its
+ * peer does not hold against it. */
+void scenario_script_founders_wait(struct sim_run *run)
+{
+    struct sim_node *nodes = run->cluster.nodes;
+
+    script_expect_no_founding(run, NODE(1) | NODE(2));
+    sim_member_assign(&nodes[2], 2);
+    sim_node_restart(&nodes[2]);
+    script_expect_no_founding(run, NODE(1) | NODE(2));
+    sim_node_restart(&nodes[3]);
+    script_serve(run, FIRST_THREE);
+}
+
+/* Nodes 2 and 3 start without their folders, while node 1 is down. The power fails as soon as node 1
+ * has voted, so that for some seeds it has no decided roster yet. */
+void scenario_script_founders_wiped(struct sim_run *run)
+{
+    struct sim_node *nodes = run->cluster.nodes;
+    struct disk *kept[] = {nodes[2].copy, nodes[3].copy};
+
+    workload_start(&run->workload, FIRST_THREE);
+    while (!run->world.stopped && sim_node_status(&nodes[1]).accepted <= run->options.seed % 3 * 10)
+        sim_run_for(run, run->options.sync_time);
+    sim_node_crash(&nodes[1], true);
+    for (unsigned id = 2; id <= 3; id++) {
+        sim_node_crash(&nodes[id], true);
+        disk_copy(kept[id - 2], nodes[id].disk);
+        sim_member_wipe(&nodes[id]);
+        sim_node_restart(&nodes[id]);
+    }
+    script_expect_no_founding(run, NODE(2) | NODE(3));
+    sim_node_restart(&nodes[1]);
+    for (unsigned id = 2; id <= 3; id++)
+        script_expect_fate(run, &nodes[id], ENGINE_FATE_EMPTIED);
+    for (unsigned id = 2; id <= 3; id++) { /* The mounts are back. */
+        disk_copy(nodes[id].disk, kept[id - 2]);
+        nodes[id].member.folder = SIM_FOLDER_WHOLE;
+        sim_node_restart(&nodes[id]);
+    }
+    script_serve(run, FIRST_THREE);
+}
+
 /* Replaces the node's data folder with that of the same node in another cluster with the same
  * settings. */
 static void script_take_foreign_folder(const struct sim_run *run, struct sim_node *node)
@@ -504,7 +569,7 @@ void scenario_prepare_cuts(struct sim_options *options)
 void scenario_prepare_late_founder(struct sim_options *options)
 {
     scenario_prepare_cuts(options);
-    options->late_founder = 1;
+    options->late_founder = options->by_quorum = 1;
 }
 
 /* Runs until each node of the set has written a further checkpoint of its own. */

@@ -317,9 +317,9 @@ static void choose_memory(struct sim_options *options, uint64_t seed)
     options->vote_bytes_max = prng_below(&prng, 4) == 0 ? random_magnitude(&prng, 256, 65536) : 0;
 }
 
-/* Draws whether nodes have unequal settings, and whether a founder starts late. No founder
- * starts late in a run that wipes disks, because a wiped member and a founder that has never
- * started could together pass for a new cluster. */
+/* Draws whether nodes have unequal settings, and whether a founder starts late. A quorum founds
+ * the cluster only in runs that wipe no disks, because a wiped member and a founder that has never
+ * started could then pass for a new cluster. */
 static void choose_differences(struct sim_options *options)
 {
     struct prng prng;
@@ -327,7 +327,9 @@ static void choose_differences(struct sim_options *options)
     prng_init(&prng, checksum("differences", 11, options->seed));
     options->unequal = prng_below(&prng, 3) == 0 ? random_between(&prng, 300000, RANDOM_MILLION)
                                                  : 0;
-    options->late_founder = prng_below(&prng, 4) == 0 && options->wipe == 0;
+    options->late_founder = prng_below(&prng, 4) == 0;
+    options->by_quorum = options->late_founder != 0 && options->wipe == 0 &&
+                         prng_below(&prng, 3) != 0;
 }
 
 static void choose_all(struct sim_options *ret_options, uint64_t seed, uint64_t heartbeat_min)
@@ -571,8 +573,8 @@ const char *sim_options_check(const struct sim_options *options)
         return "election must be at most 1m, and seconds at most 1440m";
     if (options->timeout < MS || options->think < SIM_MICROSECOND)
         return "timeout must be at least 1ms, and think at least 1us";
-    if (options->roster > 1 || options->late_founder > 1)
-        return "roster must be 0 or 1, and late-founder too";
+    if (options->roster > 1 || options->late_founder > 1 || options->by_quorum > 1)
+        return "roster must be 0 or 1, and late-founder and by-quorum too";
     if (options->wire >= SIM_WIRES)
         return "wire must be 0, 1 or 2";
     if (options->clients > SIM_CLIENTS_MAX || options->register_clients > SIM_CLIENTS_MAX ||

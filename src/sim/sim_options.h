@@ -93,6 +93,7 @@
     X(thread_delay, DURATION, "largest delay of a journal's thread; 0: a crash cuts off no job")  \
     X(unequal, CHANCE, "share of starts at which a node draws limits and times of its own")       \
     X(late_founder, COUNT, "1: the last founder does not start with the others; with a roster")   \
+    X(by_quorum, COUNT, "1: a quorum founds the cluster, as with `decree log`; with a roster")    \
     X(proposals_max, COUNT, "limit of a node's undecided commands")                               \
     X(log_slots_max, COUNT, "limit of slots in a node's memory")                                  \
     X(reads_max, COUNT, "limit of a node's unanswered reads")                                     \

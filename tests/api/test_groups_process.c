@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <ftw.h>
 #include <setjmp.h>
+#include <spawn.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stddef.h>
@@ -12,6 +13,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -45,7 +47,6 @@ static struct process {
 
 static char root[40], cluster[160];
 static atomic_bool disks_are_full;
-static bool waits_for_founders;
 static uint32_t heartbeat_ms = QUICK_HEARTBEAT_MS;
 static uv_mutex_t lock;
 static uv_cond_t news;
@@ -136,8 +137,7 @@ static void open_process(int at)
                                             .heartbeat_ms = heartbeat_ms,
                                             .election_ms = 10 * heartbeat_ms,
                                             .log = keep_line,
-                                            .log_context = process,
-                                            .waits_for_founders = waits_for_founders};
+                                            .log_context = process};
 
     (void)snprintf(name, sizeof(name), "n%d", at + 1);
     (void)snprintf(process->folder, sizeof(process->folder), "%s/%s", root, name);
@@ -312,46 +312,63 @@ static void test_closed_groups_expose_a_wiped_process_and_new_groups_work(void *
     assert_int_equal(read_count(2, 7), 1);
 }
 
-/* Afterwards only n1 and n2 run, and no other process has met them. */
-static void begin_with_two_processes(void)
+static void copy_folder(const char *from, const char *to)
 {
-    for (int at = 0; at < PROCESSES; at++)
-        wipe(at);
-    open_process(0);
-    open_process(1);
-    open_group(0, 0);
-    open_group(1, 0);
-    propose(1, 0);
+    char source[64], target[64];
+    char *arguments[] = {"cp", "-a", source, target, nullptr};
+    pid_t child;
+    int status;
+
+    (void)snprintf(source, sizeof(source), "%s/%s", root, from);
+    (void)snprintf(target, sizeof(target), "%s/%s", root, to);
+    assert_int_equal(posix_spawnp(&child, "cp", nullptr, nullptr, arguments, environ), 0);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
 }
 
-static void open_the_group_at_a_wiped_n2_and_at_n3(void)
+/* Lets the first three processes meet, and copies the disk of n2. Then `absent` stops, and the other
+ * two make the group g1. */
+static void make_a_group_after_a_copy_of_n2(int absent)
 {
-    close_process(0);
-    close_process(2);
+    make_groups(1);
+    close_process(1);
+    copy_folder("n2", "copy");
+    open_process(1);
+    close_process(absent);
+    open_group(1, 1);
+    open_group(2 - absent, 1);
+}
+
+/* n2 returns to its copy, and makes the group again with the process that was absent. */
+static void make_it_again_on_the_copy(int absent)
+{
+    close_process(2 - absent);
     wipe(1);
-    for (int at = 1; at < 3; at++) {
-        open_process(at);
-        open_group(at, 0);
-    }
+    copy_folder("copy", "n2");
+    open_process(1);
+    open_process(absent);
+    open_group(1, 1);
+    open_group(absent, 1);
 }
 
 static void test_a_group_that_is_founded_twice_keeps_both_histories(void **)
 {
-    begin_with_two_processes();
-    open_the_group_at_a_wiped_n2_and_at_n3();
-    propose(2, 0);
-    propose(2, 0);
+    make_a_group_after_a_copy_of_n2(2);
+    propose(1, 1);
+    make_it_again_on_the_copy(2);
+    propose(2, 1);
+    propose(2, 1);
     open_process(0);
-    open_group(0, 0);
-    WAIT_UNTIL(fate(0, 0) != 0 || fate(1, 0) != 0);
-    assert_int_equal(fate(0, 0), DECREE_FATE_FOREIGN);
+    open_group(0, 1);
+    WAIT_UNTIL(fate(0, 1) != 0 || fate(1, 1) != 0);
+    assert_int_equal(fate(0, 1), DECREE_FATE_FOREIGN);
     for (int at = 0; at < 3; at++)
-        WAIT_UNTIL(logged(at, "group_founded_twice group=g0 ") == 1);
-    assert_int_equal(read_count(1, 0), 2);
-    decree_node_close(node(0, 0));
-    assert_int_equal(decree_group_recover(processes[0].groups, "g0", NULL, NULL), 0);
-    assert_int_equal(try_open(0, 0, NULL, false), 0);
-    assert_int_equal(read_count(0, 0), 1);
+        WAIT_UNTIL(logged(at, "group_founded_twice group=g1 ") == 1);
+    assert_int_equal(read_count(1, 1), 2);
+    decree_node_close(node(0, 1));
+    assert_int_equal(decree_group_recover(processes[0].groups, "g1", NULL, NULL), 0);
+    assert_int_equal(try_open(0, 1, NULL, false), 0);
+    assert_int_equal(read_count(0, 1), 1);
 }
 
 static void on_written(void *argument, const struct decree_register_answer *answer)
@@ -371,56 +388,78 @@ static void test_a_group_that_has_only_written_a_register_is_told_from_a_second_
                                               .key = {(const uint8_t *)"k", 1},
                                               .value = decree_value_copy("v", 1)};
 
-    for (int at = 0; at < PROCESSES; at++)
-        wipe(at);
-    for (int at = 1; at < 3; at++) {
-        open_process(at);
-        open_group(at, 0);
-    }
-    assert_int_equal(decree_node_register(node(2, 0), &request, on_written, &outcome), 0);
+    make_a_group_after_a_copy_of_n2(0);
+    assert_int_equal(decree_node_register(node(2, 1), &request, on_written, &outcome), 0);
     decree_value_unref(request.value);
     WAIT_UNTIL(outcome != 0);
     assert_int_equal(outcome, 1);
-    close_process(2);
-    wipe(1);
-    for (int at = 0; at < 2; at++) {
-        open_process(at);
-        open_group(at, 0);
-    }
-    propose(0, 0);
+    make_it_again_on_the_copy(0);
+    propose(0, 1);
     open_process(2);
-    open_group(2, 0);
-    WAIT_UNTIL(fate(2, 0) != 0 || fate(1, 0) != 0 || processes[2].shards[0].count > 0);
-    assert_int_equal(fate(2, 0), DECREE_FATE_FOREIGN);
+    open_group(2, 1);
+    WAIT_UNTIL(fate(2, 1) != 0 || fate(1, 1) != 0 || processes[2].shards[1].count > 0);
+    assert_int_equal(fate(2, 1), DECREE_FATE_FOREIGN);
 }
 
-static void expect_no_second_founding(void)
+/* Afterwards no process runs, and none has met another. */
+static void wipe_all(void)
 {
-    open_the_group_at_a_wiped_n2_and_at_n3();
+    for (int at = 0; at < PROCESSES; at++)
+        wipe(at);
+}
+
+static void expect_a_wait_for_n1(void)
+{
+    open_group(1, 0);
+    open_group(2, 0);
     assert_int_equal(decree_node_read_wait(node(2, 0), 1500, NULL, NULL), DECREE_LOST);
     WAIT_UNTIL(logged(1, "group_waits group=g0 peer=n1 ") == 1);
     open_process(0);
     open_group(0, 0);
-    assert_int_equal(read_count(2, 0), 1);
 }
 
-static void test_processes_that_wait_for_founders_found_no_group_twice(void **)
+static void test_a_group_waits_for_a_founder_that_was_never_met(void **)
 {
-    begin_with_two_processes();
-    waits_for_founders = true;
-    expect_no_second_founding();
+    wipe_all();
+    open_process(1);
+    open_process(2);
+    expect_a_wait_for_n1();
+    propose(2, 0);
+}
+
+static void test_two_wiped_processes_found_no_group_twice(void **)
+{
+    make_groups(1);
+    close_process(0);
+    wipe(1);
+    wipe(2);
+    open_process(1);
+    open_process(2);
+    expect_a_wait_for_n1();
+    WAIT_UNTIL(fate(1, 0) == DECREE_FATE_EMPTIED && fate(2, 0) == DECREE_FATE_EMPTIED);
 }
 
 static void test_a_process_exposes_a_disk_that_it_knows_from_another(void **)
 {
-    begin_with_two_processes();
-    close_process(1);
-    open_process(2);
-    open_group(0, 1);
-    open_group(2, 1);
-    propose(2, 1);
-    WAIT_UNTIL(sleeps(2));
-    expect_no_second_founding();
+    wipe_all();
+    open_process(0);
+    for (int other = 1; other < 3; other++) {
+        const char *members = other == 1 ? "n1,n2" : "n1,n3";
+
+        open_process(other);
+        assert_int_equal(try_open(0, other, members, false), 0);
+        assert_int_equal(try_open(other, other, members, false), 0);
+        propose(other, other);
+        WAIT_UNTIL(sleeps(other));
+        close_process(other);
+    }
+    close_process(0);
+    wipe(1);
+    for (int at = 1; at < 3; at++) {
+        open_process(at);
+        assert_int_equal(try_open(at, 0, "n2,n3", false), 0);
+    }
+    WAIT_UNTIL(logged(1, "disk_is_new ") == 1);
 }
 
 /* ---- a full disk ---- */
@@ -654,7 +693,7 @@ static int setup(void **)
     for (int at = 0; at < PROCESSES; at++)
         used += (size_t)snprintf(cluster + used, sizeof(cluster) - used, "%sn%d=127.0.0.1:%u",
                                  at == 0 ? "" : ",", at + 1, (unsigned)free_port());
-    disks_are_full = waits_for_founders = false;
+    disks_are_full = false;
     heartbeat_ms = QUICK_HEARTBEAT_MS;
     for (int at = 0; at < PROCESSES; at++)
         open_process(at);
@@ -678,7 +717,8 @@ int main(void)
         TEST(test_closed_groups_expose_a_wiped_process_and_new_groups_work),
         TEST(test_a_group_that_is_founded_twice_keeps_both_histories),
         TEST(test_a_group_that_has_only_written_a_register_is_told_from_a_second_one),
-        TEST(test_processes_that_wait_for_founders_found_no_group_twice),
+        TEST(test_a_group_waits_for_a_founder_that_was_never_met),
+        TEST(test_two_wiped_processes_found_no_group_twice),
         TEST(test_a_process_exposes_a_disk_that_it_knows_from_another),
         TEST(test_a_process_starts_on_a_full_disk_and_removes_a_group),
         TEST(test_a_group_that_waits_for_room_can_be_removed),

@@ -179,18 +179,18 @@ static void an_emptied_member_is_replaced(void **)
     bed_expect_all(2);
 }
 
-static void begin_without_directories(int running)
+static void begin_without_directories(void)
 {
     for (int at = 0; at < FOUNDERS; at++)
         bed_erase(at);
     bed.is_volatile = true;
-    for (int at = 0; at < running; at++)
+    for (int at = 0; at < FOUNDERS; at++)
         bed_open(at);
 }
 
 static void a_member_without_a_directory_cannot_return(void **)
 {
-    begin_without_directories(FOUNDERS);
+    begin_without_directories();
     bed_propose(2, 10, 8);
     for (int at = 0; at < FOUNDERS; at++)
         bed_wait_stable(at, FOUNDERS);
@@ -204,19 +204,17 @@ static void a_member_without_a_directory_cannot_return(void **)
     bed_expect_all(2);
 }
 
-/* A member returns without its data. The only running peer has never met it, and cannot expose
- * the loss. The member must notice it by itself: the log has an old message of its own with the
- * same id as its new message. */
-static void its_own_commands_expose_a_returned_member(void **)
+/* A member returns without its data. Each founder has met it, so a single one exposes the loss. Its
+ * new message has the same id as an old one in the log, and must not count as delivered. */
+static void any_founder_exposes_a_returned_member(void **)
 {
     static _Atomic int error;
     uint64_t number = 2;
     int refusal;
 
-    begin_without_directories(2);
+    begin_without_directories();
     bed_propose(0, 1, 64);
     bed_close(0);
-    bed_open(2);
     bed_expect_all(2);
     bed_close(1);
     bed_open(0);
@@ -427,7 +425,7 @@ int main(void)
         ON(an_emptied_member_is_replaced, TCP, PLAIN),
         ON(a_member_without_a_directory_cannot_return, HUB, PLAIN),
         ON(a_member_without_a_directory_cannot_return, TCP, BROADCAST),
-        ON(its_own_commands_expose_a_returned_member, HUB, BROADCAST),
+        ON(any_founder_exposes_a_returned_member, HUB, BROADCAST),
         ON(an_old_copy_is_exposed_after_all_have_restarted, OWN, PLAIN),
         ON(an_old_copy_is_exposed_after_all_have_restarted, HUB, BROADCAST),
         ON(a_damaged_member_applies_each_command_once, TCP, PLAIN),

@@ -235,7 +235,10 @@ static void test_each_member_has_its_own_limit(void **state)
 static void test_no_command_is_too_large_for_the_network(void **state)
 {
     prepare(*state);
-    for (uint32_t id = 1; id <= NODES; id++) {
+    *strrchr(bed.cluster, ',') = '\0';
+    for (uint32_t id = 1; id <= 2; id++) {
+        if (bed.members[id].options.network == NULL)
+            bed.members[id].options.cluster = "n1,n2";
         bed.members[id].options.data_dir = NULL;
         bed.members[id].options.heartbeat_ms = 200;
         bed.members[id].options.election_ms = 600000;
@@ -260,9 +263,11 @@ static void test_other_quorums_are_refused_by_name(void **state)
     start(1, NODES);
     await_line(1, "prepare_quorum or vote_quorum differs");
     await_line(3, "frames_dropped");
-    assert_int_equal(propose(1, 10), 0);
-    decree_node_status(bed.members[3].node, &status);
-    assert_int_equal(status.decided, 0);
+    await_line(1, "founders_missing node=n1 missing=n3 ");
+    for (uint32_t id = 1; id <= NODES; id++) {
+        decree_node_status(bed.members[id].node, &status);
+        assert_int_equal(status.decided, 0);
+    }
     finish();
 }
 
@@ -343,13 +348,19 @@ static bool has_first_segment(uint32_t id)
     return access(path, F_OK) == 0;
 }
 
-static void test_a_late_founder_needs_load_functions(void **)
+static void test_a_member_that_was_away_needs_load_functions(void **)
 {
+    struct decree_machine without;
+
     prepare("hub");
-    let_save(1);
-    let_save(2);
-    start(1, 2);
-    await_line(1, "configuration=1 identity=");
+    without = bed.members[3].options.machine;
+    for (uint32_t id = 1; id <= NODES; id++)
+        let_save(id);
+    start(1, 3);
+    for (uint32_t id = 1; id <= NODES; id++)
+        await_line(id, "configuration=1 identity=");
+    stop(3);
+    bed.members[3].options.machine = without;
     /* Repeated votes can fill the segment early, while the core still has all values in its 16 MiB. */
     for (uint32_t count = 0; count < 18 || has_first_segment(1) || has_first_segment(2); count++)
         assert_int_equal(propose(1, 1u << 20), 0);
@@ -369,9 +380,7 @@ static void test_a_founder_that_comes_before_the_first_cut_needs_none(void **)
     prepare("hub");
     let_save(1);
     let_save(2);
-    start(1, 2);
-    await_line(1, "configuration=1 identity=");
-    start(3, 3);
+    start(1, 3);
     await_line(1, "peer_cannot_load");
     await_line(2, "peer_cannot_load");
     for (uint32_t i = 0; i < 30; i++)
@@ -396,7 +405,7 @@ int main(void)
         OVER("hub", test_other_quorums_are_refused_by_name),
         cmocka_unit_test(test_a_cut_frame_is_logged),
         cmocka_unit_test(test_registers_need_a_quorum_that_has_them),
-        cmocka_unit_test(test_a_late_founder_needs_load_functions),
+        cmocka_unit_test(test_a_member_that_was_away_needs_load_functions),
         cmocka_unit_test(test_a_founder_that_comes_before_the_first_cut_needs_none),
     };
 

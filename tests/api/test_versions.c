@@ -128,13 +128,13 @@ static void a_member_that_has_dropped_the_version_in_force_cannot_join(void **)
     expect_all();
 }
 
-static void a_new_cluster_begins_with_the_oldest_version_without_its_last_founder(void **)
+static void a_new_cluster_begins_with_the_oldest_version_of_its_founders(void **)
 {
     bed.version = 3;
     start(0, 3, 4);
     start(1, 3, 4);
-    pay(0);
     start(2, 3, 3);
+    pay(0);
     pay(2);
     expect_all();
     start_all(3, 4);
@@ -146,8 +146,8 @@ static void a_new_cluster_begins_with_a_version_that_a_quorum_can_run(void **)
     bed.version = 2;
     start(0, 1, 2);
     start(1, 2, 2);
-    pay(0);
     start(2, 2, 2);
+    pay(0);
     pay(2);
     expect_all();
 }
@@ -169,9 +169,8 @@ static void founders_that_await_their_version_outvote_nobody(void **)
 
     start_comparing(2, 1, 1);
     start_comparing(0, 2, 2);
-    WAIT_UNTIL(has_decided(2));
     start_comparing(1, 2, 2);
-    WAIT_UNTIL(has_decided(1));
+    WAIT_UNTIL(has_decided(1) && has_decided(2));
     enough = places[2].digests + 12;
     WAIT_UNTIL(places[2].digests >= enough || decree_node_fate(places[2].node, NULL, NULL) != 0);
     assert_int_equal(decree_node_fate(places[2].node, NULL, NULL), 0);
@@ -217,14 +216,14 @@ static void founders_without_a_common_version_say_so(void **)
 {
     start(0, 1, 1);
     start(1, 2, 3);
+    start(2, 2, 3);
     WAIT_UNTIL(places[0].has_named_stranger && places[1].has_named_stranger);
 }
 
-static void two_of_three_founders_begin_with_their_oldest_version(void **)
+static void founders_without_folders_begin_with_their_oldest_version(void **)
 {
     bed.version = 2;
-    start(0, 2, 2);
-    start(1, 2, 2);
+    start_all(2, 2);
     pay(0);
     expect_all();
 }
@@ -320,12 +319,12 @@ int main(void)
         ALL(a_version_is_dropped_after_a_switch_and_a_save),
         NODES(a_member_that_joins_needs_only_the_version_in_force),
         NODES(a_member_that_has_dropped_the_version_in_force_cannot_join),
-        ALL(a_new_cluster_begins_with_the_oldest_version_without_its_last_founder),
+        ALL(a_new_cluster_begins_with_the_oldest_version_of_its_founders),
         ALL(a_new_cluster_begins_with_a_version_that_a_quorum_can_run),
         WITH(founders_that_await_their_version_outvote_nobody, memory),
         ALL(a_founder_that_restarts_before_the_first_switch_waits_for_it),
         WITH(founders_without_a_common_version_say_so, memory),
-        WITH(two_of_three_founders_begin_with_their_oldest_version, no_folder),
+        WITH(founders_without_folders_begin_with_their_oldest_version, no_folder),
         ALL(a_start_after_a_save_applies_nothing),
         ALL(a_failed_conversion_ends_the_node_and_is_repeated),
         NODES(a_recovered_cluster_keeps_its_version),

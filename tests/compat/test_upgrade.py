@@ -406,13 +406,14 @@ def has_revision(folder, revision):
 
 @pytest.mark.parametrize("founders", ["old old new", "new old new", "new new old"])
 def test_founders_of_two_releases_agree_on_ids_and_keep_them(released, tmp_path, founders):
-    """The third founder comes when the others have decided their first roster. Then all go back, and forward again."""
+    """The third founder comes when the others have decided their first roster, or wait for it. Then all go back, and forward again."""
     cluster = Cluster(tmp_path)
     try:
         for node, age in zip(cluster.nodes, founders.split()):
             node.program = released if age == "old" else DECREE
         cluster.start(*cluster.nodes[:2])
-        wait_until(lambda: " identity=" in cluster.nodes[0].text_of_log(), 60, "there is a roster")
+        sign = " identity=" if founders.startswith("old old") else " missing=n3 "
+        wait_until(lambda: sign in cluster.nodes[0].text_of_log(), 60, "two founders have met")
         cluster.start(cluster.nodes[2])
         cluster.wait_for_leader()
         ids = agreed_ids(cluster)

@@ -242,16 +242,16 @@ def test_words_of_etcdctl(cluster):
 
 @pytest.mark.direct
 def test_a_voter_that_has_never_run_fails_a_command_for_all_members(make_cluster, tmp_path):
-    cluster = make_cluster()
-    cluster.start(*cluster.nodes[:2])
+    cluster = make_cluster(2, ["--strict-reconfig-check=false"]).started()
     one = dict(endpoints=cluster.nodes[0].endpoint)
+    decree("member", "add", "n3", "--peer-urls", "http://" + cluster.spare().peer, **one)
     (tmp_path / "etcdctl").symlink_to(DECREE)
     as_etcdctl = [tmp_path / "etcdctl", "endpoint", "health", "--cluster", "--endpoints", cluster.nodes[0].endpoint]
     wait_until(lambda: subprocess.run(as_etcdctl, capture_output=True, timeout=60).stdout.count(b"is healthy") == 2, 60,
                "two members serve")
     assert subprocess.run(as_etcdctl, capture_output=True, timeout=60).returncode == 0, "etcdctl leaves such a member out"
     for line in "endpoint health", "status", "status --names", "hash", "defrag":
-        assert b"n3 has not published" in decree(*line.split(), "--cluster", **one, expect=69)
+        assert b"member without a name has not published" in decree(*line.split(), "--cluster", **one, expect=69)
 
 
 def test_help_tells_of_every_command():

@@ -97,7 +97,7 @@ def test_founders_that_know_each_other_by_other_addresses_agree(make_cluster):
     for node in specs:
         node.start(specs[node])
         wait_until(lambda: run(node.endpoint, "status").returncode == 0, SECONDS, "it answers")
-        alone.add(header(node).cluster_id)
+        alone.add(node.client.status().header.cluster_id)
         node.kill()
     line = Lines([(detour, n2.peer_port)], 10 ** 9)
     try:

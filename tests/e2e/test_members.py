@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_members.py -- members know where clients reach the others, also after a restart; and the leader is moved."""
 import json
+import os
 import subprocess
 import threading
 
@@ -53,8 +54,11 @@ def test_who_comes_back_elsewhere_tells_so(cluster):
 def test_a_member_alone_names_the_others(tmp_path):
     cluster = Cluster(str(tmp_path))
     try:
-        cluster.start(cluster.nodes[0])
-        node = cluster.nodes[0]
+        node = cluster.started().nodes[0]
+        node.client.put(b"city", b"Rome")
+        cluster.close()
+        os.truncate(node.log, 0)
+        cluster.start(node)
         wait_until(lambda: "no_leader" in node.text_of_log(), 60, "the log says why nothing is served")
         assert 'reason="no connection to n2, n3; a majority of the members must run"' in node.text_of_log()
         put = subprocess.run([DECREE, "put", "city", "Paris", "--endpoints", node.endpoint, "--command-timeout", "1s"],

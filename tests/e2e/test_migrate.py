@@ -46,7 +46,10 @@ class Sides:
         self.etcd_client = rpc.Client(self.address, self.cluster.nodes[0].client.tls)
         self.client = self.cluster.nodes[0].client
         self.cluster.start(*self.cluster.nodes[:running])
-        self.cluster.wait_for_leader()
+        if running is None:
+            self.cluster.wait_for_leader()
+        else:
+            wait_until(lambda: "founders_missing" in self.cluster.nodes[0].text_of_log(), 60, "the founders wait")
         return self
 
     def start_etcd(self, *arguments, is_locked=False):
@@ -97,8 +100,9 @@ def sides(tmp_path):
 def test_checks_wait_for_members_that_are_starting(sides):
     sides.start(count=3, running=2).start_etcd()
     words = [DECREE, "migrate", "--check", "--from", sides.url, "--endpoints", sides.cluster.nodes[0].endpoint]
-    with subprocess.Popen(words, stderr=subprocess.PIPE, text=True) as command:
-        assert "waiting for all members" in command.stderr.readline()
+    with subprocess.Popen([*words, "--command-timeout=60s"], stderr=subprocess.PIPE, text=True) as command:
+        with pytest.raises(subprocess.TimeoutExpired):
+            command.wait(1)
         sides.cluster.start(sides.cluster.nodes[2])
         assert "etcd fits into decree" in command.stderr.read() and command.wait() == 0
 

@@ -93,7 +93,7 @@ def test_a_member_joins_with_the_right_certificate_and_gets_a_checkpoint(make_cl
     assert new.client.range(b"big", serializable=True).kvs[0].value == value
 
 
-def test_founders_start_beside_a_wrong_certificate_until_it_is_mended(make_cluster, tmp_path):
+def test_founders_wait_for_a_wrong_certificate_to_be_mended(make_cluster, tmp_path):
     cluster = make_cluster(3).with_tls()
     first, second, wrong = cluster.nodes
     Authority(tmp_path, "other").issue("peer", folder=wrong.certs)
@@ -101,8 +101,9 @@ def test_founders_start_beside_a_wrong_certificate_until_it_is_mended(make_clust
     wait_until(lambda: " started " in wrong.text_of_log(), 60, "n3 listens")
     cluster.start(first, second)
     wait_until(lambda: "unknown CA 'other'" in first.text_of_log(), 60, "n1 logs the reason")
-    brought_up_to_date(first)
+    wait_until(lambda: "founders_missing node=n1 missing=n3 " in first.text_of_log(), 60, "n1 waits")
     cluster.certify(wrong)
+    brought_up_to_date(first)
     brought_up_to_date(wrong)
 
 

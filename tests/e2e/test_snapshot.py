@@ -146,20 +146,18 @@ def test_members_that_began_otherwise_are_refused(single, tmp_path, closing):
     mixed = restored(tmp_path / "mixed", [tmp_path / "two", tmp_path / "two", tmp_path / "one"])
     closing(mixed)
     mixed.start()
-    wait_until(lambda: has_leader(mixed.nodes[0]), 60, "two that began alike are a majority")
-    assert mixed.nodes[0].client.range(b"a", timeout=20).kvs[0].value == b"2"
+    wait_until(lambda: " missing=n3 " in mixed.nodes[0].text_of_log(), 60, "two that began alike wait for the third")
     wait_until(lambda: "another cluster" in mixed.nodes[2].text_of_log(), 60, "the third one is told why not")
-    assert has_leader(mixed.nodes[2]) is False
+    assert [has_leader(other) for other in mixed.nodes] == [False] * 3
     for other in mixed.nodes:
         other.kill()
 
     empty = restored(tmp_path / "empty", [tmp_path / "two", None, None])
     closing(empty)
     empty.start()
-    wait_until(lambda: has_leader(empty.nodes[1]), 60, "two that began empty are a majority")
-    assert empty.nodes[1].client.range(b"a", timeout=20).count == 0
+    wait_until(lambda: " missing=n1 " in empty.nodes[1].text_of_log(), 60, "two that began empty found no store")
     wait_until(lambda: "another cluster" in empty.nodes[0].text_of_log(), 60, "the first one is told why not")
-    assert has_leader(empty.nodes[0]) is False
+    assert [has_leader(other) for other in empty.nodes] == [False] * 3
 
 
 def test_the_base_stays_what_it_is(single, tmp_path, closing):

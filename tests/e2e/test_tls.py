@@ -181,10 +181,11 @@ def test_demands_can_be_lifted(make_cluster):
 def test_a_member_connects_with_its_second_certificate(make_cluster):
     cluster = make_cluster(3, ["--peer-cert-allowed-hostname", "member.example"]).with_tls()
     pair = cluster.peer_ca.issue("caller", hosts=["member.example"], usage=["client"])
-    cluster.start(cluster.nodes[2])
-    cluster.arguments += ["--peer-client-cert-file", pair.cert, "--peer-client-key-file", pair.key]
-    cluster.start(*cluster.nodes[:2])
+    for node in cluster.nodes:
+        node.start(cluster.spec, [*cluster.arguments, "--peer-client-cert-file", pair.cert, "--peer-client-key-file", pair.key])
     logged(cluster.nodes[0], READY)
+    cluster.nodes[2].kill()
+    cluster.start(cluster.nodes[2])
     logged(cluster.nodes[0], "tls_refused side=peer .*'n3'.*member.example")
 
 

@@ -149,10 +149,11 @@ def test_http_and_grpc_understand_each_other(make_cluster):
 
 
 def test_who_talks_otherwise_is_named_and_the_others_go_on(make_cluster, kind):
-    cluster = make_cluster()
+    cluster = make_cluster(arguments=["--transport", kind]).started()
     other = cluster.nodes[2]
-    for node in cluster.nodes:
-        node.start(cluster.spec, ["--transport", "tcp" if node is other else kind])
+    other.client.put(b"founded", b"")
+    other.kill()
+    other.start(cluster.spec, ["--transport", "tcp"])
     wait_until(lambda: "hint=\"all members need the same --transport\"" in other.text_of_log(), 60, "the third is told")
     for node in cluster.nodes[:2]:
         wait_until(lambda: "peer_does_not_answer peer=3" in node.text_of_log(), 60, "the others tell of the third")

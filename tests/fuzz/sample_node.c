@@ -335,8 +335,11 @@ static int node_open_engine(struct sample_node *node, const struct standing *sta
     struct roster_contact contact = self != NULL ? self->contact
                                                  : (struct roster_contact){.name = "x"};
     uint64_t seed = 1000 * (uint64_t)node->self + ++node->starts;
-    struct engine_members_config members = {
-        .standing = standing, .contact = &contact, .folder = node->self, .compares = true};
+    struct engine_members_config members = {.standing = standing,
+                                            .contact = &contact,
+                                            .folder = node->self,
+                                            .founds_by_quorum = true,
+                                            .compares = true};
     struct decree_registers_config registers = {
         .self = 1, .members = ids, .member_count = 3, .requests_max = 16, .seed = seed};
     struct engine_config config = {.core = {.self = 1,

@@ -498,6 +498,7 @@ void open_engine(struct node *node)
         .contact = &node->standing.roster.members[id - 1].contact,
         .folder = 100 + id,
         .rank = node->leads_first ? ENGINE_RANK_FIRST : ENGINE_RANK_NORMAL,
+        .founds_by_quorum = n5->is_cut_off, /* n5 comes late */
         .machine_slot = node->machine_slot};
     struct engine_config config = {
         .core = {.heartbeat_every_ns = SECOND_NS / 10,

@@ -131,7 +131,7 @@ def test_timeouts_and_cancelled_tasks_leave_requests_under_way(on_hub):
                  a.change_async(Change.remove("c"), timeout=0.01).result):
         with pytest.raises(TimeoutError):
             call()
-    with decree.Node(Counter(), name="b", **on_hub):
+    with decree.Node(Counter(), name="b", **on_hub), decree.Node(Counter(), name="c", **on_hub):
         assert future.result(WAIT) == 1
 
 
@@ -153,6 +153,6 @@ def test_a_blocking_call_waits_for_room(on_hub):
             a.send_async(b"1")
     with pytest.raises(decree.TimedOutError, match="was not sent"):
         a.send(b"1", timeout=0.01)
-    with decree.Broadcast(Counter(), name="b", **on_hub):
+    with decree.Broadcast(Counter(), name="b", **on_hub), decree.Broadcast(Counter(), name="c", **on_hub):
         a.send(b"1", timeout=WAIT)
         assert value_of(a) == sent + 1

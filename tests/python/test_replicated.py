@@ -92,9 +92,9 @@ def test_a_future_times_out_and_its_late_answer_is_dropped(on_hub, tmp_path):
     def start(name):
         return decree.Replicated(Shop(), name=name, data_dir=tmp_path / name, timeout=None, **on_hub)
 
-    a, b = map(start, "ab")
+    a, b, c = map(start, NAMES)
     a.place(1)
-    b.close()
+    b.close(), c.close()
     hasty, patient = a.with_timeout(0.01), a.place_async(2)
     for future in hasty.place_async(3), hasty.count_async(), decree.Dict(hasty).set_async("k", 1):
         assert isinstance(future.exception(WAIT), decree.TimedOutError)
@@ -325,13 +325,15 @@ def test_founders_in_any_order(options, ids, tmp_path):
             assert a.append(b"", timeout=WAIT) == count and [b.id, a.id] == ids
 
 
-def test_the_preferred_member_takes_the_lead(on_hub):
+def test_the_preferred_member_takes_the_lead(on_hub, tmp_path):
     with pytest.raises(decree.InvalidError, match="first, normal or last"):
         decree.Log(lead="always")
     leads = threading.Event()
     with decree.Log(name="a", **on_hub) as a, decree.Log(name="b", **on_hub):
-        a.append(b"", timeout=WAIT)
-        with decree.Log(name="c", lead="first", on_leader=lambda _, is_self: is_self and leads.set(), **on_hub):
+        on_hub.update(name="c", data_dir=tmp_path)
+        with decree.Log(lead="last", **on_hub):
+            a.append(b"", timeout=WAIT)
+        with decree.Log(lead="first", on_leader=lambda _, is_self: is_self and leads.set(), **on_hub):
             assert leads.wait(WAIT)
 
 

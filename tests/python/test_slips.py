@@ -297,7 +297,7 @@ def test_a_load_through_setstate_keeps_nothing_of_the_replaced_state():
     assert vars(objects.target) == {"cents": 0}
 
 
-def test_a_default_for_a_new_attribute_is_no_conversion(on_hub):
+def test_a_default_for_a_new_attribute_is_no_conversion(on_hub, tmp_path):
     class Noted(Euros):
         def __init__(self):
             self.notes = []
@@ -305,9 +305,10 @@ def test_a_default_for_a_new_attribute_is_no_conversion(on_hub):
         def __setstate__(self, saved):
             vars(self).update({"notes": []} | saved)
 
-    a, b = (decree.Replicated(Euros(), name=name, **on_hub) for name in "ab")
+    a, b, c = (decree.Replicated(Euros(), name=name, data_dir=tmp_path / name, **on_hub) for name in NAMES)
     a.book(100)
-    c = decree.Replicated(Noted(), name="c", **on_hub)
+    c.close()
+    c = decree.Replicated(Noted(), name="c", data_dir=tmp_path / "c", **on_hub)
     assert (c.book(1), b.book(1), c.notes) == (101, 102, [])
 
 

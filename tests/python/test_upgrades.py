@@ -112,8 +112,8 @@ def test_stop_change_start(tmp_path):
 
 
 def test_all_members_stop_and_change(tmp_path):
-    """All members stop, and restart with a changed class. The third never runs, so the last to close has no quorum."""
-    cluster = {name: f"127.0.0.1:{port}" for name, port in zip(NAMES, free_ports(3))}
+    """All members stop, and restart with a changed class. The last to close has no quorum."""
+    cluster = {name: f"127.0.0.1:{port}" for name, port in zip("ab", free_ports(2))}
     for fee, balance in (0, 10), (1, 19):
         with (decree.Replicated(new_account(fee), name="a", cluster=cluster, data_dir=tmp_path / "a", **QUICK),
               decree.Replicated(new_account(fee), name="b", cluster=cluster, data_dir=tmp_path / "b", **QUICK) as b):

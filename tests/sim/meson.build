@@ -42,6 +42,9 @@ foreach name, run : {
   # Frequent repairs. In some runs the checkpoint is older than the first slot, because the registers have filled the journal.
   'repairs': ['1..10', '11..40', ['--nodes', '3', '--founders', '0', '--damage', '100ms', '--change', '0', '--wipe', '0',
     '--register-clients', '8', '--value-bytes', '3000', '--operations', '200', '--checkpoint-bytes', '16k']],
+  # The last founder starts late, and the others lose their folders before and after that.
+  'founding': ['1..6', '7..60', ['--roster', '1', '--nodes', '3', '--founders', '0', '--late-founder', '1', '--by-quorum', '0',
+    '--wipe', '200ms', '--broadcast', '0']],
   'divergence': ['1..10', '11..40', ['--diverge', '300ms', '--checkpoint-bytes', '16k']],
   'changed-apply': ['1..6', '7..30', ['--changed-apply', '30%', '--crash', '300ms']],
   'wire-1': ['1..4', '5..60', ['--wire', '1']],
@@ -59,7 +62,7 @@ foreach name : ['quorum_loss', 'constrained_election', 'chained', 'chained_five'
     'large_packets', 'slow_links',
     'returning_node', 'frozen_leader', 'slow_disk_leader', 'full_disk', 'stale_read', 'power_loss', 'busy_disk',
     'wiped_disk', 'wiped_alone', 'foreign_folder', 'removed_returns', 'all_others_replaced', 'recovery',
-    'last_member', 'repair_waits', 'stale_roster', 'moved_files',
+    'last_member', 'repair_waits', 'stale_roster', 'moved_files', 'founders_wait', 'founders_wiped',
     'follower_removed', 'late_founder', 'unheard_member', 'slow_heartbeats', 'two_sites', 'flapping_site', 'last_resort',
     'leader_sends_small', 'leader_gets_small', 'first_sends_small', 'no_better_leader', 'crawling_links']
   test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seed', '1'], suite: unsanitized, timeout: 120)

@@ -83,7 +83,7 @@ int maintenance_status_call(struct grpc_call *call, const uint8_t *message, size
     fill_status(&response, &now);
     if (now.leader_id == 0)
         errors[response.n_errors++] = (char *)(uintptr_t)"etcdserver: no leader";
-    if (now.leaderless_reason != NULL)
+    if (now.leaderless_reason != NULL && now.leaderless_reason != now.trouble)
         errors[response.n_errors++] = (char *)(uintptr_t)now.leaderless_reason;
     if (now.trouble != NULL)
         errors[response.n_errors++] = (char *)(uintptr_t)now.trouble;

@@ -56,9 +56,12 @@ static bool barrier_has_arrived(const struct kv *kv, const struct roster_member 
 bool rights_barrier_is_rebuilding(struct backend *backend)
 {
     const struct roster_member *self = backend_find_member(backend, backend->member_id);
+    struct engine_progress own;
 
-    return self == NULL || backend->ops->progress(backend, self->id).in_doubt ||
-           !barrier_has_arrived(backend->ops->kv(backend), self);
+    if (self == NULL)
+        return true;
+    own = backend->ops->progress(backend, self->id);
+    return own.in_doubt || own.is_founding || !barrier_has_arrived(backend->ops->kv(backend), self);
 }
 
 /* Compares this member's progress with that of the others. The member is up to date if a prepare

@@ -34,7 +34,8 @@ void rights_barrier_init(struct rights_barrier *barrier, struct tasks *tasks,
 bool rights_barrier_holds(struct rights_barrier *barrier, struct grpc_call *call,
                           enum rights_wait wait);
 
-/* Returns true if this member is being repaired, or has not caught up since it joined. */
+/* Returns true if this member is being repaired, waits for other founders, or has not caught up
+ * since it joined. */
 bool rights_barrier_is_rebuilding(struct backend *backend);
 
 /* Returns true if the call is waiting at the barrier. The handler of a stream checks this,

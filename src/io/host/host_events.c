@@ -217,6 +217,35 @@ static void note_repaired(struct host *host, decree_slot slot, const char *how)
                       &(struct member_event){MEMBER_REPAIRED, .node = host->name, .text = how});
 }
 
+static void note_founders_missing(struct host *host, uint32_t seats)
+{
+    const struct roster *roster = engine_roster(host->engine);
+    char names[160] = "";
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        size_t used = strlen(names);
+
+        if ((seats & roster_seat_bit(roster->members[i].id)) != 0)
+            (void)snprintf(names + used, sizeof(names) - used, "%s%s", used == 0 ? "" : ",",
+                           host_name_of(host, roster->members[i].id));
+    }
+    (void)snprintf(host->repair, sizeof(host->repair),
+                   "the member has no data, and a new cluster begins only when all founders have "
+                   "answered; it waits for %s",
+                   names);
+    log_warn(host->logger, "founders_missing",
+             "node=%s missing=%s reason=\"%s\" hint=\"start them with the same settings, or leave "
+             "them out of the list at all founders, on empty directories. If the cluster has run "
+             "before, this member lacks its data directory: look for a missing mount\"",
+             host->name, names, host->repair);
+}
+
+static void note_founders_met(struct host *host)
+{
+    host->repair[0] = '\0';
+    log_info(host->logger, "founders_met", "node=%s", host->name);
+}
+
 static void note_recovered(struct host *host)
 {
     struct engine_recovery report = engine_recovery(host->engine);
@@ -241,6 +270,21 @@ static void log_wrong_folder(const struct host *host, const char *event, const c
         "data; if this member has, move the peer's directory away, run `%s %s`, and start the "
         "peer again\"",
         host->name, peer, reason, start_replace_command(host->members.wording), peer);
+}
+
+static void note_peer_foreign(const struct host *host, const char *peer)
+{
+    log_wrong_folder(host, "peer_foreign", peer,
+                     "the peer does not have the same cluster as this member");
+    member_event_tell(host->logger, &(struct member_event){MEMBER_PEER_FOREIGN, .peer = peer});
+}
+
+static void note_peer_emptied(const struct host *host, const char *peer)
+{
+    log_wrong_folder(host, "peer_emptied", peer,
+                     host->data_dir != NULL ? "the peer has an unexpected data directory"
+                                            : "the peer has returned without its data");
+    member_event_tell(host->logger, &(struct member_event){MEMBER_PEER_EMPTIED, .peer = peer});
 }
 
 static void log_second_run(const struct host *host, const char *peer, uint64_t run)
@@ -297,21 +341,22 @@ void host_on_event(void *context, const struct engine_event *event)
         host_update_links(host);
         break;
     case ENGINE_EVENT_PEER_FOREIGN:
-        log_wrong_folder(host, "peer_foreign", peer,
-                         "the peer does not have the same cluster as this member");
-        member_event_tell(host->logger, &(struct member_event){MEMBER_PEER_FOREIGN, .peer = peer});
+        note_peer_foreign(host, peer);
         break;
     case ENGINE_EVENT_PEER_EMPTIED:
-        log_wrong_folder(host, "peer_emptied", peer,
-                         host->data_dir != NULL ? "the peer has an unexpected data directory"
-                                                : "the peer has returned without its data");
-        member_event_tell(host->logger, &(struct member_event){MEMBER_PEER_EMPTIED, .peer = peer});
+        note_peer_emptied(host, peer);
         break;
     case ENGINE_EVENT_PEER_OLD_RELEASE:
         log_old_release(host, peer);
         break;
     case ENGINE_EVENT_PEER_RUNS_TWICE:
         log_second_run(host, peer, event->slot);
+        break;
+    case ENGINE_EVENT_FOUNDERS_MISSING:
+        note_founders_missing(host, (uint32_t)event->slot);
+        break;
+    case ENGINE_EVENT_FOUNDERS_MET:
+        note_founders_met(host);
         break;
     case ENGINE_EVENT_REPAIR_WAITS:
         note_repair_waits(host, peer);

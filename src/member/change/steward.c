@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A new cluster waits this many election timeouts for a founder that has not started. */
+/* The first roster of a new cluster waits this many election timeouts for a silent founder. */
 #define FOUNDERS_ELECTIONS 3u
 /* At most this many requests for changes may wait. */
 #define REQUESTS_MAX 64u

@@ -44,6 +44,12 @@ struct round_trips {
     struct histogram times;
 };
 
+struct founders_wait { /* see engine_founders.c */
+    bool is_on;
+    uint32_t reported; /* the seats that were last reported as missing */
+    uint64_t report_ns;
+};
+
 struct engine {
     struct journal *journal;
     struct transport *transport;
@@ -138,6 +144,7 @@ struct engine {
     bool has_lost_file; /* The journal reports JOURNAL_FILE_LOST. */
     /* Between these times of that loss, the others have had a leader and all of this node's slots. */
     uint64_t spared_from_ns, spared_until_ns;
+    struct founders_wait founders;
     struct repair repair;
     struct state_sender sender;
     struct state_receiver receiver;
@@ -162,7 +169,8 @@ static inline bool engine_is_silent(const struct engine *engine)
  * Greetings and other notes (messages.h) always pass. */
 static inline bool engine_works_with(const struct engine *engine, const struct peer *peer)
 {
-    return engine->marks.has_heard && peers_is_partner(&engine->peers, peer);
+    return engine->marks.has_heard && !engine->founders.is_on &&
+           peers_is_partner(&engine->peers, peer);
 }
 
 /* Returns true for the log's messages that promise nothing and count in no quorum. Such messages may
@@ -345,6 +353,15 @@ static inline bool members_await(const struct engine *engine)
            (roster->flags & ROSTER_MOVING) != 0 ||
            (roster->identity == 0 && engine->view.has_roster && !engine->has_led);
 }
+
+/* ---- engine_founders.c ---- */
+
+/* Spares this founder the wait, also in later starts. Call this before members_prepare(). */
+void founders_waive(struct engine *engine);
+void founders_start(struct engine *engine);
+
+/* Call this in each turn while founders.is_on. */
+void founders_turn(struct engine *engine);
 
 /* ---- engine_replay.c ---- */
 

@@ -107,7 +107,7 @@ static bool members_is_unconfirmed(const struct engine *engine)
     const struct standing *standing = &engine->view.standing;
     const struct roster_member *self = roster_find(&standing->roster, standing->self);
 
-    if (!engine->marks.answers)
+    if (!engine->marks.answers || engine->founders.is_on)
         return true;
     if (engine->steward.founds_first && standing->roster.identity == 0 &&
         standing->roster.count > 1)
@@ -260,6 +260,7 @@ struct engine_progress engine_progress(const struct engine *engine, decree_node_
     bool is_self = member == engine->view.self;
 
     progress.is_stalled = is_self && stall_is_on(&engine->stall);
+    progress.is_founding = is_self && engine->founders.is_on;
     progress.emptied |= is_self && engine->has_lost_file;
     progress.differs = compare_has_objection(&engine->compare, member);
     progress.rank = preference_rank_of(&engine->preference, member);
@@ -515,6 +516,8 @@ void members_turn(struct engine *engine)
     engine->out.wants &= ~(uint32_t)WANT_TURN;
     if (engine->new_roster)
         members_spread_roster(engine);
+    if (engine->founders.is_on)
+        founders_turn(engine);
     if (engine->registers_wait && !members_is_unconfirmed(engine))
         members_update_registers(engine);
     if (engine->view.now_ns >= engine->tick_ns) {
@@ -561,6 +564,8 @@ void members_open(struct engine *engine, const struct engine_members_config *con
     view->standing = *config->standing;
     view->is_repairing = view->standing.doubt != 0 || view->standing.recovering;
     members_on_load(engine);
+    if (config->founds_by_quorum)
+        founders_waive(engine);
     if (view->is_repairing)
         repair_begin(&engine->repair);
 }
@@ -591,6 +596,7 @@ void members_start(struct engine *engine)
 {
     engine->view.started_ns = engine->view.now_ns;
     engine->peers.recent[0] = engine->peers.recent[1] = engine->view.applied;
+    founders_start(engine);
     members_spread_roster(engine);
     marks_start(&engine->marks, &engine->config.numbers);
     peers_hear(&engine->peers);

@@ -46,6 +46,9 @@ struct engine_members_config {
     /* If set, a cluster of one member writes no roster to the log until its members change. That
      * saves a slot, and the member has no peer to recognise. */
     bool saves_slots;
+    /* A quorum of the founders begins the cluster, without the wait of engine_founders.c. The owner
+     * makes sure in another way that it does so only once, or accepts the risk. */
+    bool founds_by_quorum;
     bool keeps_term; /* The owner needs engine_term(), which costs a write for each new leader. */
     /* If set, this node does not send its peers the lists by which they find missing register
      * versions (register/catch_up.h). The interactive lab in web/ needs that, because only its user

@@ -352,7 +352,7 @@ static uint64_t greet_interval_ns(const struct peers *peers, const struct peer *
 {
     const struct roster *roster = &peers->view->standing.roster;
     bool is_waited_for = (roster->flags & ROSTER_MOVING) != 0 || roster->next_version != 0 ||
-                         !view_takes_part(peers->view) ||
+                         !view_takes_part(peers->view) || peers->view->lacks_founders ||
                          (peer->heard_ns > peer->greeted_ns &&
                           (peer->greeting.doubt != 0 ||
                            peer->greeting.applied_epoch != roster->epoch));
@@ -362,6 +362,15 @@ static uint64_t greet_interval_ns(const struct peers *peers, const struct peer *
     return peers->view->election_ns;
 }
 
+void peers_greet_anew(struct peers *peers)
+{
+    for (uint32_t i = 0; i < peers->count; i++)
+        if (peers->all[i].state == PEER_RECOGNISED)
+            peers->all[i].state = PEER_UNKNOWN;
+    (void)peers_follow_roster(peers);
+    peers->out->wants |= WANT_GREETINGS;
+}
+
 void greet_turn(struct peers *peers, const struct greeting *own)
 {
     for (uint32_t i = 0; i < peers->count; i++) {
@@ -369,7 +378,8 @@ void greet_turn(struct peers *peers, const struct greeting *own)
         bool is_time = peers->view->now_ns - peer->greeted_ns >= greet_interval_ns(peers, peer);
 
         if (is_time || (peers->out->wants & WANT_GREETINGS) != 0)
-            greet_peer(peers, peer, own, peer->state != PEER_RECOGNISED);
+            greet_peer(peers, peer, own,
+                       peer->state != PEER_RECOGNISED || peers->view->lacks_founders);
         else if (peer->needs_answer)
             greet_peer(peers, peer, own, false);
         greet_claimant(peers, peer, own);
@@ -467,7 +477,8 @@ static bool greet_check_peer_folder(struct peers *peers, struct peer *peer)
     uint64_t expected = greet_expected_folder(peers, peer);
 
     if (expected == 0 || expected == peer->greeting.folder) {
-        peer->folder = peer->greeting.folder;
+        if (!peers->view->lacks_founders)
+            peer->folder = peer->greeting.folder;
         return true;
     }
     if (peer->state != PEER_EMPTIED)
@@ -566,7 +577,7 @@ bool greet_recognise(struct peers *peers, struct peer *peer)
         !marks_compare(peers->marks, peer->id, greeting->your_mark))
         return false;
     peer->checked = stamp_of_mark(greeting->your_mark);
-    if (greeting->recognises)
+    if (greeting->recognises && !peers->view->lacks_founders)
         marks_witness(peers->marks, (struct peer_mark){peer->id, greeting->mark});
     /* Greet the peer again, so that it can record how far this node's journal has come. */
     if (peer->state != PEER_RECOGNISED && peers->marks->gives_marks)

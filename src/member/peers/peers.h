@@ -151,6 +151,10 @@ bool peers_have_greeted(const struct peers *peers, bool only_started);
 
 /* ---- the greetings ---- */
 
+/* Asks all peers for new answers, which are then held against the roster's data directories. Call
+ * this when view->lacks_founders ends. */
+void peers_greet_anew(struct peers *peers);
+
 /* Greets the peers that are due. `own` is what this node reports of itself to each. */
 void greet_turn(struct peers *peers, const struct greeting *own);
 

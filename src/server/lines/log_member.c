@@ -102,6 +102,7 @@ static int log_member_open_node(struct log_member *member, char *error_text)
         .self = options->self,
         .members = {.can_change = true,
                     .saves_slots = true,
+                    .founds_by_quorum = true, /* as spaxos does */
                     .wording = REFUSAL_IN_LOG,
                     .join = options->join,
                     .on_fate = log_member_on_fate,

@@ -14,8 +14,8 @@ static void cluster_deliver(void *context, unsigned from, unsigned to, const uin
     sim_node_receive(sim_cluster_node(context, to), from, bytes, size);
 }
 
-/* Returns true if this founder does not start with the others (option late_founder). It starts
- * after a power failure of all nodes, or when the faults end. */
+/* Returns true if this founder does not start with the others (option late_founder). The faults
+ * start it, at the latest when they end. */
 static bool cluster_is_late(const struct sim_cluster *cluster, unsigned id)
 {
     return cluster->options->late_founder != 0 && cluster->options->roster != 0 && id >= 3 &&

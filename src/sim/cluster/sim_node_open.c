@@ -204,6 +204,7 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
         .machine_slot = start->machine_slot,
         .without_catch_up = node->cluster->options->without_catch_up,
         .rank = node_rank(node),
+        .founds_by_quorum = node->cluster->options->by_quorum != 0,
         .keeps_term = node->cluster->options->terms != 0,
         .compares = node->cluster->options->compare != 0,
         .on_event = sim_member_on_event,

@@ -629,11 +629,47 @@ static void fault_change(struct faults *faults)
  * for the kind of repair that needs a leader, but not all members (a "renewal"). */
 #define AWAY_ELECTIONS 4u
 
+/* Returns the founder that has never started, if the others wait for it. Otherwise returns nullptr. */
+static struct sim_node *faults_awaited_founder(const struct faults *faults)
+{
+    struct sim_cluster *cluster = faults->cluster;
+    struct sim_node *last = sim_cluster_node(cluster, cluster->roster.founders);
+
+    return cluster->options->roster != 0 && cluster->options->by_quorum == 0 && last->life == 0
+               ? last
+               : nullptr;
+}
+
+static void on_late_founder(void *context, uint64_t, void *)
+{
+    struct faults *faults = context;
+    struct sim_node *node = faults_awaited_founder(faults);
+
+    if (node != nullptr && !faults->ended)
+        sim_node_restart(node);
+}
+
+/* Until the last founder starts, any other may lose its folder, and is then as good as new. Its peers
+ * stop too, so that none remembers an answer from the old folder. The checker of broadcasts cannot tell
+ * the two folders apart, because they have the same member's id. */
+static void faults_wipe_founder(struct faults *faults, struct sim_node *node)
+{
+    struct sim_cluster *cluster = faults->cluster;
+
+    sim_member_assign(node, node->id);
+    cluster->counts.wipes++;
+    for (unsigned id = 1; id < cluster->roster.founders; id++)
+        faults_crash_node(faults, sim_cluster_node(cluster, id), cluster->options->election);
+}
+
 static void fault_wipe(struct faults *faults)
 {
     struct sim_cluster *cluster = faults->cluster;
     struct sim_node *node = faults_pick_node(faults);
 
+    if (faults_awaited_founder(faults) != nullptr && node->id < cluster->roster.founders &&
+        cluster->options->broadcast == 0)
+        faults_wipe_founder(faults, node);
     if (sim_member_is_lost(&node->member) || !sim_member_is_known(cluster, &node->member) ||
         !admin_survives_loss(&faults->admin, node))
         return;
@@ -900,6 +936,11 @@ void faults_start(struct faults *faults)
     faults_watch_nodes(faults);
     if (faults->cluster->options->roster != 0)
         admin_start(&faults->admin);
+    if (faults_awaited_founder(faults) != nullptr)
+        world_at(faults->cluster->world,
+                 faults_now(faults) +
+                     random_between(&faults->prng, 0, faults->cluster->options->seconds / 3),
+                 on_late_founder, faults, 0, NULL);
     second_run_start(&faults->second, faults->cluster);
     for (size_t kind = 0; kind < KIND_COUNT; kind++)
         if (kind_every_ns(faults, kind) > 0)

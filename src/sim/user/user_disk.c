@@ -62,7 +62,7 @@ static void disk_find_step(struct user_machine *machine, struct decree_position 
         found.slot != known.slot ? machine->cause
         : found.history == known.history && found.owner != 0
             ? "the files have the position that came with a peer's bytes. Keep these bytes apart until load_end, and store the given position then"
-            : "the machine stores only a part of the position; store all of its bytes",
+            : "the machine stores only a part of the position; store all of its bytes. Or open trusts a torn write",
         "%sopen returns a position with slot %" PRIu64 " that the machine has never got",
         machine->when, found.slot);
 }

@@ -105,8 +105,8 @@ static void knobs_set_load(struct sim_options *knobs, const struct decree_sim_op
     if (options->clients != 0)
         knobs->clients = options->clients;
     knobs->register_clients = knobs->broadcast = 0;
-    /* These two options do not affect a user's machine. */
-    knobs->unequal = knobs->late_founder = 0;
+    /* These options do not affect a user's machine. */
+    knobs->unequal = knobs->late_founder = knobs->by_quorum = 0;
     knobs->operations = options->requests;
     knobs->think = knobs->heartbeat / 4;
     knobs->reads = options->query != NULL ? knobs->reads / 2 : 0;

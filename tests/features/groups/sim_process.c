@@ -181,6 +181,7 @@ static int open_engine(void *context)
                                             .folder = disk_journal_folder_id(opening->disk),
                                             .numbers = engine_numbers_draw(prng_next(&world.prng)),
                                             .machine_slot = opening->start.machine_slot,
+                                            .founds_by_quorum = true,
                                             .compares = true};
     struct engine_config config = {.core = {.self = member_id(member),
                                             .members = ids,

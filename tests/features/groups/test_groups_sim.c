@@ -348,14 +348,23 @@ static void propose_until_done(struct sim_group *member)
     }
 }
 
+/* Lets all processes meet, and stops n3. From then on n1 and n2 can make groups without it. */
+static void meet_and_end_third(void)
+{
+    for (unsigned i = 0; i < PROCESSES; i++)
+        if (!world.processes[i].is_up)
+            process_start(&world.processes[i]);
+    run_for(2 * ELECTION_NS);
+    end_if_up(2);
+}
+
 /* n1 and n2 make all groups but the last. With has_third_run, n3 takes part in the first group
- * and then stops. Otherwise n3 has never run. */
+ * and then stops. Otherwise n3 has never had a group. */
 static void make_groups_with_two_copies(bool has_third_run)
 {
     for (unsigned i = 0; i < 2u + has_third_run; i++)
         start_and_open(i, 0);
-    run_for(2 * ELECTION_NS);
-    end_if_up(2);
+    meet_and_end_third();
     for (unsigned group = 0; group + 1 < GROUPS; group++) {
         start_and_open(0, group);
         start_and_open(1, group);
@@ -374,7 +383,7 @@ static void lose_a_disk(void)
     end_if_up(0);
     end_if_up(1);
     process_wipe(&world.processes[0]);
-    if (!has_third_run || draw(2) == 0)
+    if (draw(2) == 0)
         process_start(&world.processes[1]);
     for (unsigned step = 0; step < 120; step++) {
         unsigned process = step < 60 ? 2 * draw(2) : draw(PROCESSES), group = draw(GROUPS - 1);
@@ -431,6 +440,7 @@ static void wait_for_the_only_witness(void)
     enum { WITH_ROSTER, WITHOUT_ROSTER };
     const struct disk_notes *notes = &world.processes[0].sharing.links.notes;
 
+    meet_and_end_third();
     start_and_open(0, WITH_ROSTER);
     start_and_open(1, WITH_ROSTER);
     start_and_open(1, WITHOUT_ROSTER);
@@ -495,6 +505,7 @@ static void decline_the_lead(void)
 {
     const struct shared_links *third = &world.processes[2].sharing.links;
 
+    meet_and_end_third();
     for (unsigned i = 0; i < 2 * GROUPS; i++)
         start_and_open(i / GROUPS, i % GROUPS);
     for (unsigned group = 0; group < GROUPS; group++)

@@ -748,8 +748,8 @@ static void a_folder_without_a_standing_joins_no_new_cluster(void **)
     start(n1);
     start(n2);
     UNTIL(n3->fate == ENGINE_FATE_FOREIGN);
-    propose(n1);
-    assert_int_equal(n1->commands, 1);
+    assert_true(host_progress(n1->host, 1).is_founding && host_progress(n2->host, 2).is_founding);
+    assert_int_equal(n1->commands, 0);
 }
 
 static void a_founder_starts_for_the_first_time_after_an_upgrade(void **)

@@ -145,6 +145,7 @@ static void calm_options(const struct lab_setup *setup, struct sim_options *opti
     sim_options_calm(options, setup->seed);
     options->nodes = setup->nodes;
     options->roster = 1;
+    options->by_quorum = 1; /* as in the paper, so that a lesson may begin with a crash */
     options->founders = setup->founders;
     options->founders_have_quorums = true;
     options->without_catch_up = true;

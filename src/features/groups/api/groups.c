@@ -127,7 +127,6 @@ static int open_host(struct decree_groups *groups, char *sentence)
                                        .hub = options->hub,
                                        .heartbeat_ms = options->heartbeat_ms,
                                        .election_ms = options->election_ms,
-                                       .waits_for_founders = options->waits_for_founders,
                                        .logger = &groups->stderr_logger.logger};
 
     if (host.network == 0)

@@ -31,9 +31,7 @@ struct founding founding_judge(const struct local_group *local, const struct ros
 
         if (member == self || (member->flags & ROSTER_REPLACED) != 0)
             continue;
-        if ((local->is_in_doubt && !route_has_cleared(route)) ||
-            (local->waits_for_founders &&
-             (route == NULL || !route->is_met))) /* rule 3 of founding.h */
+        if ((local->is_in_doubt && !route_has_cleared(route)) || route == NULL || !route->is_met)
             founding.waits_for = member->id;
     }
     return founding;

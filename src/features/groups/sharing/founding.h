@@ -18,17 +18,17 @@
  *         filters received so far has this group.
  *       - Its process has answered an inquiry (housekeeping.h): the group is not on its disk.
  *       - It runs the group, and has accepted this founder's greeting.
- *  3. With the option waits_for_founders, the founder talks to nobody until its process, with the
- *     current disk, has met the process of every other member. Those include all that have seen a
- *     vote from a lost disk.
+ *  3. The founder talks to nobody until its process, with the current disk, has met the process of
+ *     every other member. Those include all that have seen a vote from a lost disk.
  *
  * When the engine starts, it waits half an election timeout for members that do not answer
  * (marks.h). That is long enough for all running processes to report which disks they have noted,
  * even if they have not opened the group.
  *
- * WITHOUT RULE 3, a replaced disk goes unnoticed while all processes that knew the lost disk are down. The
- * group may then be founded twice. The two groups get different identities before their first commands, so
- * they never merge (engine_founding.h).
+ * These rules take the place of the engine's own wait for all founders, so a process that has met the
+ * others makes further groups while one of them is down. An old copy of a whole disk has the right number,
+ * and escapes them. Two groups that arise so get different identities before their first commands, and
+ * never merge (engine_founding.h).
  */
 #ifndef DECREE_GROUPS_FOUNDING_H
 #define DECREE_GROUPS_FOUNDING_H

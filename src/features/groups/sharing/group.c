@@ -405,7 +405,7 @@ static void group_inquire_if_due(struct group *group, uint64_t now_ns)
             group_name_of(group, group->founding.waits_for),
             group->local.is_in_doubt
                 ? "this process may have had the group on an earlier disk, and only the peer can know"
-                : "this process has never met that founder, and waits_for_founders is set");
+                : "this process has never met that founder, which may have the group already");
 }
 
 static void group_take_roster(struct group *group, const struct reply *reply, uint64_t now_ns)

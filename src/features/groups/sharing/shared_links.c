@@ -577,15 +577,13 @@ bool local_group_take(const struct shared_links *links, struct local_group *loca
     *inbox = local->inbox;
     local->inbox = empty;
     local->has_news = false;
-    local->waits_for_founders = links->waits_for_founders;
     local->is_in_doubt = links->notes.is_in_doubt;
     local->is_in_census = local->is_in_doubt &&
                           census_may_have(&links->notes.census, local->key.hash);
     for (struct route *route = local->routes; route != NULL; route = route->next) {
         route->has_noted_disk = route->neighbour->report.your_disk != 0;
-        route->is_met = links->waits_for_founders &&
-                        (route->has_noted_disk ||
-                         disk_notes_have_met(&links->notes, route->neighbour->id));
+        route->is_met = route->has_noted_disk ||
+                        disk_notes_have_met(&links->notes, route->neighbour->id);
         route->has_census = local->is_in_doubt &&
                             disk_notes_have_census(&links->notes, route->neighbour->id);
         route->has_taken_link_failure = route->has_link_failed;

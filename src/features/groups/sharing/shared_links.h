@@ -162,9 +162,8 @@ struct local_group {
      *
      * is_in_doubt says that this process may have lost a disk, so the founder must first check
      * with every other member. is_in_census says that, in addition, another process may have
-     * this group on its disk. waits_for_founders says that this process must first have met the
-     * processes of all other members. */
-    bool is_in_doubt, is_in_census, waits_for_founders;
+     * this group on its disk. */
+    bool is_in_doubt, is_in_census;
 };
 
 struct route_wish {
@@ -194,9 +193,6 @@ struct shared_links {
     /* A process that asks about a group (struct inquiry) sends its own address for the reply. If
      * this is set, that address is contacted with TLS, even if the inquiry names plain HTTP. */
     bool demands_tls;
-    /* A founder takes part in a new group only after its process has met the processes of all other
-     * members (rule 3 of founding.h). */
-    bool waits_for_founders;
     struct disk_notes notes;
 
     /* Other processes' questions about groups wait here for housekeeping.h. Each has the sender's id

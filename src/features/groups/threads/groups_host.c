@@ -509,7 +509,6 @@ static int host_meet_cluster(struct groups_host *host, char *sentence)
     struct shared_links *links = &host->sharing.links;
     int error = 0;
 
-    links->waits_for_founders = host->options.waits_for_founders;
     links->demands_tls = tls->context != NULL && !tls->allows_plain;
     for (uint32_t i = 0; i < cluster->count && error == 0; i++) {
         const struct cluster_member *entry = &cluster->members[i];

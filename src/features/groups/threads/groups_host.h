@@ -31,7 +31,6 @@ struct groups_host_options {
     uint16_t listen_port;   /* 0: the process has no sockets */
     struct decree_hub *hub; /* may be NULL */
     uint32_t heartbeat_ms, election_ms;
-    bool waits_for_founders;
     struct decree_tls_options tls;
     const struct logger *logger;
 };
