@@ -129,7 +129,8 @@ static const struct client_part auth_parts[] = {
      .run = auth_enable,
      .doc =
          "Switches authentication on for the whole cluster. The user root must exist, and gets the role root "
-         "if it lacks it. Clients without a user are refused from then on, so give them their users first.\v"
+         "if it lacks it. Clients without a user are refused from then on, so give them their users first. "
+         "All members must be running, because one that misses the change would stay open.\v"
          "Examples:\n"
          "  decree user add root\n"
          "  decree auth enable"},

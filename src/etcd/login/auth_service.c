@@ -4,6 +4,7 @@
  *     request -> a linearizable read -> the method's steps -> the answer, and its line in the audit log
  *                                       Authenticate:  password -> token
  *                                       changes:       rights -> password -> command
+ *                                       AuthEnable:    rights -> all members -> command -> all members
  *
  * Each call has a struct auth_task. Its steps run as deferred calls (kept_call.h), because a completion
  * of the backend must not propose. A step that returns DEFERRED_DONE has either ended the task, or handed
@@ -12,6 +13,7 @@
  * Requests are not decoded with protobuf-c, because that would cut a password at a zero byte, and leave
  * copies of the password in memory.
  */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "auth_state.h"
@@ -24,6 +26,7 @@
 #include "protobuf_wire.h"
 #include "rights_barrier.h"
 #include "services.h"
+#include "shown.h"
 #include "simple_token.h"
 #include "utf8.h"
 
@@ -74,6 +77,11 @@ struct auth_task {
         struct simple_token simple;
         struct jwt_work jwt;
     } login;
+    /* The slot of the task's last read or command, and when that has completed. */
+    decree_slot slot;
+    uint64_t slot_ms;
+    int64_t revision; /* the store's revision at that time */
+    bool switches_on; /* The command turns authentication on, and it was off before. */
     size_t message_size;
     /* A copy of the request, because the task may outlive its client. */
     uint8_t message[] __attribute__((counted_by(message_size)));
@@ -155,7 +163,8 @@ static enum deferred_state auth_task_reply(struct auth_task *task,
 
     auth_task_audit(task, AUDIT_DONE, NULL);
     if (grpc_resume(call)) {
-        struct byte_buffer *out = kv_reply_begin(call, kv_revision(auth_task_kv(task)));
+        struct byte_buffer *out = kv_reply_begin(
+            call, task->switches_on ? task->revision : kv_revision(auth_task_kv(task)));
 
         if (write_fields != NULL)
             write_fields(task, out);
@@ -209,14 +218,23 @@ static enum deferred_state auth_task_offered(struct auth_task *task, int error)
     return error == 0 ? DEFERRED_DONE : auth_task_fail(task, etcd_error_of_backend(error));
 }
 
-static void auth_task_on_read(void *argument, int error, decree_slot, void *)
+static void auth_task_note_slot(struct auth_task *task, decree_slot slot)
+{
+    task->slot = slot;
+    task->slot_ms = tasks_now_ms(task->auth->tasks);
+    task->revision = kv_revision(auth_task_kv(task));
+}
+
+static void auth_task_on_read(void *argument, int error, decree_slot slot, void *)
 {
     struct auth_task *task = argument;
 
-    if (error != 0)
+    if (error != 0) {
         (void)auth_task_fail(task, etcd_error_of_backend(error));
-    else
-        auth_task_continue(task, task->method->begin);
+        return;
+    }
+    auth_task_note_slot(task, slot);
+    auth_task_continue(task, task->method->begin);
 }
 
 static enum deferred_state auth_task_read(struct auth_task *task)
@@ -511,16 +529,22 @@ static enum deferred_state auth_login_begin(struct auth_task *task)
 #define IMPORTED_COST_MAX 14u
 #define ADMINISTRATORS_LANE 0u
 
-static void change_on_applied(void *argument, int error, decree_slot, void *result)
+static enum deferred_state enable_confirm(struct auth_task *task);
+
+static void change_on_applied(void *argument, int error, decree_slot slot, void *result)
 {
     struct auth_task *task = argument;
     const struct kv_result *outcome = result;
 
+    if (error == 0)
+        auth_task_note_slot(task, slot);
     if (error != 0)
         (void)auth_task_fail_as(task, AUDIT_UNKNOWN, GRPC_UNAVAILABLE,
                                 etcd_error_text(ETCD_STOPPED));
     else if (outcome->error != KV_OK)
         (void)auth_task_fail(task, etcd_error_of_kv(outcome->error));
+    else if (task->switches_on)
+        auth_task_continue(task, enable_confirm);
     else
         (void)auth_task_reply(task, NULL);
 }
@@ -540,6 +564,70 @@ static enum deferred_state change_propose(struct auth_task *task)
                                          .permission = request->permission}};
 
     return auth_task_offered(task, kv_offer(backend, &command, change_on_applied, task));
+}
+
+/* ---- AuthEnable ----
+ *
+ * A member that misses this command gives the whole store to anybody. So all members must be up to
+ * date before it is proposed, and must have applied it before it counts as a success.
+ */
+
+/* The members get this long, and two heartbeats, to report a slot. */
+#define ENABLE_WAIT_MS 2000u
+
+/* Returns a member that has not reported the task's slot, or nullptr. One that has never started
+ * does not count: it has no data, and serves nothing until it has caught up. */
+static const struct roster_member *enable_find_absent(const struct auth_task *task)
+{
+    struct backend *backend = task->auth->backend;
+    const struct roster *roster = backend->ops->roster(backend);
+
+    for (uint32_t i = 0; roster != nullptr && i < roster->count; i++) {
+        const struct roster_member *member = &roster->members[i];
+        struct engine_progress progress = backend->ops->progress(backend, member->id);
+        bool has_run = progress.heard || member->folder != 0;
+
+        if (member->public_id != backend->member_id && has_run &&
+            (member->flags & (ROSTER_REMOVED | ROSTER_REPLACED)) == 0 &&
+            (!progress.heard || progress.applied < task->slot))
+            return member;
+    }
+    return nullptr;
+}
+
+/* Waits for the member, and then fails the call. `state` says what has become of authentication. */
+static enum deferred_state enable_await(struct auth_task *task, const struct roster_member *absent,
+                                        enum audit_outcome outcome, const char *state)
+{
+    char text[4 * SHOWN_BYTES];
+
+    if (tasks_now_ms(task->auth->tasks) - task->slot_ms <
+        ENABLE_WAIT_MS + 2 * (uint64_t)task->auth->settings->heartbeat_ms)
+        return DEFERRED_WAITS;
+    (void)snprintf(
+        text, sizeof(text),
+        "decree: authentication %s the member %s is away or behind, and gives its data to anybody "
+        "until it learns of the change; bring it back, or run `decree member remove %" PRIx64 "`",
+        state, shown_text(absent->contact.name).text, absent->public_id);
+    return auth_task_fail_as(task, outcome, GRPC_FAILED_PRECONDITION, text);
+}
+
+static enum deferred_state enable_confirm(struct auth_task *task)
+{
+    const struct roster_member *absent = enable_find_absent(task);
+
+    return absent == nullptr ? auth_task_reply(task, nullptr)
+                             : enable_await(task, absent, AUDIT_UNKNOWN, "is on now, but");
+}
+
+static enum deferred_state enable_begin(struct auth_task *task)
+{
+    const struct roster_member *absent = enable_find_absent(task);
+
+    task->switches_on = !kv_auth_is_enabled(auth_task_kv(task));
+    return absent == nullptr || !task->switches_on
+               ? change_propose(task)
+               : enable_await(task, absent, AUDIT_REFUSED, "stays off, because");
 }
 
 /* ---- passwords ---- */
@@ -621,7 +709,7 @@ static enum deferred_state auth_change_begin(struct auth_task *task)
         return auth_task_fail(task, error);
     if (action == AUTH_USER_SET_PASSWORD || (action == AUTH_USER_ADD && !task->request.no_password))
         return change_take_password(task);
-    task->next = change_propose;
+    task->next = action == AUTH_ENABLE ? enable_begin : change_propose;
     return DEFERRED_WORKS;
 }
 

@@ -249,7 +249,8 @@ static void client_judge_error(struct etcd_client *client, enum grpc_status stat
     const char *words = strstr(text, ": ");
 
     if (client_is_refused(client, text) || strstr(text, "not supported for learner") != NULL ||
-        strstr(text, "no leader") != NULL || strstr(text, "without users") != NULL) {
+        strstr(text, "no leader") != NULL || strstr(text, "without users") != NULL ||
+        strstr(text, "authentication stays off") != NULL) {
         client_trace(client, client->call.node, "REFUSED: %s", words != NULL ? words + 2 : text);
         if (client->is_modelled)
             check_refused(clients->checks, &client->call, says(text, KV_PERMISSION_DENIED));
@@ -257,6 +258,7 @@ static void client_judge_error(struct etcd_client *client, enum grpc_status stat
             client_move(client);
     } else if (status == GRPC_UNAVAILABLE || status == GRPC_DEADLINE_EXCEEDED ||
                strstr(text, "too large") != NULL ||
+               strstr(text, "authentication is on now") != NULL ||
                (client->is_chunked && says(text, KV_COMPACTED)) ||
                (clients->options->slab_rot != 0 &&
                 strstr(text, "is damaged; " GRPC_OUTCOME_UNKNOWN_TEXT) != NULL)) {
