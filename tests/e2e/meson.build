@@ -33,7 +33,7 @@ e2e_thorough = ['admin_tools', 'alerts', 'hidden_troubles', 'auto_join', 'backup
   'migrate_fence', 'parted_etcd', 'peer_troubles',
   'etcd_members', 'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'members', 'memory', 'peer_tls', 'register',
   'relay', 'slow_links', 'start_scripts', 'synod_partition', 'takeover', 'tls_advice', 'transports', 'users_certificates']
-e2e_usual += ['identities', 'txn_text', 'warm_grpc']
+e2e_usual += ['founding', 'identities', 'txn_text', 'warm_grpc']
 e2e_thorough += ['relay_restarts', 'relay_scripted', 'restored_slabs']
 e2e_thorough += ['changing_limit', 'lost_links', 'old_copies', 'register_trust', 'streams']
 e2e_thorough += ['damaged_states', 'lone_damage', 'small_disks']

@@ -77,7 +77,8 @@ def test_a_flat_folder_opens_as_it_is_unless_it_has_a_second_state(one, backup, 
 def test_a_restored_folder_starts_under_old_flags_and_new_names(one, backup):
     run(DECREE, "snapshot", "restore", backup, "--data-dir", one.data)
     one.flags = ["--initial-cluster", f"first=http://127.0.0.1:1,one={one.url}", "--initial-cluster-state", "existing"]
-    assert value(one) == value(one) == [b"saved"]
+    assert "was restored as a cluster of one" in one.refusal()
+    assert value(one, "--initial-cluster", f"one={one.url}") == value(one) == [b"saved"]
     one.name = "pod-2"
     assert members_of(one.as_decree().serves()) == {("pod-2", one.url, False)}
     one.stop()

@@ -18,6 +18,7 @@
 #include "etcd_version.h"
 #include "failpoint_port.h"
 #include "folder_salvage.h"
+#include "forced_start.h"
 #include "member_memory.h"
 #include "recovery_trial.h"
 #include "register_backup.h"
@@ -140,11 +141,6 @@ static void log_settings(const struct serve_settings *settings, const struct ser
                  options->settings.advertise_peer_urls,
                  serve_tls_is_on(&options->tls.peers) ? "https" : "http", self->host,
                  (unsigned)self->port);
-    if (settings->restored_serves_alone)
-        log_warn(
-            logger, "flag_adjusted",
-            "flag=%s reason=\"the folder was restored without a list of members, so this member serves alone, as in etcd\"",
-            setting_label(flags, SETTING(cluster)).text);
     serve_security_warn(options, flags);
     data_folder_log_other(options);
 }
@@ -310,8 +306,11 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
     struct serve_options *options = &settings->options;
     bool may_wait = options->replicas.count != 0 && settings->layout.kind != LAYOUT_INHERITED;
     char shared_flags[SHARED_FLAGS_BYTES];
+    bool is_forced = options->settings.force_new_cluster;
     int error = serve_folder_inherit(settings, flags, sentence);
 
+    if (error == 0)
+        error = forced_start_check(options->data_dir, is_forced, sentence);
     if (error != 0)
         return error;
     if (!setting_has_own(flags, SETTING(cluster)) && options->replicas.count == 0)

@@ -28,7 +28,7 @@ struct sibling_search {
     char found[PATH_MAX];
 };
 
-static bool has_file(const char *folder, const char *name)
+bool data_folder_has_file(const char *folder, const char *name)
 {
     char path[PATH_MAX];
     struct stat status;
@@ -40,7 +40,8 @@ static bool has_file(const char *folder, const char *name)
 
 bool data_folder_awaits_members(const char *folder)
 {
-    return !has_file(folder, "identity") && has_file(folder, SNAPSHOT_BASE_NAME);
+    return !data_folder_has_file(folder, "identity") &&
+           data_folder_has_file(folder, SNAPSHOT_BASE_NAME);
 }
 
 bool data_folder_has_data(const char *folder)
@@ -48,7 +49,8 @@ bool data_folder_has_data(const char *folder)
     struct folder_layout layout;
 
     folder_layout_find(&layout, folder, NULL, false);
-    return has_file(layout.home, "identity") || has_file(layout.home, SNAPSHOT_BASE_NAME);
+    return data_folder_has_file(layout.home, "identity") ||
+           data_folder_has_file(layout.home, SNAPSHOT_BASE_NAME);
 }
 
 bool data_folder_has_token(const char *folder, const char *token)
@@ -128,8 +130,8 @@ static bool try_folder(struct sibling_search *search, const char *parent, const 
     if (size <= 0 || (size_t)size + 2 * (size_t)FS_NAME_MAX >= sizeof(search->found))
         return false;
     (void)snprintf(nested, sizeof(nested), "%s/member", search->found);
-    home = has_file(nested, "identity") ? nested : search->found;
-    return has_file(home, "identity") && data_folder_is_own(home, search->options);
+    home = data_folder_has_file(nested, "identity") ? nested : search->found;
+    return data_folder_has_file(home, "identity") && data_folder_is_own(home, search->options);
 }
 
 static bool search_beside(struct sibling_search *search)
@@ -185,8 +187,8 @@ void data_folder_log_other(const struct serve_options *options)
     struct sibling_search search = {.options = options};
 
     /* A restored folder has data in base.snapshot before it has the file "identity". */
-    if (has_file(options->data_dir, "identity") ||
-        has_file(options->data_dir, SNAPSHOT_BASE_NAME) ||
+    if (data_folder_has_file(options->data_dir, "identity") ||
+        data_folder_has_file(options->data_dir, SNAPSHOT_BASE_NAME) ||
         !begin_search(&search, options->given_dir))
         return;
     if (search_beside(&search) || search_above(&search))

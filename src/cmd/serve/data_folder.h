@@ -23,6 +23,8 @@
 /* Returns true if the folder has a member's data, or a restored store. */
 bool data_folder_has_data(const char *folder);
 
+bool data_folder_has_file(const char *folder, const char *name);
+
 /* Returns true after a restore without a list of members, until the first start. */
 bool data_folder_awaits_members(const char *folder);
 

@@ -391,7 +391,6 @@ static void follow_plan(struct settings_reading *reading, const struct owner_pla
     options->join = plan->join;
     options->join_exactly = plan->join_exactly;
     reading->prefers_advertised = plan->prefers_advertised;
-    reading->settings->restored_serves_alone = plan->serves_alone;
     if (plan->has_founders_token)
         memcpy(reading->settings->restored_token, founders_token, SNAPSHOT_TOKEN_BYTES);
 }
@@ -424,6 +423,12 @@ static int serve_members_read(struct settings_reading *reading)
         return sentence_fail(reading->sentence, faults.listed, "%s", faults.listed_text);
     case OWNER_LACKS_ADDRESS:
         return sentence_fail(reading->sentence, faults.alone, "%s", faults.alone_text);
+    case OWNER_WAS_RESTORED_ALONE:
+        return sentence_fail(
+            reading->sentence, DECREE_IDENTITY,
+            "%.1000s was restored as a cluster of one, but %s lists others, which would each serve a store of their own. "
+            "List only this member, and add the others later; or restore all of them with that list",
+            reading->settings->layout.given, LABEL(reading, cluster));
     case OWNER_IS_AMBIGUOUS:
         return sentence_fail(reading->sentence, DECREE_INVALID,
                              "multiple discovery or bootstrap flags are set: give either %s or %s",

@@ -31,8 +31,6 @@ struct serve_settings {
     /* This holds the data folder's name if that is derived from the member's name: NAME.etcd. */
     char data_dir[CLUSTER_NAME_BYTES + 8];
     struct folder_layout layout;
-    /* The restored member serves alone, although its flags list other members. */
-    bool restored_serves_alone;
     char client_urls[SERVE_URLS_BYTES];
 };
 

@@ -495,10 +495,6 @@ static void log_plan(const struct host *host, const struct start_plan *plan)
     if (plan->joins)
         log_info(host->logger, "joining", "node=%s id=%" PRIx64 " configuration=%" PRIu64,
                  host->name, roster_find(roster, plan->id)->public_id, roster->epoch);
-    if (host->members.force_new_cluster && plan->is_new)
-        log_warn(host->logger, "nothing_to_recover",
-                 "node=%s reason=\"the member has no data, so it starts like any new one\"",
-                 host->name);
 }
 
 static int start_carried(struct host *host, const struct journal_thread_options *journal,

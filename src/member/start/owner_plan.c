@@ -82,25 +82,16 @@ static enum owner_verdict plan_inherited(struct owner_plan *plan, const struct o
 /* ---- a restored folder ---- */
 
 /* Plans the start after a restore that named no members. As in etcd, such a restore makes a
- * cluster of one. So etcd's flags for joining are ignored here: they may be left over from the
- * time when the member joined its old cluster. */
+ * cluster of one, so flags for joining are left over from the member's old cluster. If they list
+ * others, those may have been restored in the same way, and each would begin a cluster of its own. */
 static enum owner_verdict plan_restored_alone(struct owner_plan *plan,
                                               const struct owner_flags *flags,
                                               enum owner_verdict verdict)
 {
-    bool has_nobody_to_join = verdict == OWNER_IS_KNOWN && plan->cluster.count == 1;
-
-    plan->serves_alone = plan->join && !has_nobody_to_join && !flags->has_own_join &&
-                         !flags->has_own_list;
-    plan->join = plan->join && !has_nobody_to_join && !plan->serves_alone;
-    if (!plan->serves_alone)
-        return verdict;
-    plan->join_exactly = false;
-    if (verdict != OWNER_IS_KNOWN)
-        return take_alone(plan, flags);
-    plan->cluster.members[0] = plan->cluster.members[plan->self - 1];
-    plan->cluster.count = plan->self = 1;
-    return OWNER_IS_KNOWN;
+    if (verdict == OWNER_IS_KNOWN && plan->cluster.count == 1)
+        plan->join = false;
+    return plan->join && !flags->has_own_join && !flags->has_own_list ? OWNER_WAS_RESTORED_ALONE
+                                                                      : verdict;
 }
 
 /* Plans the start on a data directory that may have been restored. The members that the restore has

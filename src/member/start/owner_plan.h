@@ -77,7 +77,9 @@ enum owner_verdict {
     OWNER_IS_IN_DNS,     /* The caller must look the members up in the DNS. */
     OWNER_LACKS_LIST,    /* The start needs flags.listed, which cannot be used. */
     OWNER_LACKS_ADDRESS, /* The start needs flags.alone, which cannot be used. */
-    OWNER_IS_AMBIGUOUS   /* The flags name both a list and the DNS. */
+    /* The directory was restored as a cluster of one, but etcd's flags ask to join other members. */
+    OWNER_WAS_RESTORED_ALONE,
+    OWNER_IS_AMBIGUOUS /* The flags name both a list and the DNS. */
 };
 
 struct owner_plan {
@@ -92,8 +94,6 @@ struct owner_plan {
     bool prefers_advertised;
     /* The cluster token of the restore is used, and not that of the flags. */
     bool has_founders_token;
-    /* The member serves alone, although its flags list other members. */
-    bool serves_alone;
 };
 
 enum owner_verdict owner_plan_make(struct owner_plan *plan, const struct owner_flags *flags,

@@ -108,18 +108,15 @@ static void test_a_restore_counts_as_the_first_start(void **)
     assert_false(plan.has_founders_token);
 }
 
-static void test_a_restore_without_members_serves_alone(void **)
+static void test_a_restore_without_members_joins_nobody(void **)
 {
     folder.awaits_members = flags.joins = flags.list_is_exact = true;
-    expect(1, 12, false);
-    assert_true(plan.serves_alone && !plan.join_exactly);
+    assert_int_equal(owner_plan_make(&plan, &flags, &folder), OWNER_WAS_RESTORED_ALONE);
     flags.has_own_join = true;
     expect(3, 12, true);
     flags.has_own_join = false;
-    flags.listed.self = 0;
+    flags.listed = flags.alone;
     expect(1, 99, false);
-    flags.alone.self = 0;
-    assert_int_equal(owner_plan_make(&plan, &flags, &folder), OWNER_LACKS_ADDRESS);
 }
 
 static void test_only_a_folder_without_data_asks_the_dns(void **)
@@ -158,7 +155,7 @@ int main(void)
         cmocka_unit_test_setup(test_own_options_must_fit_until_the_members_change, begin),
         cmocka_unit_test_setup(test_a_new_name_is_public_and_that_of_another_member_is_not, begin),
         cmocka_unit_test_setup(test_a_restore_counts_as_the_first_start, begin),
-        cmocka_unit_test_setup(test_a_restore_without_members_serves_alone, begin),
+        cmocka_unit_test_setup(test_a_restore_without_members_joins_nobody, begin),
         cmocka_unit_test_setup(test_only_a_folder_without_data_asks_the_dns, begin),
         cmocka_unit_test_setup(test_no_flag_counts_for_the_folder_of_an_etcd, begin),
     };
