@@ -2,12 +2,13 @@
 """test_upgrade.py -- a rolling upgrade: three members of the last release, replaced one by one by today's program, while clients
 write, read, watch, renew a lease and set registers.
 
-DECREE_RELEASED names a folder with the programs, such as 0.6.0/decree. Without it, they are built from git's history into the
-build folder.
+DECREE_RELEASED names a folder with the programs, such as 0.6.0/decree and 0.6.0/sharded_store. Without it, they are built
+from git's history into the build folder.
 """
 import json
 import os
 import re
+import select
 import shutil
 import signal
 import subprocess
@@ -22,7 +23,7 @@ sys.path.append(os.path.join(HERE, os.pardir, "e2e"))
 import rpc
 from etcd_operator import join
 from load import Load, brought_up_to_date
-from nodes import DECREE, STEADY, WITH_PARENT, Cluster
+from nodes import DECREE, STEADY, WITH_PARENT, Cluster, free_ports
 from registers import RegisterLoad
 from rpc import messages
 from store_scenes import Damaged, answer
@@ -301,6 +302,43 @@ def test_a_member_that_was_away_keeps_its_release(released, tmp_path, transport,
         raise
     finally:
         cluster.close()
+
+
+def test_processes_with_groups_come_back_with_either_release(released, tmp_path):
+    """Their messages travel in bundles. Each step ends with the restarted process and one other, so both must vote."""
+    old = os.path.join(os.path.dirname(released), "sharded_store")
+    new = os.path.join(os.environ["DECREE_BUILD"], "examples", "sharded_store")
+    cluster = ",".join(f"n{index}=127.0.0.1:{port}" for index, port in enumerate(free_ports(3)))
+    keys, processes = "abcdefgh", {}  # one key for each shard
+
+    def start(index, program):
+        processes[index] = subprocess.Popen([*WITH_PARENT, program, f"n{index}", cluster], cwd=tmp_path, text=True, bufsize=1,
+                                            stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+
+    def kill(index):
+        process = processes.pop(index)
+        process.kill()
+        process.communicate()
+
+    def ask(index, line):
+        print(line, file=processes[index].stdin)
+        assert select.select([processes[index].stdout], [], [], 60)[0], f"n{index} answers '{line}'"
+        return processes[index].stdout.readline().strip()
+
+    try:
+        for index in range(3):
+            start(index, old)
+        assert [ask(index, f"{key} 0") for index in range(3) for key in keys] == ["ok"] * 3 * len(keys)
+        kill(0)
+        for step, program in enumerate([new, new, new, old, old, old]):
+            index = step % 3
+            start(index, program)
+            kill((index + 1) % 3)
+            assert [ask(index, key) for key in keys] == [str(step)] * len(keys)
+            assert [ask(index, f"{key} {step + 1}") for key in keys] == ["ok"] * len(keys)
+    finally:
+        for index in list(processes):
+            kill(index)
 
 
 def has_checkpoints(released):
