@@ -240,7 +240,7 @@ static bool port_wants_checkpoint(struct journal *journal, bool is_smaller)
         log_warn(
             driver->jobs.options.logger, "checkpoint_waits",
             "reason=\"the journal grows until the members are known to load checkpoints; one is silent, "
-            "runs release 0.1.0, or has a machine without load functions\"");
+            "or has a machine without load functions\"");
     return policy->state.is_permitted;
 }
 

@@ -19,7 +19,7 @@ static const char snapshot_help[] =
     "  save      save the store of one server\n"
     "  status    check a snapshot, and print its contents in numbers\n"
     "  restore   create the data directory for a member of a new cluster\n"
-    "  convert   write a snapshot in etcd's format, or in that of earlier releases\n"
+    "  convert   write a snapshot in etcd's format\n"
     "\n"
     "To restore a lost cluster, restore each member from the same file:\n"
     "  decree snapshot save backup --endpoints 127.0.0.1:2379     (before)\n"

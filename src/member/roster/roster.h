@@ -19,8 +19,8 @@
  *     each member: id, flags, public id, folder, renewed, renewed era, name, host, port, urls
  *
  * The flags hold `protocol` in bits 8 to 15 (from commit 05eea47e), and next_version from bit 16 on.
- * Earlier releases pass these bits on unchanged. If machine_version is not 0, the format has version 2, and machine_version follows
- * that 2. No release before 0.4.0 can read version 2. Commit f5ac819d is the first that writes
+ * Earlier releases pass these bits on unchanged. If machine_version is not 0, the format has version 2, and
+ * machine_version follows that 2. No release before 0.4.0 can read version 2. Commit f5ac819d is the first that writes
  * next_version or machine_version.
  */
 #ifndef DECREE_MEMBER_ROSTER_H

@@ -51,20 +51,15 @@ static error_t diagnose_parse_option(int key, char *argument, struct argp_state 
     return command_line_default(diagnose_options, key, argument, state);
 }
 
-/* Sends one command through the log, to test that the cluster decides it. A server of release
- * 0.3.0 lacks the method Probe. It is asked instead to revoke the lease 0, which never exists,
- * so the command changes nothing. */
+/* Sends one command through the log, to test that the cluster decides it. */
 static enum grpc_status probe_once(struct client *client)
 {
     Decree__V1__ProbeRequest probe = DECREE__V1__PROBE_REQUEST__INIT;
-    Etcdserverpb__LeaseRevokeRequest revoke = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
     ProtobufCMessage *response = NULL;
     enum grpc_status code = insight_ask(client, &probe.base, &response);
 
     protobuf_c_message_free_unpacked(response, NULL);
-    if (code == GRPC_UNIMPLEMENTED)
-        code = client_request_only(client, &revoke.base);
-    return code == GRPC_NOT_FOUND ? GRPC_OK : code;
+    return code;
 }
 
 /* Probes one member for PROBE_NS. All members are probed, because each has its own connection to

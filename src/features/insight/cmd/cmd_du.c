@@ -229,10 +229,8 @@ int cmd_du(int argc, char **argv)
     if (isatty(STDERR_FILENO))
         fputs("\033[K", stderr);
     if (code == GRPC_UNIMPLEMENTED)
-        status = command_fail(
-            EXIT_FAILED,
-            "decree: %s runs etcd, or a release before 0.3.0, or lacks the part 'insight'\n",
-            client_endpoint(client));
+        status = command_fail(EXIT_FAILED, "decree: %s runs etcd, or lacks the part 'insight'\n",
+                              client_endpoint(client));
     else if (code != GRPC_OK)
         status = client_failure(client, code);
     else if (!output_answer(arguments.client.format == OUTPUT_TABLE ? OUTPUT_SIMPLE

@@ -107,7 +107,7 @@ const char *survey_error(const struct survey_member *member)
     if (member->is_copy)
         return "a second process of this member runs there, and the peers ignore it";
     if (member->code == GRPC_UNIMPLEMENTED)
-        return "it runs etcd, or a release of decree before 0.3.0, or lacks the part 'insight'";
+        return "it runs etcd, or lacks the part 'insight'";
     return member->code != GRPC_OK ? client_error_text(member->client) : NULL;
 }
 

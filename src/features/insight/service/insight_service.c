@@ -364,7 +364,7 @@ static void insight_on_probed(struct grpc_call *call, int error, const struct kv
 
 /* Answers the method Probe, which tests that the cluster decides commands. The test command
  * revokes the lease 0, which never exists. It changes nothing, but needs the written votes of a
- * quorum like any other command. Members of all releases can apply it. */
+ * quorum like any other command. */
 int insight_probe_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const struct command revoke = {.op = COMMAND_LEASE_REVOKE};

@@ -92,7 +92,7 @@ static int fail_call(const struct run *run, enum grpc_status code)
         return client_failure(run->client, code);
     return command_fail(
         EXIT_FAILED,
-        "decree migrate: %s cannot migrate; --endpoints must name decree 0.3.0 or later, and --from etcd. The members need the part 'migration'\n",
+        "decree migrate: %s cannot migrate; --endpoints must name decree, and --from etcd. The members need the part 'migration'\n",
         client_endpoint(run->client));
 }
 
