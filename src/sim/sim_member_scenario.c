@@ -358,7 +358,7 @@ void scenario_script_founders_wiped(struct sim_run *run)
     sim_node_restart(&nodes[1]);
     for (unsigned id = 2; id <= 3; id++)
         script_expect_fate(run, &nodes[id], ENGINE_FATE_EMPTIED);
-    for (unsigned id = 2; id <= 3; id++) { /* The mounts are back. */
+    for (unsigned id = 2; id <= 3 && !run->world.stopped; id++) { /* The mounts are back. */
         disk_copy(nodes[id].disk, kept[id - 2]);
         nodes[id].member.folder = SIM_FOLDER_WHOLE;
         sim_node_restart(&nodes[id]);
