@@ -75,9 +75,9 @@ static void record_journal_dir(const struct serve_options *options)
 
 /*
  * Finishes preparing the folder, calls `run`, and cleans up afterwards. `run` is serve_run() or
- * works like it.
+ * works like it. is_forced says that the flags have --force-new-cluster, even if a takeover has used it up.
  */
-static int serve_folder_run(struct serve_settings *settings,
+static int serve_folder_run(struct serve_settings *settings, bool is_forced,
                             int (*run)(struct serve_options *options, char *sentence),
                             char *sentence)
 {
@@ -110,6 +110,8 @@ static int serve_folder_run(struct serve_settings *settings,
                                              options->settings.accepts_damage, options->logger,
                                              NULL},
             sentence);
+    if (error == 0)
+        error = forced_start_record(options->data_dir, is_forced, sentence);
     if (error == 0)
         error = run(options, sentence);
     folder_layout_unmark(layout);
@@ -309,8 +311,8 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
     bool is_forced = options->settings.force_new_cluster;
     int error = serve_folder_inherit(settings, flags, sentence);
 
-    if (error == 0)
-        error = forced_start_check(options->data_dir, is_forced, sentence);
+    if (error == 0 && options->settings.force_new_cluster)
+        error = forced_start_check(options->data_dir, sentence);
     if (error != 0)
         return error;
     if (!setting_has_own(flags, SETTING(cluster)) && options->replicas.count == 0)
@@ -322,7 +324,7 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
     options->shared_flags = shared_flags;
     log_settings(settings, flags, logger);
     warn_of_openssl(logger);
-    error = serve_folder_run(settings, may_wait ? replica_serve : serve_run, sentence);
+    error = serve_folder_run(settings, is_forced, may_wait ? replica_serve : serve_run, sentence);
     options->shared_flags = NULL;
     if (error == DECREE_CORRUPT)
         correct_remedy(options, sentence);

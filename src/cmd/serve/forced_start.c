@@ -3,7 +3,6 @@
 #include "forced_start.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "data_folder.h"
 #include "directory.h"
@@ -11,52 +10,83 @@
 
 #define FORCED_NAME "forced"
 
-/* The flag is left over if the last start had it too, has made this cluster, and others have joined. */
-static int forced_start_note(const struct directory *directory, const char *folder,
-                             const uint8_t *last, size_t last_size, char *error_text)
+struct folder_cluster {
+    uint64_t identity;
+    uint32_t count;
+};
+
+/* Returns all zeros if the folder does not know its members. */
+static struct folder_cluster forced_start_cluster(const char *folder)
 {
     struct standing standing;
     struct store_error ignored;
-    uint8_t identity[sizeof(uint64_t)];
-    struct writer writer;
 
     if (start_read_standing(fs_system(), folder, &standing, &ignored) != 0)
-        standing.roster.identity = standing.roster.count = 0;
-    writer_init(&writer, identity, sizeof(identity));
-    write_u64(&writer, standing.roster.identity);
-    if (last_size == sizeof(identity) && memcmp(last, identity, last_size) != 0 &&
-        standing.roster.count > 1)
-        return sentence_fail(
-            error_text, DECREE_IDENTITY,
-            "--force-new-cluster is still set from the last start, and would split the cluster that others have "
-            "joined since; remove the flag. To recover once more, delete %.1000s/" FORCED_NAME
-            " first",
-            folder);
-    return directory_replace(directory, FORCED_NAME, identity, sizeof(identity));
+        return (struct folder_cluster){};
+    return (struct folder_cluster){standing.roster.identity, standing.roster.count};
 }
 
-int forced_start_check(const char *folder, bool is_forced, char *error_text)
+/* The flag is left over if the last start had it too, has made this cluster, and others have joined. */
+int forced_start_check(const char *folder, char *error_text)
 {
     struct store_error failure = {};
     const struct directory directory = {fs_system(), folder, &failure};
-    uint8_t *last = nullptr;
-    size_t size = 0;
+    struct folder_cluster now = forced_start_cluster(folder);
+    struct reader reader;
+    uint64_t before;
+    uint8_t *data;
+    size_t size;
     int error;
 
-    if (!is_forced && !data_folder_has_file(folder, FORCED_NAME))
-        return 0;
-    if (is_forced && !data_folder_has_data(folder))
+    if (!data_folder_has_data(folder))
         return sentence_fail(
             error_text, DECREE_IDENTITY,
             "--force-new-cluster finds no data in %.1000s, so the new cluster would be empty; check the path and "
             "its mount. To begin an empty store, remove the flag",
             folder);
-    error = is_forced ? directory_read(&directory, FORCED_NAME, sizeof(uint64_t), &last, &size)
-                      : directory_remove(&directory, FORCED_NAME);
-    if (is_forced && (error == 0 || error == DECREE_NOT_FOUND))
-        error = forced_start_note(&directory, folder, last, size, error_text);
-    free(last);
-    return error == 0 || error == DECREE_IDENTITY
-               ? error
-               : sentence_fail(error_text, error, "%s", failure.text);
+    if (now.count < 2 || !data_folder_has_file(folder, FORCED_NAME))
+        return 0;
+    error = directory_read(&directory, FORCED_NAME, sizeof(before), &data, &size);
+    if (error != 0)
+        return sentence_fail(error_text, error, "%s", failure.text);
+    reader_init(&reader, data, size);
+    before = read_u64(&reader);
+    free(data);
+    if (before == now.identity)
+        return 0;
+    return sentence_fail(
+        error_text, DECREE_IDENTITY,
+        "--force-new-cluster is still set from the last start, and would split the cluster that others have "
+        "joined since; remove the flag. To recover once more, delete %.1000s/" FORCED_NAME " first",
+        folder);
+}
+
+/* The start is about to refuse such a folder, and must leave it as it is. */
+static bool forced_start_has_unknown_owner(const char *folder)
+{
+    struct store_error ignored;
+    struct identity identity;
+    int error = identity_read(fs_system(), folder, &identity, &ignored);
+
+    return error != 0 && error != DECREE_NOT_FOUND;
+}
+
+int forced_start_record(const char *folder, bool is_forced, char *error_text)
+{
+    struct store_error failure = {};
+    const struct directory directory = {fs_system(), folder, &failure};
+    uint8_t identity[sizeof(uint64_t)];
+    struct writer writer;
+    int error = 0;
+
+    if (forced_start_has_unknown_owner(folder))
+        return 0;
+    if (is_forced) {
+        writer_init(&writer, identity, sizeof(identity));
+        write_u64(&writer, forced_start_cluster(folder).identity);
+        error = directory_replace(&directory, FORCED_NAME, identity, sizeof(identity));
+    } else if (data_folder_has_file(folder, FORCED_NAME)) {
+        error = directory_remove(&directory, FORCED_NAME);
+    }
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
 }

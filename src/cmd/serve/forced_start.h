@@ -9,8 +9,12 @@
 #ifndef DECREE_CMD_FORCED_START_H
 #define DECREE_CMD_FORCED_START_H
 
-/* Call this at each start. is_forced says that it has the flag. Errors, with a text in `error_text`,
- * a buffer of SENTENCE_BYTES: IDENTITY, IO, NOMEM. */
-[[nodiscard]] int forced_start_check(const char *folder, bool is_forced, char *error_text);
+/* Both write an error's text to `error_text`, a buffer of SENTENCE_BYTES. */
+
+/* Checks a start that has the flag, and changes no file. Errors: IDENTITY, IO, NOMEM. */
+[[nodiscard]] int forced_start_check(const char *folder, char *error_text);
+
+/* Notes whether this start has the flag. Call it once a recovery is known to be possible. Errors: IO. */
+[[nodiscard]] int forced_start_record(const char *folder, bool is_forced, char *error_text);
 
 #endif
