@@ -8,6 +8,7 @@
 import http.client
 import json
 import re
+import signal
 
 import grpc
 
@@ -120,6 +121,15 @@ class Caller:
         self.add_user("root")
         self.call("Auth/AuthEnable")
         return self.login("root")
+
+    def enable_behind(self, node):
+        """Switches authentication on while the node is frozen, and leaves it so. That works only before its peers miss it."""
+        def is_on():
+            node.signal(signal.SIGCONT)
+            Caller(node.endpoint).attempt("Auth/AuthStatus")
+            node.signal(signal.SIGSTOP)
+            return "authentication is on now, but" in self.attempt("Auth/AuthEnable")[1]
+        wait_until(is_on, SECONDS, "authentication is on without the node")
 
     def revoke(self, name):
         self.call("Auth/UserRevokeRole", name=name, role=name)

@@ -30,9 +30,9 @@ def test_tokens_across_lag_restart_and_restore(make_cluster, tmp_path):
     nobody.add_root("root", password=PASSWORD)
     # In the first round the follower misses the enabling of authentication, and in the second only the login.
     for is_first in (True, False):
-        follower.signal(signal.SIGSTOP)
         if is_first:
-            nobody.call("Auth/AuthEnable")
+            nobody.enable_behind(follower)
+        follower.signal(signal.SIGSTOP)
         token = nobody.login("root").token
         late = late.with_token(token)
         put, watch = late.send("KV/Put", key=b"k"), late.send("Watch/Watch", create_request=dict(key=b"k"))

@@ -37,10 +37,13 @@ def test_a_member_that_has_missed_the_switch_is_not_open(make_cluster):
     cluster = make_cluster(3, CHEAP).started()
     leader = cluster.wait_for_leader()
     late, other = (node for node in cluster.nodes if node is not leader)
-    Caller(late.endpoint).add_user("alice")
+    Caller(late.endpoint).add_user("root")
     Caller(late.endpoint).keys()
-    assert late.terminate() == 0
-    Caller(leader.endpoint).enable()
+    assert late.terminate() == 0  # so that the user is on its disk
+    cluster.start(late)
+    cluster.wait_for_leader()
+    Caller(leader.endpoint).enable_behind(late)
+    late.kill()
     for node in (leader, other):
         node.signal(signal.SIGSTOP)
     cluster.start(late)
