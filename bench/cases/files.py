@@ -77,7 +77,8 @@ def measure(bench: Bench, folder: str, value_bytes: int) -> None:
     read = turn("dd", f"if={database}", "of=/dev/null", "bs=1M")
     copy = turn("dd", f"if={database}", f"of={new}/copy", "bs=1M", "conv=fsync")
     for name, ours, floor in (("status", turn(decree, "snapshot", "status", database), read),
-                              ("restore", turn(decree, "snapshot", "restore", database, "--data", new, then=(*serve, new)), copy),
+                              ("restore", turn(decree, "snapshot", "restore", database, "--data", new, "--bump-revision", 0,
+                                               then=(*serve, new)), copy),
                               ("takeover", turn(*serve, folder), copy)):
         title = f"{name} of {bench.options.file_bytes / 1e9:g} GB, values of {value_bytes} bytes"
         bench.compare(title, {"decree": ours, "floor": floor})

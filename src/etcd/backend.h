@@ -133,7 +133,7 @@ struct backend_status {
 
 #define LOST_FILE_ADVICE                                                                               \
     "Put the files back, and the member continues by itself. If they are gone and the others have no " \
-    "quorum, run `decree snapshot save FILE` at its endpoint before you stop it, because it may have the last copy."
+    "quorum, run `decree snapshot save --without-quorum FILE` at its endpoint before you stop it, because it may have the last copy."
 
 /* The completion of call_acceptor(), which is called once. `reply` is borrowed for the call.
  * `error` is 0 or LOST, and with LOST `reply` is NULL. */

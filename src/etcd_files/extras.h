@@ -8,6 +8,7 @@
  *     bucket            key                                         value
  *     decreeAlarms      8 bytes: from 0, in the order of raising    8 bytes member; 1 byte type: 1 NOSPACE, 2 CORRUPT
  *     decreeCluster     8 bytes: the cluster's identity             empty
+ *     decreeLeap        8 bytes: the revisions that a restore adds  empty
  *     decreeLeases      8 bytes: the lease's id                     8 bytes: remaining seconds, at least 1
  *     decreeLog         8 bytes: from 0, without gaps               the next bytes of the ordered log
  *     decreeRegisters   8 bytes: from 0, without gaps               the next bytes of the registers
@@ -18,11 +19,14 @@
  * decreeCluster has one entry, and is written only on request. It lets a rotation of snapshots tell
  * those of different clusters apart. A restore ignores it.
  *
+ * decreeLeap has one entry. A backup writes it for a moment from which the usual leap (kv_leap()) would lead to
+ * revisions that an earlier restore has used.
+ *
  * Using etcd's own buckets for alarms and leases would do harm. If etcd finds remaining seconds in
  * its bucket `lease`, it from then on renews the lease only to that time. And the alarms would name
  * members that no longer exist.
  *
- * Once etcd runs on the file, decreeAlarms, decreeCluster and decreeLeases go out of date, because
+ * Once etcd runs on the file, decreeAlarms, decreeCluster, decreeLeap and decreeLeases go out of date, because
  * etcd does not update them. So they are ignored if `meta` has a "consistent_index", which etcd's restore adds.
  * decreeLog and decreeRegisters stay as decree wrote them.
  *
@@ -36,6 +40,7 @@
 
 #define EXTRAS_ALARMS_BUCKET "decreeAlarms"
 #define EXTRAS_CLUSTER_BUCKET "decreeCluster"
+#define EXTRAS_LEAP_BUCKET "decreeLeap"
 #define EXTRAS_LEASES_BUCKET "decreeLeases"
 #define EXTRAS_LOG_BUCKET "decreeLog"
 #define EXTRAS_REGISTERS_BUCKET "decreeRegisters"
@@ -59,7 +64,15 @@ struct extras_source {
     int (*read)(void *opened, enum extras_stream stream, uint8_t *data, size_t size,
                 size_t *ret_size);
     void (*close)(void *opened);
+    /* Returns false if the registers may lack acknowledged versions, because no quorum has answered.
+     * That is known once read() no longer waits for them. NULL means true. */
+    bool (*is_confirmed)(const void *opened);
 };
+
+static inline bool extras_are_confirmed(const struct extras_source *source, const void *opened)
+{
+    return source == NULL || source->is_confirmed == NULL || source->is_confirmed(opened);
+}
 
 /* ---- reading; the bytes are untrusted ---- */
 
@@ -75,6 +88,7 @@ struct extras_reader {
     bool has_run_in_etcd;
     uint64_t alarm_count;
     uint64_t identity;  /* of the cluster that was saved, or 0 if the file does not name it */
+    uint64_t leap;      /* 0 if the file names none */
     const char *reason; /* the reason for CORRUPT, unless take() has returned that error */
     uint64_t reason_at; /* the file offset of the page with that error */
 };

@@ -24,7 +24,7 @@ struct opened_extras {
     /* The backup of the registers, or NULL if the member had no node when the snapshot began. */
     struct register_backup *registers;
     uint64_t opened_ns;
-    bool has_waited, has_copied;
+    bool has_waited, has_copied, is_confirmed;
 };
 
 static struct engine *extras_engine(const struct opened_extras *extras)
@@ -101,6 +101,9 @@ static int extras_copy_registers(struct opened_extras *extras)
         return DECREE_LOST;
     if (extras_waits(extras, engine))
         return EXTRAS_WAITS;
+    if (!extras->has_waited)
+        extras->is_confirmed = register_backup_is_confirmed(extras->registers,
+                                                            engine_register_core(engine));
     extras->has_waited = true;
     state = register_backup_copy(extras->registers, engine_register_core(engine));
     extras->has_copied = state == 0;
@@ -119,7 +122,13 @@ static int extras_read_stream(void *opened, enum extras_stream stream, uint8_t *
                               : extras_copy_registers(extras);
 }
 
+static bool extras_is_confirmed(const void *opened)
+{
+    return ((const struct opened_extras *)opened)->is_confirmed;
+}
+
 struct extras_source member_extras_source(struct log_backend *backend)
 {
-    return (struct extras_source){backend, extras_open, extras_read_stream, extras_close};
+    return (struct extras_source){backend, extras_open, extras_read_stream, extras_close,
+                                  extras_is_confirmed};
 }

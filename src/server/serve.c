@@ -250,6 +250,7 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .join_exactly = options->join_exactly,
                                           .admission = options->admission,
                                           .force_new_cluster = options->settings.force_new_cluster,
+                                          .recovery_leap = KV_BUMP_DEFAULT,
                                           .has_base = member->begins_with_base,
                                           .lacks_base = member->lacks_base,
                                           .lacks_part = kv_extension == NULL,

@@ -383,7 +383,7 @@ def test_story_of_a_recovery_and_rollbacks(operator, flags):
     operator.wait_until_whole()
     operator.lose(1, 2)
     operator.wait_for_log(1, "because 2 lost their data")
-    assert operator.back_up()  # without a quorum
+    assert not operator.back_up()  # without a quorum
     assert operator.repair("recover", "db-0") and "delete pvc --ignore-not-found data-db-1 data-db-2" in operator.output
     assert operator.upgrade()
     operator.wait_until_whole()

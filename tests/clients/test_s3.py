@@ -10,7 +10,7 @@ import pytest
 
 from needs import need_sandbox
 from nodes import WITH_PARENT, Cluster
-from test_backup import put, start_with_twin
+from test_backup import put
 from test_backup_copy import backup, copy, exported, lose_all, node, running_follower  # noqa: F401
 from wait import wait_until
 
@@ -64,27 +64,39 @@ def storage():
 @pytest.fixture
 def lone_cluster(tmp_path):
     cluster = Cluster(str(tmp_path), 1)
-    yield start_with_twin(cluster)
+    yield cluster.started()
     cluster.close()
 
 
-def fetched(path, tmp_path):
+def fetch(path, tmp_path):
     folder = tempfile.mkdtemp(dir=tmp_path)
     rclone("copy", path, folder)
-    return exported(folder)
+    return folder
+
+
+def fetched(path, tmp_path):
+    return exported(fetch(path, tmp_path))
 
 
 @pytest.mark.parametrize("path", ["plain:plain/decree", "versions:versions", "hidden:", "admin:missing/a b/"])
 def test_the_newest_store_returns(backup, lone_cluster, node, tmp_path, path):  # noqa: F811
     copy(backup, to=path)
     for key in b"rehearsal", b"real data":
-        lose_all(backup, lone_cluster, key)
+        backup.kill()
+        copy(backup, to=path)
+        lose_all(backup, lone_cluster, key, fetch(path, tmp_path))
         copy(backup, to=path)
         assert key in fetched(path, tmp_path)
     backup.reach(put(node, b"last write"))
     copy(backup, to=path)
     assert b"last write" in fetched(path, tmp_path)
     assert rclone("lsf", path).stdout.count("later-") == 2
+
+
+def test_the_first_copy_with_directory_markers(backup, tmp_path):  # noqa: F811
+    """rclone then reports a missing folder as it does a missing bucket."""
+    copy(backup, to="plain:plain/marked", RCLONE_S3_DIRECTORY_MARKERS="true")
+    assert b"first" in fetched("plain:plain/marked", tmp_path)
 
 
 def test_any_file_may_expire(backup, node, tmp_path):  # noqa: F811

@@ -26,7 +26,7 @@ def pack(folder, archive):
     """
     for path in sorted(pathlib.Path(folder).rglob("*")):
         is_log = path.suffix in (".log", ".json") and path.name != "base.log"
-        if path.is_dir():
+        if path.is_dir() or path.is_symlink():
             continue
         if is_log or path.name == "pid" or not path.is_file():
             path.unlink()

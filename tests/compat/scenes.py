@@ -325,7 +325,8 @@ class Restored:
 
     def restore(self, folder, name):
         os.mkdir(os.path.join(folder, name))
-        run("snapshot", "restore", os.path.join(folder, "snapshot"), "--name", "n1", "--data", os.path.join(folder, name, "n1"))
+        run("snapshot", "restore", os.path.join(folder, "snapshot"), "--name", "n1", "--data", os.path.join(folder, name, "n1"),
+            "--bump-revision", 0)
 
     def start(self, folder):
         self.folder = folder

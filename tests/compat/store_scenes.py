@@ -340,7 +340,7 @@ class Annex:
         assert self.serve.find(self.node, revision) == values["restored"]
         assert self.node.client.hash_kv(revision).hash == values["hash"]
         if not (self.folder / "again").exists():
-            self.restore(self.folder / "again")
+            self.restore(self.folder / "again", "--bump-revision", 0)
             again = self.serving(self.folder / "again")
             assert again.find(again.cluster.nodes[0], values["saved"]["old_revision"]) == values["saved"]
             # the deleted register had version 1, so the numbers go on at 2
@@ -424,7 +424,7 @@ class Backups(Alone):
             if not folder.exists():
                 folder.mkdir()
                 run("snapshot", "restore", self.folder / "backups", "--to", moment["revision"], "--name", "n1", "--data",
-                    folder / "n1")
+                    folder / "n1", "--bump-revision", 0)
                 other = Alone()
                 other.start(folder)
                 assert self.find(other.node, other.node.client.range(b"x").header.revision) == moment

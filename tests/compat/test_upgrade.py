@@ -24,7 +24,7 @@ import rpc
 from etcd_operator import join
 from load import Load, brought_up_to_date
 from nodes import DECREE, STEADY, WITH_PARENT, Cluster, free_ports
-from registers import RegisterLoad
+from registers import RegisterLoad, Registers
 from rpc import messages
 from store_scenes import Damaged, answer
 from test_backup import Follower, histories, put
@@ -434,6 +434,36 @@ def test_snapshots_and_backups_pass_between_releases(released, tmp_path, old_ser
             last, revision = revision, put(node, b"later")
         assert follower.hash(last) == node.client.hash_kv(last).hash and histories(follower) == 1
     finally:
+        cluster.close()
+
+
+def test_a_backup_continues_through_the_upgrade(released, tmp_path):
+    """The release's member sends its registers only in full snapshots, so they grow old until it is upgraded too."""
+    def status():
+        return subprocess.run([DECREE, "backup", "status", follower.folder, "--max-age", "3s"], capture_output=True, text=True)
+
+    cluster, follower = Cluster(tmp_path, 1), Follower(tmp_path)
+    node = cluster.nodes[0]
+    node.program = released
+    try:
+        Registers(cluster.started().nodes[0]).set(b"owner", b"alice")
+        words = ["backup", "--follow", follower.folder, "--endpoints", node.endpoint]
+        with subprocess.Popen([*WITH_PARENT, released, *words]) as old:
+            try:
+                follower.reach(put(node, b"a"))
+            finally:
+                old.kill()
+        follower.start(node.endpoint)
+        follower.says("00000002.snapshot")
+        wait_until(lambda: "Upgrade the members" in status().stderr, 60, "the registers grow old", 0.3)
+        node.kill()
+        node.program = DECREE
+        Registers(cluster.started().nodes[0]).set(b"owner", b"bob")
+        follower.reach(put(node, b"b"))
+        wait_until(lambda: status().returncode == 0, 60, "the backup is fresh", 0.3)
+        assert histories(follower) == 1 and b"bob" in follower.export("latest").read_bytes()
+    finally:
+        follower.kill()
         cluster.close()
 
 

@@ -3,6 +3,7 @@
 
 DECREE_TEST_ETCD names a folder with other programs etcd, etcdctl and etcdutl than those in PATH.
 """
+import hashlib
 import os
 import shutil
 import struct
@@ -82,6 +83,12 @@ def meta(number, pages, transaction):
     for byte in fields:
         checksum = (checksum ^ byte) * 0x100000001B3 % (1 << 64)
     return (struct.pack("<QHHI", number, 4, 0, 0) + fields + struct.pack("<Q", checksum)).ljust(PAGE, b"\0")
+
+
+def snapshot_of(**buckets):
+    """Returns the bytes of database() with the checksum that a snapshot has."""
+    data = database(**buckets)
+    return data + hashlib.sha256(data).digest()
 
 
 def database(**buckets):

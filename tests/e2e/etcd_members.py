@@ -104,4 +104,5 @@ def files_in(folder):
     def summary(path):
         with open(path, "rb") as file:
             return path.stat().st_size, hashlib.sha256(file.read(1 << 20)).digest()
-    return {str(path.relative_to(folder)): path.is_file() and summary(path) for path in folder.rglob("*")}
+    return {str(path.relative_to(folder)): path.is_file() and not path.is_symlink() and summary(path)
+            for path in folder.rglob("*")}

@@ -29,7 +29,7 @@ e2e_usual = ['abuse', 'admin_outputs', 'as_etcd', 'auth_commands', 'backup', 'ce
   'synod', 'tls', 'to_etcd', 'watch', 'watch_command']
 # These take long or need further packages, and `make test` has another test of the same part.
 e2e_thorough = ['admin_tools', 'alerts', 'hidden_troubles', 'auto_join', 'backup_doubts', 'backup_faults',
-  'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',
+  'backup_owner', 'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',
   'migrate_fence', 'parted_etcd', 'peer_troubles',
   'etcd_members', 'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'members', 'memory', 'peer_tls', 'register',
   'relay', 'slow_links', 'start_scripts', 'synod_partition', 'takeover', 'tls_advice', 'transports', 'users_certificates']
@@ -67,7 +67,7 @@ foreach name : e2e_usual + e2e_thorough
   endif
   foreach part : parts
     test('e2e-' + name + part[0], e2e_python, suite: ['e2e', 'processes'] + part[1],
-      timeout: name in ['backup_doubts', 'backup_faults', 'lost_files', 'memory', 'recipes', 'small_disks', 'unread_lists'] ? 900 : 180,
+      timeout: name in ['backup_doubts', 'backup_faults', 'backup_owner', 'lost_files', 'memory', 'recipes', 'small_disks', 'unread_lists'] ? 900 : 180,
       priority: e2e_priorities.get(name, 0),
       depends: [decree_exe, decree_archive, decree_shared, failing_disk, no_threads, silent_resolver, wrong_clock],
       env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path(),

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """test_backup.py -- decree backup --follow against real members; restores are compared with the cluster's own hashes."""
+import contextlib
 import datetime
 import glob
 import json
@@ -58,6 +59,22 @@ class Follower:
 
     def says(self, text):
         wait_until(lambda: text in self.log.read_text(), SECONDS, f"the follower says '{text}'")
+
+    def refuses(self):
+        wait_until(lambda: "has another store" in subprocess.run([DECREE, "backup", "status", self.folder], capture_output=True,
+                                                                 text=True).stderr, SECONDS, "the follower refuses", pause=0.2)
+
+    @contextlib.contextmanager
+    def adopting(self):
+        """Hides the files of a stopped follower. The next one then adds any store, as releases before 0.7.0 did."""
+        hidden = self.folder.with_name("hidden")
+        hidden.mkdir()
+        for file in [*self.folder.glob("*.changes"), *self.folder.glob("*.snapshot")]:
+            file.rename(hidden / file.name)
+        (self.folder / "backup.refusal").unlink(missing_ok=True)
+        yield
+        for file in list(hidden.iterdir()):
+            file.rename(self.folder / file.name)
 
     def export(self, moment, status=0):
         file = self.folder.parent / "moment"
@@ -129,7 +146,7 @@ def test_a_deleted_prefix_comes_back(make_cluster, follower, tmp_path, closing):
     assert [(line["revision"], line["deletions"]) for line in deletions] == [(wanted + 1, 41)]
     assert {file.stat().st_mode & 0o777 for file in follower.folder.iterdir()} == {0o600}
 
-    before = restored(tmp_path / "before", [follower.folder] * 3, "--to", wanted)
+    before = restored(tmp_path / "before", [follower.folder] * 3, "--to", wanted, "--bump-revision", 0)
     closing(before)
     old = before.started().nodes[2]
     assert list(old.client.range(b"app/", b"app0").kvs) == pairs
@@ -188,11 +205,14 @@ def test_gaps_full_disks_other_histories_and_damage(make_cluster, follower, tmp_
     begin_anew(cluster)
     while put(node, b"other") < last:
         pass
-    follower.start(node.endpoint, "--full-every", "1s")
-    follower.says("another history")
-    wait_until((follower.folder / "00000004.snapshot").exists, SECONDS, "the schedule takes a snapshot")
-    follower.reach(last)
+    follower.start(node.endpoint)
+    follower.refuses()
     follower.kill()
+    with follower.adopting():
+        follower.start(node.endpoint, "--full-every", "1s")
+        wait_until((follower.folder / "00000004.snapshot").exists, SECONDS, "the schedule takes a snapshot")
+        follower.reach(last)
+        follower.kill()
     choices = [line.split()[1] for line in follower.export(last, status=64).splitlines()[1:]]
     assert len(choices) == 2 and follower.hash(choices[0]) != follower.hash(choices[1]) == node.client.hash_kv(last).hash
     assert len(follower.ask("list")[0]["histories"]) == 3
@@ -242,16 +262,16 @@ def histories(follower):
 
 
 # Each case has two histories with the same number of revisions. A step (key, value) is a put, (key, None) is a deletion, and
-# a number compacts at that revision.
-@pytest.mark.parametrize("first, second, is_same", [
-    ([(b"a", b"1"), (b"b", b"1"), (b"a", None)], [(b"a", b"1"), (b"b", b"1"), (b"a", None), 4], True),
+# a number compacts at that revision. An heir has the same keys with the same revisions, but another past.
+@pytest.mark.parametrize("first, second, outcome", [
+    ([(b"a", b"1"), (b"b", b"1"), (b"a", None)], [(b"a", b"1"), (b"b", b"1"), (b"a", None), 4], "same"),
     *thorough(
-        ([(b"a", b"1"), (b"ready", b"")], [(b"a", b"2"), (b"ready", b"")], False),
-        ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b"")], False),
-        ([(b"a", b"1"), (b"b", b"1"), 3], [(b"c", b"1"), (b"d", b"1"), 3], False),
-        ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b""), 4], False)),
+        ([(b"a", b"1"), (b"ready", b"")], [(b"a", b"2"), (b"ready", b"")], "refused"),
+        ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b"")], "refused"),
+        ([(b"a", b"1"), (b"b", b"1"), 3], [(b"c", b"1"), (b"d", b"1"), 3], "refused"),
+        ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b""), 4], "heir")),
 ], ids=["the_same_but_compacted", "other_keys", "only_the_past_differs", "compacted", "the_difference_is_compacted"])
-def test_a_chain_continues_only_its_own_history(make_cluster, follower, first, second, is_same):
+def test_a_chain_continues_only_its_own_history(make_cluster, follower, first, second, outcome):
     cluster = start_with_twin(make_cluster(1))
     node = cluster.nodes[0]
 
@@ -266,6 +286,7 @@ def test_a_chain_continues_only_its_own_history(make_cluster, follower, first, s
         return node.client.range(b"x").header.revision
 
     revision = play(first)
+    own = node.client.hash_kv(revision).hash
     follower.start(node.endpoint)
     follower.reach(revision)
     follower.process.send_signal(signal.SIGSTOP)
@@ -273,9 +294,12 @@ def test_a_chain_continues_only_its_own_history(make_cluster, follower, first, s
     play(second)
     last = put(node, b"later")
     follower.process.send_signal(signal.SIGCONT)
-    follower.reach(last)
-    assert follower.hash("latest") == node.client.hash_kv(last).hash
-    assert histories(follower) == (1 if is_same else 2)
+    if outcome == "refused":
+        follower.refuses()
+    else:
+        follower.reach(last)
+    assert follower.hash("latest") == (own if outcome == "refused" else node.client.hash_kv(last).hash)
+    assert histories(follower) == (2 if outcome == "heir" else 1)
     assert "test restore" not in follower.log.read_text()
     decree("backup", "verify", follower.folder)
 
@@ -317,10 +341,11 @@ def test_status_0_means_that_the_latest_moment_restores(make_cluster, follower):
     follower.kill()
     begin_anew(cluster)
     put(node, b"needle" * 9)
-    follower.start(node.endpoint)
-    follower.reach(2)
-    follower.reach(put(node, b"the last change"))
-    follower.kill()
+    with follower.adopting():
+        follower.start(node.endpoint)
+        follower.reach(2)
+        follower.reach(put(node, b"the last change"))
+        follower.kill()
     files = {file: file.read_bytes() for file in follower.folder.iterdir()}
     changes, snapshot = follower.folder / "00000002.changes", follower.folder / "00000002.snapshot"
     last_change = files[changes].index(b"the last change")

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """test_backup_copy.py -- packaging/copy-backup with rclone. A folder is the storage here; tests/clients/test_s3.py has S3."""
+import contextlib
 import os
 import pathlib
 import re
@@ -11,15 +12,15 @@ import pytest
 from manual_pages import SOURCE
 from missing_clients import require_clients_of
 from nodes import DECREE
-from test_backup import SECONDS, begin_anew, follower as running_follower, put, start_with_twin  # noqa: F401
-from test_snapshot import decree
+from test_backup import SECONDS, Follower, follower as running_follower, put  # noqa: F401
+from test_snapshot import closing, decree, restored  # noqa: F401
 from wait import wait_until
 
 
 @pytest.fixture
 def lone_cluster(make_cluster):
     require_clients_of("rclone ")
-    return start_with_twin(make_cluster(1))
+    return make_cluster(1).started()
 
 
 @pytest.fixture
@@ -101,13 +102,17 @@ def test_neither_damage_nor_a_new_folder_overwrites_the_copy(backup, node, tmp_p
     assert len(list(tmp_path.glob("copy/later-*"))) == 1
 
 
-def lose_all(backup, cluster, key, writes=1):
-    """A new store begins, and its backup in a new folder."""
+def lose_all(backup, cluster, key, source):
+    """The store is restored from `source`, or begins empty without one. Its backup begins in a new folder."""
     backup.kill()
     shutil.rmtree(backup.folder)
-    begin_anew(cluster)
-    backup.start(cluster.endpoints)
-    backup.reach([put(cluster.nodes[0], key) for _ in range(writes)][-1])
+    node, = cluster.nodes
+    node.kill()
+    shutil.rmtree(node.data)
+    if source is not None:
+        decree("snapshot", "restore", source, "--name", node.name, "--cluster", cluster.spec, "--data", node.data)
+    backup.start(cluster.started().endpoints)
+    backup.reach(put(node, key))
 
 
 def remarks(*words):
@@ -120,28 +125,27 @@ def exported(folder):
 
 
 def test_one_path_restores_the_newest_store(backup, lone_cluster, tmp_path):
-    """The newest store has neither the highest revision nor the last upload."""
+    """The order of the uploads does not count."""
     top = tmp_path / "copy"
+    backup.kill()
     copy(backup)
     (top / "copy-0123456789abcdef.id").touch()  # Release 0.5.0 has written such a file.
-    lose_all(backup, lone_cluster, b"rehearsal", writes=9)
+    lose_all(backup, lone_cluster, b"rehearsal", top)
+    backup.kill()
     copy(backup)
     assert b"rehearsal" in exported(top)
-    lose_all(backup, lone_cluster, b"returns", writes=5)
-    backup.kill()
-    shutil.copytree(backup.folder, tmp_path / "returned")
-    lose_all(backup, lone_cluster, b"real data")
-    earlier = set(top.glob("later-*"))
+    earlier, = top.glob("later-*")
+    lose_all(backup, lone_cluster, b"real data", top)
     copy(backup)
-    newest, = set(top.glob("later-*")) - earlier
+    newest, = set(top.glob("later-*")) - {earlier}
     copy(backup)
-    shutil.copytree(tmp_path / "returned", top / "later-99991231T000000Z-0000")
-    assert b"real data" in exported(top) and b"first" in exported(f"{top}/.") and b"rehearsal" in exported(*earlier)
+    earlier = earlier.rename(top / "later-99991231T000000Z-0000")
+    assert b"real data" in exported(top) and b"real data" not in exported(f"{top}/.") + exported(earlier)
     said = remarks("snapshot", "restore", top, "--data", tmp_path / "restored")
-    assert said.count("has cluster") == 4 and f"Using the newest, '{newest}'" in said and "same time" not in said
+    assert said.count("has cluster") == 3 and f"Using the newest, '{newest}'" in said
 
     # No older store takes the place of a newest one that is incomplete.
-    shutil.rmtree(top / "later-99991231T000000Z-0000")
+    earlier.rename(top / "later-1")
     newest = newest.rename(top / "later-9")  # Two copies may have begun in one second.
     for name in contents(newest):
         (newest / name).rename(tmp_path / name)
@@ -150,6 +154,32 @@ def test_one_path_restores_the_newest_store(backup, lone_cluster, tmp_path):
     for name in sorted(contents(top)):  # The first copy expires.
         (top / name).unlink()
         assert b"real data" in exported(top)
+
+
+@pytest.mark.parametrize("doubt", ["emptied", "restored_earlier", "rehearsal_beside_it"])
+def test_in_doubt_the_operator_names_the_store(backup, lone_cluster, node, tmp_path, doubt, closing):  # noqa: F811
+    top, early = tmp_path / "copy", shutil.copy(backup.export("latest"), tmp_path / "early")
+    if doubt == "rehearsal_beside_it":
+        spare, other = restored(tmp_path / "spare", [early]), Follower(tmp_path / "spare")
+        closing(spare)
+        with contextlib.ExitStack() as stack:
+            stack.callback(other.kill)
+            other.start(spare.started().endpoints)
+            other.reach(put(spare.nodes[0], b"other"))
+            backup.reach(2)
+            backup.kill()
+            copy(backup)
+            other.reach(put(spare.nodes[0], b"other"))
+        shutil.copytree(other.folder, top / "later-1")
+    else:
+        backup.reach(put(node, b"second"))
+        copy(backup)
+        lose_all(backup, lone_cluster, b"other", early if doubt == "restored_earlier" else None)
+        copy(backup)
+    said = decree("backup", "export", top, tmp_path / "file", status=64)
+    own, later = re.findall("'(.*)' has cluster", said)
+    assert "name its folder" in said and not (tmp_path / "file").exists()
+    assert b"other" not in exported(own) and b"other" in exported(later)
 
 
 def test_a_folder_that_was_rolled_back_gets_a_copy_of_its_own(backup, node, tmp_path):
@@ -165,7 +195,6 @@ def test_a_folder_that_was_rolled_back_gets_a_copy_of_its_own(backup, node, tmp_
     backup.reach(put(node, b"third", bytes(100_000)))
     copy(backup)
     assert contents(tmp_path / "copy") == before and b"third" in exported(tmp_path / "copy")
-    assert "ran at the same time" in remarks("backup", "list", tmp_path / "copy")
 
 
 @pytest.mark.parametrize("is_stopped", [False, True])

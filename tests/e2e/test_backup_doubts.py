@@ -78,7 +78,8 @@ def test_undo_tells_two_histories_apart(make_cluster, follower):  # noqa: F811
     revision = follow_a_deletion(follower, node, b"first")
     follower.kill()
     begin_anew(cluster)
-    assert follow_a_deletion(follower, node, b"second") == revision
+    with follower.adopting():
+        assert follow_a_deletion(follower, node, b"second") == revision
     choices = re.findall(r"--revision (\d\S*)", undo(follower, node, "--revision", revision, status=64))
     assert sorted(choices) == [f"{revision}@{line['history']}" for line in follower.ask("changes", "--deletions")]
     assert "History @1 ends, and @2 follows" in run("backup", "changes", follower.folder).stderr
@@ -363,7 +364,7 @@ def test_a_chain_that_ends_keeps_the_changes_after_its_last_snapshot(make_cluste
         last = put(own, b"own")
         follower.reach(last)
         connections[0].shutdown(socket.SHUT_RDWR)
-        wait_until(lambda: follower.log.read_text().count("saved a full snapshot") > 1, SECONDS, "a new chain begins")
+        follower.refuses()
         follower.kill()
     assert follower.hash(last) == own.client.hash_kv(last).hash
-    assert histories(follower) == 2 and not (follower.folder / "00000002.snapshot").exists()
+    assert histories(follower) == 1 and not (follower.folder / "00000002.snapshot").exists()

@@ -115,23 +115,19 @@ class World:
         self.choice = random.Random(seed)
         self.folder = follower.folder.parent
         self.copy = Follower(self.folder / "copy")
-        # This maps each hash to the states that had it. A state is (number of the fork, revision).
-        self.truth = collections.defaultdict(set)
-        self.fork_count = self.write_count = self.compacted = 0
-        # The backup's latest moment must have this state or a later one.
-        self.confirmed = (0, 0)
+        self.truth = collections.defaultdict(set)  # This maps each hash to the revisions that had it.
+        self.write_count = self.compacted = 0
+        self.confirmed = 0  # The backup's latest moment must have this revision or a later one.
         self.has_sound_chain = False
         self.verdicts = collections.Counter()
         self.set_clock(0)
-        self.seed_revision = put(self.node, b"seed")
-        decree("snapshot", "save", self.folder / "seed", "--endpoints", self.node.endpoint)
-        self.restore_seed()
+        self.note(put(self.node, b"seed"))
 
     def revision(self):
         return self.node.client.range(b"x").header.revision
 
     def note(self, revision):
-        self.truth[self.node.client.hash_kv(revision).hash].add((self.fork_count, revision))
+        self.truth[self.node.client.hash_kv(revision).hash].add(revision)
 
     def write_one(self):
         self.write_count += 1
@@ -140,19 +136,6 @@ class World:
             self.note(self.revision())
         else:
             self.note(put(self.node, key, b"%d" % self.write_count))
-
-    def restore_seed(self):
-        """Returns to the same restored folder each time, so all histories have the same cluster id."""
-        if not os.path.exists(self.node.data + ".twin"):
-            self.node.kill()
-            shutil.rmtree(self.node.data)
-            decree("snapshot", "restore", self.folder / "seed", "--name", self.node.name, "--cluster", self.cluster.spec,
-                   "--data", self.node.data)
-            start_with_twin(self.cluster)
-        begin_anew(self.cluster)
-        self.fork_count += 1
-        self.compacted = 0
-        self.note(self.seed_revision)
 
     def set_clock(self, seconds):
         (self.folder / "next").write_text(str(seconds))
@@ -183,17 +166,29 @@ class World:
                 self.note(each)
 
     def fork(self):
-        """Replaces the cluster by one with another history, while the follower is frozen. The new cluster reaches the old
-        revision, with the same last change, before the follower continues."""
-        revision = self.revision()
+        """Puts an old copy of the member in its place for a while. That reaches the same revision, with the same last change,
+        before the follower meets it."""
+        self.set_clock(0)
+        self.start_follower()
+        self.write_and_wait()
+        revision, own = self.revision(), self.folder / "own"
         self.freeze()
-        self.restore_seed()
-        while self.revision() < revision - 1:
-            self.write_one()
-        self.note(put(self.node, b"ready"))
+        self.node.kill()
+        shutil.move(self.node.data, own)
+        begin_anew(self.cluster)
+        while put(self.node, b"fork") < revision - 1:
+            pass
+        put(self.node, b"ready")
         if self.choice.random() < 0.5:
-            self.compact()
+            decree("compact", self.choice.randint(1, revision), "--endpoints", self.node.endpoint)
         self.thaw()
+        self.follower.refuses()
+        assert self.judge() is None
+        self.node.kill()
+        shutil.rmtree(self.node.data)
+        shutil.move(own, self.node.data)
+        self.cluster.started()
+        self.write_and_wait()
 
     def restart_member(self):
         self.node.kill()
@@ -233,7 +228,7 @@ class World:
         right = self.node.client.hash_kv(revision).hash
         wait_until(lambda: self.judge() == right and self.marked_revision() == revision, SECONDS, "the backup is up to date",
                    pause=0.4)
-        self.confirmed = (self.fork_count, revision)
+        self.confirmed = revision
         self.has_sound_chain = True
 
     def catch_up(self):
@@ -261,7 +256,7 @@ class World:
         moments = [revision] if done.returncode == 0 else re.findall(r"--to (\S+@\S+)", done.stderr)
         assert moments, done.stderr
         for moment in moments:
-            assert revision in {place[1] for place in self.truth[self.copy.hash(moment)]}
+            assert revision in self.truth[self.copy.hash(moment)]
 
     def take_copy(self):
         """Copies the backup's folder while the follower is stopped, so that the copy shows one instant."""
@@ -291,21 +286,21 @@ class World:
         self.verdicts[status.returncode == 0] += 1
         is_there = "and its changes restore" in verify.stdout
         if verify.returncode == 0:
-            assert status.returncode == 0, status
+            assert status.returncode == 0 or "has another store" in status.stderr, status
             self.judge_earlier_moment()
         if status.returncode != 0:
             return None, is_there
         restored = self.copy.hash("latest")
         assert self.truth[restored], "the cluster has never had the restored history"
         assert max(self.truth[restored]) >= self.confirmed, "the backup lacks changes that it has had"
-        assert max(self.truth[restored])[1] >= json.loads(status.stdout)["revision"]
+        assert max(self.truth[restored]) >= json.loads(status.stdout)["revision"]
         return restored, is_there
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_faults(make_cluster, follower, seed):  # noqa: F811
     follower.folder.mkdir()
-    world = World(make_cluster(1).started(), follower, seed)
+    world = World(start_with_twin(make_cluster(1)), follower, seed)
     steps = 4 * [world.harm] + 3 * [world.write, world.compact, world.fork, world.catch_up] + [
         world.restart_member, world.wrong_clock] + 2 * [world.stop_follower, world.start_follower]
     for step in [world.catch_up, *world.choice.sample(steps, len(steps)), world.catch_up]:

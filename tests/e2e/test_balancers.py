@@ -60,7 +60,8 @@ def test_exactly_the_old_snapshots_have_a_warning(steady, tmp_path, kind):
     last, address, file = put(leader, b"late"), steady.behind(kind), tmp_path / "file"
 
     def is_old():
-        warns = "may lack the latest writes" in run(address, "snapshot", "save", file).stderr
+        file.unlink(missing_ok=True)
+        warns = "may lack the latest writes" in run(address, "snapshot", "save", file, "--without-quorum").stderr
         assert warns == (json.loads(run(address, "snapshot", "status", file, "--json").stdout)["revision"] < last)
         return warns
 

@@ -16,7 +16,7 @@ import zlib
 import pytest
 
 import rpc
-from etcd_files import database, put
+from etcd_files import put, snapshot_of
 from needs import need_preload
 from nodes import DECREE
 from test_backup import follower  # noqa: F401
@@ -157,7 +157,7 @@ def test_a_member_with_peers_waits_for_an_unreadable_file_and_repairs_a_lost_sec
 
 def test_a_restore_succeeds_only_after_the_sync_of_each_slab_file(tmp_path):
     source, data, fault, listed = (tmp_path / name for name in ("source", "data", "fault", "list"))
-    source.write_bytes(database(key=[put(2 + i, b"%d" % i, bytes(1 << 20), 2 + i, 1) for i in range(40)]))
+    source.write_bytes(snapshot_of(key=[put(2 + i, b"%d" % i, bytes(1 << 20), 2 + i, 1) for i in range(40)]))
     command = [DECREE, "snapshot", "restore", source, "--data", data]
     environment = dict(os.environ, LD_PRELOAD=need_preload("FILE_ERRORS"), FILES_FOLDER=str(data), FILES_LIST=str(listed),
                        DECREE_MEMORY_LIMIT="128MiB")

@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from etcd_files import database, put
+from etcd_files import put, snapshot_of
 from etcd_members import Member
 from native_files import native_snapshot
 from nodes import DECREE, free_ports
@@ -29,7 +29,7 @@ def one(tmp_path):
 
 @pytest.fixture
 def backup(tmp_path):
-    (tmp_path / "backup").write_bytes(database(key=[put(2, b"k", b"saved", 2, 1)]))
+    (tmp_path / "backup").write_bytes(snapshot_of(key=[put(2, b"k", b"saved", 2, 1)]))
     return tmp_path / "backup"
 
 
@@ -47,6 +47,14 @@ def write(member, *more):
 def test_runbooks_remove_and_move_the_folder_member(one, backup, tmp_path):
     write(one)
     assert os.listdir(one.data) == ["member"] and (one.data / "member/wal").is_dir()
+    placeholder = one.data / "member/snap/db"
+    for is_of_0_6_0 in False, True:
+        if is_of_0_6_0:
+            placeholder.unlink()
+            placeholder.write_text("This folder belongs to decree, which keeps its data beside the folder snap.\n")
+            assert value(one) == [b"written"]
+        assert placeholder.is_file(), "start scripts test for a regular file"
+        assert subprocess.run(["cp", placeholder, tmp_path / "nightly"], capture_output=True).returncode != 0
     assert "holds no data" in run(DECREE, "snapshot", "status", one.data / "member/snap/db", status=64).stderr
     assert one.as_etcd().ended() != 0
     assert value(one) == [b"written"]
@@ -59,7 +67,8 @@ def test_runbooks_remove_and_move_the_folder_member(one, backup, tmp_path):
     shutil.rmtree(one.data / "member")
     (tmp_path / "fresh/member").rename(one.data / "member")
     assert value(one) == [b"saved"]
-    shutil.copy(backup, one.data / "member/snap/db")
+    placeholder.unlink()
+    shutil.copy(backup, placeholder)
     assert "has two states" in one.refusal()
     shutil.rmtree(one.data / "member")
     assert value(one) == []
@@ -171,7 +180,7 @@ def test_a_conversion_into_a_descriptor_keeps_its_values_on_disk(tmp_path):
 
 @pytest.fixture
 def large(tmp_path):
-    (tmp_path / "large").write_bytes(database(key=[put(2 + i, b"%d" % i, bytes(1 << 20), 2 + i, 1) for i in range(24)]))
+    (tmp_path / "large").write_bytes(snapshot_of(key=[put(2 + i, b"%d" % i, bytes(1 << 20), 2 + i, 1) for i in range(24)]))
     return tmp_path / "large"
 
 

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 import rpc
-from etcd_files import PAGE, Etcd, database, delete, leaf, message, meta, program, put, revision
+from etcd_files import PAGE, Etcd, delete, leaf, message, meta, program, put, revision, snapshot_of
 from nodes import DECREE, Cluster
 from rpc import messages
 from wait import wait_until
@@ -48,7 +48,8 @@ def restore(tmp_path):
         folder.mkdir()
         clusters.append(cluster := Cluster(folder, count))
         for node in cluster.nodes:
-            done = run(DECREE, "snapshot", "restore", file, "--name", node.name, "--cluster", cluster.spec, "--data", node.data)
+            done = run(DECREE, "snapshot", "restore", file, "--name", node.name, "--cluster", cluster.spec, "--data", node.data,
+                       "--bump-revision", "0")
             assert warning in done.stderr
         cluster.start()
         if count > 1:
@@ -151,7 +152,7 @@ def test_users_keep_their_passwords_and_rights(etcd, restore, tmp_path):
         assert ours.stdout == theirs.stdout and (ours.returncode == 0) == (theirs.returncode == 0) == (line in allowed), line
 
 
-def test_a_bare_database_is_read_only_when_etcd_has_stopped(etcd, restore):
+def test_a_bare_database_is_read_only_when_etcd_has_stopped(etcd, restore, tmp_path):
     etcd.client.put(b"a", b"1")
     assert "in use by a running etcd" in run(DECREE, "snapshot", "status", etcd.database, status=74).stderr
     wanted = pairs(etcd.client)
@@ -159,6 +160,10 @@ def test_a_bare_database_is_read_only_when_etcd_has_stopped(etcd, restore):
     before = etcd.database.read_bytes()
     assert pairs(restore(etcd.database, warning="bare database").client) == wanted
     assert etcd.database.read_bytes() == before
+    (tmp_path / "copied").write_bytes(before)
+    words = [DECREE, "snapshot", "restore", tmp_path / "copied", "--data", tmp_path / "new"]
+    assert "accept that with --skip-hash-check" in run(*words, status=78).stderr
+    run(*words, "--skip-hash-check")
 
 
 def test_damage_is_refused_with_its_place(etcd, tmp_path):
@@ -182,7 +187,7 @@ def test_damage_is_refused_with_its_place(etcd, tmp_path):
 
 
 def written(tmp_path, **buckets):
-    (tmp_path / "db").write_bytes(database(**buckets))
+    (tmp_path / "db").write_bytes(snapshot_of(**buckets))
     return tmp_path / "db"
 
 
@@ -234,6 +239,7 @@ def test_a_range_that_a_role_lists_twice_has_both_rights(restore, tmp_path):
     ({"lease": [(struct.pack(">q", 5), message((1, 6), (2, 60)))]}, 78, "a lease makes no sense"),
     ({"decreeAlarms": [(bytes(8), bytes(9))]}, 78, "an alarm makes no sense"),
     ({"decreeCluster": [(bytes(8), b"")]}, 78, "the identity of the cluster makes no sense"),
+    ({"decreeLeap": [(bytes(8), b"")]}, 78, "the leap of the revision makes no sense"),
     ({"decreeLeases": [(bytes(8), bytes(8))]}, 78, "the remaining time of a lease makes no sense"),
     ({"decreeLeases": [(b"short", bytes(8))]}, 78, "a key in a bucket of decree makes no sense"),
     ({"decreeLog": [(struct.pack(">Q", 1), b"")]}, 78, "a part of the registers or of the ordered log is missing"),

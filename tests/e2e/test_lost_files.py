@@ -37,7 +37,7 @@ def rename(path):
 
 def replace(path):
     """Writes zeros into new files, which may get the numbers of the deleted ones."""
-    for file in [each for each in [path, *path.rglob("*")] if each.is_file()]:
+    for file in [each for each in [path, *path.rglob("*")] if each.is_file() and not each.is_symlink()]:
         size = file.stat().st_size
         file.unlink()
         with open(file, "wb") as new:
@@ -51,7 +51,7 @@ def mount_over(path):
 
 
 def truncate(path):
-    for file in [each for each in [path, *path.rglob("*")] if each.is_file()]:
+    for file in [each for each in [path, *path.rglob("*")] if each.is_file() and not each.is_symlink()]:
         os.truncate(file, 0)
 
 
@@ -144,7 +144,7 @@ def test_a_member_stops_voting_or_a_restart_finds_its_writes(new_member, tmp_pat
     wait_until(lambda: has_list(original.data), 60, "the values are in a slab file")
     assert original.stop() == 0
     folders = [original.data, original.data.parent / "wal"]
-    files = [path for folder in folders for path in sorted(folder.rglob("*")) if path.is_file()]
+    files = [path for folder in folders for path in sorted(folder.rglob("*")) if path.is_file() and not path.is_symlink()]
     assert {"identity", "members", "base.snapshot", "base.registers"} <= {path.name for path in files}
     cases = [(harm, path) for harm in (truncate, delete, rename, replace, mount_over) for path in files + folders]
     cases += [(overwrite, path) for path in files if path.suffix != ".slabs"]
@@ -183,7 +183,7 @@ def test_new_times_modes_and_links_are_no_loss(new_member, tmp_path):
     write(member, range(KEYS), KEYS)
     member.says("info checkpoint ")
     for number, path in enumerate(member.data.rglob("*")):
-        if path.is_file() and path.suffix != ".new":
+        if path.is_file() and not path.is_symlink() and path.suffix != ".new":
             os.utime(path, (1, 1))
             path.chmod(0o640)
             os.link(path, tmp_path / f"link{number}")
@@ -216,11 +216,11 @@ def test_the_last_member_gives_a_snapshot(new_member, tmp_path):
     decree("user", "add", "root:secret")
     decree("auth", "enable")
     shutil.rmtree(member.data)
-    assert_stopped(member.says("`decree snapshot save FILE`"))
+    assert_stopped(member.says("`decree snapshot save --without-quorum FILE`"))
     refused = subprocess.run([DECREE, "snapshot", "save", tmp_path / "saved", "--user", "root:wrong",
                               "--endpoints", member.endpoint], capture_output=True)
     assert b"authentication failed" in refused.stderr
-    decree("snapshot", "save", tmp_path / "saved", "--user", "root:secret")
+    decree("snapshot", "save", "--without-quorum", tmp_path / "saved", "--user", "root:secret")
     assert member.stop() == 0 and not member.data.exists()
     restored(member, tmp_path / "saved").as_decree().serves()
     decree("auth", "disable", "--user", "root:secret")
@@ -287,7 +287,7 @@ def test_each_sign_sends_clients_away_until_the_files_are_back(make_cluster):
             with pytest.raises(urllib.error.HTTPError, match="503"):
                 urllib.request.urlopen(f"http://{node.endpoint}/{path}", body, timeout=60)
         urllib.request.urlopen(f"http://{node.endpoint}/livez", timeout=60).close()  # A restart could lose the last copy.
-        run(DECREE, "snapshot", "save", node.data + ".saved", "--endpoints", node.endpoint)
+        run(DECREE, "snapshot", "save", "--without-quorum", node.data + ".saved", "--endpoints", node.endpoint)
         os.rename(node.data + "~", node.data)
         assert next(health) == serving
     cluster.start(peer)

@@ -125,11 +125,13 @@ def test_checks_name_each_obstacle_and_change_nothing(sides):
     sides.start_etcd("--max-request-bytes", "3000000")
     sides.etcd_client.put(b"large", b"x" * 200_000)
     sides.client.put(b"mine", b"")
+    sides.decree("user", "add", "mine:secret")
     call(sides.etcd_client, "Maintenance", "Alarm", action=1, memberID=7, alarm=1)
     sides.etcd("role", "add", "r" * 300)
     wait_until(lambda: sides.etcd_client.status().dbSizeInUse > 200_000, 60, "etcd has written its file")
     text = sides.migrate("--from", sides.url, status=1)
-    for words in ("quota of n1", "--max-request-bytes", "--max-txn-ops", "not empty", "NOSPACE", "longer than 256 bytes"):
+    for words in ("quota of n1", "--max-request-bytes", "--max-txn-ops", "not empty", "NOSPACE", "longer than 256 bytes",
+                  "turn authentication off"):
         assert re.search(f"obstacle: .*{words}", text), text
     assert "decree's cluster id" in sides.migrate("--from", sides.cluster.endpoints, status=1)
     assert "begin with --from" in sides.migrate("--cut-over", status=1)

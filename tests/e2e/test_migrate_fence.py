@@ -300,7 +300,7 @@ def test_a_recovered_cluster_knows_its_fence(sides):
     node = sides.cluster.nodes[0]
     for _ in range(2):
         node.kill()
-        run(DECREE, "recover", "--data", node.data)
+        run(DECREE, "recover", "--data", node.data, "--bump-revision", "0")
         sides.cluster.started()
     sides.client.put(b"city", b"Oslo")
     sides.migrate("--back")

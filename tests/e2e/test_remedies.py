@@ -20,7 +20,7 @@ from wait import wait_until
 
 
 def contents(folder):
-    return {path: path.is_dir() or zlib.crc32(path.read_bytes()) for path in pathlib.Path(folder).rglob("*")}
+    return {path: path.is_dir() or path.is_symlink() or zlib.crc32(path.read_bytes()) for path in pathlib.Path(folder).rglob("*")}
 
 
 def refusal(folder, *arguments):
@@ -473,7 +473,7 @@ def test_what_root_makes_in_the_folder_of_another_user_belongs_to_that_user(make
         pytest.skip("only root can give a folder to another user")
 
     def owners():
-        return {(path.stat().st_uid, path.stat().st_gid) for path in pathlib.Path(node.data).rglob("*")}
+        return {(path.stat().st_uid, path.stat().st_gid) for path in pathlib.Path(node.data).rglob("*") if not path.is_symlink()}
 
     (tmp_path / "snapshot").write_bytes(database(key=[put(2, b"a", b"saved", 2, 1)]))
     run("snapshot", "restore", str(tmp_path / "snapshot"), flag, node.data, "--skip-hash-check")

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 import rpc
-from etcd_files import database, delete, put
+from etcd_files import delete, put, snapshot_of
 from native_files import native_snapshot
 from nodes import DECREE
 from test_remedies import contents, refusal, refused_recoveries, refused_start, run
@@ -24,7 +24,7 @@ def snapshot(tmp_path_factory):
     changes = [put(2, b"gone", b"x" * 5000, 2, 1), delete(3, b"gone")]
     changes += [put(4 + i, key, value, 4 + i, 1) for i, (key, value) in enumerate(PAIRS.items())]
     path = tmp_path_factory.mktemp("restored") / "snapshot"
-    path.write_bytes(database(key=changes))
+    path.write_bytes(snapshot_of(key=changes))
     return path
 
 
@@ -45,13 +45,13 @@ def pairs(node):
 def test_the_first_start_writes_no_value_again(make_cluster, snapshot, tmp_path, source):
     cluster = make_cluster(1)
     node = cluster.nodes[0]
-    restore(cluster, snapshot, *["--bump-revision", "100", "--mark-compacted"] * (source == "bumped"))
+    restore(cluster, snapshot, *["--bump-revision", "0"] * (source != "bumped"))
     if source == "etcd":
         assert files(node, "base.snapshot")[0].read_bytes()[-32:].hex() == RELEASED_BASE
     if source == "native":
         (tmp_path / "own").write_bytes(native_snapshot(PAIRS))
         shutil.rmtree(node.data)
-        restore(cluster, tmp_path / "own")
+        restore(cluster, tmp_path / "own", "--bump-revision", "0")
         assert files(node, "base.snapshot")[0].read_bytes()[-32:] == (tmp_path / "own").read_bytes()[-32:]
     slabs = files(node, "*.slabs")
     assert 6_000_000 < sum(path.stat().st_size for path in slabs) < 6_300_000
@@ -83,7 +83,7 @@ def test_commands_take_a_new_base_as_the_snapshot_that_it_came_from(make_cluster
     cluster = make_cluster(1)
     node = cluster.nodes[0]
     (tmp_path / "own").write_bytes(native_snapshot(PAIRS if has_slab_files else {b"key": b"value"}))
-    restore(cluster, tmp_path / "own")
+    restore(cluster, tmp_path / "own", "--bump-revision", "0")
     assert bool(files(node, "*.slabs")) == has_slab_files
     before, base = contents(node.data), files(node, "base.snapshot")[0]
     assert readings(base, tmp_path / "of_base") == readings(tmp_path / "own", tmp_path / "of_snapshot")
@@ -99,7 +99,7 @@ def test_commands_take_a_new_base_as_the_snapshot_that_it_came_from(make_cluster
 def test_damage_before_the_first_start_is_refused_and_can_be_salvaged(make_cluster, snapshot, tmp_path, harm):
     cluster = make_cluster(1)
     node = cluster.nodes[0]
-    restore(cluster, snapshot)
+    restore(cluster, snapshot, "--bump-revision", "0")
     path = files(node, "*.slabs" if harm in ("missing", "table") else "base.snapshot")[0]
     data = bytearray(path.read_bytes())
     data[{"missing": 0, "table": data.find(b"gone"), "list": -80, "sum": -1}[harm]] ^= 1

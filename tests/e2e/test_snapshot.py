@@ -2,6 +2,7 @@
 """test_snapshot.py -- a cluster is saved, lost, and restored as a new one: all of it, by etcdctl and decree; and what must not
 work."""
 import bz2
+import contextlib
 import errno
 import gzip
 import hashlib
@@ -14,6 +15,7 @@ import subprocess
 import pytest
 
 import rpc
+from marks import thorough
 from native_files import native_snapshot, of_records, varint
 from nodes import DECREE, Cluster, free_ports
 from test_etcdctl import etcdctl
@@ -21,6 +23,7 @@ from test_lease import granted
 from wait import wait_until
 
 VALUE = bytes(range(256)) * 4
+LEAP = 10**9
 
 
 def decree(*arguments, status=0):
@@ -100,7 +103,7 @@ def test_a_lost_cluster_comes_back(cluster, tmp_path, closing):
     assert (tmp_path / "etcdctl").stat().st_size == len(data)
     cluster.close()
 
-    again = restored(tmp_path / "again", [tmp_path / "n1", tmp_path / "n2", tmp_path / "n3"])
+    again = restored(tmp_path / "again", [tmp_path / "n1", tmp_path / "n2", tmp_path / "n3"], "--bump-revision", 0)
     closing(again)
     again.started()
     for other in again.nodes:
@@ -185,6 +188,7 @@ def test_the_base_stays_what_it_is(single, tmp_path, closing):
 def test_a_restored_member_does_not_start_without_its_registers(single, tmp_path, closing):
     decree("register", "set", "colour", "red", "--endpoints", single.nodes[0].endpoint)
     save(single.nodes[0], tmp_path / "file")
+    assert "use it as it is" in decree("snapshot", "convert", tmp_path / "file", tmp_path / "lacking", status=64)
     again = restored(tmp_path / "again", [tmp_path / "file"])
     closing(again)
     node, file = again.nodes[0], tmp_path / "again/n1/base.registers"
@@ -253,26 +257,34 @@ def test_what_transfers_do_to_a_file(single, tmp_path):
         assert f"packed with {name};" in decree("snapshot", "restore", packed, "--data", tmp_path / "none", status=64)
 
 
-def test_a_bump_tells_clients_that_have_seen_more(single, tmp_path, closing):
+@pytest.mark.parametrize("way, options, leap", [
+    ("restore", [], LEAP), ("recover", [], LEAP),
+    *thorough(("restore", ["--bump-revision", "1000", "--mark-compacted"], 1000), ("recover", ["--bump-revision", "7"], 7),
+              ("recover", ["--bump-revision", "0"], 0), ("force", [], LEAP))])
+def test_no_revision_is_used_twice(single, tmp_path, way, options, leap):
     node = single.nodes[0]
     for i in range(10):
         node.client.put(b"a", b"%d" % i)
     save(node, tmp_path / "file")
-    plain = restored(tmp_path / "plain", [tmp_path / "file"])
-    again = restored(tmp_path / "again", [tmp_path / "file"], "--bump-revision", "1000", "--mark-compacted")
-    closing(plain)
-    closing(again)
-    again.started()
-    client = again.nodes[0].client
-    now = client.range(b"a", timeout=20)
-    assert now.header.revision == 1011 and now.kvs[0].value == b"9" and now.kvs[0].mod_revision == 11
-    with pytest.raises(Exception, match="compacted"):
-        client.range(b"a", revision=11, timeout=20)
-    assert client.put(b"a", b"10", timeout=20).header.revision == 1012
-    save(again.nodes[0], tmp_path / "bumped")
-    told = json.loads(decree("snapshot", "status", tmp_path / "bumped", "--json"))
-    assert told["revision"] - 1 == told["compactRevision"] == 1011
-    for options in (["--bump-revision", "5"], ["--mark-compacted"], ["--bump-revision", "x", "--mark-compacted"],
+    assert node.terminate() == 0
+    if way == "restore":
+        shutil.rmtree(node.data)
+        decree("snapshot", "restore", tmp_path / "file", "--name", "n1", "--cluster", single.spec, "--data", node.data, *options)
+    elif way == "recover":
+        decree("recover", "--data", node.data, *options)
+    node.start(single.spec, ["--force-new-cluster"] * (way == "force"))
+    wait_until(lambda: has_leader(node), 60, "the new cluster serves")
+    now = node.client.range(b"a", timeout=20)
+    assert now.header.revision == 11 + leap and now.kvs[0].value == b"9" and now.kvs[0].mod_revision == 11
+    with pytest.raises(Exception, match="compacted") if leap else contextlib.nullcontext():
+        node.client.range(b"a", revision=10, timeout=20)
+    assert node.client.put(b"a", b"10", timeout=20).header.revision == 12 + leap
+    node.kill()
+    assert single.started().nodes[0].client.range(b"a", timeout=20).header.revision == 12 + leap
+
+
+def test_a_leap_always_marks_the_history_as_compacted(tmp_path):
+    for options in (["--mark-compacted=false"], ["--bump-revision", "0", "--mark-compacted"], ["--bump-revision", "x"],
                     ["--bump-revision"]):
         decree("snapshot", "restore", tmp_path / "file", "--data", tmp_path / "none", *options, status=64)
 
@@ -288,7 +300,7 @@ def test_no_cluster_begins_with_a_counter_that_cannot_grow(tmp_path, counter):
     file.write_bytes(snapshot_with(**{counter: (1 << 61) + 1}))
     assert "no room to grow" in decree("snapshot", "restore", file, "--data", tmp_path / "new", status=64)
     file.write_bytes(snapshot_with(**{counter: 1 << 61}))
-    decree("snapshot", "restore", file, "--data", tmp_path / "new")
+    decree("snapshot", "restore", file, "--data", tmp_path / "new", "--bump-revision", 0)
 
 
 def test_as_etcd_calls_it(single, tmp_path, closing):
@@ -303,20 +315,30 @@ def test_as_etcd_calls_it(single, tmp_path, closing):
     assert again.started().nodes[0].client.range(b"a", timeout=20).count == 1
 
 
-@pytest.mark.thorough
-def test_one_that_has_lost_the_others_can_be_saved(cluster, tmp_path):
-    cluster.nodes[0].client.put(b"a", b"1")
-    assert cluster.nodes[1].client.range(b"a", timeout=20).count == 1
+def test_a_member_without_a_quorum_is_saved_only_on_request(cluster, tmp_path):
+    survivor, file = cluster.nodes[1], tmp_path / "file"
+    before = save(survivor, file)
+    survivor.client.put(b"a", b"1")
+    for node in cluster.nodes[::2]:
+        node.kill()
+    assert "--without-quorum" in decree("snapshot", "save", file, "--endpoints", survivor.endpoint, status=69)
+    done = subprocess.run(["etcdctl", "--endpoints", survivor.endpoint, "snapshot", "save", file], capture_output=True, text=True,
+                          env=dict(os.environ, ETCDCTL_API="3"), timeout=120)
+    assert done.returncode != 0 and "--without-quorum" in done.stderr
+    assert file.read_bytes() == before
+    save(survivor, file, "--without-quorum")
+    assert json.loads(decree("snapshot", "status", file, "--json"))["revision"] == 2
 
-    def warnings():
-        words = [DECREE, "snapshot", "save", tmp_path / "file", "--endpoints", cluster.nodes[1].endpoint]
-        return subprocess.run(words, timeout=120, capture_output=True, text=True, check=True).stderr
-    wait_until(lambda: warnings() == "", 60, "a member with a quorum is saved without a warning")
-    for node in cluster.nodes:
-        if node is not cluster.nodes[1]:
-            node.kill()
-    assert "may lack the latest writes" in warnings()
-    assert json.loads(decree("snapshot", "status", tmp_path / "file", "--json"))["revision"] == 2
+
+def test_an_emptied_store_does_not_replace_its_snapshot(make_cluster, tmp_path):
+    real, emptied = (make_cluster(1).started().nodes[0] for _ in range(2))
+    file = tmp_path / "file"
+    save(real, file)
+    real.client.put(b"a", b"1")
+    before = save(real, file)
+    assert "move that file away" in decree("snapshot", "save", file, "--endpoints", emptied.endpoint, status=74)
+    assert file.rename(tmp_path / "away").read_bytes() == before
+    save(emptied, file)
 
 
 def test_what_can_not_be_saved(single, tmp_path):
@@ -340,6 +362,7 @@ def test_the_fallback_with_the_highest_revision_is_saved(make_cluster, tmp_path)
     decree(*save_as, silent, "--fallback", silent, status=69)
     decree(*save_as, silent, "--fallback", ",".join((behind.endpoint, silent, ahead.endpoint, behind.endpoint)))
     assert b"needle" in (tmp_path / "file").read_bytes()
+    (tmp_path / "file").unlink()
     decree(*save_as, behind.endpoint, "--fallback", ahead.endpoint)
     assert b"needle" not in (tmp_path / "file").read_bytes()
 
@@ -395,6 +418,8 @@ def test_rotation_leaves_the_snapshots_of_another_cluster(make_cluster, tmp_path
     assert [save(new, f"db-{number}", 1) for number in (4, 5, 6)][-1] == "db-2 db-3 db-6"
     assert save(old, "db-7", 2) == "db-3 db-6 db-7"
     decree("snapshot", "restore", tmp_path / "db-7", "--data", tmp_path / "restored")
+    decree("snapshot", "save", tmp_path / "db-by-hand", "--endpoints", old.endpoint)
+    assert [save(new, f"db-{number}", 1) for number in (8, 9)][-1] == "db-3 db-7 db-9 db-by-hand"
 
 
 @pytest.mark.thorough

@@ -149,6 +149,9 @@ def test_writes_that_only_the_log_has_are_counted(member, tmp_path):
     one.as_etcd().serves().stop()
     assert one.as_decree().serves().client.range(b"b").count == 1
     one.stop()
+    restore[-1] = tmp_path / "after_the_takeover"
+    assert "lacks all writes since then" in run(*restore, status=78).stderr
+    run(*restore, "--drop-unapplied-writes")
     shutil.rmtree(one.data / "member/decree")
     # Combine an old database with the log of an etcd that has stopped cleanly.
     shutil.copy(tmp_path / "crashed/member/snap/db", one.data / "member/snap/db")
@@ -303,7 +306,7 @@ def test_files_from_the_middle_of_a_compaction(member, tmp_path):
     wanted = pairs(one.client), pairs(one.client, last - 1)
     one.stop()
     restored = member("restored")
-    run(DECREE, "snapshot", "restore", tmp_path / "snapshot", "--data-dir", restored.data)
+    run(DECREE, "snapshot", "restore", tmp_path / "snapshot", "--data-dir", restored.data, "--bump-revision", "0")
     for file in tmp_path / "snapshot", one.data / "member/snap/db":
         status = json.loads(run(DECREE, "snapshot", "status", file, "-w", "json").stdout)
         assert status["totalKey"] == 127 if "version" in status else status["totalKey"] > 200  # 3.6 counts only live keys
@@ -533,3 +536,4 @@ def test_one_folder_of_three_becomes_a_cluster_by_force(cluster):
     (_, _, c, _), wanted = cluster
     assert pairs(c.as_decree("--force-new-cluster").serves().client) == wanted
     assert members_of(c) == {("c", c.url, False)}
+    assert c.client.range(b"x").header.revision > 10**9, "the others may have had later revisions"

@@ -174,7 +174,7 @@ def test_the_hash_stays_after_a_bumped_revision(servers, tmp_path):
              (revision(1000), b"")],
         meta=[(b"scheduledCompactRev", revision(1000)), (b"finishedCompactRev", revision(1000))],
         members=[], members_removed=[], cluster=[]))
-    node = servers.decree(tmp_path / "db")
+    node = servers.decree(tmp_path / "db", "--skip-hash-check", "--bump-revision", "0")
     clients = node.client, servers.etcd(tmp_path / "db", "--skip-hash-check").client
     assert hash_of(clients[0]) == hash_of(clients[1])
     for client in clients:

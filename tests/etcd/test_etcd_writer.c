@@ -426,7 +426,7 @@ static void test_the_extras_comes_back(void **)
     kv_build_remaining(kv, -5, 40);
     for (size_t i = 0; i < 7; i++) {
         struct streams streams = {.sizes = {sizes[i], sizes[i + 1]}};
-        struct extras_source source = {&streams, streams_open, streams_read, streams_close};
+        struct extras_source source = {&streams, streams_open, streams_read, streams_close, NULL};
         struct byte_buffer file = written(kv, &source, NULL);
         struct extras_reader reader = {
             .kv = loaded(&file), .context = &streams, .take = streams_take};

@@ -38,7 +38,7 @@ bool fuzz_take(const uint8_t *data, size_t size)
 
         reader_init(&input, data, size);
         change_replay_begin(&replay, kv, moment.revision);
-        is_taken = backup_moment_replay(&moment, &reader, 1, &replay, &sum) == NULL &&
+        is_taken = backup_moment_replay(&moment, &reader, 1, &replay, NULL, &sum) == NULL &&
                    change_replay_end(&replay, &stand_ins) == NULL;
         if (is_taken) {
             store_assert_round_trips(kv);

@@ -305,7 +305,7 @@ def test_a_member_that_rebuilds_its_store_shows_no_early_state(start):
         nobody = Caller(f"127.0.0.1:{start('cut_off=1', 'timeout=60000', *options.split()).port}")
         assert nobody.http("/livez").status == 200
         calls += [(nobody.send(method, **fields), wanted, (options, method)) for method, fields in [
-            ("Maintenance/Snapshot", {}), ("KV/Range", dict(key=b"k", serializable=True))]]
+            ("Maintenance/Snapshot", dict(wants_confirmation=True)), ("KV/Range", dict(key=b"k", serializable=True))]]
     voter = Caller(f"127.0.0.1:{start('cut_off=1', 'timeout=60000', 'held=1', 'joining=2').port}")
     calls += [(voter.send(method, **fields), behind, method) for method, fields in [
         ("KV/Range", dict(key=b"k", serializable=True)), ("Watch/Watch", dict(create_request=dict(key=b"k", start_revision=1))),

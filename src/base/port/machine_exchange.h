@@ -65,6 +65,11 @@ struct machine_exchange {
      * the memory that they will read. count is at most EXCHANGE_PREFETCH_MAX. May be NULL. */
     void (*prefetch)(void *context, const struct decree_value *const *commands, uint32_t count);
 
+    /* Returns the command that the machine applies in the slot in which a recovery has begun a new
+     * cluster, with one reference. `leap` is that of the recovery (member_repair.h), and is not 0.
+     * This function may be NULL, and must not return NULL. */
+    struct decree_value *(*recovery_command)(uint64_t leap);
+
     /* ---- checkpoints ---- */
 
     /* Works like save_begin, but begins a local checkpoint. The engine continues with the

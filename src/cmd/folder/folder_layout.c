@@ -18,11 +18,10 @@
 #include "segment.h"
 #include "snapshot_file.h"
 
+/* Releases before 0.7.0 wrote a text with this beginning as the placeholder. */
 #define PLACEHOLDER_HEAD "This folder belongs to decree"
-#define PLACEHOLDER                                                                              \
-    PLACEHOLDER_HEAD ", which keeps its data beside the folder snap.\n"                          \
-                     "This file has no data, so a copy of it is no backup. It is only here for " \
-                     "scripts that look for it.\n"
+/* This is a regular file that not even root can read, and that takes no data. */
+#define PLACEHOLDER_TARGET "/proc/self/clear_refs"
 
 struct path {
     char text[LAYOUT_PATH_BYTES + FS_NAME_MAX];
@@ -64,6 +63,14 @@ bool folder_has_saved_state(const char *folder)
            folder_has_ending(folder, FS_SLABS_ENDING) || folder_has(folder, SNAPSHOT_BASE_NAME);
 }
 
+static bool is_placeholder_link(const char *path)
+{
+    char target[sizeof(PLACEHOLDER_TARGET)] = "";
+
+    return readlink(path, target, sizeof(target)) == sizeof(target) - 1 &&
+           strcmp(target, PLACEHOLDER_TARGET) == 0;
+}
+
 bool folder_is_placeholder(const char *path)
 {
     char head[sizeof(PLACEHOLDER_HEAD) - 1];
@@ -73,7 +80,7 @@ bool folder_is_placeholder(const char *path)
 
     if (file >= 0)
         (void)close(file);
-    return is_it;
+    return is_it || is_placeholder_link(path);
 }
 
 bool folder_is_empty_file(const char *path)
@@ -311,6 +318,24 @@ static int make_file(const char *top, const char *folder, const char *name, cons
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
+/* Replaces the file in one step, so that a start script always finds one. */
+static int make_placeholder(const struct folder_layout *layout, char *sentence)
+{
+    struct path path = path_in(layout->etcd_state, "db"),
+                next = path_in(layout->etcd_state, "db.new");
+    int error = make_folder(layout->given, layout->etcd_state, sentence);
+
+    if (error != 0)
+        return error;
+    (void)unlink(next.text);
+    error = symlink(PLACEHOLDER_TARGET, next.text) == 0 && rename(next.text, path.text) == 0
+                ? fs_system()->ops->sync_directory(fs_system(), layout->etcd_state)
+                : -errno;
+    return error == 0 ? 0
+                      : sentence_fail(sentence, DECREE_IO, "cannot make the link %.1000s: %s",
+                                      path.text, strerror(-error));
+}
+
 /* This does nothing while the folder still has etcd's own files, because the placeholders would
  * have the same names. */
 int folder_layout_mark(struct folder_layout *layout, char *sentence)
@@ -318,14 +343,13 @@ int folder_layout_mark(struct folder_layout *layout, char *sentence)
     int error;
 
     if (layout->kind == LAYOUT_FLAT || layout->has_etcd ||
-        folder_is_placeholder(path_in(layout->member, "snap/db").text))
+        is_placeholder_link(path_in(layout->member, "snap/db").text))
         return 0;
     layout->has_made_given = !folder_has(layout->given, ".");
     error = make_folder(layout->given, layout->given, sentence);
     if (error == 0)
         error = make_folder(layout->given, path_in(layout->member, "wal").text, sentence);
-    return error != 0 ? error
-                      : make_file(layout->given, layout->etcd_state, "db", PLACEHOLDER, sentence);
+    return error != 0 ? error : make_placeholder(layout, sentence);
 }
 
 void folder_layout_unmark(const struct folder_layout *layout)

@@ -9,7 +9,8 @@
  *
  * The nested layout exists because runbooks for etcd remove or move DATA/member. It also has an empty folder member/wal,
  * and a placeholder file member/snap/db, because start scripts for etcd consider a folder without them empty. The
- * placeholder also makes a real etcd fail on this folder, instead of serving an empty store.
+ * placeholder is a link to a file that cannot be read, so a job that copies it as a backup fails. It also makes a real etcd
+ * fail on this folder, instead of serving an empty store.
  *
  * A folder that was taken over has a symbolic link member/.touch to "decree". At its start, etcd 3.4 to 3.7 writes and
  * deletes a file of that name, so it fails while member/decree is a folder. Once that folder is gone, etcd deletes the

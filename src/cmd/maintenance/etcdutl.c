@@ -166,8 +166,7 @@ static const struct {
     {"defrag", cmd_defrag, NULL},
     {"version", etcdutl_version, NULL},
     {"help", etcdutl_help, NULL},
-    {"backup", NULL,
-     "use `decree snapshot save FILE`, which saves a running member and needs no quorum"},
+    {"backup", NULL, "use `decree snapshot save FILE`, which saves a running member"},
     {"migrate", NULL,
      "it changes the schema of etcd's files, which decree reads in all versions from 3.4 on. A data directory of decree "
      "needs no such step; to return to etcd, restore a snapshot with etcd's own etcdutl"},

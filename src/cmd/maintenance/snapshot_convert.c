@@ -19,7 +19,7 @@
 
 static const char convert_doc[] =
     "Writes the snapshot FILE as NEW_FILE in etcd's format, so that etcd can restore a snapshot of a release before "
-    "0.3.0. This needs no server. Registers and the ordered log are left out.\v"
+    "0.3.0. This needs no server.\v"
     "Examples:\n"
     "  decree snapshot convert old-backup for-etcd\n"
     "\n"
@@ -91,11 +91,15 @@ static int convert_file(struct conversion *conversion, const struct convert_argu
     char sentence[SENTENCE_BYTES];
     int status, error = file_store_open(&store, arguments->files[0], arguments->files[1], sentence);
 
+    if (error == 0 && (store.extras.has_registers || store.extras.has_log))
+        error = sentence_fail(
+            sentence, DECREE_INVALID,
+            "'%.500s' has etcd's format already, and a conversion would lose its registers and its "
+            "ordered log; use it as it is",
+            arguments->files[0]);
     if (error == 0) {
         uint64_t bytes = convert_measure(conversion, store.kv);
 
-        if (store.extras.has_registers || store.extras.has_log)
-            fprintf(stderr, "warning: the new file lacks the registers and the ordered log\n");
         conversion->sha256 = sha256_new();
         status = bytes > 0 && conversion->sha256 != NULL ? convert_write(conversion, bytes)
                                                          : convert_fail_memory();

@@ -63,7 +63,7 @@ struct restore_arguments {
     /* This is the value of --to, a moment in a backup. It may be NULL. */
     const char *to;
     int64_t bump;
-    bool marks_compacted, skips_sum;
+    bool names_bump, names_compaction, marks_compacted, skips_sum;
 };
 
 #define COMMAND "decree snapshot restore"
@@ -118,20 +118,21 @@ static const char restore_help[] =
     "      --initial-cluster-token=WORD, --initial-advertise-peer-urls=URL\n"
     "                             etcd's names for these options\n"
     "\n"
-    " For clients that have seen later revisions than the snapshot contains:\n"
-    "      --bump-revision=N      Add N to the revision. N must be at least the\n"
-    "                             number of revisions since the snapshot\n"
-    "      --mark-compacted       With --bump-revision: mark all earlier revisions as\n"
-    "                             compacted, so that such clients start again\n"
+    " Clients may have seen later revisions than the snapshot has, so the cluster\n"
+    " leaps over them, and marks all earlier revisions as compacted:\n"
+    "      --bump-revision=N      Add N to the revision (default 1000000000). 0 keeps\n"
+    "                             revisions and history: for a move whose writers\n"
+    "                             have stopped, or to look at the past\n"
     "\n"
     " For a snapshot of etcd:\n"
-    "      --skip-hash-check      Restore it although its SHA-256 is wrong\n"
+    "      --skip-hash-check      Restore it although its SHA-256 is wrong or\n"
+    "                             missing\n"
     "      --drop-unapplied-writes\n"
     "                             Restore member/snap/db although the log in\n"
     "                             member/wal has writes that it lacks\n"
     "\n"
     " Accepted without effect, like the options for servers and TLS:\n"
-    "      --wal-dir=DIR, --initial-memory-map-size=N\n"
+    "      --mark-compacted, --wal-dir=DIR, --initial-memory-map-size=N\n"
     "\n"
     " Output:\n"
     "      --native               Report on standard output, not on standard error\n"
@@ -157,10 +158,12 @@ static error_t restore_parse_option(int key, char *argument, struct argp_state *
         arguments->to = argument;
         return 0;
     case KEY_BUMP:
+        arguments->names_bump = true;
         arguments->bump = (int64_t)command_line_number(argument, "--bump-revision", 0, KV_BUMP_MAX,
                                                        state);
         return 0;
     case KEY_MARK_COMPACTED:
+        arguments->names_compaction = true;
         arguments->marks_compacted = command_line_bool(argument, "--mark-compacted", state);
         return 0;
     case KEY_SKIP_HASH_CHECK:
@@ -170,8 +173,10 @@ static error_t restore_parse_option(int key, char *argument, struct argp_state *
         (void)command_line_number(argument, "--initial-memory-map-size", 0, UINT64_MAX, state);
         return 0;
     case ARGP_KEY_END:
-        if (arguments->marks_compacted != (arguments->bump > 0))
-            argp_error(state, "--bump-revision and --mark-compacted must be given together");
+        if (arguments->names_compaction && arguments->marks_compacted != (arguments->bump > 0))
+            argp_error(
+                state,
+                "the history is marked as compacted unless --bump-revision is 0; leave out --mark-compacted");
         return 0;
     default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
@@ -230,6 +235,7 @@ static void restore_arguments_parse(struct restore_arguments *arguments, int arg
 {
     *arguments = (struct restore_arguments){
         .client.access.is_unused = true,
+        .bump = KV_BUMP_DEFAULT,
         .serve = {.is_offline = true, .as_etcd = etcdctl_is_name()}};
     argc = restore_take_own(arguments, argc, argv);
     serve_arguments_parse(&arguments->serve, COMMAND, argc, argv);
@@ -244,7 +250,7 @@ static void restore_arguments_parse(struct restore_arguments *arguments, int arg
 struct restoring {
     const char *file, *to;
     int64_t bump;
-    bool is_of_etcd;
+    bool names_bump, is_of_etcd;
     bool salvages; /* The argument is the folder of a damaged member. */
     struct etcd_snapshot etcd;
     /* The next two fields are never freed, because freeing millions of keys takes seconds. */
@@ -506,18 +512,14 @@ static void find_existing_folder(const char *path, char ret_folder[FS_PATH_MAX])
         *slash = '\0';
 }
 
-static void warn_of(const struct etcd_snapshot *snapshot, const struct kv *kv, bool has_log)
+static void warn_of(const struct etcd_snapshot *snapshot, const struct kv *kv)
 {
     size_t alarm_count;
 
-    if (!snapshot->has_sum && has_log)
+    if (!snapshot->has_sum)
         fprintf(
             stderr,
             "warning: this is a bare database of etcd. It has no checksum, and other members may have later writes\n");
-    else if (!snapshot->has_sum)
-        fprintf(
-            stderr,
-            "warning: this is a bare database of etcd. It has no checksum, and unless etcd has stopped cleanly, it lacks the last writes\n");
     if (snapshot->database.missing_leases > 0)
         fprintf(stderr,
                 "warning: keys name %" PRIu64
@@ -573,11 +575,15 @@ static int check_log(struct restoring *restoring, struct kv *kv, bool *ret_has_l
     (void)snprintf(log, sizeof(log), "%.*s/wal", size, snap);
     (void)snprintf(taken, sizeof(taken), "%.*s/decree/identity", size, snap);
     *strrchr(snap, '/') = '\0';
+    if (restoring->settings.options.settings.drops_writes)
+        return 0;
     if (access(taken, F_OK) == 0)
-        fprintf(
-            stderr,
-            "warning: decree has taken over the folder of this database, which lacks all writes since then\n");
-    if (restoring->settings.options.settings.drops_writes || !folder_has_ending(log, ".wal"))
+        return sentence_fail(
+            restoring->sentence, DECREE_IDENTITY,
+            "decree has taken over the folder of '%.500s', which lacks all writes since then. Start that member and "
+            "use `decree snapshot save`, or accept the loss with --drop-unapplied-writes",
+            restoring->file);
+    if (!folder_has_ending(log, ".wal"))
         return 0;
     *ret_has_log = true;
     error = count_missing_writes(restoring, &folder, kv);
@@ -596,14 +602,23 @@ static int load_etcd(struct restoring *restoring, const struct kv_options *optio
 
     if (error == 0)
         error = check_log(restoring, kv, &has_log);
+    if (error == 0 && !restoring->etcd.has_sum && !has_log && !restoring->etcd.skips_sum &&
+        !restoring->settings.options.settings.drops_writes)
+        error = sentence_fail(
+            restoring->sentence, DECREE_IDENTITY,
+            "'%.500s' is a bare database of etcd, without a checksum or a log. Unless etcd had stopped cleanly, it lacks "
+            "the last writes. Restore it in its place, beside member/wal, or accept that with --skip-hash-check",
+            restoring->file);
     if (error == 0)
         error = snapshot_extras_read(restoring->file, kv, &extras, restoring->sentence);
     if (error != 0) {
         kv_free(kv);
         return error;
     }
-    warn_of(&restoring->etcd, kv, has_log);
+    warn_of(&restoring->etcd, kv);
     snapshot_extras_warn(&extras);
+    if (extras.leap != 0 && !restoring->names_bump)
+        restoring->bump = (int64_t)extras.leap;
     restoring->is_of_etcd = true;
     restoring->sentence[0] = '\0';
     *ret_kv = kv;
@@ -636,8 +651,9 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
             "'%.500s' has a revision or another counter above 2^61, which leaves no room to grow; restore another snapshot",
             restoring->file);
     else if (kv_revision(kv) > REVISION_MAX - restoring->bump)
-        error = sentence_fail(restoring->sentence, DECREE_INVALID,
-                              "--bump-revision would exceed the highest possible revision");
+        error = sentence_fail(
+            restoring->sentence, DECREE_INVALID,
+            "the leap would exceed the highest possible revision; give a lower --bump-revision");
     if (error == 0) {
         if (!is_exact_copy(restoring))
             kv_begin_cluster(kv, restoring->bump);
@@ -679,7 +695,7 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     member_memory_prepare_process(limit);
     base_file_mind_signals(true);
     error = base_file_open(&restoring->base, data_dir(restoring), limit, NULL, restoring->sentence);
-    /* Build the store without its index if possible. --bump-revision rules that out, because it
+    /* Build the store without its index if possible. A leap rules that out, because it
      * compacts the store, and a compaction needs the index. */
     if (error == 0 && restoring->bump == 0)
         restoring->etcd.skipping_bytes = base_file_index_bytes(restoring->base);
@@ -715,6 +731,7 @@ static int restore_read_settings(struct restoring *restoring,
     restoring->file = serve->snapshot;
     restoring->to = arguments->to;
     restoring->bump = arguments->bump;
+    restoring->names_bump = arguments->names_bump;
     restoring->etcd = (struct etcd_snapshot){.path = serve->snapshot,
                                              .skips_sum = arguments->skips_sum};
     restoring->fs = fs_system();

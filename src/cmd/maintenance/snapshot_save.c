@@ -45,11 +45,9 @@
  * means both a later date and at least the same revision, so that a wrong clock does not displace
  * the good snapshots.
  *
- * A snapshot always stays if it names another cluster, has a later revision than the cluster, or is
- * too damaged to show its cluster. So an emptied or restored store never displaces the snapshots of
- * the store before it. That holds on a full disk too, where the save then fails: only the operator
- * knows which data matter. An undamaged snapshot that names no cluster is taken for one of the
- * present cluster.
+ * A snapshot always stays unless it names the present cluster, and has no later revision than that.
+ * So an emptied or restored store never displaces the snapshots of the store before it. That holds on a
+ * full disk too, where the save then fails: only the operator knows which data matter.
  *
  * Only a plain file with the size of a whole snapshot counts, so that other files stay.
  * NAME stays, and does not count, while a file NAME.keep exists.
@@ -63,6 +61,7 @@
 #define BLOCK_BYTES 512
 #define PART_ENDING ".part"
 #define PART_SECONDS 600
+#define LATER_REASON "it has a later revision than the cluster"
 #define KEPT_REASON "a file with the ending " BACKUP_KEEP_ENDING " protects it"
 
 struct series_file {
@@ -205,11 +204,13 @@ static const char *explain_irreplaceable(struct snapshot_origin old, struct snap
 {
     if (old.is_damaged && old.identity == 0)
         return "it is damaged, and may be of another cluster";
-    if (old.identity != 0 && later.identity == 0)
+    if (old.identity == 0)
+        return "it names no cluster, since --rotate has not saved it from decree";
+    if (later.identity == 0)
         return "it names its cluster, and the new snapshot does not";
-    if (old.identity != 0 && old.identity != later.identity)
+    if (old.identity != later.identity)
         return "it is of another cluster";
-    return old.revision > later.revision ? "it has a later revision than the cluster" : NULL;
+    return old.revision > later.revision ? LATER_REASON : NULL;
 }
 
 static bool is_replaced_by(struct snapshot_origin old, struct snapshot_origin later)
@@ -324,18 +325,24 @@ static int snapshot_series_make_room(const char *file, const char *pattern,
 }
 
 /* Checks that the new snapshot in `part` may be renamed to `file`. It fails if that would overwrite
- * a snapshot that has to stay. */
-static int snapshot_series_check_name(const char *file, const char *part)
+ * a snapshot that has to stay. Outside a series, that is only one with a later revision, as when the
+ * store has lost its data. */
+static int snapshot_check_name(const char *file, const char *part, bool is_in_series)
 {
     char unused[SENTENCE_BYTES];
     const char *reason = KEPT_REASON;
 
     if (access(file, F_OK) != 0)
         return EXIT_OK;
-    if (!has_keeper(AT_FDCWD, file)) {
-        struct snapshot_origin old = snapshot_read_origin(file, unused);
+    if (!is_in_series || !has_keeper(AT_FDCWD, file)) {
+        struct snapshot_origin old = snapshot_read_origin(file, unused), later;
 
-        reason = old.revision > 0 ? explain_irreplaceable(old, series_read(part)) : NULL;
+        if (old.revision == 0)
+            return EXIT_OK;
+        later = series_read(part);
+        reason = is_in_series                    ? explain_irreplaceable(old, later)
+                 : old.revision > later.revision ? LATER_REASON
+                                                 : NULL;
     }
     if (reason == NULL)
         return EXIT_OK;
@@ -347,23 +354,26 @@ static int snapshot_series_check_name(const char *file, const char *part)
 
 /* ---- saving ---- */
 
-enum { KEY_ROTATE = 0x300, KEY_KEEP, KEY_FALLBACK };
+enum { KEY_ROTATE = 0x300, KEY_KEEP, KEY_FALLBACK, KEY_WITHOUT_QUORUM };
 
 static const struct argp_option save_options[] = {
     {"rotate", KEY_ROTATE, "PATTERN", 0,
-     "Delete old snapshots in FILE's folder whose names match, such as 'db-*'. Those that --rotate has saved from another "
-     "cluster stay, and so does NAME while a file NAME.keep exists. On a full disk, the oldest make room; the newest always stays",
+     "Delete old snapshots in FILE's folder whose names match, such as 'db-*'. Only those that --rotate has saved from this "
+     "cluster go, and NAME stays while a file NAME.keep exists. On a full disk, the oldest make room; the newest always stays",
      1},
     {"keep", KEY_KEEP, "N", 0, "With --rotate: how many stay after a save, including FILE", 1},
+    {"without-quorum", KEY_WITHOUT_QUORUM, NULL, 0,
+     "Save the server although no quorum confirms that it has all acknowledged writes: for the last survivor of a cluster",
+     1},
     {"fallback", KEY_FALLBACK, "HOST:PORT,...", 0,
-     "If the server does not answer, use the one of these that has the highest revision. Default: $DECREE_SNAPSHOT_FALLBACK",
+     "If the server does not answer or has no quorum, use the one of these that has the highest revision. Default: $DECREE_SNAPSHOT_FALLBACK",
      1},
     {0},
 };
 
 static const char save_doc[] =
     "Saves the store of one server to FILE. The server continues to serve clients, and the snapshot has the state "
-    "at the time of the request. A server without a quorum is saved too, with a warning. The file is called FILE.part until "
+    "at the time of the request. A file with a later revision is not replaced. The file is called FILE.part until "
     "it is complete and synced. A link stays, and its target is replaced. A pipe, a character device and standard "
     "output are written through.\n"
     "\n"
@@ -376,13 +386,14 @@ static const char save_doc[] =
     "\n"
     "--timeout limits the time without data from the server (default 60s).\n"
     "\n"
-    "Exit status: 0 success; 1 the server refused; 64 wrong command line; 69 the server did not answer; 74 the file "
-    "could not be written, or the received data was damaged.";
+    "Exit status: 0 success; 1 the server refused; 64 wrong command line; 69 the server did not answer, or has no quorum; 74 the file "
+    "could not be written or replaced, or the received data was damaged.";
 
 struct save_arguments {
     struct client_settings settings; /* This field must be first; see command_line_default(). */
     const char *file, *pattern, *fallback;
     uint64_t kept_count;
+    bool needs_no_quorum;
 };
 
 struct saving {
@@ -392,6 +403,7 @@ struct saving {
     uint8_t sum[SHA256_BYTES];
     bool all_came, sum_came, sum_is_right;
     bool is_unconfirmed; /* The server may lack writes that the cluster has acknowledged. */
+    bool needs_no_quorum;
     int write_status;
     /* A failed attempt has left its pipe open for the fallback, because the reader of a named pipe
      * takes a close for the end of the data. */
@@ -421,6 +433,9 @@ static error_t snapshot_save_parse_option(int key, char *argument, struct argp_s
     case KEY_FALLBACK:
         arguments->fallback = argument;
         return 0;
+    case KEY_WITHOUT_QUORUM:
+        arguments->needs_no_quorum = true;
+        return 0;
     case ARGP_KEY_END:
         if ((arguments->pattern != NULL) != (arguments->kept_count > 0))
             argp_error(state, "--rotate and --keep must be given together");
@@ -448,6 +463,8 @@ static bool take_blob(void *context, const Etcdserverpb__SnapshotResponse *respo
 
     if (response->confirmation == ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__UNCONFIRMED)
         saving->is_unconfirmed = true;
+    if (saving->is_unconfirmed && !saving->needs_no_quorum)
+        return false;
     if (saving->sum_came)
         saving->sum_is_right = false; /* no data may follow the sum */
     else if (saving->all_came)
@@ -464,6 +481,12 @@ static int judge(const struct saving *saving, const struct client *client, enum 
 {
     if (saving->write_status != EXIT_OK)
         return saving->write_status;
+    if (saving->is_unconfirmed && !saving->needs_no_quorum)
+        return command_fail(
+            EXIT_UNAVAILABLE,
+            "decree: %s: no quorum confirms that this member has all acknowledged writes, so nothing is "
+            "saved. Save another voter, or the last survivor with --without-quorum\n",
+            client_endpoint(client));
     if (code != GRPC_OK)
         return client_failure(client, code);
     if (saving->sum_came && saving->sum_is_right)
@@ -513,14 +536,16 @@ static int save_once(struct saving *saving, const struct save_arguments *argumen
     int status;
 
     *saving = (struct saving){.target = is_open ? saving->target : (struct snapshot_target){0},
-                              .sha256 = sha256_new()};
+                              .sha256 = sha256_new(),
+                              .needs_no_quorum = arguments->needs_no_quorum};
     if (saving->sha256 == NULL)
         return command_fail(EXIT_FAILED, "decree snapshot save: out of memory\n");
     status = is_open ? EXIT_OK : snapshot_target_open(&saving->target, arguments->file);
     if (status == EXIT_OK) {
         status = receive(saving, arguments);
-        if (status == EXIT_OK && arguments->pattern != NULL && saving->target.part[0] != '\0')
-            status = snapshot_series_check_name(saving->target.path, saving->target.part);
+        if (status == EXIT_OK && saving->target.part[0] != '\0')
+            status = snapshot_check_name(saving->target.path, saving->target.part,
+                                         arguments->pattern != NULL);
         saving->holds_pipe = status == EXIT_UNAVAILABLE && saving->target.part[0] == '\0';
         if (!saving->holds_pipe)
             status = snapshot_target_close(&saving->target, status);
@@ -613,9 +638,8 @@ static int save(struct saving *saving, const struct save_arguments *arguments)
     return snapshot_series_trim(arguments->file, arguments->pattern, arguments->kept_count);
 }
 
-/* Saves the snapshot from the fallback server that has the highest revision. The fallback exists
- * because the usual endpoint may be a load balancer. That stops routing to a cluster without a
- * quorum, just when a backup is needed most. */
+/* Saves the snapshot from the fallback server that has the highest revision. The usual endpoint may be
+ * a load balancer that is down, or that has no route to a cluster without a quorum. */
 static int save_from_fallback(struct saving *saving, const struct save_arguments *arguments)
 {
     struct save_arguments other = *arguments;
@@ -633,9 +657,7 @@ static int save_from_fallback(struct saving *saving, const struct save_arguments
         }
     }
     if (best != NULL) {
-        fprintf(stderr,
-                "warning: the snapshot comes from %s instead, which may lack the latest writes\n",
-                best);
+        fprintf(stderr, "Trying %s instead\n", best);
         other.settings.chosen = best;
         status = save(saving, &other);
     }
@@ -662,17 +684,15 @@ int snapshot_save(int argc, char **argv)
             etcdctl_status(EXIT_USAGE, ETCDCTL_EXIT_INTERRUPTED),
             "decree snapshot save: a snapshot comes from one server; name one endpoint only\n");
     status = save(&saving, &arguments);
-    if (status == EXIT_OK && saving.is_unconfirmed)
-        fprintf(
-            stderr,
-            "warning: no quorum has confirmed that %s is up to date, so the snapshot may lack the latest writes\n",
-            endpoints.items[0].url);
     /* Fall back only if no bytes have gone to a pipe, because they cannot be taken back. */
     if (status == EXIT_UNAVAILABLE && arguments.fallback != NULL &&
         (saving.size == 0 || saving.target.part[0] != '\0'))
         status = save_from_fallback(&saving, &arguments);
     if (status != EXIT_OK)
         return etcdctl_status(status, ETCDCTL_EXIT_INTERRUPTED);
+    if (saving.is_unconfirmed)
+        fputs("warning: no quorum has confirmed the snapshot, so it may lack the latest writes\n",
+              stderr);
     if (!saving.target.is_stdout)
         print_saved(&saving, &arguments);
     return output_finish();

@@ -27,10 +27,11 @@
 #define COMMAND_BYTES 20480u
 #define SHELL_WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
 
-enum { KEY_DATA = 'd' };
+enum { KEY_DATA = 'd', KEY_BUMP = 0x300 };
 
 struct recover {
     const char *data;
+    uint64_t bump;
     bool json;
     bool is_log; /* The folder belongs to `decree log`. */
     bool has_kept_files;
@@ -44,6 +45,10 @@ struct recover {
 
 static const struct argp_option recover_options[] = {
     {"data", KEY_DATA, "DIR", 0, "Data directory of the stopped member", 0},
+    {"bump-revision", KEY_BUMP, "N", 0,
+     "Add N to the revision, and compact all earlier ones (default 1000000000). 0 keeps revisions and history, so those of "
+     "lost writes are used again",
+     0},
     {"json", FIELD_KEY(recover, json), NULL, 0, "Print the report as one line of JSON", 0},
     {0},
 };
@@ -74,6 +79,9 @@ static error_t recover_parse_option(int key, char *argument, struct argp_state *
     switch (key) {
     case KEY_DATA:
         recover->data = argument;
+        return 0;
+    case KEY_BUMP:
+        recover->bump = command_line_number(argument, "--bump-revision", 0, KV_BUMP_MAX, state);
         return 0;
     case ARGP_KEY_ARG:
         argp_error(state, "expected --data DIR, not '%s'", argument);
@@ -225,7 +233,16 @@ static void recover_print_losses(const struct recover *recover)
     else if (recover->result.before.count != 1)
         printf(
             "Writes and register versions that only the other members had stored are missing, even\n"
-            "if they were acknowledged. Restart clients that watch or cache keys, or hold locks.\n");
+            "if they were acknowledged.\n");
+    if (recover->is_log || recover->revision == 0)
+        return;
+    if (recover->bump > 0)
+        printf("The revision leaps by %" PRIu64
+               ", so that none is used twice. Watches end as compacted.\n",
+               recover->bump);
+    else
+        printf(
+            "Revisions may be used again, so restart clients that watch or cache keys, or hold locks.\n");
 }
 
 static void recover_print_log_steps(const struct recover *recover)
@@ -286,7 +303,8 @@ static int recover_folder(struct recover *recover, const struct logger *logger, 
                                error_text);
     if (error != 0)
         return error;
-    return host_recover(layout->home, backend_member_id, logger, &recover->result, error_text);
+    return host_recover(layout->home, backend_member_id, recover->bump, logger, &recover->result,
+                        error_text);
 }
 
 struct inner_search {
@@ -327,7 +345,7 @@ int cmd_recover(int argc, char **argv)
 {
     static const struct argp argp = {
         recover_options, recover_parse_option, "--data DIR", doc, NULL, NULL, NULL};
-    static struct recover recover;
+    static struct recover recover = {.bump = KV_BUMP_DEFAULT};
     char error_text[SENTENCE_BYTES];
     struct repair_marks marks;
     struct logger_stderr logger;

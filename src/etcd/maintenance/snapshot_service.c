@@ -7,9 +7,9 @@
  *
  * The blobs are a database of etcd (etcd_writer.h).
  *
- * As in etcd, a snapshot needs no quorum, so it can be taken of the last member that is left.
- * The member first tries a linearizable read (rights_barrier.h). On request, the stream says whether
- * that has succeeded. A separate call could not, because a balancer may pass it to another member.
+ * The member first tries a linearizable read (rights_barrier.h), and has its registers confirmed. Without a
+ * quorum, it refuses a client that cannot be told so, such as etcdctl. Any other client gets the snapshot, and the
+ * stream says whether it is confirmed. A separate call could not, because a balancer may pass it to another member.
  *
  * Clients check that the total size modulo 512 is 32, the size of the SHA-256.
  */
@@ -207,6 +207,18 @@ static int stream_open_writer(struct snapshot_stream *stream)
     return EXTRAS_MORE;
 }
 
+/* Notes that the snapshot may lack acknowledged writes. This ends the stream unless it can say so. */
+static void stream_lack_quorum(struct snapshot_stream *stream)
+{
+    if (stream->confirmation != ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__NOT_ASKED)
+        stream->confirmation = ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__UNCONFIRMED;
+    else
+        stream_end(
+            stream, GRPC_FAILED_PRECONDITION,
+            "decree: no quorum confirms that this member has all acknowledged writes; save another voter, or "
+            "the last survivor with `decree snapshot save --without-quorum`");
+}
+
 static void stream_measure(struct snapshot_stream *stream)
 {
     uint64_t timeout_ms = stream->pump->timeout_ms;
@@ -221,6 +233,8 @@ static void stream_measure(struct snapshot_stream *stream)
     else if (stream->measured)
         stream->time_ms = timeout_ms +
                           etcd_writer_left(stream->writer) * timeout_ms / BYTES_PER_TIMEOUT;
+    if (state == 0 && !etcd_writer_is_confirmed(stream->writer))
+        stream_lack_quorum(stream);
 }
 
 /* Does one slice of work on a snapshot, which takes less than 0.1 ms. */
@@ -394,9 +408,7 @@ static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *p
                                        .begun_ms = tasks_now_ms(pump->tasks),
                                        .names_cluster = request->names_cluster};
     if (request->wants_confirmation)
-        stream->confirmation = rights_barrier_has_read(snapshot_call_of(stream))
-                                   ? ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__CONFIRMED
-                                   : ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__UNCONFIRMED;
+        stream->confirmation = ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__CONFIRMED;
     list_init(&stream->link);
     list_append(&pump->working, &stream->link);
     if (++pump->count == 1) {
@@ -407,6 +419,10 @@ static void stream_begin(struct snapshot_stream *stream, struct snapshot_pump *p
         stream_end(stream, GRPC_RESOURCE_EXHAUSTED, why_not);
         return;
     }
+    if (!rights_barrier_has_read(snapshot_call_of(stream)))
+        stream_lack_quorum(stream);
+    if (stream->pump == NULL)
+        return;
     lessor_checkpoint_stale(call_services(snapshot_call_of(stream))->lessor);
     stream->sum = snapshot_sum_new(pump->ports, stream_wake, stream);
     if (stream->sum == NULL && pump->ports->crypto_fault != NULL)

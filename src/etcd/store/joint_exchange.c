@@ -274,6 +274,7 @@ struct machine_exchange joint_exchange_port(struct joint_exchange *joint)
     return (struct machine_exchange){
         .context = joint,
         .prefetch = joint->store.prefetch != NULL ? joint_prefetch : NULL,
+        .recovery_command = joint->store.recovery_command,
         .local_begin = joint_local_begin,
         .on_checkpoint = joint_on_checkpoint,
         .wants_checkpoint = joint_wants_checkpoint,

@@ -344,11 +344,23 @@ static void take_end(void *context, void *take)
     free(taking);
 }
 
+/* A member must never skip a command, so it aborts if there is no memory for this one. */
+static struct decree_value *recovery_command(uint64_t leap)
+{
+    struct decree_value *value = command_value(
+        &(struct command){.op = COMMAND_LEAP, .u.leap = leap});
+
+    if (value == NULL)
+        abort();
+    return value;
+}
+
 struct machine_exchange kv_exchange_port(struct kv_backend *backend)
 {
     backend->can_hold = true;
     return (struct machine_exchange){.context = backend,
                                      .prefetch = prefetch,
+                                     .recovery_command = recovery_command,
                                      .local_begin = kv_backend_local_begin,
                                      .on_checkpoint = kv_backend_on_checkpoint,
                                      .wants_checkpoint = kv_backend_wants_checkpoint,

@@ -169,6 +169,7 @@ static int open_engine(struct host *host, const struct host_options *options,
     config.pages = options->pages;
     config.announces_promptly = options->announces_promptly;
     config.peers_poll = options->peers_poll;
+    config.recovery_leap = options->members.recovery_leap;
     /* A node with a data directory keeps only recent slots in memory, unless the owner has set
      * log_bytes. Its log then reuses a few pages of memory, instead of touching 16 MiB of new
      * ones. */

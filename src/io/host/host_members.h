@@ -33,6 +33,7 @@ struct host_member_options {
     decree_node_id id;
     const char *name;
     bool force_new_cluster; /* makes a new cluster of this node alone, if it has data */
+    uint64_t recovery_leap; /* see member_repair.h */
     /* This founder's state machine begins with a state that is not in the log, such as a restored
      * snapshot. That state is called the base. */
     bool has_base;
@@ -103,12 +104,13 @@ struct host_recovery {
 
 /* Turns the stopped member with this data directory into a new cluster of one. This works for any
  * state machine, and uses no network. If the directory has no roster, public_id() supplies the
- * member id that clients see.
+ * member id that clients see. member_repair.h explains the leap.
  *
  * Errors: NOT_FOUND, LOCKED, CORRUPT, VERSION, IO, NOMEM. Each is explained in error_text, a buffer
  * of SENTENCE_BYTES. Only after IO or NOMEM may a file have changed. */
 int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
-                 const struct logger *logger, struct host_recovery *recovery, char *error_text);
+                 uint64_t leap, const struct logger *logger, struct host_recovery *recovery,
+                 char *error_text);
 
 /* Works like host_recover(), but on the file system `fs`. It sets no ids for clients to see (public
  * ids), and logs nothing. */

@@ -133,6 +133,7 @@ struct survivor {
     uint64_t (*public_id)(const char *token, const char *name); /* may be NULL */
     const struct logger *logger;                                /* may be NULL */
     const struct decree_machine *machine; /* NULL: the member's machine is not known */
+    uint64_t leap;
 };
 
 static int recover(const struct survivor *survivor, struct host_recovery *recovery,
@@ -141,7 +142,7 @@ static int recover(const struct survivor *survivor, struct host_recovery *recove
     struct host_options options = {
         .cluster = {.count = 1},
         .self = 1,
-        .members = {.can_change = true, .force_new_cluster = true},
+        .members = {.can_change = true, .force_new_cluster = true, .recovery_leap = survivor->leap},
         .data_dir = survivor->data_dir,
         .machine = {.context = recovery,
                     .apply = ignore_command,
@@ -192,9 +193,10 @@ static int try_and_recover(const struct survivor *survivor, struct host_recovery
 }
 
 int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
-                 const struct logger *logger, struct host_recovery *recovery, char *error_text)
+                 uint64_t leap, const struct logger *logger, struct host_recovery *recovery,
+                 char *error_text)
 {
-    return try_and_recover(&(struct survivor){fs_system(), data_dir, public_id, logger, NULL},
+    return try_and_recover(&(struct survivor){fs_system(), data_dir, public_id, logger, NULL, leap},
                            recovery, error_text);
 }
 

@@ -99,6 +99,8 @@ static size_t body_size(const struct command *op)
         return txn_size(&op->u.txn);
     case COMMAND_COMPACT:
         return varint_bytes(op->u.compact);
+    case COMMAND_LEAP:
+        return varint_bytes(op->u.leap);
     case COMMAND_LEASE_GRANT:
         return NUMBER_BYTES + varint_bytes(op->u.lease_grant.seconds);
     case COMMAND_LEASE_REVOKE:
@@ -165,6 +167,7 @@ static unsigned flags_of(const struct command *op)
         return op->u.alarm.activate ? COMMAND_ACTIVATE : 0u;
     case COMMAND_TXN:
     case COMMAND_COMPACT:
+    case COMMAND_LEAP:
     case COMMAND_LEASE_GRANT:
     case COMMAND_LEASE_REVOKE:
     case COMMAND_LEASE_CHECKPOINT:
@@ -314,6 +317,9 @@ static void write_op(struct writer *writer, const struct command *op, unsigned d
         break;
     case COMMAND_COMPACT:
         write_varint(writer, op->u.compact);
+        break;
+    case COMMAND_LEAP:
+        write_varint(writer, op->u.leap);
         break;
     case COMMAND_LEASE_GRANT:
         write_lease(writer, &op->u.lease_grant);

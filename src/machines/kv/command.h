@@ -29,6 +29,7 @@
  *                  byte enum auth_access or 0, BYTES key, BYTES range_end; any BYTES may be empty, and an
  *                  action ignores the fields that it does not use
  *   extension      byte kind, varint attempt, 3 varints, BYTES data; see kv_extension.h
+ *   leap           varint revisions; see kv_leap(). Nobody proposes it: a recovery's first configuration stands for it
  *
  *   CALLER     byte enum command_caller_kind, not 0; for a user: BYTES name, varint revision
  *   COMPARE    byte enum compare_target, byte enum compare_result, BYTES key, BYTES range_end, and
@@ -68,7 +69,8 @@ enum command_op {
     COMMAND_LEASE_RENEWALS,
     COMMAND_LEASE_QUESTION,
     COMMAND_AUTH,
-    COMMAND_EXTENSION
+    COMMAND_EXTENSION,
+    COMMAND_LEAP
 };
 
 enum command_flag {
@@ -263,7 +265,7 @@ struct command {
         struct command_range range;
         struct command_txn txn;
         struct command_txn_body txn_body;
-        uint64_t compact;
+        uint64_t compact, leap;
         struct command_lease_grant lease_grant;
         int64_t lease_revoke;
         struct command_checkpoint checkpoint;

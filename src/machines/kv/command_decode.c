@@ -247,6 +247,9 @@ static struct command read_op(struct reader *reader, unsigned depth)
     case COMMAND_COMPACT:
         command.u.compact = read_varint(reader);
         break;
+    case COMMAND_LEAP:
+        command.u.leap = read_varint(reader);
+        break;
     case COMMAND_LEASE_GRANT:
         command.u.lease_grant = command_read_lease(reader);
         break;

@@ -158,6 +158,17 @@ static void apply_member(struct kv *kv, const struct command_member *member)
     (void)kv_set_alarm(kv, &(struct command_alarm){.member = member->id, .type = ALARM_CORRUPT});
 }
 
+/* While another store copies this one revision by revision, a leap would end that copy. */
+static enum kv_error apply_leap(struct kv *kv, uint64_t revisions)
+{
+    if (kv->custody.is_in_transit)
+        return KV_NOT_MASTER;
+    if (revisions > (uint64_t)KV_BUMP_MAX || kv->revision > 2 * KV_BUMP_MAX)
+        return KV_FUTURE_REVISION;
+    kv_leap(kv, (int64_t)revisions);
+    return KV_OK;
+}
+
 static enum kv_error perform(struct kv *kv, const struct command *command,
                              struct kv_result *ret_result)
 {
@@ -180,6 +191,8 @@ static enum kv_error perform(struct kv *kv, const struct command *command,
     case COMMAND_COMPACT:
         return kv_compact(kv,
                           command->u.compact > INT64_MAX ? INT64_MAX : (int64_t)command->u.compact);
+    case COMMAND_LEAP:
+        return apply_leap(kv, command->u.leap);
     case COMMAND_LEASE_GRANT:
         return kv_lease_grant(kv, &command->u.lease_grant);
     case COMMAND_LEASE_REVOKE:
@@ -332,19 +345,19 @@ int64_t kv_next_large(const struct kv *kv, int64_t first_revision, int64_t last_
     return store_next_large(&kv->store, first_revision, last_revision);
 }
 
+void kv_leap(struct kv *kv, int64_t revisions)
+{
+    assert(kv->sub == 0);
+    assert(revisions >= 0 && revisions <= KV_BUMP_MAX);
+    kv->revision += revisions;
+    if (revisions > 0)
+        (void)kv_compact(kv, kv->revision);
+}
+
 void kv_begin_cluster(struct kv *kv, int64_t bump)
 {
-    enum kv_error error;
-
-    assert(kv->sub == 0);
-    assert(bump >= 0 && bump <= KV_BUMP_MAX);
     members_release(&kv->members);
-    if (bump == 0)
-        return;
-    kv->revision += bump;
-    error = kv_compact(kv, kv->revision);
-    assert(error == KV_OK);
-    (void)error;
+    kv_leap(kv, bump);
 }
 
 const struct kv_member *kv_members(const struct kv *kv, size_t *ret_count)

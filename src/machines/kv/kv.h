@@ -425,14 +425,17 @@ bool kv_has_alarm(const struct kv *kv, enum alarm_type type);
  * are valid until the next kv_apply(). kv_hash() does not include them. */
 const struct kv_member *kv_members(const struct kv *kv, size_t *ret_count);
 
-/* kv_begin_cluster() prepares a store that was loaded from a snapshot to be the first state of a
- * new cluster. It removes the members.
- *
- * If `bump` is above 0, it adds `bump` to the revision, and compacts the store up to the new
- * revision. A client that has seen later revisions of the old cluster then gets COMPACTED,
- * instead of different data under a revision that it knows.
- */
+/* A restore and a recovery leap by this many revisions, unless the operator gives another number. */
+#define KV_BUMP_DEFAULT INT64_C(1000000000)
 #define KV_BUMP_MAX ((int64_t)1 << 60)
+
+/* Adds to the revision, and compacts the store up to the new one; 0 changes nothing. A client that
+ * has seen later revisions of the old cluster then gets COMPACTED, instead of different data under
+ * a revision that it knows. */
+void kv_leap(struct kv *kv, int64_t revisions);
+
+/* Prepares a store that was loaded from a snapshot to be the first state of a new cluster. It
+ * removes the members, and leaps by `bump`. */
 void kv_begin_cluster(struct kv *kv, int64_t bump);
 
 void kv_stats(const struct kv *kv, struct kv_stats *ret_stats);

@@ -46,7 +46,7 @@ static bool is_always_allowed(enum command_op op)
 {
     return op == COMMAND_ALARM || op == COMMAND_LEASE_RENEW || op == COMMAND_LEASE_RENEWALS ||
            op == COMMAND_LEASE_QUESTION || op == COMMAND_MEMBER || op == COMMAND_AUTH ||
-           op == COMMAND_EXTENSION;
+           op == COMMAND_EXTENSION || op == COMMAND_LEAP;
 }
 
 enum kv_error kv_check_alarms(const struct kv *kv, const struct command *command)

@@ -134,6 +134,19 @@ static void engine_apply_command(struct engine *engine, const struct decree_pval
         log_core_complete(&engine->log, decision, is_lost ? DECREE_LOST : 0, result);
 }
 
+/* Lets the machine leap, if this configuration is the first of a recovered cluster (member_repair.h). */
+static void engine_apply_recovery(struct engine *engine, struct decree_pvalue decision)
+{
+    void *result;
+
+    if (decision.command.incarnation != DECREE_CONFIGURES || decision.command.sequence == 0 ||
+        engine->exchange.recovery_command == NULL)
+        return;
+    decision.command.value = engine->exchange.recovery_command(decision.command.sequence);
+    (void)engine_offer_command(engine, &decision, &result);
+    decree_value_unref(decision.command.value);
+}
+
 static void engine_apply_one(struct engine *engine, const struct decree_pvalue *decision)
 {
     const struct decree_command *command = &decision->command;
@@ -156,6 +169,8 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
     engine->view.applied = decision->slot;
     engine->counters.decisions += !is_loaded;
     engine->steward.has_commands |= is_for_machine;
+    if (configures && !is_loaded)
+        engine_apply_recovery(engine, *decision);
     if (is_for_machine && engine->applier == NULL)
         engine_apply_command(engine, decision);
     else if (is_for_machine)

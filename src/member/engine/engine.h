@@ -97,6 +97,7 @@ struct engine_config {
     /* This limits the memory for votes that are not applied; see log_core_has_room(). 0 means no
      * limit. */
     uint64_t vote_bytes_max;
+    uint64_t recovery_leap; /* applies if this start is a recovery; see member_repair.h */
     /* The core keeps only recent slots in memory; see paxos_keep_recent(). */
     bool keeps_recent;
     /* A leader announces each decision at once; see paxos_announce_promptly(). */

@@ -128,6 +128,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
         engine->exchange.context = engine->machine.context;
     engine->hooks = config->hooks;
     engine->peers_poll = config->peers_poll;
+    engine->repair.leap = config->recovery_leap;
     engine->log.vote_bytes_max = config->vote_bytes_max;
     engine->tick_ns = engine->registers.wake_at_ns = UINT64_MAX;
     engine->marks.wake_ns = engine->marks.latest_ns = UINT64_MAX;

@@ -243,7 +243,9 @@ static bool repair_found_cluster(struct repair *repair)
         .ballot = {max_u64(repair->survey.promised.round, repair->view->standing.term) + 1,
                    repair->view->self},
         .slot = repair->view->applied + 1,
-        .command = {.origin = repair->view->self, .incarnation = DECREE_CONFIGURES}};
+        .command = {.origin = repair->view->self,
+                    .incarnation = DECREE_CONFIGURES,
+                    .sequence = repair->leap}};
 
     if (repair->identity != 0)
         return repair->view->standing.roster.identity == repair->identity;

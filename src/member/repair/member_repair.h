@@ -23,7 +23,9 @@
  * applied the end of the move, it promises the ballot in which that end was decided. So it votes for no leader of the past.
  *
  * A RECOVERY makes a new cluster of one node. It is a survey of that node alone, which takes every vote as
- * decided, and then decides a roster with a new identity.
+ * decided, and then decides a roster with a new identity. That command has no incarnation, and its sequence is the LEAP:
+ * how far the machine moves its counters, so that it uses no number of a lost command again (recovery_command in
+ * machine_exchange.h). Releases before 0.7.0 write the leap 0, and ignore any other.
  *
  * The registers do their part in register/register_members.h.
  */
@@ -82,6 +84,7 @@ struct repair {
     struct log_core *log;
     struct register_core *registers;
     struct prng *prng;
+    uint64_t leap; /* of a recovery */
 
     struct salvaged_votes salvaged;
     struct survey survey;

@@ -187,7 +187,8 @@ static struct kv_bytes registers_save(struct drill *drill, struct sim_node *node
     while (register_backup_copy(backup, engine_register_core(node->engine)) > 0)
         continue;
     return drill_save_database(
-        drill, empty, &(struct extras_source){backup, extras_open, extras_give, extras_close});
+        drill, empty,
+        &(struct extras_source){backup, extras_open, extras_give, extras_close, NULL});
 }
 
 /* Passes an event to the register core of a one-member cluster, and reports the resulting records

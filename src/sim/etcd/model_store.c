@@ -561,6 +561,7 @@ static enum kv_error perform_step(struct model *model, struct model_step *step,
         break;
     case COMMAND_MEMBER:
     case COMMAND_EXTENSION:
+    case COMMAND_LEAP:
         break;
     }
     return KV_OK;

@@ -237,7 +237,7 @@ static struct outcome restore(const struct bed *bed, size_t size, struct backup_
 
         source = (struct source){bed->file.data, size};
         change_replay_begin(&replay, kv, outcome.moment.revision);
-        assert_null(backup_moment_replay(&outcome.moment, &reader, 1, &replay, &sum));
+        assert_null(backup_moment_replay(&outcome.moment, &reader, 1, &replay, NULL, &sum));
         assert_null(change_replay_end(&replay, &outcome.stand_ins));
         outcome.keys = sum_of_keys(kv);
         outcome.all = sum_of_all(kv);

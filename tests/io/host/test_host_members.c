@@ -556,7 +556,7 @@ static int recover(struct node *node)
 
     for (uint32_t i = 0; i < NODES; i++)
         stop(&nodes[i]);
-    return host_recover(node->folder, NULL, NULL, &report, node->text);
+    return host_recover(node->folder, NULL, 0, NULL, &report, node->text);
 }
 
 static void expect_recovery(struct node *node, uint32_t commands)
@@ -679,14 +679,14 @@ static void recover_n2(uint32_t known_members)
 {
     static struct host_recovery report;
 
-    assert_int_equal(host_recover(n2->folder, NULL, NULL, &report, n2->text), DECREE_NOT_FOUND);
+    assert_int_equal(host_recover(n2->folder, NULL, 0, NULL, &report, n2->text), DECREE_NOT_FOUND);
     n2->options.journal_bytes = 1;
     found(3);
     UNTIL(has_checkpoint(n2));
-    assert_int_equal(host_recover(n2->folder, NULL, NULL, &report, n2->text), DECREE_LOCKED);
+    assert_int_equal(host_recover(n2->folder, NULL, 0, NULL, &report, n2->text), DECREE_LOCKED);
     for (uint32_t i = 0; i < NODES; i++)
         stop(&nodes[i]);
-    assert_int_equal(host_recover(n2->folder, NULL, NULL, &report, n2->text), 0);
+    assert_int_equal(host_recover(n2->folder, NULL, 0, NULL, &report, n2->text), 0);
     assert_int_equal(report.before.count, known_members);
     assert_int_equal(report.now.count, 1);
     n2->options.members.can_change = true;

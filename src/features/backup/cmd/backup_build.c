@@ -25,10 +25,12 @@ struct building {
     struct backup_moment moment;
     struct backup_store store;
     /* Besides the store, a snapshot holds the data of two other services: the ordered log and the
-     * registers. These buffers keep that data from the full snapshot on which the restore is
-     * based. */
+     * registers. These buffers have the moment's last copy of them. */
     struct byte_buffer extras[EXTRAS_STREAMS];
     size_t extras_given[EXTRAS_STREAMS];
+    /* The snapshot is a file that all members restore. Members that each read the folder must not leap by
+     * what it has, because the new cluster may reach it before the last of them. */
+    bool names_leap;
     uint8_t portion[PORTION_BYTES];
 };
 
@@ -40,6 +42,23 @@ static int extras_keep(void *context, enum extras_stream stream, struct kv_bytes
 
     byte_buffer_append(&building->extras[stream], bytes.data, bytes.size);
     return building->extras[stream].failed ? DECREE_NOMEM : 0;
+}
+
+static int extras_gather(struct building *building)
+{
+    struct extras_reader reader = {.context = building, .take = extras_keep};
+    struct backup_folder *folder = &building->folder;
+
+    if (building->store.extras.time_ms == 0)
+        return snapshot_extras_walk(
+            backup_path(folder->path, building->moment.base.file, BACKUP_SNAPSHOT).text, &reader,
+            folder->sentence);
+    for (enum extras_stream stream = EXTRAS_LOG; stream < EXTRAS_STREAMS; stream++) {
+        extras_replay_write(&building->store.extras, stream, &building->extras[stream]);
+        if (building->extras[stream].failed)
+            return sentence_explain(folder->sentence, DECREE_NOMEM);
+    }
+    return 0;
 }
 
 static void *extras_open(void *context)
@@ -89,20 +108,33 @@ static int build_write_bytes(struct building *building, struct etcd_writer *writ
     return snapshot_target_write(target, portion, SHA256_BYTES) == EXIT_OK ? 0 : DECREE_IO;
 }
 
+/* Returns the leap that passes the revisions of earlier restores too, or 0 if the usual one does. */
+static uint64_t build_find_leap(const struct building *building)
+{
+    const struct backup_moments *moments = &building->folder.moments;
+    int64_t highest = building->moment.revision, leaps;
+
+    for (size_t i = 0; i < moments->chain_count; i++)
+        if (moments->chains[i].last.revision > highest)
+            highest = moments->chains[i].last.revision;
+    leaps = (highest - building->moment.revision + KV_BUMP_DEFAULT / 2) / KV_BUMP_DEFAULT + 1;
+    return leaps > 1 && leaps <= KV_BUMP_MAX / KV_BUMP_DEFAULT ? (uint64_t)(leaps * KV_BUMP_DEFAULT)
+                                                               : 0;
+}
+
 static int build_write(struct building *building, struct snapshot_target *target)
 {
-    const struct extras_source extras = {building, extras_open, extras_give, extras_close};
-    struct extras_reader reader = {.context = building, .take = extras_keep};
+    const struct extras_source extras = {building, extras_open, extras_give, extras_close, NULL};
     struct backup_folder *folder = &building->folder;
     struct etcd_writer *writer;
     struct sha256 *sha256;
-    int error = snapshot_extras_walk(
-        backup_path(folder->path, building->moment.base.file, BACKUP_SNAPSHOT).text, &reader,
-        folder->sentence);
+    int error = extras_gather(building);
 
     if (error != 0)
         return error;
     writer = etcd_writer_new(building->store.file.kv, &extras);
+    if (writer != NULL && building->names_leap)
+        etcd_writer_name_leap(writer, build_find_leap(building));
     sha256 = sha256_new();
     error = writer != NULL && sha256 != NULL ? build_write_bytes(building, writer, sha256, target)
                                              : DECREE_NOMEM;
@@ -130,10 +162,11 @@ static void build_describe(const struct building *building)
                 "warning: %" PRIu64
                 " leases began and ended while nobody followed; each gets %d s\n",
                 building->store.stand_ins, REPLAY_STAND_IN_SECONDS);
-    if (building->store.file.extras.has_registers || building->store.file.extras.has_log)
-        fprintf(stderr,
-                "warning: the registers and the ordered log are those of the full snapshot of %s\n",
-                backup_time_text(moment->base.time_ms).text);
+    if (building->extras[EXTRAS_LOG].size + building->extras[EXTRAS_REGISTERS].size > 0)
+        fprintf(
+            stderr, "The registers and the ordered log are those of %s.\n",
+            backup_time_text(backup_store_extras_ms(&building->store, &building->folder, moment))
+                .text);
 }
 
 static int build_snapshot(struct building *building, const char *to, struct snapshot_target *target)
@@ -198,6 +231,7 @@ int backup_export(const struct backup_arguments *arguments)
     if (status != EXIT_OK)
         return status;
     building->folder.path = arguments->folder;
+    building->names_leap = true;
     error = build_snapshot(building, arguments->to, &target);
     if (error != 0)
         status = command_fail(exit_status(error), "%s: %s\n", arguments->command,

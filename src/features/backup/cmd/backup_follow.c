@@ -14,7 +14,8 @@
  * That stream may reach a member whose history differs from the backup's. So the follower sends the
  * digest (history_digest.h) of its last whole frame, and accepts the stream only if the member
  * confirms the digest. If the member cannot check it, the follower ends the stream at the first
- * message, and proves the history as backup_proof.h describes.
+ * message, and proves the history as backup_proof.h describes. If no endpoint can continue the
+ * backup, backup_heir.h decides whether a new chain of files begins.
  */
 #include <assert.h>
 #include <errno.h>
@@ -32,7 +33,7 @@
 
 #include "backup_commands.h"
 #include "backup_folder.h"
-#include "backup_proof.h"
+#include "backup_heir.h"
 #include "backup_retention.h"
 #include "backup_scrub.h"
 #include "backup_text.h"
@@ -64,6 +65,8 @@
 #define REPEAT_MS 60000
 /* The follower prints its state at this interval. */
 #define REPORT_MS 600000
+/* One check makes the backup at most this much older. */
+#define CHECK_GAP_MS_MAX 2000
 #define KEPT_BYTES ((size_t)1 << 20)
 
 /* ---- the thread for snapshots ---- */
@@ -143,7 +146,7 @@ static const char *full_receive(struct full_saving *saving)
 
     if (fault != NULL)
         return fault;
-    code = client_snapshot(job->client, false, SNAPSHOT_SILENCE_MS, full_take_blob, saving);
+    code = client_snapshot(job->client, true, SNAPSHOT_SILENCE_MS, full_take_blob, saving);
     if (code != GRPC_OK)
         return code == GRPC_CANCELLED ? "it cannot be written" : client_error_text(job->client);
     if (job->run == 0)
@@ -268,6 +271,10 @@ struct follower {
     bool needs_digest;
     int64_t member_compacted;
 
+    struct heir_search search;
+    bool is_stranger; /* The member of the last stream cannot continue the backup. */
+    int64_t checked_at_ms;
+
     struct full_job job;
     /* The snapshot that `job` is taking is discarded if its revision is higher than this. At first
      * there is no limit. When a stream ends, the limit drops to the last revision received, because
@@ -336,7 +343,8 @@ static void follower_close_file(struct follower *follower)
 
 static bool follower_begin_file(struct follower *follower, uint64_t cluster_id)
 {
-    struct backup_header header = {follower->number + 1, cluster_id, follower->whole.sum};
+    struct backup_header header = {
+        .number = follower->number + 1, .cluster_id = cluster_id, .previous = follower->whole.sum};
     struct backup_path path = backup_path(follower->folder.path, header.number, BACKUP_CHANGES);
     struct fs *fs = fs_system();
 
@@ -370,7 +378,10 @@ static bool follower_append(struct follower *follower, const struct backup_frame
 {
     if (!follower_flush(follower, backup_frame_write(&follower->out, frame, follower->written.sum)))
         return false;
-    follower->has_entries = follower->has_entries || frame->body.size > 0;
+    if (frame->flags == BACKUP_EXTRAS)
+        follower->has_entries |= extras_have_news(frame->body);
+    else if ((frame->flags & BACKUP_STORE) == 0)
+        follower->has_entries |= frame->body.size > 0;
     if ((frame->flags & BACKUP_WHOLE) != 0) {
         follower->written.file = follower->number;
         follower->written.revision = frame->revision;
@@ -614,10 +625,25 @@ static void follower_report(struct follower *follower)
                backup_age_text(os_wall_ms() - follower->copy_ms).text, follower->whole.revision);
 }
 
+/* Nothing grows old or is deleted unless the folder's own store is followed. */
+static void follower_age_files(struct follower *follower)
+{
+    int64_t passed_ms = backup_steady_ms() - follower->checked_at_ms;
+
+    follower->checked_at_ms += passed_ms;
+    backup_end_refusal(&follower->search, follower->folder.path);
+    if (follower->has_retention)
+        backup_retention_add_time(passed_ms < CHECK_GAP_MS_MAX ? passed_ms : CHECK_GAP_MS_MAX);
+    else
+        follower->has_retention = backup_retention_start(follower->folder.path,
+                                                         follower->arguments->keep_ms);
+}
+
 /* Does the follower's periodic work. It is called for each frame that a quorum has confirmed as up
  * to date (BACKUP_CHECKED), which comes about once a second. Returns false to end the stream. */
 static bool follower_on_check(struct follower *follower, const struct backup_frame *frame)
 {
+    follower_age_files(follower);
     if (!follower_sync(follower) || !follower_is_sound(follower) ||
         (follower->job.is_running && atomic_load(&follower->job.is_done) &&
          !follower_name_full(follower, *frame)))
@@ -634,15 +660,51 @@ static bool follower_on_check(struct follower *follower, const struct backup_fra
     return backup_folder_lock(&follower->folder, &follower->lock) == 0;
 }
 
-/* Returns true if the stream's first message proves that the member has the backup's history. A
- * stream that begins a new chain of files (backup_moments.h) needs no proof, because it continues
- * no earlier changes. */
+/* Returns true if the stream's first message is from the folder's owner, and proves that the member
+ * has the backup's history. A stream that begins a new chain of files (backup_moments.h) needs no such
+ * proof, because it continues no earlier changes. */
 static bool follower_trusts_stream(struct follower *follower,
                                    const Decree__V1__BackupChanges *changes)
 {
+    struct backup_owner *owner = &follower->search.owner,
+                        store = {changes->cluster_id, changes->identity};
+    bool has_owner = owner->cluster_id != 0 || owner->identity != 0;
+
+    if ((has_owner && !backup_owner_is(*owner, store)) ||
+        (follower->cluster_id == 0 && follower->search.has_forked)) {
+        follower->is_stranger = true;
+        return false;
+    }
     follower->member_compacted = changes->compacted;
     follower->needs_digest = follower->cluster_id != 0 && !changes->is_proven;
+    if (!follower->needs_digest && (!has_owner || store.identity != 0))
+        *owner = store;
     return !follower->needs_digest;
+}
+
+/* Appends the frames that go before `frame`, which has the message's changes. */
+static bool follower_append_extras(struct follower *follower,
+                                   const Decree__V1__BackupChanges *changes,
+                                   struct backup_frame *frame)
+{
+    struct backup_frame before = *frame;
+    int64_t age_ms = (int64_t)((changes->clock_ms - changes->extras_clock_ms) & (UINT64_MAX >> 2));
+    uint8_t identity[BACKUP_STORE_BYTES];
+    struct writer writer;
+
+    if ((frame->flags & BACKUP_FIRST) != 0 && changes->identity != 0) {
+        writer_init(&writer, identity, sizeof(identity));
+        write_u64(&writer, changes->identity);
+        before.flags = BACKUP_STORE | BACKUP_FIRST;
+        before.body = (struct kv_bytes){identity, sizeof(identity)};
+        frame->flags &= ~(uint32_t)BACKUP_FIRST;
+        if (!follower_append(follower, &before))
+            return false;
+    }
+    before.flags = BACKUP_EXTRAS;
+    before.time_ms = frame->time_ms > age_ms ? frame->time_ms - age_ms : 0;
+    before.body = (struct kv_bytes){changes->extras.data, changes->extras.len};
+    return changes->extras.len == 0 || follower_append(follower, &before);
 }
 
 static bool follower_take(void *context, const Decree__V1__BackupChanges *changes)
@@ -659,9 +721,6 @@ static bool follower_take(void *context, const Decree__V1__BackupChanges *change
         .body = {changes->entries.data, changes->entries.len}};
 
     follower->has_message = follower->has_ever_followed = true;
-    if (!follower->has_retention)
-        follower->has_retention = backup_retention_start(follower->folder.path,
-                                                         follower->arguments->keep_ms);
     if (!follower->has_scrub)
         follower->has_scrub = backup_scrub_start(follower->folder.path);
     if ((is_first && !follower_trusts_stream(follower, changes)) ||
@@ -669,7 +728,7 @@ static bool follower_take(void *context, const Decree__V1__BackupChanges *change
         return false;
     if (follower->file < 0 && !follower_begin_file(follower, changes->cluster_id))
         return false;
-    return follower_append(follower, &frame) &&
+    return follower_append_extras(follower, changes, &frame) && follower_append(follower, &frame) &&
            (!is_checked || follower_on_check(follower, &frame));
 }
 
@@ -713,9 +772,10 @@ static enum grpc_status follower_stream(struct follower *follower)
     enum grpc_status code = GRPC_CANCELLED;
 
     follower->has_message = false;
-    follower->needs_digest = false;
+    follower->needs_digest = follower->is_stranger = false;
     follower->disk_error = 0;
     if (follower_cut_back(follower)) {
+        request.wants_extras = true;
         request.cluster_id = follower->cluster_id;
         request.revision = follower->whole.revision;
         request.compacted = follower->whole.compacted;
@@ -725,6 +785,7 @@ static enum grpc_status follower_stream(struct follower *follower)
                                     silence_ms > SILENCE_MS ? silence_ms : SILENCE_MS,
                                     follower_take, follower);
     }
+    follower->is_stranger |= code == GRPC_OUT_OF_RANGE || code == GRPC_ABORTED;
     (void)follower_cut_back(follower);
     if (follower->whole.revision < follower->job_revision_max)
         follower->job_revision_max = follower->whole.revision;
@@ -753,8 +814,6 @@ static void follower_renew_digest(struct follower *follower)
 static unsigned follower_recover(struct follower *follower, enum grpc_status code,
                                  unsigned pause_ms)
 {
-    char reason[SENTENCE_BYTES];
-
     if (follower->has_lost_files) {
         follower_begin_anew(follower, follower->folder.sentence);
         return pause_ms;
@@ -767,11 +826,10 @@ static unsigned follower_recover(struct follower *follower, enum grpc_status cod
         follower_renew_digest(follower);
         return pause_ms;
     }
-    if ((code == GRPC_OUT_OF_RANGE || code == GRPC_ABORTED) && follower->cluster_id != 0) {
-        (void)sentence_fail(reason, 0, "%s: %s", client_endpoint(follower->client),
-                            client_error_text(follower->client));
-        follower_begin_anew(follower, reason);
-        return 0;
+    if (follower->is_stranger) {
+        if (code == GRPC_CANCELLED)
+            client_next(follower->client);
+        return pause_ms;
     }
     /* The follower has ended the stream itself, to begin the next file or because it has lost
      * the lock. */
@@ -779,6 +837,24 @@ static unsigned follower_recover(struct follower *follower, enum grpc_status cod
         return follower->file < 0 ? 0 : pause_ms;
     follower_complain_of_server(follower, code);
     return pause_ms;
+}
+
+/* Call this when no endpoint has continued the backup, although some have answered. */
+static void follower_seek_heir(struct follower *follower)
+{
+    struct backup_folder *folder = &follower->folder;
+    bool had_refused = follower->search.refusal[0] != '\0';
+    enum heir_result result = backup_find_heir(&follower->search, folder, follower->client,
+                                               &follower->whole);
+
+    if (result == HEIR_FOUND)
+        follower_begin_anew(follower, folder->sentence);
+    if (result == HEIR_REFUSED && (!had_refused || !follower->has_told_refusal))
+        follower->complain_at_ms = 0;
+    if (result == HEIR_REFUSED) {
+        follower->has_told_refusal = true;
+        follower_complain(follower, folder->path, folder->sentence);
+    }
 }
 
 /* Locks the folder. If another follower holds the lock, this process exits at once. All other
@@ -802,13 +878,18 @@ static void follower_await_lock(struct follower *follower)
 static int follower_run(struct follower *follower)
 {
     size_t servers = client_endpoint_count(follower->client), failures = 0, refusals = 0;
+    bool has_met_stranger = false;
 
     assert(servers > 0);
     for (;;) {
         enum grpc_status code = follower_stream(follower);
 
         /* A member that has too many followers may send one message before it refuses. */
-        failures = follower->has_message && code != GRPC_RESOURCE_EXHAUSTED ? 0 : failures + 1;
+        failures = follower->has_message && !follower->is_stranger &&
+                           code != GRPC_RESOURCE_EXHAUSTED
+                       ? 0
+                       : failures + 1;
+        has_met_stranger = failures > 0 && (has_met_stranger || follower->is_stranger);
         refusals = is_refusal(code) ? refusals + 1 : 0;
         if (code == GRPC_UNIMPLEMENTED && refusals == servers && !follower->has_ever_followed)
             return command_fail(
@@ -820,6 +901,8 @@ static int follower_run(struct follower *follower)
         uv_sleep(follower_recover(
             follower, code, failures > 0 && failures % servers == 0 ? RETRY_MS : NEXT_SERVER_MS));
         follower_await_lock(follower);
+        if (has_met_stranger && failures % servers == 0)
+            follower_seek_heir(follower);
     }
 }
 
@@ -857,6 +940,7 @@ static int follower_resume(struct follower *follower)
 
     if (moments->span_count > 0)
         follower->copy_ms = moments->spans[moments->span_count - 1].last.time_ms;
+    backup_begin_search(&follower->search, &follower->folder);
     if (follower->number == 0)
         return 0;
     if (follower->folder.damaged_file == follower->number ||
@@ -867,15 +951,19 @@ static int follower_resume(struct follower *follower)
         return 0;
     }
     chain = &moments->chains[moments->chain_count - 1];
-    follower->cluster_id = chain->cluster_id;
+    follower->cluster_id = chain->owner.cluster_id;
     follower->first_revision = chain->first_revision;
     follower->written = follower->whole = follower->synced = chain->last;
     if (chain->first_revision != 0)
         follower->base = moments->bases[moments->base_count - 1];
     follower->base_at_ms = backup_steady_ms() - (moments->followed_ms - follower->base.followed_ms);
     follower->file = open(follower_path(follower, BACKUP_CHANGES).text, O_WRONLY | O_CLOEXEC);
-    if (follower->file >= 0)
+    if (follower->file >= 0) {
+        /* The next message begins a file of the present format. */
+        if (moments->version < BACKUP_FORMAT && follower_cut_back(follower))
+            follower_close_file(follower);
         return 0;
+    }
     return sentence_fail(follower->folder.sentence, DECREE_IO, "cannot write '%.500s': %s",
                          follower_path(follower, BACKUP_CHANGES).text, strerror(errno));
 }

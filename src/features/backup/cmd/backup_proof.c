@@ -14,7 +14,11 @@
 static bool proof_take_answer(void *context, const Decree__V1__BackupChanges *changes)
 {
     *(struct history_answer *)context = (struct history_answer){
-        .is_proven = changes->is_proven, .compacted = changes->compacted, .run = changes->run};
+        .is_proven = changes->is_proven,
+        .owner = {changes->cluster_id, changes->identity},
+        .former = changes->former,
+        .compacted = changes->compacted,
+        .run = changes->run};
     return false;
 }
 
@@ -46,6 +50,7 @@ struct history_answer backup_ask_history(struct client *client, uint64_t cluster
     request.compacted = end->compacted;
     request.digest = history_is_digest(end->proof) ? end->proof : 0;
     request.run = run;
+    request.wants_extras = true;
     do
         answer = proof_ask(client, &request);
     while (run != 0 && ++calls < CLIENT_SEARCH_CALLS_MAX &&
@@ -77,18 +82,6 @@ static int proof_find_moment(struct backup_folder *folder, const struct backup_p
     return 0;
 }
 
-/* Restores a past state from the backup into `store` as a test, and compacts that store. The caller
- * must close the store, even after an error. */
-static int proof_restore(struct backup_store *store, struct backup_folder *folder,
-                         const struct backup_moment *moment, int64_t compacted)
-{
-    int error = backup_store_open(store, folder, moment, NULL);
-
-    if (error == 0)
-        change_replay_compact(store->file.kv, compacted);
-    return error;
-}
-
 static int proof_take_digest(const struct kv *kv, struct backup_place *end)
 {
     struct history_search *search = history_search_new(kv, end->revision);
@@ -103,17 +96,30 @@ static int proof_take_digest(const struct kv *kv, struct backup_place *end)
     return end->proof != 0 ? 0 : DECREE_IO;
 }
 
+int backup_digest_at(struct backup_folder *folder, const struct backup_moment *moment,
+                     int64_t compacted, struct backup_place *ret_place)
+{
+    struct backup_store store;
+    int error = backup_store_open(&store, folder, moment, NULL);
+
+    if (error == 0 && compacted > moment->revision && compacted - moment->revision <= KV_BUMP_MAX)
+        kv_leap(store.file.kv, compacted - moment->revision);
+    if (error == 0) {
+        change_replay_compact(store.file.kv, compacted);
+        ret_place->revision = kv_revision(store.file.kv);
+        error = sentence_explain(folder->sentence, proof_take_digest(store.file.kv, ret_place));
+    }
+    backup_store_close(&store);
+    return error;
+}
+
 int backup_renew_digest(struct backup_folder *folder, struct backup_place *end, int64_t compacted)
 {
     struct backup_moment moment = {0};
-    struct backup_store store;
     int error = proof_find_moment(folder, end, &moment);
 
-    if (error != 0)
-        return error;
-    error = proof_restore(&store, folder, &moment, compacted);
-    if (error == 0)
-        error = sentence_explain(folder->sentence, proof_take_digest(store.file.kv, end));
-    backup_store_close(&store);
-    return error;
+    return error != 0
+               ? error
+               : backup_digest_at(folder, &moment,
+                                  compacted < end->revision ? compacted : end->revision, end);
 }

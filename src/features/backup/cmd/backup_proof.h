@@ -27,6 +27,8 @@ struct history_answer {
      */
     enum grpc_status code;
     bool is_proven;
+    struct backup_owner owner;
+    uint64_t former; /* see backup.proto */
     int64_t compacted;
     uint64_t run; /* the run that has answered, if one was asked for */
 };
@@ -44,5 +46,11 @@ struct history_answer backup_ask_history(struct client *client, uint64_t cluster
  * updates end->compacted. After an error, folder->sentence says why, and the follower must begin a
  * new chain of files. */
 int backup_renew_digest(struct backup_folder *folder, struct backup_place *end, int64_t compacted);
+
+/* Restores a moment as a test, and computes the digest of a store that continues it and is compacted
+ * at `compacted`. That store has leapt if `compacted` is above the moment's revision. The digest and its
+ * two revisions go to *ret_place. Errors: those of backup_store_open(). */
+[[nodiscard]] int backup_digest_at(struct backup_folder *folder, const struct backup_moment *moment,
+                                   int64_t compacted, struct backup_place *ret_place);
 
 #endif

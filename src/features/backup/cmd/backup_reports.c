@@ -5,6 +5,7 @@
 #include <decree/error.h>
 
 #include "backup_commands.h"
+#include "backup_heir.h"
 #include "backup_revisions.h"
 #include "backup_store.h"
 #include "backup_text.h"
@@ -23,75 +24,117 @@ static int report_fail(const struct backup_arguments *arguments, struct backup_f
 
 /* ---- status ---- */
 
+struct backup_health {
+    struct backup_place last; /* the last moment that a quorum has confirmed, or all zero */
+    int64_t age_ms;
+    int64_t extras_ms; /* see backup_store_extras_ms() */
+    struct heir_search search;
+    int error; /* of the test restore */
+    bool is_followed, is_fresh, is_damaged;
+};
+
 /* Restores the latest moment as a test. Returns NOT_FOUND if the backup has no complete copy of the
  * store. */
 static int status_try_restore(const struct backup_arguments *arguments,
-                              struct backup_folder *folder)
+                              struct backup_folder *folder, int64_t *ret_extras_ms)
 {
     struct backup_moment latest;
     int error = backup_moment_latest(folder, &latest);
 
     if (error == 0)
-        error = backup_store_try(folder, &latest);
+        error = backup_store_try(folder, &latest, ret_extras_ms);
     if (error != 0 && (error != DECREE_NOT_FOUND || folder->moments.span_count > 0))
         fprintf(stderr, "%s: %s\n", arguments->command, folder->sentence);
     return error;
+}
+
+static void status_judge(const struct backup_arguments *arguments, struct backup_folder *folder,
+                         struct backup_health *health)
+{
+    int64_t now_ms = os_wall_ms();
+
+    if (folder->moments.span_count > 0)
+        health->last = folder->moments.spans[folder->moments.span_count - 1].last;
+    health->is_followed = backup_folder_is_followed(folder);
+    backup_read_refusal(&health->search, folder->path);
+    health->error = status_try_restore(arguments, folder, &health->extras_ms);
+    health->age_ms = now_ms - health->last.time_ms;
+    health->is_fresh = health->last.file != 0 && llabs(health->age_ms) <= arguments->age_ms_max &&
+                       (health->extras_ms == 0 ||
+                        now_ms - health->extras_ms <= arguments->age_ms_max) &&
+                       health->error != DECREE_NOT_FOUND && health->search.refusal[0] == '\0';
+    if (health->extras_ms != 0 && now_ms - health->extras_ms > arguments->age_ms_max &&
+        health->age_ms <= arguments->age_ms_max)
+        fprintf(
+            stderr,
+            "%s: the registers and the ordered log are %s old, which exceeds --max-age. %s\n",
+            arguments->command, backup_age_text(now_ms - health->extras_ms).text,
+            folder->moments.follows_extras
+                ? "They need a quorum, and a second for each 32 MiB"
+                : "Upgrade the members and the follower, since release 0.6.0 has them only in full snapshots");
+    if (health->search.refusal[0] != '\0')
+        fprintf(stderr, "%s: %s\n", arguments->command, health->search.refusal);
+    health->is_damaged = folder->damaged_file != 0 || folder->torn_file != 0 ||
+                         health->error == DECREE_CORRUPT;
+}
+
+static void status_print_json(const struct backup_health *health)
+{
+    struct json_writer json = json_line_begin_object();
+
+    json_put_bool(&json, "fresh", health->is_fresh);
+    json_put_bool(&json, "following", health->is_followed);
+    json_put_bool(&json, "damaged", health->is_damaged);
+    if (health->last.file != 0) {
+        json_put_real(&json, "ageSeconds", (double)health->age_ms / 1000, 3);
+        json_put_text(&json, "time", backup_time_text(health->last.time_ms).text);
+        json_put_signed(&json, "revision", health->last.revision);
+    }
+    json_line_end_object(&json);
+}
+
+static void status_print(const struct backup_health *health, int64_t age_ms_max)
+{
+    const struct backup_place *last = &health->last;
+
+    if (last->file == 0)
+        puts("There is no complete copy yet.");
+    else if (health->age_ms < -age_ms_max)
+        printf(
+            "The newest copy is dated %s ahead, so the clock here or the follower's is wrong: revision %" PRId64
+            " of %s.\n",
+            backup_age_text(-health->age_ms).text, last->revision,
+            backup_time_text(last->time_ms).text);
+    else
+        printf("The newest copy is %s old%s: revision %" PRId64 " of %s.\n",
+               backup_age_text(health->age_ms).text,
+               health->age_ms <= age_ms_max ? "" : ", which exceeds --max-age", last->revision,
+               backup_time_text(last->time_ms).text);
+    if (last->file != 0 && health->error != 0)
+        puts("The latest moment cannot be restored.");
+    puts(health->is_followed ? "A follower is running." : "No follower is running.");
 }
 
 int backup_status(const struct backup_arguments *arguments)
 {
     struct backup_folder folder = {.path = arguments->folder};
     int status, error = backup_folder_read_newest(&folder);
-    bool is_followed, is_fresh, is_damaged = folder.damaged_file != 0 || folder.torn_file != 0;
-    struct backup_place last = {0};
-    int64_t age_ms;
+    struct backup_health health = {};
 
     if (error != 0)
         return report_fail(arguments, &folder, error);
-    if (folder.moments.span_count > 0)
-        last = folder.moments.spans[folder.moments.span_count - 1].last;
-    age_ms = os_wall_ms() - last.time_ms;
-    is_fresh = last.file != 0 && llabs(age_ms) <= arguments->age_ms_max;
-    is_followed = backup_folder_is_followed(&folder);
-    error = status_try_restore(arguments, &folder);
-    is_fresh = is_fresh && error != DECREE_NOT_FOUND;
-    is_damaged = is_damaged || error == DECREE_CORRUPT;
-    if (arguments->settings.format == OUTPUT_JSON) {
-        struct json_writer json = json_line_begin_object();
-
-        json_put_bool(&json, "fresh", is_fresh);
-        json_put_bool(&json, "following", is_followed);
-        json_put_bool(&json, "damaged", is_damaged);
-        if (last.file != 0) {
-            json_put_real(&json, "ageSeconds", (double)age_ms / 1000, 3);
-            json_put_text(&json, "time", backup_time_text(last.time_ms).text);
-            json_put_signed(&json, "revision", last.revision);
-        }
-        json_line_end_object(&json);
-    } else {
-        if (last.file == 0)
-            puts("There is no complete copy yet.");
-        else if (age_ms < -arguments->age_ms_max)
-            printf(
-                "The newest copy is dated %s ahead, so the clock here or the follower's is wrong: revision %" PRId64
-                " of %s.\n",
-                backup_age_text(-age_ms).text, last.revision, backup_time_text(last.time_ms).text);
-        else
-            printf("The newest copy is %s old%s: revision %" PRId64 " of %s.\n",
-                   backup_age_text(age_ms).text,
-                   age_ms <= arguments->age_ms_max ? "" : ", which exceeds --max-age",
-                   last.revision, backup_time_text(last.time_ms).text);
-        if (last.file != 0 && error != 0)
-            puts("The latest moment cannot be restored.");
-        puts(is_followed ? "A follower is running." : "No follower is running.");
-    }
+    status_judge(arguments, &folder, &health);
     backup_folder_release(&folder);
+    if (arguments->settings.format == OUTPUT_JSON)
+        status_print_json(&health);
+    else
+        status_print(&health, arguments->age_ms_max);
     status = output_finish();
-    if (is_damaged)
+    if (health.is_damaged)
         return exit_status(DECREE_CORRUPT);
-    if (error != 0 && error != DECREE_NOT_FOUND)
-        return exit_status(error);
-    return is_fresh ? status : EXIT_FAILED;
+    if (health.error != 0 && health.error != DECREE_NOT_FOUND)
+        return exit_status(health.error);
+    return health.is_fresh ? status : EXIT_FAILED;
 }
 
 /* ---- list ---- */
@@ -106,7 +149,7 @@ static void list_print_json(const struct backup_moments *moments)
         const struct backup_chain *chain = &moments->chains[index];
 
         json_begin_object(&json, NULL);
-        json_put_hex(&json, "cluster", chain->cluster_id);
+        json_put_hex(&json, "cluster", chain->owner.cluster_id);
         json_put_signed(&json, "firstRevision", chain->first_revision);
         json_put_signed(&json, "lastRevision", chain->last.revision);
         json_begin_array(&json, "times");
@@ -138,7 +181,7 @@ static void list_print(const struct backup_moments *moments)
         if (i == 0 || span->chain != span[-1].chain)
             printf("Cluster %" PRIx64 ": every revision from %" PRId64 " to %" PRId64
                    ", and these times:\n",
-                   chain->cluster_id, chain->first_revision, chain->last.revision);
+                   chain->owner.cluster_id, chain->first_revision, chain->last.revision);
         printf("  %s to %s  revisions %" PRId64 " to %" PRId64 "\n",
                backup_time_text(span->first.time_ms).text,
                backup_time_text(span->last.time_ms).text, span->first.revision,

@@ -18,9 +18,17 @@
 /* The thread scans the folder again after this time at the latest. */
 #define LOOK_MS_MAX 10000
 
+/* The retention's clock runs only while the follower is up to date. */
+static _Atomic int64_t followed_ms;
+
+void backup_retention_add_time(int64_t ms)
+{
+    followed_ms += ms;
+}
+
 static int64_t port_steady_ms(void *)
 {
-    return backup_steady_ms();
+    return followed_ms;
 }
 
 static int port_identify(void *context, uint64_t file, struct backup_full *ret_full)
@@ -47,7 +55,7 @@ static int port_read(void *context, uint64_t first, uint64_t last)
 
 static int port_restore(void *context, const struct backup_moment *moment)
 {
-    return backup_store_try(context, moment);
+    return backup_store_try(context, moment, NULL);
 }
 
 static bool port_remove(void *context, uint64_t file)

@@ -10,4 +10,7 @@
 /* The thread runs until the process ends, and borrows the path. Returns false if it cannot start. */
 bool backup_retention_start(const char *path, int64_t keep_ms);
 
+/* Lets the backup's files grow older by this time. */
+void backup_retention_add_time(int64_t ms);
+
 #endif

@@ -100,7 +100,7 @@ static int walk_read_file(struct revision_walk *walk, struct backup_folder *fold
     if (result == BACKUP_READ)
         walk_add_header(walk, folder, &header);
     while (result == BACKUP_READ && (result = backup_read_frame(&reader, &frame)) == BACKUP_READ)
-        if ((frame.flags & BACKUP_FULL) == 0)
+        if ((frame.flags & BACKUP_NO_CHANGES) == 0)
             walk_add_frame(walk, &frame);
     walk->last_sum = reader.sum;
     if (result != BACKUP_END) {

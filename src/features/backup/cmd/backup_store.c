@@ -106,7 +106,7 @@ static int refuse_several(struct backup_folder *folder)
             continue;
         moment.is_settled = false;
         sentence_add(folder->sentence, "\n  --to %s (cluster %" PRIx64 ", about %s)",
-                     backup_moment_text(&moment).text, moments->chains[i].cluster_id,
+                     backup_moment_text(&moment).text, moments->chains[i].owner.cluster_id,
                      backup_time_text(moment.place.time_ms).text);
     }
     return DECREE_INVALID;
@@ -211,6 +211,7 @@ static int load_base(struct backup_store *store, struct backup_folder *folder,
 
     (void)pthread_mutex_lock(&one_store);
     store->keeps_history = false;
+    store->extras = (struct extras_replay){};
     store->drops_values = drops_values;
     error = (drops_values ? file_store_open_keys : file_store_open)(
         &store->file, path.text, near != NULL ? near : path.text, folder->sentence);
@@ -247,7 +248,7 @@ int backup_store_replay(struct backup_store *store, struct backup_folder *folder
 
         error = backup_folder_open_file(folder, number, &reader);
         if (error == 0)
-            fault = backup_moment_replay(moment, &reader, number, &replay, &sum);
+            fault = backup_moment_replay(moment, &reader, number, &replay, &store->extras, &sum);
         error = backup_folder_close_file(folder, number, &reader, error);
         if (store->keeps_history)
             replay.compacted = -1;
@@ -273,16 +274,33 @@ int backup_store_open(struct backup_store *store, struct backup_folder *folder,
 void backup_store_close(struct backup_store *store)
 {
     file_store_close(&store->file);
+    extras_replay_release(&store->extras);
     (void)pthread_mutex_unlock(&one_store);
 }
 
-int backup_store_try(struct backup_folder *folder, const struct backup_moment *moment)
+int64_t backup_store_extras_ms(const struct backup_store *store, const struct backup_folder *folder,
+                               const struct backup_moment *moment)
+{
+    const struct snapshot_extras *saved = &store->file.extras;
+    bool has_copy = store->extras.time_ms != 0;
+    bool has_any = has_copy ? store->extras.complete.count > 0
+                            : saved->has_registers || saved->has_log;
+
+    if (!has_any && !folder->moments.follows_extras)
+        return 0;
+    return has_copy ? store->extras.time_ms : moment->base.time_ms;
+}
+
+int backup_store_try(struct backup_folder *folder, const struct backup_moment *moment,
+                     int64_t *ret_extras_ms)
 {
     struct backup_store store;
     int error = load_base(&store, folder, moment, NULL, true);
 
     if (error == 0)
         error = backup_store_replay(&store, folder, moment);
+    if (error == 0 && ret_extras_ms != NULL)
+        *ret_extras_ms = backup_store_extras_ms(&store, folder, moment);
     backup_store_close(&store);
     return error;
 }

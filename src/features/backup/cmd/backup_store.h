@@ -31,6 +31,8 @@ struct backup_store {
     /* This counts the restored leases whose TTL is unknown. They get the TTL
      * REPLAY_STAND_IN_SECONDS. */
     uint64_t stand_ins;
+    /* If this has a complete copy of the registers and the ordered log, it replaces the snapshot's. */
+    struct extras_replay extras;
 };
 
 /* backup_store_load() loads the snapshot on which the moment is based, and backup_store_replay()
@@ -47,7 +49,14 @@ int backup_store_open(struct backup_store *store, struct backup_folder *folder,
 void backup_store_close(struct backup_store *store);
 
 /* Restores the moment as a test, and closes the store again. The values are checked but not
- * kept, because the success of a restore does not depend on their contents. */
-int backup_store_try(struct backup_folder *folder, const struct backup_moment *moment);
+ * kept, because the success of a restore does not depend on their contents. Unless ret_extras_ms is
+ * NULL, it gets backup_store_extras_ms(). */
+int backup_store_try(struct backup_folder *folder, const struct backup_moment *moment,
+                     int64_t *ret_extras_ms);
+
+/* Returns the time of a replayed store's registers and ordered log. It is 0 if the store has none, and
+ * its member, of release 0.6.0, would not have told of any. */
+int64_t backup_store_extras_ms(const struct backup_store *store, const struct backup_folder *folder,
+                               const struct backup_moment *moment);
 
 #endif

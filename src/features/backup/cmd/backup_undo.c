@@ -114,7 +114,7 @@ static uint64_t cluster_id_of(const struct backup_moments *moments, const struct
 {
     for (size_t i = 0; i < moments->chain_count; i++)
         if (moments->chains[i].last.file == end->file)
-            return moments->chains[i].cluster_id;
+            return moments->chains[i].owner.cluster_id;
     return 0;
 }
 

@@ -113,7 +113,7 @@ static const struct backup_part parts[] = {
     {"decree backup follow", "DIR", follow_options, backup_follow,
      "Copies each change of the cluster to DIR as it happens, and takes full snapshots. `decree backup --follow DIR` is the "
      "same. It needs root's rights. It changes to another of the --endpoints when one fails, waits while the cluster is down or "
-     "the disk is full, and continues after its own restart. Registers and the ordered log are only in the full snapshots.\v"
+     "the disk is full, and continues after its own restart. DIR belongs to one store. Only a cluster that was restored or recovered from it continues there.\v"
      "Example:\n"
      "  decree backup --follow /srv/backups --endpoints n1:2379,n2:2379 --keep 30d\n"
      "\n"
@@ -124,7 +124,7 @@ static const struct backup_part parts[] = {
      "Example:\n"
      "  decree backup status /srv/backups --max-age 30s --json\n"
      "\n"
-     "Exit status: 0 the copy is fresh and restores; 1 it is too old, or there is none; " FOLDER_STATUS
+     "Exit status: 0 the copy is fresh and restores; 1 it is too old, there is none, or the endpoints have another store; " FOLDER_STATUS
      "; 78 its files are damaged or missing."},
     {"decree backup list", "DIR", NULL, backup_list,
      "Prints the revisions and the times that DIR can restore. The times have a gap wherever no follower was connected.\v"

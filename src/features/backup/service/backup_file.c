@@ -8,10 +8,9 @@
 #define MAGIC "decreeB\n"
 #define MARK_MAGIC "decreeE\n"
 #define MAGIC_BYTES 8u
-#define FORMAT_VERSION 1u
 #define HEAD_BYTES 44u
 #define CHECKSUM_BYTES 8u
-#define FLAGS_ALL 31u
+#define FLAGS_ALL 127u
 /*
  * The buffer grows by this much at a time, so a wrong size in the file cannot allocate much memory.
  */
@@ -39,7 +38,7 @@ uint64_t backup_header_write(struct byte_buffer *out, const struct backup_header
         return 0;
     writer_init(&writer, room, BACKUP_HEADER_BYTES);
     write_bytes(&writer, MAGIC, MAGIC_BYTES);
-    write_u64(&writer, FORMAT_VERSION);
+    write_u64(&writer, BACKUP_FORMAT);
     write_u64(&writer, header->number);
     write_u64(&writer, header->cluster_id);
     write_u64(&writer, header->previous);
@@ -118,6 +117,14 @@ struct backup_full backup_full_read(const struct backup_frame *frame)
     return full;
 }
 
+uint64_t backup_identity_read(const struct backup_frame *frame)
+{
+    struct reader reader;
+
+    reader_init(&reader, frame->body.data, frame->body.size);
+    return read_u64(&reader);
+}
+
 /* Reads from the file until the reader's buffer holds `size` bytes. */
 static enum backup_read backup_fill(struct backup_reader *reader, uint64_t size)
 {
@@ -189,7 +196,8 @@ enum backup_read backup_read_header(struct backup_reader *reader, struct backup_
     if (memcmp(reader->buffer.data, MAGIC, MAGIC_BYTES) != 0)
         return BACKUP_DAMAGED;
     reader_init(&fields, reader->buffer.data + MAGIC_BYTES, BACKUP_HEADER_BYTES - MAGIC_BYTES);
-    if (read_u64(&fields) != FORMAT_VERSION)
+    ret_header->version = read_u64(&fields);
+    if (ret_header->version == 0 || ret_header->version > BACKUP_FORMAT)
         return BACKUP_VERSION;
     ret_header->number = read_u64(&fields);
     ret_header->cluster_id = read_u64(&fields);
@@ -207,6 +215,11 @@ static bool backup_frame_is_possible(const struct backup_frame *frame)
         ((frame->flags & (BACKUP_CHECKED | BACKUP_FULL)) != 0 &&
          (frame->flags & BACKUP_WHOLE) == 0))
         return false;
+    if ((frame->flags & BACKUP_EXTRAS) != 0)
+        return frame->flags == BACKUP_EXTRAS;
+    if ((frame->flags & BACKUP_STORE) != 0)
+        return frame->flags == (BACKUP_STORE | BACKUP_FIRST) &&
+               frame->body.size == BACKUP_STORE_BYTES;
     if ((frame->flags & BACKUP_FULL) != 0)
         return frame->body.size == BACKUP_FULL_BYTES && backup_full_read(frame).revision >= 1;
     reader_init(&reader, frame->body.data, frame->body.size);

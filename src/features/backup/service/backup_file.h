@@ -8,11 +8,11 @@
  *     00000000.end         the end mark, see below. Releases before 0.4.0 neither write nor read it
  *
  * The tables give offset and size. Numbers are little-endian, and a checksum is XXH3 with 64 bits.
- * Commit dacae7b4 is the first that writes this format.
+ * Commit dacae7b4 is the first that writes version 1. Version 2, of release 0.7.0, adds BACKUP_STORE and BACKUP_EXTRAS.
  *
  * HEADER
  *      0  8  "decreeB\n"
- *      8  8  version: 1
+ *      8  8  version: 2
  *     16  8  the number in the file's name
  *     24  8  cluster id
  *     32  8  the last checksum of the file before, if this one continues it; else 0
@@ -27,7 +27,8 @@
  *     28  8  feed_position.compacted
  *     36  8  feed_position.digest, which is even. Commit 2aa1e8b0 is the first that writes one. Release 0.3.0 has
  *            written an odd number or 0, which proves nothing
- *     44     body: entries of the feed. With BACKUP_FULL: the snapshot's revision and size with 8 bytes each, and its SHA-256
+ *     44     body: entries of the feed. With BACKUP_FULL: the snapshot's revision and size with 8 bytes each, and its SHA-256.
+ *            With BACKUP_STORE: the cluster's identity in 8 bytes. With BACKUP_EXTRAS: entries of extras_feed.h
  *         8  checksum of the frame up to here, seeded with the checksum before it
  *
  * A frame is "whole" if it is completely written and has the flag BACKUP_WHOLE. Restores use a file
@@ -51,7 +52,9 @@
 
 #include "change_feed.h"
 
+#define BACKUP_FORMAT 2u
 #define BACKUP_HEADER_BYTES 48u
+#define BACKUP_STORE_BYTES 8u
 #define BACKUP_MARK_BYTES 40u
 #define BACKUP_SUM_BYTES 32u
 #define BACKUP_FULL_BYTES (16u + BACKUP_SUM_BYTES)
@@ -67,11 +70,20 @@ enum backup_flag {
     BACKUP_FIRST = 8, /* The frame is the first of its stream. */
     /* The frame confirms that the snapshot with this file's number is part of the backup. The frame
      * also has BACKUP_WHOLE. */
-    BACKUP_FULL = 16
+    BACKUP_FULL = 16,
+    /* The frame begins a stream that has copies of the registers and the ordered log, and names its
+     * cluster. It also has BACKUP_FIRST. A stream from a member of release 0.6.0 has no such frame. */
+    BACKUP_STORE = 32,
+    /* The frame has a part of such a copy, and the time at which the copy was begun. It has no other flag. */
+    BACKUP_EXTRAS = 64
 };
+
+/* A frame without these flags has entries of change_feed.h. */
+#define BACKUP_NO_CHANGES (BACKUP_FULL | BACKUP_STORE | BACKUP_EXTRAS)
 
 struct backup_header {
     uint64_t number, cluster_id, previous;
+    uint64_t version; /* only for reading */
 };
 
 struct backup_frame {
@@ -104,6 +116,7 @@ uint64_t backup_frame_write(struct byte_buffer *out, const struct backup_frame *
 
 void backup_full_write(uint8_t body[static BACKUP_FULL_BYTES], const struct backup_full *full);
 struct backup_full backup_full_read(const struct backup_frame *frame);
+uint64_t backup_identity_read(const struct backup_frame *frame); /* of a frame with BACKUP_STORE */
 
 /* ---- reading; the bytes may be anything ---- */
 

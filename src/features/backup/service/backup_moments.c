@@ -121,8 +121,14 @@ static bool moments_add_frame(struct backup_moments *moments, const struct backu
     const struct backup_wish *wish = &moments->wish;
 
     moments->has_new_stream = moments->has_new_stream || (frame->flags & BACKUP_FIRST) != 0;
+    if ((frame->flags & BACKUP_FIRST) != 0)
+        moments->follows_extras = (frame->flags & BACKUP_STORE) != 0;
+    if ((frame->flags & BACKUP_STORE) != 0)
+        chain->owner.identity = backup_identity_read(frame);
     if ((frame->flags & BACKUP_WHOLE) == 0)
         return true;
+    if (chain->first.file == 0)
+        chain->first = *place;
     if (moments_is_wished(wish, &chain->last, place))
         chain->found = (struct backup_moment){
             .place = *place,
@@ -145,7 +151,7 @@ static bool moments_add_header(struct backup_moments *moments, const struct back
 
     if (chain != NULL && header->previous != 0) {
         if (chain->last.file + 1 == header->number && chain->last.sum == header->previous &&
-            chain->cluster_id == header->cluster_id)
+            chain->owner.cluster_id == header->cluster_id)
             return true;
         moments->is_torn = true;
     }
@@ -153,7 +159,7 @@ static bool moments_add_header(struct backup_moments *moments, const struct back
         return false;
     assert(moments->chains != NULL);
     moments->chains[moments->chain_count++] = (struct backup_chain){
-        .cluster_id = header->cluster_id};
+        .owner.cluster_id = header->cluster_id};
     moments->is_in_span = false;
     return true;
 }
@@ -172,6 +178,7 @@ enum backup_read backup_moments_add(struct backup_moments *moments, struct backu
         return BACKUP_DAMAGED;
     if (!moments_add_header(moments, &header))
         return BACKUP_NO_MEMORY;
+    moments->version = header.version;
     moments->before_file = moments->chains[moments->chain_count - 1].last;
     moments->lost_before_file = moments->lost_base;
     while ((result = backup_read_frame(reader, &frame)) == BACKUP_READ) {
@@ -249,11 +256,25 @@ struct backup_place backup_moments_end(const struct backup_moments *moments)
     return (struct backup_place){0};
 }
 
+static const char *moment_replay_frame(const struct backup_frame *frame,
+                                       struct change_replay *replay, struct extras_replay *extras)
+{
+    if (extras != NULL && (frame->flags & BACKUP_FIRST) != 0)
+        extras_replay_restart(extras);
+    if (extras != NULL && (frame->flags & BACKUP_EXTRAS) != 0)
+        return extras_replay_add(extras, frame->body, frame->time_ms);
+    if ((frame->flags & BACKUP_NO_CHANGES) != 0)
+        return NULL;
+    return change_replay_add(replay, frame->body, frame->compacted,
+                             (frame->flags & BACKUP_LATE) != 0);
+}
+
 /* The files may have changed since they were first read to find `moment`. Each checksum is seeded
  * with the one before it, so comparing the last ones detects that. The result is then the text
  * CHANGED. */
 const char *backup_moment_replay(const struct backup_moment *moment, struct backup_reader *reader,
-                                 uint64_t number, struct change_replay *replay, uint64_t *last_sum)
+                                 uint64_t number, struct change_replay *replay,
+                                 struct extras_replay *extras, uint64_t *last_sum)
 {
     static const char CHANGED[] = "it has changed since it was first read";
     bool is_last = number == moment->place.file;
@@ -267,9 +288,7 @@ const char *backup_moment_replay(const struct backup_moment *moment, struct back
         return CHANGED;
     while (fault == NULL && !(is_last && reader->end >= moment->place.end) &&
            (result = backup_read_frame(reader, &frame)) == BACKUP_READ)
-        if ((frame.flags & BACKUP_FULL) == 0)
-            fault = change_replay_add(replay, frame.body, frame.compacted,
-                                      (frame.flags & BACKUP_LATE) != 0);
+        fault = moment_replay_frame(&frame, replay, extras);
     *last_sum = reader->sum;
     if (result == BACKUP_NO_MEMORY)
         return "there is no memory to read it";

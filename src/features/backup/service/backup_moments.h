@@ -20,6 +20,7 @@
 #define DECREE_BACKUP_BACKUP_MOMENTS_H
 
 #include "backup_file.h"
+#include "extras_feed.h"
 
 enum wish_kind { WISH_LATEST = 0, WISH_TIME, WISH_REVISION, WISH_EXACT };
 
@@ -67,8 +68,30 @@ struct backup_moment {
     bool is_settled;
 };
 
+/* Names a store. Two stores may have the same cluster id, but not the same identity (roster.h). That is
+ * 0 if a member or a follower of a release before 0.7.0 has left it unknown. */
+struct backup_owner {
+    uint64_t cluster_id, identity;
+};
+
+static inline bool backup_owner_is(struct backup_owner a, struct backup_owner b)
+{
+    return a.identity != 0 && b.identity != 0 ? a.identity == b.identity
+                                              : a.cluster_id == b.cluster_id;
+}
+
+/* Returns the highest revision up to `last` from which the usual leaps (kv_leap()) lead to a store
+ * that is compacted at `compacted`. The result is below 1 if there is none. */
+static inline int64_t backup_leapt_from(int64_t compacted, int64_t last)
+{
+    if (compacted <= last)
+        return 0;
+    return last - (KV_BUMP_DEFAULT - (compacted - last) % KV_BUMP_DEFAULT) % KV_BUMP_DEFAULT;
+}
+
 struct backup_chain {
-    uint64_t cluster_id;
+    struct backup_owner owner;
+    struct backup_place first; /* the first whole frame */
     /* the oldest revision that the chain can restore; 0: it has no snapshot */
     int64_t first_revision;
     struct backup_place last;
@@ -115,6 +138,9 @@ struct backup_moments { /* The owner sets the first three fields, and zeroes the
     int64_t checked_ms;
     size_t chain_at_wish, span_at_wish;
     bool is_in_span, has_new_stream;
+    uint64_t version; /* of the format of the last file */
+    /* The last stream has copies of the registers and the ordered log (BACKUP_STORE). */
+    bool follows_extras;
 };
 
 void backup_moments_release(struct backup_moments *moments);
@@ -139,8 +165,9 @@ struct backup_moment backup_moments_last_of(const struct backup_moments *moments
 struct backup_place backup_moments_end(const struct backup_moments *moments);
 
 /* Replays one file of changes towards the moment. The caller passes each file from
- * moment->base.file to moment->place.file. Returns NULL, or what is wrong. */
+ * moment->base.file to moment->place.file. `extras` may be NULL. Returns NULL, or what is wrong. */
 const char *backup_moment_replay(const struct backup_moment *moment, struct backup_reader *reader,
-                                 uint64_t number, struct change_replay *replay, uint64_t *last_sum);
+                                 uint64_t number, struct change_replay *replay,
+                                 struct extras_replay *extras, uint64_t *last_sum);
 
 #endif

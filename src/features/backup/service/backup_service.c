@@ -8,6 +8,9 @@
  * message that reaches this revision is marked as "checked", which tells the follower that it is up
  * to date. A member that is cut off cannot complete the read, and ends the stream.
  *
+ * Registers and the ordered log have no history to follow. So with each check the stream also begins a
+ * copy of them, and sends what differs from the last one (extras_feed.h).
+ *
  * The first read comes before the feed is opened. Otherwise a lagging member would lack the
  * backup's last revision, and would be taken for a member of another cluster.
  *
@@ -22,6 +25,7 @@
 #include "backup.pb-c.h"
 #include "backup_methods.h"
 #include "change_feed.h"
+#include "extras_feed.h"
 #include "grpc_counters.h"
 #include "kv_mend.h"
 #include "rights.h"
@@ -41,6 +45,11 @@ METHODS_DECLARE(BACKUP_METHODS)
 /* A stream pins the store while it reads the history, which makes compactions and the repair of
  * slab files wait. If one of them waits, the stream may keep its pin for at most this long. */
 #define PIN_MS_MAX 120000u
+/* A check waits this long for the copy that was begun with it, so that one message has both. */
+#define COPY_AWAITED_MS 200u
+/* Copies of large registers and logs are rarer, so that a stream reads at most this much. */
+#define COPY_BYTES_PER_MS (32u << 10)
+#define COPY_PORTION_BYTES ((size_t)64 << 10)
 #define TURN_BYTES ((size_t)1 << 20)
 #define KEPT_BYTES ((size_t)256 << 10)
 
@@ -54,7 +63,8 @@ struct backup_stream {
     struct change_feed feed;
     Decree__V1__BackupRequest request;
     Decree__V1__BackupChanges message;
-    struct byte_buffer entries;
+    struct extras_feed extras;
+    struct byte_buffer entries, extras_entries;
     bool is_spare, is_unsent, is_reading, has_read, was_reached;
     uint64_t read_ms, confirmed_ms, unpinned_ms, store_changes;
     int64_t read_revision;
@@ -83,7 +93,9 @@ static void backup_close(struct grpc_call *call)
     task_cancel(&stream->work);
     task_cancel(&stream->check);
     change_feed_close(&stream->feed);
+    extras_feed_release(&stream->extras);
     byte_buffer_release(&stream->entries);
+    byte_buffer_release(&stream->extras_entries);
     stream->call = NULL;
     if (!stream->is_reading)
         free(stream);
@@ -122,6 +134,34 @@ static void backup_on_command(void *context, const struct command *command)
             change_feed_note(&stream->feed, command);
 }
 
+/* ---- registers and the ordered log ---- */
+
+/* Begins a copy if one is due. Errors: NOMEM. */
+static int backup_begin_copy(struct backup_stream *stream, uint64_t now_ms)
+{
+    const struct extras_source *source = stream->services->backend->extras;
+
+    if (!stream->request.wants_extras || source == NULL || stream->is_spare ||
+        stream->extras.opened != NULL || stream->extras_entries.size > 0 ||
+        now_ms - stream->message.extras_clock_ms < stream->extras.bytes / COPY_BYTES_PER_MS)
+        return 0;
+    stream->message.extras_clock_ms = now_ms;
+    return extras_feed_begin(&stream->extras, source);
+}
+
+/* Continues the copy, while the next message has room for it. The results are those of
+ * extras_feed_fill(). */
+static int backup_fill_copy(struct backup_stream *stream)
+{
+    int state = stream->extras.opened != NULL ? EXTRAS_MORE : 0;
+
+    for (unsigned i = 0; i < 4 && state == EXTRAS_MORE && !stream->is_unsent &&
+                         stream->extras_entries.size < COPY_PORTION_BYTES;
+         i++)
+        state = extras_feed_fill(&stream->extras, &stream->extras_entries);
+    return state;
+}
+
 /* ---- sending ---- */
 
 /* Ends the stream if the member can no longer serve it. Returns false in that case. */
@@ -141,6 +181,22 @@ static bool backup_may_go_on(struct backup_stream *stream)
         return true;
     }
     return false;
+}
+
+/* Puts the cluster's identity into the messages. Returns false if the client wants it, and a new
+ * cluster has not yet decided on one. */
+static bool backup_name_cluster(struct backup_stream *stream)
+{
+    struct backend *backend = stream->services->backend;
+    const struct roster *roster = stream->request.wants_extras ? backend->ops->roster(backend)
+                                                               : NULL;
+
+    if (roster == NULL)
+        return !stream->request.wants_extras;
+    stream->message.cluster_id = backend->cluster_id;
+    stream->message.identity = roster->identity;
+    stream->message.former = roster->former;
+    return roster->identity != 0;
 }
 
 static enum feed_result backup_open_feed(struct backup_stream *stream)
@@ -171,7 +227,9 @@ static enum feed_result backup_make_message(struct backup_stream *stream)
     if (!stream->feed.is_walking)
         stream->unpinned_ms = now_ms;
     is_reached = stream->has_read && at->is_whole && !at->is_late &&
-                 at->revision >= stream->read_revision;
+                 at->revision >= stream->read_revision &&
+                 (stream->extras.opened == NULL ||
+                  now_ms - message->extras_clock_ms >= COPY_AWAITED_MS);
     stream->has_read = stream->has_read && !is_reached;
     /* A client that only has a digest checked leaves before the second time. */
     if (is_reached && stream->was_reached)
@@ -179,6 +237,7 @@ static enum feed_result backup_make_message(struct backup_stream *stream)
     stream->was_reached = stream->was_reached || is_reached;
     message->is_checked = is_reached && now_ms - stream->read_ms <= CHECK_AGE_MS_MAX;
     stream->is_unsent = stream->entries.size > 0 || message->is_checked ||
+                        stream->extras_entries.size >= COPY_PORTION_BYTES ||
                         message->compacted != at->compacted || message->digest != at->digest;
     message->clock_ms = now_ms;
     message->revision = at->revision;
@@ -188,6 +247,8 @@ static enum feed_result backup_make_message(struct backup_stream *stream)
     message->is_whole = at->is_whole;
     message->is_late = at->is_late;
     message->entries = (ProtobufCBinaryData){stream->entries.size, stream->entries.data};
+    message->extras = (ProtobufCBinaryData){stream->extras_entries.size,
+                                            stream->extras_entries.data};
     return result;
 }
 
@@ -202,14 +263,44 @@ static void backup_end_spare(struct backup_stream *stream)
 
 /* Sends the stream's new changes. It may send several messages in one turn. With only one, it
  * would never catch up while each turn applies many large commands. */
+static void backup_send(struct backup_stream *stream)
+{
+    enum feed_result result = FEED_MORE;
+    int error = 0, copying = backup_fill_copy(stream);
+
+    if (copying < 0) {
+        backup_end(stream, GRPC_UNAVAILABLE,
+                   "decree: this member cannot copy its registers and its ordered log now");
+        return;
+    }
+    for (size_t bytes = 0; result == FEED_MORE && error == 0 && bytes < TURN_BYTES;
+         bytes += stream->entries.size) {
+        if (!stream->is_unsent)
+            result = backup_make_message(stream);
+        if (!stream->is_unsent)
+            break;
+        error = grpc_stream_send_message(stream->call, &stream->message.base);
+        if (error == DECREE_FULL)
+            return;
+        stream->is_unsent = false;
+        byte_buffer_reset(&stream->extras_entries, KEPT_BYTES);
+    }
+    if (error != 0 || result > FEED_MORE)
+        backup_fail(stream, result);
+    else if (result == FEED_MORE || copying == EXTRAS_MORE)
+        tasks_add(stream->services->tasks, &stream->work);
+    else
+        tasks_add_later(stream->services->tasks, &stream->work);
+}
+
 static void backup_work(struct task *task)
 {
     struct backup_stream *stream = list_owner(task, struct backup_stream, work);
     enum feed_result result = FEED_MORE;
     uint64_t damaged;
-    int error = 0;
 
-    if (!backup_may_go_on(stream) || (stream->feed.kv == NULL && !stream->has_read))
+    if (!backup_may_go_on(stream) ||
+        (stream->feed.kv == NULL && !(stream->has_read && backup_name_cluster(stream))))
         return;
     damaged = kv_damaged_reads(call_kv(stream->call));
     if (stream->feed.kv == NULL && kv_is_complete(call_kv(stream->call)))
@@ -225,26 +316,12 @@ static void backup_work(struct task *task)
         backup_end_spare(stream);
         return;
     }
-    if (result == FEED_IDLE)
-        result = FEED_MORE;
-    for (size_t bytes = 0;
-         result == FEED_MORE && stream->feed.kv != NULL && error == 0 && bytes < TURN_BYTES;
-         bytes += stream->entries.size) {
-        if (!stream->is_unsent)
-            result = backup_make_message(stream);
-        if (!stream->is_unsent)
-            break;
-        error = grpc_stream_send_message(stream->call, &stream->message.base);
-        if (error == DECREE_FULL)
-            return;
-        stream->is_unsent = false;
-    }
-    if (error != 0 || result > FEED_MORE)
+    if (result > FEED_MORE)
         backup_fail(stream, result);
-    else if (result == FEED_MORE)
+    else if (stream->feed.kv == NULL)
         tasks_add(stream->services->tasks, task);
     else
-        tasks_add_later(stream->services->tasks, task);
+        backup_send(stream);
 }
 
 /* ---- once a second ---- */
@@ -282,6 +359,10 @@ static void backup_check(struct task *task)
     }
     if (stream->feed.is_walking && now_ms - stream->unpinned_ms > PIN_MS_MAX &&
         (!kv_is_tidy(stream->feed.kv) || kv_damage_next(stream->feed.kv, 0, &damage))) {
+        backup_fail(stream, FEED_NO_ROOM);
+        return;
+    }
+    if (backup_begin_copy(stream, now_ms) != 0) {
         backup_fail(stream, FEED_NO_ROOM);
         return;
     }

@@ -5,7 +5,8 @@
  * The age of a file is never taken from a date, because a clock or a file server may be wrong by
  * years. When a process first reads the backup's folder, it counts how long followers have been
  * receiving changes since each snapshot was taken (FOLLOWED TIME in backup_moments.h). That total
- * is the snapshot's age. From then on, the age grows with this process's monotonic clock.
+ * is the snapshot's age. From then on, the age grows with the owner's clock, which stands still while
+ * the follower receives nothing.
  *
  * When a snapshot is older than --keep, it is restored with its changes as a test. Only
  * then are the files before that snapshot deleted.
@@ -18,7 +19,7 @@
 /* The retention reaches its owner's clock and folder through these functions. A number names both a
  * file of changes and its snapshot. Errors are those of decree/error.h. */
 struct retention_port {
-    /* Returns the time of a monotonic clock. */
+    /* Returns the time of that clock, which never goes back. */
     int64_t (*steady_ms)(void *context);
     /* Reads the size and the checksum of the snapshot with the number `file`. Returns NOT_FOUND if
      * there is no such snapshot, and IO if it cannot be read. */

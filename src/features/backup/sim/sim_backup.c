@@ -98,8 +98,9 @@ void sim_backup_begin_stream(struct sim_backup *backup, bool is_new_chain)
 
 static void folder_begin_file(struct sim_backup *backup, uint64_t cluster_id)
 {
-    const struct backup_header header = {backup->newest + 1, cluster_id,
-                                         backup->is_new_chain ? 0 : backup->sum};
+    const struct backup_header header = {.number = backup->newest + 1,
+                                         .cluster_id = cluster_id,
+                                         .previous = backup->is_new_chain ? 0 : backup->sum};
 
     backup->is_full = header.number > FILES_MAX;
     if (backup->is_full)
@@ -243,7 +244,7 @@ static const char *folder_restore(struct sim_backup *backup, const struct backup
         struct kv_bytes left = {file->changes.data, file->is_deleted ? 0 : file->changes.size};
         struct backup_reader reader = {.context = &left, .read = folder_read_bytes};
 
-        fault = backup_moment_replay(moment, &reader, number, &replay, &sum);
+        fault = backup_moment_replay(moment, &reader, number, &replay, NULL, &sum);
         byte_buffer_release(&reader.buffer);
     }
     if (fault == NULL)

@@ -161,3 +161,8 @@ enum history_verdict history_compare(const struct kv *kv, uint64_t total, int64_
     }
     return HISTORY_UNKNOWN;
 }
+
+bool history_is_of_nothing(uint64_t digest)
+{
+    return (digest & ~DIGEST_IS_EARLIER) == DIGEST_IS_PRESENT;
+}

@@ -63,6 +63,9 @@ enum history_verdict {
 enum history_verdict history_compare(const struct kv *kv, uint64_t total, int64_t compacted,
                                      uint64_t digest);
 
+/* Returns true if this is the digest of a history without records. */
+bool history_is_of_nothing(uint64_t digest);
+
 /* Returns true if the number is a digest. Where a digest is expected, there may also be 0, or an
  * odd checksum from release 0.3.0. */
 static inline bool history_is_digest(uint64_t number)

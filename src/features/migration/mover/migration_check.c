@@ -365,6 +365,25 @@ static void check_room(struct migration_check *check, const struct checked_membe
                megabytes(disk_bytes), member->name, megabytes(room->disk_bytes));
 }
 
+static bool check_target_users(struct migration_check *check)
+{
+    bool is_enabled = false;
+    uint64_t mark;
+
+    if (!check->must_be_empty || !check->members[0].room->has_users)
+        return true;
+    if (!remote_users_mark(check->remote, &mark, &is_enabled))
+        return false;
+    if (is_enabled)
+        report(check, FINDING_WARNING, "etcd's users will replace those of decree");
+    else
+        report(
+            check, FINDING_OBSTACLE,
+            "decree has users, but the copy would replace them, and turn authentication off as in etcd; turn it on "
+            "there first, or accept that with --force");
+    return true;
+}
+
 static void check_target(struct migration_check *check)
 {
     const Decree__V1__MigrationRoom *room = check->members[0].room;
@@ -375,9 +394,6 @@ static void check_target(struct migration_check *check)
                " leases; start it on new data "
                "folders, or delete these",
                room->keys, room->leases);
-    if (check->must_be_empty && room->has_users)
-        report(check, FINDING_WARNING,
-               "etcd's users, and its switch of authentication, will replace those of decree");
     if (room->alarms > 0)
         report(check, FINDING_OBSTACLE, "decree has an alarm; see `decree alarm list`");
     if (!room->all_can_migrate)
@@ -402,5 +418,5 @@ bool migration_check_run(struct migration_check *check)
     for (size_t i = 0; i < check->member_count; i++)
         check_room(check, &check->members[i], &size);
     check_target(check);
-    return true;
+    return check_target_users(check);
 }

@@ -183,6 +183,12 @@ static void takeover_remove_extras(const struct takeover *takeover)
         takeover_remove(takeover, base_extras_names[i]);
 }
 
+/* Returns true if this member gives up the others, whose later revisions clients may have seen. */
+static bool takeover_leaps(const struct takeover *takeover)
+{
+    return takeover->options->settings.force_new_cluster && takeover->members.view.count > 1;
+}
+
 /* Writes the store that was converted from this member's etcd database to the disk. Before that,
  * it runs takeover_decide() on this member's claim alone, and fails if that already refuses the
  * takeover. */
@@ -207,6 +213,7 @@ static int write_own_base(struct takeover *takeover, struct base_file *file, str
             takeover->options->logger, "takeover_note",
             "node=%s reason=\"etcd had raised an alarm, so the cluster refuses puts until `decree alarm disarm`\"",
             takeover->name);
+    kv_leap(kv, takeover_leaps(takeover) ? KV_BUMP_DEFAULT : 0);
     error = base_file_sum(file, own->sum, &own->base_bytes);
     if (error == 0)
         error = base_file_write(file, own->sum);
@@ -237,7 +244,8 @@ static int convert(struct takeover *takeover)
         error = sentence_explain(takeover->sentence, DECREE_NOMEM);
     if (error == 0) {
         base_file_take_store(file, kv);
-        snapshot.skipping_bytes = base_file_index_bytes(file);
+        /* A leap compacts the store, and that needs its index. */
+        snapshot.skipping_bytes = takeover_leaps(takeover) ? 0 : base_file_index_bytes(file);
         error = etcd_snapshot_read(&snapshot, kv, takeover->sentence);
     }
     if (error == 0)
@@ -301,7 +309,8 @@ static int takeover_resume(struct takeover *takeover)
         return error;
     takeover->sentence[0] = '\0';
     etcd_stamp_take(takeover->folder.snap, takeover->folder.log, &stamp);
-    takeover->is_converted = error == 0 && memcmp(&record->stamp, &stamp, sizeof(stamp)) == 0;
+    takeover->is_converted = error == 0 && memcmp(&record->stamp, &stamp, sizeof(stamp)) == 0 &&
+                             !(takeover_leaps(takeover) && record->role == TAKEOVER_UNDECIDED);
     if (!takeover->is_converted) {
         memset(record, 0, sizeof(*record));
         record->stamp = stamp;

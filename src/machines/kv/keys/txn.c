@@ -172,6 +172,7 @@ static void check_op(struct kv *kv, const struct command *op, struct txn_errors 
     case COMMAND_DELETE_RANGE:
         return;
     case COMMAND_COMPACT:
+    case COMMAND_LEAP:
     case COMMAND_LEASE_GRANT:
     case COMMAND_LEASE_REVOKE:
     case COMMAND_LEASE_CHECKPOINT:
@@ -294,6 +295,7 @@ static void perform_op(struct kv *kv, const struct command *op, size_t *path_at)
         result.op_count = perform_txn(kv, &op->u.txn_body, path_at, &result.succeeded);
         break;
     case COMMAND_COMPACT:
+    case COMMAND_LEAP:
     case COMMAND_LEASE_GRANT:
     case COMMAND_LEASE_REVOKE:
     case COMMAND_LEASE_CHECKPOINT:

@@ -288,6 +288,7 @@ enum kv_error kv_judge_with_leases(const struct kv *kv, const struct command *co
     case COMMAND_LEASE_RENEWALS:
     case COMMAND_LEASE_QUESTION:
     case COMMAND_MEMBER:
+    case COMMAND_LEAP:
         return KV_OK; /* only servers make these commands */
     }
     return KV_MALFORMED;

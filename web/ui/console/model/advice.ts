@@ -76,7 +76,7 @@ const snapshotCommand = (view: ClusterView, source: Member) =>
  */
 function rescue(view: ClusterView, survivor: Member): Step {
   const needsLogin = view.witness.metrics.get("decree_auth_enabled");
-  const command = snapshotCommand(view, survivor).replace(/ --user root$/, "");
+  const command = `${snapshotCommand(view, survivor).replace(/ --user root$/, "")} --without-quorum`;
   return step(needsLogin ? "rescueAsRoot" : "rescue", command, { name: survivor.name });
 }
 
