@@ -30,7 +30,7 @@
  * etcd does not update them. So they are ignored if `meta` has a "consistent_index", which etcd's restore adds.
  * decreeLog and decreeRegisters stay as decree wrote them.
  *
- * Commit 590f6b0d is the first that writes decreeCluster, and 86f3e2fc the first for the others.
+ * Commit 590f6b0d is the first that writes decreeCluster, f139f9e3 the first for decreeLeap, and 86f3e2fc the first for the others.
  */
 #ifndef DECREE_ETCD_EXTRAS_H
 #define DECREE_ETCD_EXTRAS_H

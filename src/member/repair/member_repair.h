@@ -25,7 +25,7 @@
  * A RECOVERY makes a new cluster of one node. It is a survey of that node alone, which takes every vote as
  * decided, and then decides a roster with a new identity. That command has no incarnation, and its sequence is the LEAP:
  * how far the machine moves its counters, so that it uses no number of a lost command again (recovery_command in
- * machine_exchange.h). Releases before 0.7.0 write the leap 0, and ignore any other.
+ * machine_exchange.h). Commit f139f9e3 is the first that writes a leap above 0, and earlier ones ignore it.
  *
  * The registers do their part in register/register_members.h.
  */

@@ -8,7 +8,8 @@
  *     00000000.end         the end mark, see below. Releases before 0.4.0 neither write nor read it
  *
  * The tables give offset and size. Numbers are little-endian, and a checksum is XXH3 with 64 bits.
- * Commit dacae7b4 is the first that writes version 1. Version 2, of release 0.7.0, adds BACKUP_STORE and BACKUP_EXTRAS.
+ * Commit dacae7b4 is the first that writes version 1. Commit f139f9e3 is the first that writes version 2, which adds
+ * BACKUP_STORE and BACKUP_EXTRAS.
  *
  * HEADER
  *      0  8  "decreeB\n"
