@@ -476,7 +476,7 @@ def fixed():
              for i, member in enumerate(members, 1)] + [dict(id=3, name="n3", is_voter=True)]
     for i, member in enumerate(members, 1):
         member.answers["Diagnose"] = insights.Diagnosis(
-            member_id=i, leader_id=1, audience="root", version="0.3.0", members=views,
+            member_id=i, leader_id=1, audience="root", version="0.6.0", members=views,
             quorum=dict(voters=3, running=2, needed=2), syncs=i - 1, sync_us=20000, store_bytes=2048)
     yield members
     for member in members:
@@ -489,13 +489,13 @@ def rows_below(head, lines):
     return rows[[row.partition("|")[0] for row in rows].index(head) + 1:]
 
 
-def test_fixed_members_of_0_3_0_are_probed_by_revoking_no_lease(fixed):
+def test_each_fixed_member_is_probed_between_two_diagnoses(fixed):
     decree = Commands("--endpoints", fixed[0].endpoint)
     assert rows_below("MEMBER", decree("diagnose", "--no-probe").splitlines()) == [
-        "n1|leader|0.3.0|30 s|-|-|2.0 KiB", "n2|voter|0.3.0|30 s|20 ms|-|2.0 KiB", "n3|down|-|-|-|-|-"]
+        "n1|leader|0.6.0|30 s|-|-|2.0 KiB", "n2|voter|0.6.0|30 s|20 ms|-|2.0 KiB", "n3|down|-|-|-|-|-"]
     decree("diagnose")
     for member in fixed:
-        assert member.calls == [(name, b"") for name in ("Diagnose", "Diagnose", "Probe", "LeaseRevoke", "Diagnose")]
+        assert member.calls == [(name, b"") for name in ("Diagnose", "Diagnose", "Probe", "Diagnose")]
 
 
 def test_events_blames_no_follower_for_the_clock_of_a_fixed_leader(fixed):
@@ -510,7 +510,7 @@ def test_status_has_a_row_for_each_fixed_member(fixed):
     n1.answers["Status"] = rpc.messages.StatusResponse(header=dict(member_id=1, revision=7), leader=1, raftIndex=9,
                                                        dbSizeInUse=2048, errors=["a trouble"])
     lines = on_terminal(types.SimpleNamespace(endpoint=f"{n1.endpoint},{n2.endpoint}"), "status", *TIMEOUTS)
-    assert rows_below("NAME", lines)[:4] == [f"n1|leader|0.3.0|2.0 KiB|9|7|{n1.endpoint}", f"n2|no answer|-|-|-|-|{n2.endpoint}",
+    assert rows_below("NAME", lines)[:4] == [f"n1|leader|0.6.0|2.0 KiB|9|7|{n1.endpoint}", f"n2|no answer|-|-|-|-|{n2.endpoint}",
                                              "n3|down|-|-|-|-|-", "n1: a trouble"]
 
 
