@@ -231,6 +231,7 @@ def test_upgrades_under_kills(tmp_path):
     try:
         for name in NAMES:
             start(name, 0)
+        assert [members[name].ask("balance") for name in NAMES] == ["0"] * 3  # The founding needs all three.
         for name, fee in [("a", 1), ("a", 0), ("a", 1), ("b", 1), ("c", 1), ("c", 0), ("b", 0), ("a", 0)]:
             members[name].end(kills=True)
             book(draw.choice([each for each in NAMES if each != name]))
