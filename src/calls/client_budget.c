@@ -580,6 +580,20 @@ static bool body_resize(struct byte_buffer *body, size_t capacity)
     return true;
 }
 
+/* Moves a small rest to a new buffer. realloc() would leave it in place, before a hole that is just too
+ * small for the next body of the same size. */
+static void body_move_rest(struct byte_buffer *body)
+{
+    uint8_t *data = malloc(BUDGET_FREE_BYTES);
+
+    if (data == NULL)
+        return;
+    memcpy(data, body->data, body->size);
+    free(body->data);
+    body->data = data;
+    body->capacity = BUDGET_FREE_BYTES;
+}
+
 /* Returns the capacity to allocate for a growing body. Spare room avoids repeated copying. But
  * the client may lie about the expected size. So unless the claim has a grant, the spare room is
  * in proportion to the bytes that have arrived. */
@@ -642,11 +656,11 @@ bool budget_claim_admit(struct budget_claim *claim, size_t expected_bytes)
 
 void budget_claim_trim(struct budget_claim *claim, struct byte_buffer *body)
 {
-    size_t capacity = body->size > BUDGET_FREE_BYTES ? body->size : BUDGET_FREE_BYTES;
-
-    if (body->capacity > capacity)
-        /* If shrinking the buffer fails, its old capacity is counted below. */
-        (void)body_resize(body, capacity);
+    /* If shrinking the buffer fails, its old capacity is counted below. */
+    if (body->size <= BUDGET_FREE_BYTES && body->capacity > BUDGET_FREE_BYTES)
+        body_move_rest(body);
+    else if (body->size > BUDGET_FREE_BYTES && body->capacity > body->size)
+        (void)body_resize(body, body->size);
     budget_claim_set(claim, claim->pool, body->capacity > BUDGET_FREE_BYTES ? body->capacity : 0);
 }
 

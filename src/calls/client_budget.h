@@ -19,7 +19,7 @@
  *     EVENTS             unsent messages of streams
  *     UNREAD             the same, if they exceed the window of their stream; also other bytes that nobody reads
  *
- *     WATCHES            the watches themselves
+ *     WATCHES            the watches themselves, and what other streams keep (grpc_hold())
  *
  * The four pools of unsent bytes have one limit together, and WATCHES has its own.
  *
@@ -120,7 +120,7 @@ struct budget_claim {
     bool is_still; /* Nothing of its answer was sent since budget_claim_check_unread(). */
 };
 
-/* The memory of one stream's watches. It counts for a client and not for a connection, because a
+/* The memory of one stream's watches, or of its grpc_hold(). It counts for a client and not for a connection, because a
  * proxy has many users on one connection. It is all zero at first. */
 struct budget_watches {
     struct budget_account *client;

@@ -64,6 +64,8 @@ void grpc_call_close(struct grpc_call *call)
         if (call->method->stream->gone != NULL)
             call->method->stream->gone(call);
     }
+    if (call->backlog != NULL || call->opened || call->was_detoured)
+        grpc_memory_release(call);
     if (call->has_admission)
         call->server->options.dismiss(call);
     if (call->has_token)
@@ -445,6 +447,8 @@ int grpc_send_piece(struct grpc_call *call, const struct grpc_piece *piece)
         return DECREE_CLOSED;
     if (piece->message_bytes > UINT32_MAX)
         return DECREE_TOO_LARGE;
+    if (call->backlog != NULL)
+        return DECREE_FULL;
     if (piece->at == 0 && call->server->meter.count != NULL)
         grpc_keep_head(call);
     error = call->wire->piece(call, piece);
@@ -536,6 +540,8 @@ static int begin_message(struct grpc_call *call, size_t size, uint8_t **ret_room
         return DECREE_CLOSED;
     if (size > UINT32_MAX)
         return DECREE_TOO_LARGE;
+    if (call->backlog != NULL)
+        return DECREE_FULL;
     error = call->wire->room(call, GRPC_PREFIX_BYTES + size, ret_room);
     if (error != 0) {
         call->wants_writable = error == DECREE_FULL;
@@ -555,8 +561,11 @@ static void end_message(struct grpc_call *call, size_t size)
 int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     uint8_t *room;
-    int error = begin_message(call, size, &room);
+    int error;
 
+    if (grpc_needs_spool(call, size))
+        return grpc_send_spooled(call, message, size);
+    error = begin_message(call, size, &room);
     if (error != 0)
         return error;
     if (size > 0)
@@ -565,12 +574,27 @@ int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size
     return 0;
 }
 
+static int send_message_spooled(struct grpc_call *call, const ProtobufCMessage *message,
+                                size_t size)
+{
+    uint8_t *bytes = malloc(size);
+    int error = bytes == NULL
+                    ? DECREE_NOMEM
+                    : grpc_send_spooled(call, bytes, protobuf_c_message_pack(message, bytes));
+
+    free(bytes);
+    return error;
+}
+
 int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *message)
 {
     size_t size = protobuf_c_message_get_packed_size(message);
     uint8_t *room;
-    int error = begin_message(call, size, &room);
+    int error;
 
+    if (grpc_needs_spool(call, size))
+        return send_message_spooled(call, message, size);
+    error = begin_message(call, size, &room);
     if (error != 0)
         return error;
     protobuf_c_message_pack(message, room);
@@ -585,7 +609,7 @@ int grpc_stream_send_whole(struct grpc_call *call, struct byte_buffer *buffer)
     _Static_assert(GRPC_ROOM_BYTES == GRPC_PREFIX_BYTES, "the prefix fits");
     grpc_prefix_write(buffer->data, (uint32_t)size);
     if (!grpc_may_send(call) || size > UINT32_MAX || call->wire->take == NULL ||
-        !call->wire->take(call, buffer))
+        call->backlog != NULL || grpc_needs_spool(call, size) || !call->wire->take(call, buffer))
         return grpc_stream_send(call, buffer->data + GRPC_ROOM_BYTES, size);
     grpc_count_sent(call, size);
     return 0;
@@ -595,6 +619,10 @@ void grpc_stream_end(struct grpc_call *call, enum grpc_status status, const char
 {
     if (call->is_over)
         return;
+    if (status == GRPC_OK && call->backlog != NULL) {
+        call->ends_after_backlog = true;
+        return;
+    }
     grpc_call_finish(call, status);
     call->wire->end(call, status, text);
 }

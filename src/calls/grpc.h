@@ -25,6 +25,7 @@
 
 #include "byte_buffer.h"
 #include "channel_peer.h"
+#include "client_budget.h"
 #include "deadline_wheel.h"
 #include "fair_queue.h"
 #include "grpc_status.h"
@@ -40,7 +41,7 @@
  * client knows that nothing was done, and repeats even a write. */
 #define GRPC_UNREACHABLE_TEXT "there is no connection available"
 
-struct client_budget;
+struct allocator;
 struct grpc_call;
 struct grpc_server;
 struct grpc_head;
@@ -48,6 +49,7 @@ struct grpc_method;
 struct grpc_token;
 struct grpc_wire;
 struct kv_result;
+struct spool;
 
 /* The state of a call that waits for its turn in a fair queue (fair_queue.h). Such a call needs no
  * grpc_keep(), because it leaves the queue when it ends. The server's own timeout does not end the
@@ -114,6 +116,11 @@ struct grpc_call {
     bool half_closed;
     /* The stream's handler waits for room to send. */
     bool wants_writable;
+    bool
+        ends_after_backlog; /* The handler has ended the stream well, but the backlog is not sent. */
+    /* The rest of a message that had no room in the memory for unsent bytes, or NULL. */
+    struct spool *backlog;
+    struct budget_watches held;   /* see grpc_hold() */
     struct list_link stream_link; /* links the call into the server's list of open streams */
     /* The value of the counter *grpc_options.invalidations when the call began. The server's owner
      * raises that counter after a read of damaged data, for example. So if it has risen, this
@@ -149,6 +156,9 @@ struct grpc_stream_handler {
      * only because it may wait indefinitely, as Lock does, and must learn when the client has
      * gone. */
     bool answers_once;
+    /* The handler counts what it keeps of its messages. Otherwise each message must pass
+     * grpc_hold(), and the largest one counts until the call ends. */
+    bool counts_memory;
     /* Is called when the client opens the stream. The call's `state` is all zero then. It may
      * answer, and end the call at once. May be NULL. */
     void (*open)(struct grpc_call *call);
@@ -193,6 +203,12 @@ struct grpc_options {
      * message leaves, and may fail the call. Both may be NULL. */
     const uint64_t *invalidations;
     void (*on_invalidation)(struct grpc_call *call);
+    /* Returns the key of the client to whom grpc_hold() charges an admitted call. If this is NULL,
+     * nothing is charged. */
+    uint64_t (*client_key)(const struct grpc_call *call);
+    /* Messages and answers wait in this heap if the memory for unsent bytes has no room for them.
+     * May be NULL. */
+    const struct allocator *spool_heap;
     uint32_t message_bytes_max;  /* the largest request; default 2 MiB */
     uint32_t request_timeout_ms; /* the server's own deadline, except for streams; default 7000 */
     /* This limits the unsent messages of a stream, to 1 MiB by default. A single message may be
@@ -389,8 +405,14 @@ void grpc_reply_pieces_end(struct grpc_call *call);
 
 /* ---- for handlers of streams ---- */
 
-/* A stream with nothing unsent takes a message of any size. So a handler that sends to many streams
- * at once first asks how large a message or piece the budget allows. Sending may still return FULL.
+/* Counts this many bytes as all that the handler keeps for the call, until the next count or the
+ * call's end. Returns false, and changes nothing, if the client has no room for more. There is always
+ * room for BUDGET_FREE_BYTES. grpc_hold_or_fail() also fails the call then. */
+[[nodiscard]] bool grpc_hold(struct grpc_call *call, size_t bytes);
+[[nodiscard]] bool grpc_hold_or_fail(struct grpc_call *call, size_t bytes);
+
+/* Returns how large a message or piece the budget allows now. A larger message is copied to a spool,
+ * so a handler that sends the same to many streams asks first. Sending may still return FULL.
  * After the result 0, grpc_stream_await_room() makes writable() report when there is room. */
 size_t grpc_stream_room(const struct grpc_call *call);
 void grpc_stream_await_room(struct grpc_call *call);
@@ -408,8 +430,8 @@ int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *mes
  * copy. The message begins after GRPC_ROOM_BYTES bytes of the buffer. */
 int grpc_stream_send_whole(struct grpc_call *call, struct byte_buffer *buffer);
 
-/* Ends the stream once all earlier messages are sent. `text` explains an error. Calling this
- * function again does nothing. */
+/* Ends the stream once all earlier messages are sent. An error does not wait for one that is in a
+ * spool. `text` explains an error. Calling this function again does nothing. */
 void grpc_stream_end(struct grpc_call *call, enum grpc_status status, const char *text);
 
 /* Offers a message again, in a later turn, for which the handler's message() has returned FULL. */

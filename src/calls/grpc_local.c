@@ -376,8 +376,8 @@ static void local_hand_on(struct grpc_local *local)
     while (at < local->in.size && !local->waits && !call->is_over) {
         uint32_t size = grpc_prefix_length(local->in.data + at);
 
-        local->waits = call->method->stream->message(call, local->in.data + at + GRPC_PREFIX_BYTES,
-                                                     size) == DECREE_FULL;
+        local->waits = grpc_stream_take(call, local->in.data + at + GRPC_PREFIX_BYTES, size) ==
+                       DECREE_FULL;
         if (local->waits)
             break;
         grpc_count_received(call, size);
@@ -417,9 +417,7 @@ static void local_report_room(struct grpc_local *local)
 
     if (!call->wants_writable || call->is_over || local->blocked)
         return;
-    call->wants_writable = false;
-    if (call->method->stream->writable != NULL)
-        call->method->stream->writable(call);
+    grpc_stream_writable(call);
 }
 
 static void local_stream_run(struct task *task)

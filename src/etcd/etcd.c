@@ -8,6 +8,7 @@
 #include "answer.h"
 #include "auth_state.h"
 #include "auto_compactor.h"
+#include "call_share.h"
 #include "grpc_counters.h"
 #include "health_service.h"
 #include "kept_call.h"
@@ -15,6 +16,7 @@
 #include "lessor.h"
 #include "lock_contender.h"
 #include "members_service.h"
+#include "memory_budget.h"
 #include "publisher.h"
 #include "read_shares.h"
 #include "register_load.h"
@@ -315,6 +317,7 @@ static bool has_rows_in_order(const struct grpc_server *grpc)
 
 static int make_calls(struct etcd *etcd)
 {
+    const struct member_memory *memory = etcd->options.backend->memory;
     const struct grpc_options options = {
         .context = &etcd->services,
         .services = method_services,
@@ -324,6 +327,8 @@ static int make_calls(struct etcd *etcd)
         .invalidations = etcd->options.backend->damaged_reads,
         .on_invalidation = on_damaged_read,
         .dismiss = call_dismiss,
+        .client_key = call_client_key,
+        .spool_heap = memory != NULL ? &memory->spool_heap : NULL,
         .message_bytes_max = (uint32_t)(etcd->options.settings.request_bytes_max +
                                         MESSAGE_OVERHEAD_BYTES),
         .request_timeout_ms = etcd->services.request_timeout_ms,

@@ -4,7 +4,6 @@
 #include "memory_budget.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 #define KIB (UINT64_C(1) << 10)
 #define MIB (UINT64_C(1) << 20)
@@ -110,14 +109,4 @@ bool memory_budget_change(struct memory_budget *budget, struct memory_supply sup
 uint64_t memory_budget_sum(const struct memory_budget *budget, struct memory_supply supply)
 {
     return PROGRAM_BYTES + supply.stack_bytes + budget_of_buffers(budget) + budget->state;
-}
-
-void *spool_heap_resize(const struct allocator *heap, void *block, size_t size)
-{
-    if (heap != NULL)
-        return heap->resize(heap->context, block, size);
-    if (size > 0)
-        return realloc(block, size);
-    free(block);
-    return NULL;
 }

@@ -102,7 +102,4 @@ static inline bool member_memory_is_full(const struct member_memory *memory)
     return memory != NULL && memory->is_full;
 }
 
-/* Acts as realloc(), or as free() if size is 0. If heap is NULL, it uses the C library. */
-void *spool_heap_resize(const struct allocator *heap, void *block, size_t size);
-
 #endif

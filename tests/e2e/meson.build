@@ -38,7 +38,7 @@ e2e_thorough += ['relay_restarts', 'relay_scripted', 'restored_slabs']
 e2e_thorough += ['changing_limit', 'lost_links', 'old_copies', 'register_trust', 'streams']
 e2e_thorough += ['damaged_states', 'lone_damage', 'small_disks']
 e2e_thorough += ['balancers', 'freeing_room', 'unread_lists', 'watch_memory']
-e2e_thorough += ['reloads']
+e2e_thorough += ['call_memory', 'reloads']
 
 # These need ports and mounts of their own.
 e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders', 'full_disk', 'machines', 'partition', 'readme',
@@ -67,7 +67,8 @@ foreach name : e2e_usual + e2e_thorough
   endif
   foreach part : parts
     test('e2e-' + name + part[0], e2e_python, suite: ['e2e', 'processes'] + part[1],
-      timeout: name in ['backup_doubts', 'backup_faults', 'backup_owner', 'lost_files', 'memory', 'recipes', 'small_disks', 'unread_lists'] ? 900 : 180,
+      timeout: name in ['backup_doubts', 'backup_faults', 'backup_owner', 'call_memory', 'lost_files', 'memory', 'recipes',
+        'small_disks', 'unread_lists'] ? 900 : 180,
       priority: e2e_priorities.get(name, 0),
       depends: [decree_exe, decree_archive, decree_shared, failing_disk, no_threads, silent_resolver, wrong_clock],
       env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path(),

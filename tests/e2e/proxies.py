@@ -96,7 +96,8 @@ class Proxy:
         """Returns when a new process serves, and the old one only finishes its open calls."""
         old = self.processes[-1]
         if self.kind == "nginx-master":
-            worker, = wait_until(pathlib.Path(f"/proc/{old.pid}/task/{old.pid}/children").read_text, 60, "it has a worker").split()
+            children = pathlib.Path(f"/proc/{old.pid}/task/{old.pid}/children")
+            worker, = wait_until(children.read_text, 60, "it has a worker").split()
             old.send_signal(signal.SIGHUP)
             wait_until(lambda: "shutting down" in pathlib.Path(f"/proc/{worker}/cmdline").read_text(), 60, "the worker stops")
         else:

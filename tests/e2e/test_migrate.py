@@ -107,8 +107,8 @@ def test_checks_wait_for_members_that_are_starting(sides):
         assert "etcd fits into decree" in command.stderr.read() and command.wait() == 0
 
 
-@pytest.mark.parametrize("flag, cap, above", [("--max-txn-ops", 10000, 16384),
-                                              pytest.param("--max-request-bytes", 32 << 20, 100 << 20, marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("flag, cap, above", [
+    ("--max-txn-ops", 10000, 16384), pytest.param("--max-request-bytes", 32 << 20, 100 << 20, marks=pytest.mark.thorough)])
 def test_the_check_names_the_most_that_decree_can_take(sides, flag, cap, above):
     """etcd must also start again, which a large write as a trial would prevent."""
     sides.start(flag, str(above)).start_etcd(flag, str(above))

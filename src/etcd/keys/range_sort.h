@@ -12,7 +12,7 @@
 #define DECREE_ETCD_RANGE_SORT_H
 
 #include "kv_messages.h"
-#include "memory_budget.h"
+#include "spool.h"
 
 struct range_item {
     uint64_t place;

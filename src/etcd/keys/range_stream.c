@@ -9,6 +9,7 @@
 #include "answer.h"
 #include "kept_call.h"
 #include "kv_propose.h"
+#include "memory_budget.h"
 #include "range_sort.h"
 #include "rights.h"
 #include "spool.h"

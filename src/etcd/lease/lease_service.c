@@ -298,6 +298,7 @@ static void send_answers(struct grpc_call *call)
             etcd_fail(call, ETCD_NO_MEMORY);
         keep_alive_drop(first);
     }
+    (void)grpc_hold(call, stream->count * sizeof(struct keep_alive));
     if (stream->request_waits) {
         stream->request_waits = false;
         grpc_stream_resume(call);
@@ -345,13 +346,16 @@ static void keep_alive_open(struct grpc_call *call)
     list_init(&lease_stream_of(call)->answers);
 }
 
+static_assert(sizeof(struct keep_alive) <= BUDGET_FREE_BYTES, "one renewal never waits for memory");
+
 static int keep_alive_message(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     struct lease_stream *stream = lease_stream_of(call);
     struct keep_alive *keep_alive;
     const Etcdserverpb__LeaseKeepAliveRequest *request;
 
-    if (stream->count >= RENEWALS_MAX || !list_alone(&stream->answers)) {
+    if (stream->count >= RENEWALS_MAX || !list_alone(&stream->answers) ||
+        !grpc_hold(call, (stream->count + 1) * sizeof(*keep_alive))) {
         stream->request_waits = true;
         return DECREE_FULL;
     }
@@ -406,6 +410,7 @@ static void keep_alive_gone(struct grpc_call *call)
 }
 
 const struct grpc_stream_handler lease_keep_alive_handler = {
+    .counts_memory = true,
     .open = keep_alive_open,
     .message = keep_alive_message,
     .half_close = keep_alive_half_close,

@@ -40,7 +40,6 @@ struct observer {
     int64_t from;           /* the revision from which that key is watched */
     bool has_no_key;        /* Memory ran out while `key` was copied. */
     struct watch_stream stream;
-    struct byte_buffer out;
     struct lock_prefix prefix;
     uint8_t bytes[];
 };
@@ -68,7 +67,6 @@ static void observer_free(struct observer *observer)
     observer_unwatch(observer);
     task_cancel(&observer->task);
     byte_buffer_release(&observer->key);
-    byte_buffer_release(&observer->out);
     free(observer);
 }
 
@@ -112,16 +110,16 @@ static int observer_send(struct observer *observer, int64_t revision, struct kv_
                          int64_t modified)
 {
     struct response_header header = kv_header(observer->call, revision);
-    struct byte_buffer *out = &observer->out;
+    struct byte_buffer out = {0};
     size_t begun;
     int error;
 
-    byte_buffer_reset(out, SIZE_MAX);
-    response_header_write(out, &header);
-    begun = message_begin(out, 2);
-    byte_buffer_append(out, kv.data, kv.size);
-    message_end(out, begun);
-    error = out->failed ? DECREE_NOMEM : grpc_stream_send(observer->call, out->data, out->size);
+    response_header_write(&out, &header);
+    begun = message_begin(&out, 2);
+    byte_buffer_append(&out, kv.data, kv.size);
+    message_end(&out, begun);
+    error = out.failed ? DECREE_NOMEM : grpc_stream_send(observer->call, out.data, out.size);
+    byte_buffer_release(&out);
     if (error == 0)
         observer->sent_revision = modified;
     return error;
@@ -159,9 +157,19 @@ static struct event read_event(struct kv_bytes bytes)
     return event;
 }
 
+/* Returns what an observer keeps: the two bounds of its prefix, and the leader's key. A watch has
+ * two more copies of either. */
+static size_t observer_bytes(size_t prefix_bytes, size_t key_bytes)
+{
+    return 3 * (2 * prefix_bytes + key_bytes);
+}
+
 static void observer_follow(struct observer *observer, struct kv_bytes key, int64_t from)
 {
-    byte_buffer_reset(&observer->key, SIZE_MAX);
+    observer->ignores_watch = true;
+    if (!grpc_hold_or_fail(observer->call, observer_bytes(observer->prefix.size, key.size)))
+        return;
+    byte_buffer_reset(&observer->key, 0);
     byte_buffer_append(&observer->key, key.data, key.size);
     observer->has_no_key = observer->key.failed;
     observer->from = from;
@@ -317,8 +325,8 @@ static void observer_read(struct observer *observer)
         observer_fail(observer, etcd_error_of_backend(error));
 }
 
-/* Sends the current value of the election's leader. After the error FULL, observe_writable() starts
- * over. */
+/* Sends the current value of the election's leader. After the error FULL, observe_writable() looks
+ * for the leader again. */
 static int observer_send_leader(struct observer *observer, const struct kv_pair *pair)
 {
     struct byte_buffer kv = {0};
@@ -411,6 +419,8 @@ static int observe_message(struct grpc_call *call, const uint8_t *message, size_
         grpc_fail_malformed(call);
         return 0;
     }
+    if (!grpc_hold_or_fail(call, observer_bytes(name.size + 1, 0)))
+        return 0;
     observer = calloc(1, sizeof(*observer) + 2 * (name.size + 1));
     if (observer == NULL) {
         etcd_fail_bare(call, ETCD_NO_MEMORY);
@@ -429,10 +439,12 @@ static void observe_writable(struct grpc_call *call)
 {
     struct observer *observer = *observer_of(call);
 
-    if (observer->state == SEARCHING)
-        observer_schedule(observer, READING);
-    else if (observer->is_watching)
+    if (observer->state == SEARCHING) {
+        task_cancel(&observer->task);
+        observer_run(&observer->task);
+    } else if (observer->is_watching) {
         watch_stream_writable(&observer->stream);
+    }
 }
 
 static void observe_gone(struct grpc_call *call)

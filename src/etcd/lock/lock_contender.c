@@ -54,7 +54,8 @@ struct lock_contender {
     int64_t lease, made, entry_revision;
     struct lock_prefix prefix;
     struct kv_bytes key, value;
-    uint8_t bytes[]; /* holds the bytes of `prefix`, `key` and `value` */
+    size_t kept_bytes; /* the size of `bytes` */
+    uint8_t bytes[];   /* holds the bytes of `prefix`, `key` and `value` */
 };
 
 struct kv_bytes lock_contender_name(const struct lock_contender *contender)
@@ -314,6 +315,9 @@ static void contender_watch(struct lock_contender *contender, struct kv_bytes ke
                                           .no_put = true};
 
     contender_unwatch(contender);
+    /* A watch keeps its key twice. */
+    if (!contender->events->may_keep(contender->context, contender->kept_bytes + 2 * key.size))
+        return;
     contender->watching = true;
     watch_stream_open(&contender->stream, contender->services->watch_hub, &SINK);
     (void)watch_stream_request(&contender->stream, &request);
@@ -460,6 +464,11 @@ static void contender_run(struct task *task)
     }
 }
 
+size_t lock_request_kept_bytes(const struct lock_request *request)
+{
+    return 3 * (request->name.size + 1) + LOCK_LEASE_DIGITS + request->value.size;
+}
+
 struct lock_contender *lock_contender_new(const struct services *services,
                                           const struct lock_request *request,
                                           const struct caller *caller,
@@ -467,12 +476,13 @@ struct lock_contender *lock_contender_new(const struct services *services,
 {
     size_t prefix_bytes = 2 * (request->name.size + 1);
     size_t key_bytes = request->name.size + 1 + LOCK_LEASE_DIGITS;
-    struct lock_contender *contender = calloc(1, sizeof(*contender) + prefix_bytes + key_bytes +
-                                                     request->value.size);
+    struct lock_contender *contender = calloc(1, sizeof(*contender) +
+                                                     lock_request_kept_bytes(request));
     uint8_t *key;
 
     if (contender == NULL)
         return NULL;
+    contender->kept_bytes = lock_request_kept_bytes(request);
     contender->services = services;
     contender->caller = *caller;
     contender->events = events;

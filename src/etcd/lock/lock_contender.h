@@ -36,13 +36,16 @@ struct lock_contenders { /* all contenders of one member */
     uint32_t joined_count;
 };
 
-/* The callbacks that report whether a contender got the lock. Exactly one is called, in a later
+/* The callbacks that report whether a contender got the lock. Either won() or lost() is called, in a later
  * turn, unless lock_contender_leave() comes first. The contender is freed afterwards. */
 struct lock_contender_events {
     /* Reports that the contender has the lock, as of this revision of the store. Return false if no
      * client got the answer; then the contender gives up the lock. */
     bool (*won)(void *context, const struct lock_contender *contender, int64_t revision);
     void (*lost)(void *context, enum etcd_error error);
+    /* Asks whether the contender may keep this many bytes in all. After false it takes no further step,
+     * and the caller must withdraw it later. */
+    bool (*may_keep)(void *context, size_t bytes);
 };
 
 struct lock_request { /* bytes are borrowed for the call */
@@ -50,6 +53,9 @@ struct lock_request { /* bytes are borrowed for the call */
     int64_t lease;   /* With 0, a new lease is granted for the call. */
     bool sets_value; /* If the key exists already, it gets `value` too. */
 };
+
+/* Returns how many bytes of its request a contender keeps. */
+size_t lock_request_kept_bytes(const struct lock_request *request);
 
 /* Begins to compete for a lock or an election. Returns NULL when out of memory. */
 struct lock_contender *lock_contender_new(const struct services *services,

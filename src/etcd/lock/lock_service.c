@@ -8,6 +8,7 @@
  */
 #include <assert.h>
 
+#include "answer.h"
 #include "election.pb-c.h"
 #include "kept_call.h"
 #include "kv_messages.h"
@@ -59,6 +60,8 @@ static int lock_call_begin(struct grpc_call *call, size_t size, const struct loc
         etcd_fail_bare(call, ETCD_TOO_LARGE);
         return 0;
     }
+    if (!grpc_hold_or_fail(call, lock_request_kept_bytes(request)))
+        return 0;
     state->contender = lock_contender_new(services, request, call_caller(call), events, call);
     if (state->contender == NULL) {
         etcd_fail_bare(call, ETCD_NO_MEMORY);
@@ -97,6 +100,11 @@ static void lock_call_lost(void *call, enum etcd_error error)
     etcd_fail_bare(call, error);
 }
 
+static bool lock_call_may_keep(void *call, size_t bytes)
+{
+    return grpc_hold_or_fail(call, bytes);
+}
+
 /* ---- Lock ---- */
 
 static bool lock_won(void *context, const struct lock_contender *contender, int64_t revision)
@@ -112,7 +120,8 @@ static bool lock_won(void *context, const struct lock_contender *contender, int6
 
 static int lock(struct grpc_call *call, const uint8_t *message, size_t size)
 {
-    static const struct lock_contender_events events = {lock_won, lock_call_lost};
+    static const struct lock_contender_events events = {lock_won, lock_call_lost,
+                                                        lock_call_may_keep};
     const V3lockpb__LockRequest *request = grpc_decode(call, &v3lockpb__lock_request__descriptor,
                                                        message, size);
     struct lock_request wanted = {0};
@@ -196,7 +205,8 @@ static void campaign_lost(void *context, enum etcd_error error)
 
 static int campaign(struct grpc_call *call, const uint8_t *message, size_t size)
 {
-    static const struct lock_contender_events events = {campaign_won, campaign_lost};
+    static const struct lock_contender_events events = {campaign_won, campaign_lost,
+                                                        lock_call_may_keep};
     const V3electionpb__CampaignRequest *request = grpc_decode(
         call, &v3electionpb__campaign_request__descriptor, message, size);
     struct lock_request wanted = {.sets_value = true};
@@ -289,9 +299,12 @@ static struct question *leader_question_of(struct grpc_call *call)
     return (struct question *)(void *)call->state;
 }
 
+static void leader_done(struct grpc_call *call);
+
 static void answer_leader(struct grpc_call *call, const struct lock_prefix *prefix)
 {
     const struct kv *kv = call_kv(call);
+    struct answer answer;
     struct kv_pair pair;
 
     if (!rights_enforce(call, lock_prefix_judge(prefix, kv, call_caller(call))))
@@ -300,8 +313,9 @@ static void answer_leader(struct grpc_call *call, const struct lock_prefix *pref
         etcd_fail_bare(call, ETCD_ELECTION_NO_LEADER);
         return;
     }
-    pair_write(kv_reply_begin(call, kv_revision(kv)), 2, &pair, false);
-    grpc_reply_end(call);
+    answer_begin(&answer, call, kv_revision(kv));
+    answer_pair(&answer, 2, &pair, false);
+    answer_end(&answer, leader_done);
 }
 
 static void leader_done(struct grpc_call *call)

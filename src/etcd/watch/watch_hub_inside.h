@@ -11,6 +11,7 @@
 #define DECREE_ETCD_WATCH_HUB_INSIDE_H
 
 #include "arithmetic.h"
+#include "memory_budget.h"
 #include "prng.h"
 #include "spool.h"
 #include "watch_batch.h"

@@ -181,6 +181,7 @@ static void watch_call_gone(struct grpc_call *call)
 }
 
 const struct grpc_stream_handler watch_handler = {
+    .counts_memory = true,
     .open = watch_call_open,
     .message = watch_call_message,
     .half_close = watch_call_half_close,

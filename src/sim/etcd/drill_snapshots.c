@@ -15,6 +15,7 @@
 #include "register.pb-c.h"
 #include "register_backup.h"
 #include "snapshot.h"
+#include "spool.h"
 
 #define REGISTERS 4u
 #define CHANGES 10u

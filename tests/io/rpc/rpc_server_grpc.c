@@ -189,14 +189,14 @@ static const ProtobufCServiceDescriptor SERVICE = {
     .name = "test.Test", .n_methods = sizeof(METHODS) / sizeof(METHODS[0]), .methods = METHODS};
 const ProtobufCServiceDescriptor *const rpc_server_services[] = {&SERVICE, NULL};
 
-static const struct grpc_stream_handler ECHO_STREAM = {false,      open_stream, echo,
-                                                       half_close, writable,    gone};
-static const struct grpc_stream_handler FLOOD_STREAM = {false,   open_stream,    flood,
+static const struct grpc_stream_handler ECHO_STREAM = {false,      false,    open_stream, echo,
+                                                       half_close, writable, gone};
+static const struct grpc_stream_handler FLOOD_STREAM = {false,   false,          open_stream, flood,
                                                         nothing, flood_writable, gone};
-static const struct grpc_stream_handler HOLD_STREAM = {false,           hold_open, hold,
-                                                       hold_half_close, NULL,      gone};
-static const struct grpc_stream_handler REFUSE_STREAM = {false,      refuse, echo,
-                                                         half_close, NULL,   gone};
+static const struct grpc_stream_handler HOLD_STREAM = {false,           false, hold_open, hold,
+                                                       hold_half_close, NULL,  gone};
+static const struct grpc_stream_handler REFUSE_STREAM = {false,      false, refuse, echo,
+                                                         half_close, NULL,  gone};
 const struct grpc_route rpc_server_routes[] = {{"/test.Test/Say", say, NULL},
                                                {"/test.Test/Nap", nap, NULL},
                                                {"/test.Test/Echo", NULL, &ECHO_STREAM},

@@ -9,6 +9,7 @@
 #include "grpc_parse.h"
 #include "kv_auth.h"
 #include "kv_propose.h"
+#include "memory_budget.h"
 #include "protobuf_wire.h"
 #include "relay_fence.h"
 #include "simple_token.h"

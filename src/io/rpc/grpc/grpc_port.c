@@ -8,8 +8,10 @@
 
 #include <decree/error.h>
 
+#include "arithmetic.h"
 #include "grpc_wire.h"
 #include "http2_pings.h"
+#include "spool.h"
 #include "task_loop.h"
 #include "utf8.h"
 
@@ -119,11 +121,6 @@ static void refuse_as(struct grpc_call *call, const char *http_status, enum grpc
     answer_error(call, http_status, status, text);
 }
 
-static void wire_reply(struct grpc_call *call)
-{
-    http2_answer(stream_of(call), REPLY_HEADERS, 2, REPLY_TRAILERS, 1);
-}
-
 static void begin_answer(struct http2_stream *stream)
 {
     if (!stream->begun)
@@ -165,6 +162,11 @@ static void wire_end(struct grpc_call *call, enum grpc_status status, const char
         http2_answer_end(stream, NO_MEMORY_TRAILERS, 1);
 }
 
+static size_t wire_answer_room(const struct grpc_call *call)
+{
+    return http2_largest_answer(stream_of(call));
+}
+
 static size_t wire_stream_room(const struct grpc_call *call)
 {
     return http2_event_room(stream_of(call));
@@ -172,6 +174,7 @@ static size_t wire_stream_room(const struct grpc_call *call)
 
 static void wire_await_room(struct grpc_call *call)
 {
+    begin_answer(stream_of(call));
     http2_await_event_room(stream_of(call));
 }
 
@@ -187,6 +190,44 @@ static void wire_more(struct grpc_call *call, size_t size)
         http2_pings_hasten(stream_of(call));
     begin_answer(stream_of(call));
     http2_answer_more(stream_of(call), size);
+}
+
+/* Sends the answer of a unary call from its backlog. grpc_on_request() continues when there is room.
+ * A piece of BUDGET_FREE_BYTES needs none, so the answer never waits for others that are not read. */
+static void send_backlog(struct grpc_call *call)
+{
+    int error = 0;
+
+    while (error == 0 && call->backlog->first != NULL) {
+        size_t size;
+        const uint8_t *data = spool_front(call->backlog, &size);
+        uint8_t *room;
+
+        size = (size_t)min_u64(size, max_u64(wire_answer_room(call), BUDGET_FREE_BYTES));
+        error = wire_room(call, size, &room);
+        if (error == 0) {
+            memcpy(room, data, size);
+            wire_more(call, size);
+            spool_advance(call->backlog, size);
+        }
+    }
+    if (error == 0)
+        wire_end(call, GRPC_OK, "");
+    else if (error != DECREE_FULL)
+        wire_end(call, GRPC_UNKNOWN,
+                 "decree: no memory for a reply of this size; " GRPC_OUTCOME_UNKNOWN_TEXT);
+}
+
+static void wire_reply(struct grpc_call *call)
+{
+    grpc_spool_answer(call);
+    if (call->backlog == NULL) {
+        http2_answer(stream_of(call), REPLY_HEADERS, 2, REPLY_TRAILERS, 1);
+        return;
+    }
+    list_remove(&stream_of(call)->ready_link);
+    http2_forget_request(stream_of(call));
+    send_backlog(call);
 }
 
 static bool wire_take(struct grpc_call *call, struct byte_buffer *buffer)
@@ -238,11 +279,6 @@ static void wire_let_go(struct grpc_call *call)
 static const struct channel_peer *wire_peer(const struct grpc_call *call)
 {
     return http2_stream_peer(stream_of(call));
-}
-
-static size_t wire_answer_room(const struct grpc_call *call)
-{
-    return http2_largest_answer(stream_of(call));
 }
 
 static void wire_await_reader(struct grpc_call *call)
@@ -531,8 +567,7 @@ static int hand_on_message(struct grpc_call *call, size_t at)
             return 0;
         prefix = plain.data;
     }
-    error = call->method->stream->message(call, prefix + GRPC_PREFIX_BYTES,
-                                          grpc_prefix_length(prefix));
+    error = grpc_stream_take(call, prefix + GRPC_PREFIX_BYTES, grpc_prefix_length(prefix));
     byte_buffer_release(&plain);
     return error;
 }
@@ -586,11 +621,8 @@ static void grpc_stream_turn(struct grpc_call *call)
             http2_pause(stream, true); /* the stream stays paused until grpc_offer_again() */
         return;
     }
-    if (!stream->answered && call->wants_writable && !stream->wants_room) {
-        call->wants_writable = false;
-        if (call->method->stream->writable != NULL)
-            call->method->stream->writable(call);
-    }
+    if (!stream->answered && call->wants_writable && !stream->wants_room)
+        grpc_stream_writable(call);
     if (!stream->answered && !stream->paused)
         hand_on_messages(call);
     if (!stream->answered && !stream->paused && stream->complete && !call->half_closed &&
@@ -660,6 +692,10 @@ static int grpc_on_request(struct http2_stream *stream)
         grpc_stream_turn(call);
         return 0;
     }
+    if (call->backlog != NULL) {
+        send_backlog(call);
+        return 0;
+    }
     if (call->answer != NULL) {
         answer_now(call);
         return 0;
@@ -680,7 +716,7 @@ static bool grpc_may_pass(struct http2_stream *stream)
     const struct grpc_call *call = call_of(stream);
     const struct grpc_options *options = &call->server->options;
 
-    return stream->in_parts || call->answer != NULL ||
+    return stream->in_parts || call->answer != NULL || call->backlog != NULL ||
            (options->only_reads != NULL && options->only_reads(call));
 }
 

@@ -86,7 +86,7 @@ static bool is_counted(const struct http2_stream *stream, size_t size)
 
 size_t http2_event_room(const struct http2_stream *stream)
 {
-    if (stream->out.size > stream->out_sent || !stream->begun)
+    if (stream->out.size > stream->out_sent)
         return SIZE_MAX;
     return budget_account_event_room(&stream->connection->account, http2_send_window(stream));
 }

@@ -6,13 +6,14 @@
  * If both memory and disk run out, the spool is marked as failed, and drops all later bytes. So
  * the owner need not check each append, but only that mark at the end.
  */
-#ifndef DECREE_ETCD_SPOOL_H
-#define DECREE_ETCD_SPOOL_H
+#ifndef DECREE_CALLS_SPOOL_H
+#define DECREE_CALLS_SPOOL_H
 
+#include "allocator.h"
 #include "grpc.h"
-#include "memory_budget.h"
 
-#define SPOOL_WORTH_BYTES ((size_t)32 << 10) /* a smaller unary answer never waits in a spool */
+#define SPOOL_WORTH_BYTES \
+    ((size_t)32 << 10) /* A smaller answer needs a spool only behind unread ones. */
 
 struct spool_block {
     struct spool_block *next;
@@ -32,11 +33,19 @@ struct spool { /* the owner sets heap, and zeros the rest */
     bool failed;
 };
 
+/* Acts as realloc(), or as free() if size is 0. If heap is NULL, it uses the C library. */
+void *spool_heap_resize(const struct allocator *heap, void *block, size_t size);
+
 void spool_append(struct spool *spool, const uint8_t *data, size_t size);
 
 /* Ends a spool that has some bytes with those of `tail`, without a copy. Nothing more may be
  * appended to either of them. */
 void spool_append_shared(struct spool *spool, const struct spool *tail);
+
+/* spool_front() returns the next unsent bytes, of which there must be some. spool_advance() counts
+ * so many of them as sent. */
+const uint8_t *spool_front(const struct spool *spool, size_t *ret_size);
+void spool_advance(struct spool *spool, size_t size);
 
 /* Sends some of the spool's blocks, and frees them. They are the next pieces of a message whose
  * total size is message_bytes. Returns 0 if the spool is then empty, and 1 if more can be sent

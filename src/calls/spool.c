@@ -3,20 +3,31 @@
 #include "spool.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <decree/error.h>
 
 #include "arithmetic.h"
 
-#define BLOCK_BYTES (((size_t)16 << 10) - sizeof(struct spool_block))
+#define SPOOL_BLOCK_BYTES (((size_t)16 << 10) - sizeof(struct spool_block))
 /* One call of spool_send() sends at most this many blocks. */
 #define BLOCKS_PER_CALL 32u
+
+void *spool_heap_resize(const struct allocator *heap, void *block, size_t size)
+{
+    if (heap != NULL)
+        return heap->resize(heap->context, block, size);
+    if (size > 0)
+        return realloc(block, size);
+    free(block);
+    return NULL;
+}
 
 /* The first block has no spare room, because many spools have only a few bytes of their own. */
 static struct spool_block *spool_add_block(struct spool *spool, size_t wanted)
 {
-    size_t capacity = spool->size == 0 && wanted < BLOCK_BYTES ? wanted : BLOCK_BYTES;
+    size_t capacity = spool->size == 0 && wanted < SPOOL_BLOCK_BYTES ? wanted : SPOOL_BLOCK_BYTES;
     struct spool_block *block = spool_heap_resize(spool->heap, NULL, sizeof(*block) + capacity);
 
     spool->failed = block == NULL;
@@ -79,15 +90,29 @@ static void spool_drop_first(struct spool *spool)
         block->next->references++;
 }
 
+const uint8_t *spool_front(const struct spool *spool, size_t *ret_size)
+{
+    *ret_size = (size_t)spool->first->size - spool->first_sent;
+    return spool->first->bytes + spool->first_sent;
+}
+
+void spool_advance(struct spool *spool, size_t size)
+{
+    spool->sent += size;
+    spool->first_sent += (uint16_t)size;
+    if (spool->first_sent == spool->first->size)
+        spool_drop_first(spool);
+}
+
 /* Sends as much of the first block as the call has room for. */
 static int spool_send_piece(struct spool *spool, struct grpc_call *call, size_t message_bytes)
 {
-    size_t left = (size_t)spool->first->size - spool->first_sent;
+    size_t left;
+    const uint8_t *data = spool_front(spool, &left);
     size_t room = spool->refused > 0 ? spool->refused
                   : call->opened     ? grpc_stream_room(call)
                                      : left;
-    const struct grpc_piece piece = {spool->first->bytes + spool->first_sent,
-                                     (size_t)min_u64(left, room), spool->sent, message_bytes};
+    const struct grpc_piece piece = {data, (size_t)min_u64(left, room), spool->sent, message_bytes};
     int error;
 
     if (room == 0) {
@@ -96,13 +121,9 @@ static int spool_send_piece(struct spool *spool, struct grpc_call *call, size_t 
     }
     error = grpc_send_piece(call, &piece);
     spool->refused = error != 0 && call->is_local ? (uint16_t)piece.size : 0;
-    if (error != 0)
-        return error;
-    spool->sent += piece.size;
-    spool->first_sent += (uint16_t)piece.size;
-    if (piece.size == left)
-        spool_drop_first(spool);
-    return 0;
+    if (error == 0)
+        spool_advance(spool, piece.size);
+    return error;
 }
 
 int spool_send(struct spool *spool, struct grpc_call *call, size_t message_bytes)
