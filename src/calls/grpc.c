@@ -64,7 +64,7 @@ void grpc_call_close(struct grpc_call *call)
         if (call->method->stream->gone != NULL)
             call->method->stream->gone(call);
     }
-    if (call->backlog != NULL || call->opened || call->was_detoured)
+    if (call->backlog != NULL || call->held.bytes > 0 || call->ends_after_backlog)
         grpc_memory_release(call);
     if (call->has_admission)
         call->server->options.dismiss(call);

@@ -386,6 +386,8 @@ static void local_hand_on(struct grpc_local *local)
     if (at > 0)
         memmove(local->in.data, local->in.data + at, local->in.size - at);
     local->in.size -= at;
+    if (local->in.size == 0)
+        byte_buffer_reset(&local->in, BUDGET_FREE_BYTES);
     if (local->has_said_all && local->in.size == 0 && !call->half_closed && !call->is_over)
         grpc_stream_half_close(call);
     arena_reset(&call->server->arena);
@@ -457,6 +459,9 @@ int grpc_local_stream(struct grpc_local **ret_local, struct grpc_server *server,
     local->has_said_all = !request->stays_open;
     local_start(&local->call);
     local->waits = !grpc_stream_admit(&local->call);
+    /* The request's copy counts nowhere else while it waits. A refusal is reported as the call's end. */
+    if (local->waits && !local->call.is_over)
+        (void)grpc_hold_or_fail(&local->call, local->in.size);
     return 0;
 }
 

@@ -22,8 +22,11 @@ bool grpc_hold(struct grpc_call *call, size_t bytes)
         bytes = 0;
     if (bytes < held)
         budget_watches_remove(&call->held, held - bytes);
-    return bytes <= held || budget_watches_add(&call->held, server->budget,
-                                               server->options.client_key(call), bytes - held);
+    if (bytes <= held)
+        return true;
+    return budget_watches_add(&call->held, server->budget,
+                              call->opened ? server->options.client_key(call) : call->client_key,
+                              bytes - held);
 }
 
 bool grpc_hold_or_fail(struct grpc_call *call, size_t bytes)

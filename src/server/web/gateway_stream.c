@@ -185,6 +185,7 @@ int gateway_stream(struct gateway *gateway, struct http_call *call,
         free(stream);
         return error;
     }
+    http_call_forget_body(call);
     if (kv_auth_is_enabled(gateway->backend->ops->kv(gateway->backend)))
         http_call_wait(call, &HTTP_EVENTS, stream);
     else

@@ -87,6 +87,7 @@ int gateway_wait(struct gateway *gateway, struct http_call *call,
         free(wait);
         return error;
     }
+    http_call_forget_body(call);
     http_call_wait(call, &WAIT_HTTP_EVENTS, wait);
     return 0;
 }

@@ -206,6 +206,12 @@ void http_call_drop_body(struct http_call *call)
     call->carrier->drop_body(call);
 }
 
+void http_call_forget_body(struct http_call *call)
+{
+    assert(call->request.body == NULL);
+    call->carrier->forget_body(call);
+}
+
 void http_call_keep(struct http_call *call)
 {
     call->kept++;

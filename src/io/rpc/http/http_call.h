@@ -81,6 +81,10 @@ void http_call_fail(struct http_call *call, unsigned status, const char *text);
  * copy. */
 void http_call_drop_body(struct http_call *call);
 
+/* Takes a dropped body out of the port's budget. A call that may wait without end must do this,
+ * because other requests would wait for that room. */
+void http_call_forget_body(struct http_call *call);
+
 /* Keeps the call for a later answer. It lives until http_call_resume(). */
 void http_call_keep(struct http_call *call);
 

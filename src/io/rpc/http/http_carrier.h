@@ -30,6 +30,7 @@ struct http_carrier {
     void (*answer)(struct http_call *call, unsigned status, const char *content_type,
                    const void *body, size_t size);
     void (*drop_body)(struct http_call *call);
+    void (*forget_body)(struct http_call *call);
     bool (*resume)(struct http_call *call);
     void (*stream_begin)(struct http_call *call, unsigned status, const char *content_type);
     int (*stream_write)(struct http_call *call, const void *data, size_t size);

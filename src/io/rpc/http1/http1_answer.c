@@ -126,6 +126,11 @@ static void http1_carry_drop_body(struct http_call *call)
     byte_buffer_reset(&connection_of_call(call)->body, BUDGET_FREE_BYTES);
 }
 
+static void http1_carry_forget_body(struct http_call *call)
+{
+    http1_connection_forget_body(connection_of_call(call));
+}
+
 static bool http1_carry_resume(struct http_call *call)
 {
     struct http1_connection *connection = connection_of_call(call);
@@ -196,6 +201,7 @@ static void http1_carry_stream_break(struct http_call *call)
 const struct http_carrier http1_carrier = {
     .answer = http1_carry_answer,
     .drop_body = http1_carry_drop_body,
+    .forget_body = http1_carry_forget_body,
     .resume = http1_carry_resume,
     .stream_begin = http1_carry_stream_begin,
     .stream_write = http1_carry_stream_write,

@@ -92,6 +92,11 @@ static void http2_carry_drop_body(struct http_call *shared)
     byte_buffer_reset(&web_call_of(shared)->stream->in, BUDGET_FREE_BYTES);
 }
 
+static void http2_carry_forget_body(struct http_call *shared)
+{
+    http2_forget_request(web_call_of(shared)->stream);
+}
+
 static bool http2_carry_resume(struct http_call *shared)
 {
     struct http2_web_call *call = web_call_of(shared);
@@ -151,6 +156,7 @@ static void http2_carry_stream_break(struct http_call *shared)
 const struct http_carrier http2_carrier = {
     .answer = http2_carry_answer,
     .drop_body = http2_carry_drop_body,
+    .forget_body = http2_carry_forget_body,
     .resume = http2_carry_resume,
     .stream_begin = http2_carry_stream_begin,
     .stream_write = http2_carry_stream_write,
