@@ -9,7 +9,7 @@ import { isLocalHost } from "./link";
 import type { Player } from "./player";
 import type { Page, Router } from "./router";
 import { say } from "./say";
-import { SimForm } from "./simulation";
+import { SimForm } from "./sim-form";
 import { Workspace } from "./workspace";
 
 export function App({ player, router }: { player: Player; router: Router }) {
@@ -66,12 +66,13 @@ function titleOf(page: Page, player: Player): string | undefined {
 }
 
 function Failure({ reason }: { reason: string }) {
-  const options = new URLSearchParams(location.hash.slice(1)).get("sim");
+  const fields = new URLSearchParams(location.hash.slice(1));
+  const [options, mutant] = [fields.get("sim"), fields.get("mutant") ?? undefined];
   return (
     <div class="card failure">
       <h1>{say("failure")}</h1>
       <p role="alert">{reason}</p>
-      {options === null ? <p class="muted">{say("failure.advice")}</p> : <SimForm options={options} />}
+      {options === null ? <p class="muted">{say("failure.advice")}</p> : <SimForm options={options} mutant={mutant} />}
       <a class="call" href="#/">
         {say("home")}
       </a>

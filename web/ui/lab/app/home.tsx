@@ -8,7 +8,7 @@ import type { Exercise } from "../lessons/exercise";
 import { puzzles } from "../puzzles";
 import { PROTOCOLS } from "./link";
 import { say } from "./say";
-import { SimForm } from "./simulation";
+import { SimForm } from "./sim-form";
 import "./home.css";
 
 export function Home() {

@@ -5,7 +5,8 @@
 import type { Action, HandSetup, Setup, Time, TimedAction } from "../run/script";
 import { say } from "./say";
 
-export type Subject = { setup: Setup } | { shelf: "lesson" | "puzzle"; id: string; scene: number; step?: number };
+export type Subject =
+  { setup: Setup } | { shelf: "lesson" | "puzzle"; id: string; scene: number; step?: number; seen?: Time };
 /** The contents of a link. For an exercise, `actions` has only those that follow the scene's preparation. */
 export type Link = Subject & { actions: readonly TimedAction[]; at?: Time };
 
@@ -42,6 +43,7 @@ export function linkToHash(link: Link): string {
     "setup" in link ? setupFields(link.setup) : [`${link.shelf}=${encode(link.id)}`, `scene=${link.scene + 1}`];
   if ("shelf" in link && link.step !== undefined) fields.push(`step=${link.step + 1}`);
   if (link.actions.length > 0) fields.push(`do=${link.actions.map(actionField).join(",")}`);
+  if ("shelf" in link && link.seen !== undefined) fields.push(`seen=${link.seen}`);
   if (link.at !== undefined) fields.push(`at=${link.at}`);
   return `#${fields.join("&")}`;
 }
@@ -91,8 +93,8 @@ function readSubject(fields: Fields): Subject {
   for (const shelf of ["lesson", "puzzle"] as const) {
     const id = fields.text(shelf);
     if (id === undefined) continue;
-    const step = fields.number("step");
-    return { shelf, id, scene: (fields.number("scene") ?? 1) - 1, ...(step ? { step: step - 1 } : {}) };
+    const [scene = 1, step, seen] = ["scene", "step", "seen"].map((name) => fields.number(name));
+    return { shelf, id, scene: scene - 1, ...(step ? { step: step - 1 } : {}), ...(seen ? { seen } : {}) };
   }
   const options = fields.text("sim");
   const setup: Setup =

@@ -15,45 +15,63 @@ export interface Offer {
   label: string;
   help?: string;
   actions: Action[];
+  /** The tool that takes this one's place in another state. The button is wide enough for both, so no button moves. */
+  opposite?: { label: string; does: Action["do"] };
+  /** The tool does not fit the present state. Its button keeps its place. */
+  isOff?: boolean;
 }
 
 type NodeTool = Exclude<Extract<Action, { node: NodeId }>["do"], "propose">;
 type Direction = Moment["cuts"][number];
 
 const DELAY = 30 * MILLISECOND;
+const OPPOSITES = { cut: "mend", mend: "cut" } as const;
 
 export const takesRequests = (node: NodeState): boolean => node.process === "up" && node.member !== "outside";
 
 export function nodeOffers(node: NodeState, now: Moment, protocol: Setup["protocol"]): Offer[] {
   const isDown = node.process === "down";
   const isMember = node.member !== "outside";
-  const mayChange = protocol !== "synod";
-  const tools: Record<string, NodeTool | false> = {
-    read: takesRequests(node) && "read",
-    timeout: takesRequests(node) && "timeout",
-    power: isDown ? isMember && "restart" : "crash",
-    frost: !isDown && (node.process === "frozen" ? "thaw" : "freeze"),
-    stall: !isDown && (node.disk === "stalled" ? "unstall" : "stall"),
-    wipe: isMember && "wipe",
-    member: mayChange && (isMember ? "remove" : "add"),
-    replace: mayChange && isMember && (isDown || node.member === "emptied") && "replace",
+  const offer = (names: [NodeTool, NodeTool?], isSecond: boolean, fits: boolean): Offer => {
+    const [name = names[0], other] = isSecond ? names.toReversed() : names;
+    return {
+      key: names[0],
+      label: sayTool(name),
+      help: sayTool(`${name}.help`),
+      actions: [{ do: name, node: node.id }],
+      opposite: other && { label: sayTool(other), does: other },
+      isOff: !fits,
+    };
   };
-  const offers = Object.entries(tools).flatMap(([key, name]): Offer[] =>
-    name ? [{ key, label: sayTool(name), help: sayTool(`${name}.help`), actions: [{ do: name, node: node.id }] }] : [],
-  );
+  const offers = [
+    offer(["read"], false, takesRequests(node)),
+    offer(["timeout"], false, takesRequests(node)),
+    offer(["crash", "restart"], isDown, !isDown || isMember),
+    offer(["freeze", "thaw"], node.process === "frozen", !isDown),
+    offer(["stall", "unstall"], node.disk === "stalled", !isDown),
+    offer(["wipe"], false, isMember),
+  ];
+  if (protocol !== "synod") {
+    const isLost = isMember && (isDown || node.member === "emptied");
+    offers.push(offer(["add", "remove"], isMember, true), offer(["replace"], false, isLost));
+  }
   const links = now.nodes.filter(({ id }) => id !== node.id).flatMap(({ id }) => bothWays(node.id, id));
   const { verb, actions } = toggle(links, now);
-  const name = verb === "cut" ? "isolate" : "reconnect";
-  return [...offers, { key: "links", label: sayTool(name), help: sayTool(`${name}.help`), actions }];
+  const [name, other] = verb === "cut" ? (["isolate", "reconnect"] as const) : (["reconnect", "isolate"] as const);
+  const opposite = { label: sayTool(other), does: OPPOSITES[verb] };
+  return [...offers, { key: "links", label: sayTool(name), help: sayTool(`${name}.help`), actions, opposite }];
 }
 
 export function linkOffers(a: NodeId, b: NodeId, now: Moment): Offer[] {
   const both = toggle(bothWays(a, b), now);
   const single = bothWays(a, b).map(({ from, to }) => {
     const { verb, actions } = toggle([{ from, to }], now);
-    return { key: `from ${from}`, label: sayTool(`${verb}.one`, { from: nodeName(from), to: nodeName(to) }), actions };
+    const labelOf = (does: typeof verb) => sayTool(`${does}.one`, { from: nodeName(from), to: nodeName(to) });
+    const does = OPPOSITES[verb];
+    return { key: `from ${from}`, label: labelOf(verb), actions, opposite: { label: labelOf(does), does } };
   });
-  return [{ key: "both", label: sayTool(both.verb), actions: both.actions }, ...single];
+  const opposite = { label: sayTool(OPPOSITES[both.verb]), does: OPPOSITES[both.verb] };
+  return [{ key: "both", label: sayTool(both.verb), actions: both.actions, opposite }, ...single];
 }
 
 export function mendAll(now: Moment): Offer {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 // Opens the run of a script or of a scene, and finds the time to show first.
 
+import { Referee } from "../guide/referee";
 import type { Scene } from "../lessons/exercise";
 import { handOver } from "../lessons/hand";
 import { TIME_MAX } from "../run/limits";
@@ -35,7 +36,7 @@ export interface Opening {
 }
 
 export const START: Mark = { at: 0, kept: 0 };
-/** A failed run of the simulator opens this many message trips before its violation. */
+/** A failed run of the simulator opens this many message trips before its violation, unless its link names a time. */
 const LEAD_TRIPS = 3;
 
 export async function openScript(open: Open, script: Script, wanted?: Time): Promise<Opening> {
@@ -43,21 +44,25 @@ export async function openScript(open: Open, script: Script, wanted?: Time): Pro
   const at = wanted ?? script.actions.at(-1)?.at ?? 0;
   if (script.setup.protocol !== "sim") return { run, floor: START, at, trip: HAND_TRIP };
   await run.reach(TIME_MAX);
-  const { violation } = run.moment(wanted ?? run.horizon);
+  if (wanted !== undefined) return { run, floor: START, at, trip: measureTrip(run, Math.min(at, run.horizon)) };
+  const { violation } = run.moment(run.horizon);
   const found = violation?.occurred ?? violation?.at;
   const trip = measureTrip(run, found ?? at);
   return { run, floor: START, at: found === undefined ? at : Math.max(0, found - LEAD_TRIPS * trip), trip };
 }
 
-export async function openScene(
-  open: Open,
-  { setup, prepare }: Scene,
-  { actions, at }: Resume = { actions: [] },
-): Promise<Opening> {
+export async function openScene(open: Open, scene: Scene, resume: Resume = { actions: [] }): Promise<Opening> {
+  const { setup, prepare } = scene;
+  const { actions, at, step = 0 } = resume;
   const prepared = await open({ setup, actions: [] });
   const hand = handOver(prepared, 0);
   await prepare?.(hand);
   const floor = { at: hand.now.at, kept: prepared.script.actions.length };
+  if (step > 0 && actions.length === 0 && at === undefined) {
+    // A link that only names a step gets the solutions of the tasks before it.
+    await new Referee(scene, prepared, floor.at).solve(hand, 0, step);
+    return { run: prepared, floor, at: hand.now.at + 1, trip: HAND_TRIP };
+  }
   if (actions.some((action) => action.at < floor.at)) throw new Error(say("link.early"));
   // Open a second run with all actions at once. Adding them by act() would repeat the run for each one.
   const run = actions.length > 0 ? await open({ setup, actions: [...prepared.script.actions, ...actions] }) : prepared;

@@ -12,6 +12,9 @@ export interface Pace {
   routine: boolean;
 }
 
+/** Returns a text that differs for two times if the stage looks different at them. */
+export type Look = (at: Time) => string;
+
 export const HAND_TRIP = 10 * MILLISECOND;
 /** At normal speed, a message's trip takes TRIP_MS of real time, and a wait of any length takes WAIT_MS. */
 const TRIP_MS = 1200;
@@ -63,6 +66,27 @@ export async function nextEvent(run: Run, at: Time, { trip, routine }: Pace): Pr
     if (!isAwaited && run.horizon >= previousEvent(run, at + 1, routine) + QUIET) return undefined;
     await run.reach(run.horizon + Math.min(ahead, QUIET / 4));
   }
+}
+
+/** Returns the next event that changes the stage, or the run's end. Returns undefined if there is neither. */
+export async function nextSight(run: Run, at: Time, pace: Pace, look: Look): Promise<Time | undefined> {
+  const present = look(at);
+  let next = await nextEvent(run, at, pace);
+  while (next !== undefined && next !== run.end && look(next) === present) next = await nextEvent(run, next, pace);
+  return next;
+}
+
+/** Returns the latest event that has changed the stage, and at which the stage differs from that at this time. */
+export function previousSight(run: Run, at: Time, { trip, routine }: Pace, look: Look): Time {
+  const sightUpTo = (time: Time) => {
+    const shown = look(time);
+    let first = previousEvent(run, time + 1, routine);
+    while (first > 0 && look(first - 1) === shown) first = previousEvent(run, first, routine);
+    return first;
+  };
+  const latest = sightUpTo(at);
+  const haveMessagesMoved = at - latest > trip / 4 && run.moment(at).flights.some(isMoving);
+  return haveMessagesMoved || latest === 0 ? latest : sightUpTo(latest - 1);
 }
 
 /** Returns the simulated time to show after `elapsedMs` of real time. It is `at` itself if no event is ahead. */

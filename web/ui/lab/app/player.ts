@@ -8,9 +8,21 @@ import type { Exercise, Hand, Question, Scene } from "../lessons/exercise";
 import { handOver } from "../lessons/hand";
 import type { Run } from "../run/recording";
 import type { Action, Script, Time } from "../run/script";
+import { stageLook } from "../views/stage-look";
 import { type Mark, type Open, type Opening, openScene, openScript, type Resume, START } from "./opening";
 import { type Changes, Operations } from "./operations";
-import { effectTime, HAND_TRIP, isMoving, needsTime, nextEvent, type Pace, previousEvent, timeAfter } from "./pace";
+import {
+  effectTime,
+  HAND_TRIP,
+  isMoving,
+  type Look,
+  needsTime,
+  nextSight,
+  type Pace,
+  previousEvent,
+  previousSight,
+  timeAfter,
+} from "./pace";
 
 export type { Mark };
 
@@ -22,6 +34,17 @@ export type Stop = (from: Time, to: Time) => Time | undefined;
  * and only the reader resumes it.
  */
 export type Mode = "playing" | "waiting" | "paused";
+
+/** What the reader has done in an exercise, apart from the moves in the open scene. The browser's history stores it. */
+export interface Visit {
+  exercise: string;
+  /** The index of the reader's choice in each question, by "SCENE.STEP". */
+  picks: Readonly<Record<string, number>>;
+  /** The state in which the reader has left each scene. */
+  scenes: Readonly<Record<number, Resume>>;
+}
+
+export const newVisit = (exercise: string): Visit => ({ exercise, picks: {}, scenes: {} });
 
 export class Player {
   readonly run = signal<Run>();
@@ -49,8 +72,7 @@ export class Player {
   readonly openTask = signal(0);
   /** The number of pages that the reader has turned in the guide. Each gets an entry in the browser's history. */
   readonly turns = signal(0);
-  /** The reader's answers in this exercise. */
-  readonly picks = signal<ReadonlyMap<Question, Question["choices"][number]>>(new Map());
+  readonly visit = signal(newVisit(""));
   /** What the pictures must leave out, because it would answer the open question. */
   readonly secret = signal<Question["hides"]>();
   /** The guide's current goal, which small screens keep above the picture. */
@@ -86,8 +108,6 @@ export class Player {
   /** The time that a typical message of this run takes. */
   trip = HAND_TRIP;
   private stop: Stop | undefined;
-  /** The state in which the reader has left each scene of this exercise. */
-  private readonly visits = new Map<Scene, Resume>();
   private readonly openRuns = new Set<Run>();
   private readonly operations = new Operations((reason) => {
     this.wait();
@@ -111,22 +131,16 @@ export class Player {
   /** Goes to the next or the previous scene. A scene that the reader has visited opens as the reader has left it. */
   turnScene(direction: 1 | -1): Promise<boolean> {
     const place = this.place.peek();
-    const next = place?.exercise.scenes[place.scene + direction];
-    if (!place || !next) return Promise.resolve(false);
-    this.visits.set(this.scene.peek() as Scene, this.resume());
-    return this.loadScene(place.exercise, place.scene + direction, this.visits.get(next));
+    if (!place?.exercise.scenes[place.scene + direction]) return Promise.resolve(false);
+    const visit = this.visit.peek();
+    this.visit.value = { ...visit, scenes: { ...visit.scenes, [place.scene]: this.resume() } };
+    return this.loadScene(place.exercise, place.scene + direction, visit.scenes[place.scene + direction]);
   }
 
   /** Returns the reader's own actions and position, from which loadScene() can resume. */
   resume(): Resume {
     const actions = this.script.peek()?.actions.slice(this.floor.peek().kept) ?? [];
     return { actions, at: this.time.peek(), step: this.page.peek(), seen: this.seen.peek() };
-  }
-
-  /** Forgets the answers and the moves of an earlier visit, so that an exercise begins afresh. */
-  forget(): void {
-    this.visits.clear();
-    this.picks.value = new Map();
   }
 
   close(): void {
@@ -243,7 +257,7 @@ export class Player {
 
   step(): Promise<boolean> {
     this.pause();
-    return this.jump((run) => nextEvent(run, this.time.peek(), this.pace()));
+    return this.jump((run) => nextSight(run, this.time.peek(), this.pace(), this.lookOf(run)));
   }
 
   /** Goes to the next or the previous fault that the slider shows. */
@@ -257,7 +271,7 @@ export class Player {
 
   stepBack(): Promise<boolean> {
     this.pause();
-    return this.jump((run) => previousEvent(run, this.time.peek(), this.showRoutine.peek()));
+    return this.jump((run) => previousSight(run, this.time.peek(), this.pace(), this.lookOf(run)));
   }
 
   /** Advances the simulated time by what corresponds to `elapsedMs` of real time. */
@@ -279,6 +293,11 @@ export class Player {
 
   private pace(): Pace {
     return { trip: this.trip, routine: this.showRoutine.peek() };
+  }
+
+  private lookOf(run: Run): Look {
+    const shown = { routine: this.showRoutine.peek(), hidesPromises: this.scene.peek()?.hidesPromises };
+    return (at) => stageLook(run.moment(at), run.script.setup.protocol, shown);
   }
 
   private jump(find: (run: Run) => Time | Promise<Time | undefined>): Promise<boolean> {

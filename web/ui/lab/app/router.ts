@@ -5,7 +5,7 @@ import { effect, signal } from "@preact/signals";
 import { lessons } from "../lessons";
 import { puzzles } from "../puzzles";
 import { type Link, linkFromHash, linkToHash, quoted } from "./link";
-import type { Player } from "./player";
+import { newVisit, type Player, type Visit } from "./player";
 import { say } from "./say";
 
 export type Page = { name: "home" | "loading" | "lab" } | { name: "failure"; reason: string };
@@ -19,6 +19,7 @@ export class Router {
    * The URL's fragment as it was last read or written. If the address bar differs from it, the reader has navigated.
    */
   private hash = "";
+  private storedVisit: Visit | undefined;
   private timer: number | undefined;
 
   constructor(private readonly player: Player) {
@@ -33,6 +34,7 @@ export class Router {
         turns: player.turns.value,
         page: player.page.value,
         openTask: player.openTask.value,
+        visit: player.visit.value,
       };
       if (player.script.value)
         this.write(now.run === last.run && now.turns === last.turns ? "replaceState" : "pushState");
@@ -47,7 +49,7 @@ export class Router {
     const script = this.player.script.peek();
     const place = this.player.place.peek();
     if (!script) return location.href;
-    const { actions, at, step } = this.player.resume();
+    const { actions, at, step, seen } = this.player.resume();
     const moment = { actions, at };
     const link: Link = place
       ? {
@@ -55,6 +57,7 @@ export class Router {
           id: place.exercise.id,
           scene: place.scene,
           step,
+          seen: seen === at ? undefined : seen,
           ...moment,
         }
       : { setup: script.setup, ...moment };
@@ -71,9 +74,11 @@ export class Router {
   private write(method: "pushState" | "replaceState"): void {
     if (this.page.peek().name !== "lab" || location.hash !== this.hash) return;
     const url = this.url();
+    const visit = this.player.visit.peek();
     try {
-      // The history entry keeps the latest time that the reader has seen, so a task stays done after Back or a reload.
-      if (url !== location.href) history[method]({ seen: this.player.seen.peek() }, "", url);
+      if (url !== location.href) history[method]({ visit }, "", url);
+      else if (visit !== this.storedVisit) history.replaceState({ visit }, "");
+      this.storedVisit = visit;
       this.hash = location.hash;
     } catch {
       this.writeSoon();
@@ -83,6 +88,7 @@ export class Router {
   private async follow(): Promise<void> {
     const loading: Page = { name: "loading" };
     this.hash = location.hash;
+    this.storedVisit = undefined;
     this.page.value = loading;
     this.player.close();
     try {
@@ -100,11 +106,14 @@ export class Router {
     if ("setup" in link) return this.player.load({ setup: link.setup, actions: link.actions }, link.at);
     const exercise = (link.shelf === "lesson" ? lessons : puzzles).find(({ id }) => id === link.id);
     if (!exercise) throw new Error(say(`link.no.${link.shelf}`, { text: quoted(link.id) }));
-    if (!exercise.scenes[link.scene])
-      throw new Error(say("link.scene", { number: link.scene + 1, count: exercise.scenes.length }));
-    const seen: unknown = history.state?.seen;
-    if (typeof seen === "number") return this.player.loadScene(exercise, link.scene, { ...link, seen });
-    this.player.forget();
+    const steps = exercise.scenes[link.scene]?.steps;
+    if (!steps) throw new Error(say("link.scene", { number: link.scene + 1, count: exercise.scenes.length }));
+    if (link.step && !steps[link.step])
+      throw new Error(say("link.step", { number: link.step + 1, count: steps.length }));
+    // A new link begins a new visit. Back and Forward continue the present one, and a reload restores it.
+    const stored: Visit | undefined = history.state?.visit;
+    if (stored?.exercise !== exercise.id) this.player.visit.value = newVisit(exercise.id);
+    else if (this.player.visit.peek().exercise !== exercise.id) this.player.visit.value = stored;
     return this.player.loadScene(exercise, link.scene, link);
   }
 }

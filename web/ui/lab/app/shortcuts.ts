@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Single keys for the commonest controls. They work while the focus is in the workspace, except in a field.
+// Single keys for the commonest controls. They work wherever the focus is, except in a field for text.
 
 import type { Player } from "./player";
 import { isHelpOpen, isPresenting } from "./view";
@@ -7,7 +7,7 @@ import { isHelpOpen, isPresenting } from "./view";
 const CONTROLS = "a, button, input, select, summary, [role=button], [role=tabpanel]";
 /** A control with the focus may need these keys itself. */
 const SHARED_KEYS = [" ", "ArrowLeft", "ArrowRight"];
-/** The remote controls of projectors send these. */
+/** The remote controls of projectors send these keys, or the arrows. */
 const REMOTE_KEYS: Partial<Record<string, string>> = { PageUp: "ArrowLeft", PageDown: "ArrowRight" };
 
 const press = (selector: string) => document.querySelector<HTMLElement>(selector)?.click();
@@ -53,30 +53,35 @@ export const SHORTCUTS = [
  */
 function isForControl(key: string, target: Element, clicked: Element | null): boolean {
   if (target.matches("input:not([type=range], [type=checkbox])")) return true;
-  if (target === clicked) return target.matches("select") && key !== " ";
-  if (target.matches("select") || !(target.closest("main") || target === document.body)) return true;
-  if (!SHARED_KEYS.includes(key)) return false;
+  if (target.matches("select") && /^(\d|Arrow\w+)$/.test(key)) return true;
+  if (target === clicked || !SHARED_KEYS.includes(key)) return false;
   return target.matches(key === " " ? CONTROLS : "[type=range], [role=tab], [role=button]");
+}
+
+/** Returns true if the key is that of a remote. A page that is longer than its window keeps its keys for scrolling. */
+function isFromRemote(key: string): boolean {
+  if (isPresenting.peek()) return key in REMOTE_KEYS || Object.values(REMOTE_KEYS).includes(key);
+  return key in REMOTE_KEYS && document.documentElement.scrollHeight <= innerHeight + 1;
 }
 
 /** Installs the shortcuts, and returns the function that removes them. */
 export function listenToKeys(player: Player): () => void {
   let clicked: Element | null = null;
   function onKey(event: KeyboardEvent): void {
-    const key = (isPresenting.peek() && REMOTE_KEYS[event.key]) || event.key;
+    const isRemote = isFromRemote(event.key);
+    const key = (isRemote && REMOTE_KEYS[event.key]) || event.key;
     // Some keyboards make brackets with AltGr, which counts as Ctrl and Alt.
     const isChord = (event.ctrlKey || event.metaKey || event.altKey) && !event.getModifierState("AltGraph");
-    if (isChord || isHelpOpen.peek() || isForControl(key, event.target as Element, clicked)) return;
+    if (isChord || isHelpOpen.peek() || (!isRemote && isForControl(key, event.target as Element, clicked))) return;
     const node = /^\d$/.test(key) && player.now.peek()?.nodes[Number(key) - 1];
     if (node) {
       player.select({ kind: "node", id: node.id });
       focusOn("tools");
     }
-    if (SHARED_KEYS.includes(key)) {
-      event.preventDefault();
-      event.stopPropagation();
-    }
-    SHORTCUTS.find(({ keys }) => keys.some((each) => each.toLowerCase() === key.toLowerCase()))?.run(player);
+    const shortcut = SHORTCUTS.find(({ keys }) => keys.some((each) => each.toLowerCase() === key.toLowerCase()));
+    if (shortcut && key !== "Escape") event.preventDefault();
+    if (SHARED_KEYS.includes(key)) event.stopPropagation();
+    shortcut?.run(player);
   }
   function onPointer({ target }: Event): void {
     clicked = (target as Element).closest(CONTROLS);

@@ -1,60 +1,77 @@
 // SPDX-License-Identifier: MIT
-// The panel beside a run of the simulator, and the form that opens one.
+// The panel beside a run of the simulator: what goes wrong in it, where, and why.
 
+import { useMemo } from "preact/hooks";
+import { Mutation } from "../puzzles/mutation";
+import type { Violation } from "../run/events";
+import type { Moment, Timed } from "../run/recording";
 import type { SimSetup } from "../run/script";
 import { timeText } from "../views/format";
+import { Report } from "../views/invariant";
+import { say as sayInView } from "../views/say";
+import { harmEvents, harmOf } from "../views/violation";
 import { FaultList } from "./faults";
-import { linkToHash, simOptions } from "./link";
-import type { Player } from "./player";
+import type { ViewProps } from "./pictures";
+import { ruleOf } from "./rules";
 import { say } from "./say";
+import { SimForm } from "./sim-form";
 
-export function Simulation({ player, setup }: { player: Player; setup: SimSetup }) {
-  const run = player.run.value;
+export function Simulation({ player, run, setup }: ViewProps & { setup: SimSetup }) {
   const end = player.end.value;
-  const violation = end === undefined ? undefined : run?.moment(end).violation;
+  const last = useMemo(() => (end === undefined ? undefined : run.moment(end)), [run, end, player.script.value]);
+  const rule = ruleOf(setup.mutant);
   return (
     <div class="setup">
       <h1>{say("sim")}</h1>
-      <p class="muted">{say("sim.about")}</p>
-      <SimForm options={setup.options.join(" ")} />
-      {setup.mutant && <p class="setup-warning">{say("setup.mutant", { name: setup.mutant })}</p>}
-      {violation && (
+      {!setup.mutant && <p class="muted">{say("sim.about")}</p>}
+      {setup.mutant && (
+        <p class="setup-warning">
+          {rule ? say("sim.broken", { rule: say(`rule.${rule.name}`) }) : say("setup.mutant", { name: setup.mutant })}
+        </p>
+      )}
+      {last?.violation && <Finding player={player} run={run} last={last} violation={last.violation} />}
+      {last && !last.violation && <p>{say(setup.mutant ? "sim.lucky" : "sim.clean", { time: timeText(last.at) })}</p>}
+      {rule && (
         <>
-          <p class="setup-warning">{say("sim.finding", { time: timeText(violation.occurred ?? violation.at) })}</p>
-          {violation.occurred !== undefined && <p>{violation.text}</p>}
-          <button type="button" onClick={() => player.seek(violation.occurred ?? violation.at)}>
-            {say("sim.jump")}
-          </button>
+          <h2>{say("sim.why")}</h2>
+          <p>{say(`rule.${rule.name}.why`)}</p>
         </>
       )}
-      {end !== undefined && !violation && <p>{say("sim.clean", { time: timeText(end) })}</p>}
+      {setup.mutant && (
+        <details>
+          <summary>{say("sim.code")}</summary>
+          <Mutation run={run} />
+        </details>
+      )}
+      <SimForm options={setup.options.join(" ")} mutant={setup.mutant} />
       <FaultList player={player} />
     </div>
   );
 }
 
-export function SimForm({ options }: { options: string }) {
+function Finding({ player, run, last, violation }: ViewProps & { last: Moment; violation: Timed<Violation> }) {
+  const harm = harmOf(last, violation);
+  const at = violation.occurred ?? violation.at;
+  const events = useMemo(() => harmEvents(run, last, violation), [run, last]);
   return (
-    <form
-      class="sim-form"
-      onSubmit={(event) => {
-        event.preventDefault();
-        const typed = String(new FormData(event.currentTarget).get("options"));
-        location.hash = linkToHash({ setup: { protocol: "sim", options: simOptions(typed) }, actions: [] });
-      }}
-    >
-      <label>
-        {say("sim.options")}
-        <input
-          name="options"
-          defaultValue={options}
-          required
-          maxLength={2000}
-          autocapitalize="off"
-          spellcheck={false}
-        />
-      </label>
-      <button type="submit">{say("sim.open")}</button>
-    </form>
+    <section aria-labelledby="finding">
+      <h2 id="finding">{sayInView(`harm.${harm}`)}</h2>
+      <p>{sayInView(`harm.${harm}.about`)}</p>
+      <ol class="fault-list harm-list">
+        {events.map((event) => (
+          <li key={event.text}>
+            <button type="button" onClick={() => player.seek(event.at)}>
+              <span class="muted">{timeText(event.at)}</span> {event.text}
+            </button>
+          </li>
+        ))}
+      </ol>
+      {events.length === 0 && <p>{say("sim.when", { time: timeText(at) })}</p>}
+      {violation.occurred !== undefined && <p>{say("sim.late", { time: timeText(violation.at) })}</p>}
+      <button type="button" onClick={() => player.seek(at)}>
+        {say("sim.jump")}
+      </button>
+      {violation.occurred !== undefined && <Report violation={violation} />}
+    </section>
   );
 }

@@ -88,15 +88,17 @@ function Titled({ player, title, children }: { player: Player; title: string; ch
 
 function NodeTools({ player, now, node }: Props & { node: NodeState }) {
   const offers = allowed(player, nodeOffers(node, now, player.script.value?.setup.protocol ?? "synod"));
-  const mayPropose = player.offers("propose") && takesRequests(node);
+  const mayPropose = player.offers("propose");
   const parts = { node: nodeName(node.id) };
   return (
     <Titled player={player} title={sayTool("node", parts)}>
-      {mayPropose && <Propose player={player} node={node.id} />}
+      {mayPropose && <Propose player={player} node={node.id} isOff={!takesRequests(node)} />}
       <div class="tool-row">
         <OfferButtons player={player} offers={offers} />
       </div>
-      {!mayPropose && offers.length === 0 && <p class="muted">{sayTool("node.none", parts)}</p>}
+      {!(mayPropose && takesRequests(node)) && offers.every(({ isOff }) => isOff) && (
+        <p class="muted">{sayTool("node.none", parts)}</p>
+      )}
     </Titled>
   );
 }
@@ -108,13 +110,14 @@ function LinkTools({ player, now, a, b }: Props & { a: NodeId; b: NodeId }) {
       <div class="tool-row">
         <OfferButtons player={player} offers={offers} />
       </div>
-      {offers.length === 0 && <p class="muted">{sayTool("link.none")}</p>}
+      {offers.every(({ isOff }) => isOff) && <p class="muted">{sayTool("link.none")}</p>}
     </Titled>
   );
 }
 
-function Propose({ player, node }: { player: Player; node: NodeId }) {
+function Propose({ player, node, isOff }: { player: Player; node: NodeId; isOff: boolean }) {
   function propose(value: string) {
+    if (isOff) return;
     const bytes = new TextEncoder().encode(value).length;
     if (bytes <= VALUE_BYTES_MAX) player.act({ do: "propose", node, value });
     else player.error.value = sayTool("propose.length", { bytes, max: VALUE_BYTES_MAX });
@@ -129,6 +132,7 @@ function Propose({ player, node }: { player: Player; node: NodeId }) {
             type="button"
             class={`tool-value ${lookClass(look)}`}
             aria-label={sayTool("propose.value", { value })}
+            aria-disabled={isOff}
             onClick={() => propose(value)}
           >
             <ValueIcon look={look} />
@@ -152,7 +156,9 @@ function Propose({ player, node }: { player: Player; node: NodeId }) {
             autocomplete="off"
             autocapitalize="off"
           />
-          <button type="submit">{sayTool("propose")}</button>
+          <button type="submit" aria-disabled={isOff}>
+            {sayTool("propose")}
+          </button>
         </form>
       )}
     </>

@@ -71,7 +71,7 @@ function Panel({ player, run }: ViewProps) {
   const { setup } = run.script;
   if (place) return <Guide exercise={place.exercise} player={player} />;
   return setup.protocol === "sim" ? (
-    <Simulation player={player} setup={setup} />
+    <Simulation player={player} run={run} setup={setup} />
   ) : (
     <Playground player={player} setup={setup} />
   );

@@ -2,11 +2,12 @@
 // The panel that leads through a lesson or a puzzle, one step at a time.
 
 import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import { linkToHash } from "../app/link";
 import type { Player } from "../app/player";
 import { lessons } from "../lessons";
 import type { Exercise, Scene } from "../lessons/exercise";
 import { puzzles } from "../puzzles";
-import { markCompleted } from "./progress";
+import { firstOpenStep, markDone } from "./progress";
 import { isTask } from "./referee";
 import { QuestionStep, TaskStep } from "./steps";
 import { Tour, t } from "./tour";
@@ -23,10 +24,28 @@ const CONTEXT_PIXELS = 80;
 const countSteps = (scenes: Scene[]) => scenes.reduce((sum, scene) => sum + scene.steps.length, 0);
 
 function Ending({ exercise }: { exercise: Exercise }) {
-  useLayoutEffect(() => markCompleted(exercise.id), [exercise]);
   const all = [...lessons, ...puzzles];
   const next = all[all.indexOf(exercise) + 1];
   const kindOf = (each: Exercise) => (lessons.includes(each) ? "lesson" : "puzzle");
+  const open = firstOpenStep(exercise);
+  if (open) {
+    const link = linkToHash({
+      shelf: kindOf(exercise),
+      id: exercise.id,
+      scene: open.scene,
+      step: open.step,
+      actions: [],
+    });
+    return (
+      <div class="guide-ending">
+        <strong>{t("incomplete")}</strong>
+        <a class="guide-next" href={link}>
+          {t("incomplete.step", { number: open.number })}
+        </a>
+        <a href="#/">{t("home")}</a>
+      </div>
+    );
+  }
   return (
     <div class="guide-ending">
       <strong>{t(`completed.${kindOf(exercise)}`)}</strong>
@@ -82,6 +101,7 @@ function Page({ exercise, player, tour }: Props & { tour: Tour }) {
   const isDone = tour.isDone.value;
   const line = pinnedLine(tour);
   useLayoutEffect(() => tour.attach(), [tour]);
+  useLayoutEffect(() => tour.achieved.subscribe((steps) => markDone(exercise, scene, steps)), [tour]);
   useEffect(() => {
     player.goal.value = line;
     return () => {

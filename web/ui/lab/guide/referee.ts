@@ -2,7 +2,7 @@
 // Finds the times at which the tasks of a scene are done. These times depend only on the run, so they stay right when
 // the player goes back, undoes an action, or opens a link.
 
-import type { Question, Scene, Task } from "../lessons/exercise";
+import type { Hand, Question, Scene, Task } from "../lessons/exercise";
 import type { Run } from "../run/recording";
 import type { Time, TimedAction } from "../run/script";
 
@@ -67,6 +67,14 @@ export class Referee {
     const { open, since } = this.verdict(at);
     const step = this.scene.steps[open];
     return step && isTask(step) && at >= since ? step.deadEnd?.(this.run.moment(at), this.run, since) : undefined;
+  }
+
+  /** Plays the solutions of the tasks from the step `first` up to, but without, the step `end`. */
+  async solve(hand: Hand, first: number, end: number): Promise<void> {
+    for (const task of this.scene.steps.slice(first, end).filter(isTask)) {
+      await task.solve(hand);
+      await hand.until((now) => this.verdict(now.at).open > this.scene.steps.indexOf(task));
+    }
   }
 
   private forgetChangedFuture(): void {

@@ -18,6 +18,9 @@ export class Tour {
   private readonly reached = signal(0);
   /** The last step that the reader has ever been on. */
   private visited: number;
+  /** The first task that the reader has seen open. */
+  private readonly firstOwn = signal(0);
+  private readonly sceneIndex: number;
   private readonly hintCounts = signal<Record<number, number>>({});
   /**
    * The first task that is not done. A task stays done while the reader looks at earlier times. Only a change of the
@@ -31,12 +34,20 @@ export class Tour {
     return isTask(this.scene.steps[reached] as Task | Question) ? Math.min(reached, this.open.value) : reached;
   });
   readonly step = computed(() => this.scene.steps[this.index.value] as Task | Question);
-  readonly picked = computed(() => this.player.picks.value.get(this.step.value as Question));
+  readonly picked = computed(() => this.pickAt(this.index.value));
   readonly hintCount = computed(() => this.hintCounts.value[this.index.value] ?? 0);
   /** This signal changes only when the reader picks an answer or asks for a hint. */
-  readonly requests = computed(() => [this.player.picks.value, this.hintCounts.value]);
+  readonly requests = computed(() => [this.player.visit.value.picks, this.hintCounts.value]);
   readonly isDone = computed(() =>
     isTask(this.step.value) ? this.index.value < this.open.value : this.picked.value?.isRight === true,
+  );
+  /** The indexes of the steps that the reader has done. A task that came done in a link is not among them. */
+  readonly achieved = computed(() =>
+    [...this.scene.steps.entries()]
+      .filter(([index, step]) =>
+        isTask(step) ? index >= this.firstOwn.value && index < this.open.value : this.pickAt(index)?.isRight,
+      )
+      .map(([index]) => index),
   );
   readonly deadEnd: ReadonlySignal<string | undefined> = computed(() => {
     const at = this.time();
@@ -50,6 +61,8 @@ export class Tour {
     private readonly player: Player,
   ) {
     this.referee = new Referee(scene, run, player.floor.peek().at);
+    this.sceneIndex = player.place.peek()?.scene ?? 0;
+    this.firstOwn.value = this.open.peek();
     const page = player.page.peek();
     this.visited = page === undefined ? this.stepOfLink() : Math.min(page, this.open.peek(), scene.steps.length - 1);
     this.reached.value = this.visited;
@@ -59,8 +72,10 @@ export class Tour {
   attach(): () => void {
     const unwatch = this.player.watch((from, to) => this.pauseBetween(from, to));
     // When the script changes, go back to the first open task. So a task that is done again shows its outcome again.
-    const unsubscribe = this.player.script.subscribe(() => {
+    const unsubscribe = this.player.script.subscribe((script) => {
+      if (!script || this.player.run.peek() !== this.run) return;
       this.reached.value = Math.min(this.reached.peek(), this.open.peek());
+      this.firstOwn.value = Math.min(this.firstOwn.peek(), this.open.peek());
     });
     const stopTelling = effect(() => {
       if (this.player.run.value !== this.run) return;
@@ -77,8 +92,10 @@ export class Tour {
   }
 
   pick(choice: Question["choices"][number]): void {
-    if (!this.isDone.value)
-      this.player.picks.value = new Map(this.player.picks.value).set(this.step.value as Question, choice);
+    if (this.isDone.value) return;
+    const visit = this.player.visit.value;
+    const number = (this.step.value as Question).choices.indexOf(choice);
+    this.player.visit.value = { ...visit, picks: { ...visit.picks, [this.stepName(this.index.value)]: number } };
   }
 
   showHint(): void {
@@ -124,12 +141,7 @@ export class Tour {
    */
   async showMe(): Promise<void> {
     const index = this.index.value;
-    const solveFrom = (first: number) => async (hand: Hand) => {
-      for (const step of this.scene.steps.slice(first, index + 1).filter(isTask)) {
-        await step.solve(hand);
-        await hand.until((now) => this.referee.verdict(now.at).open > this.scene.steps.indexOf(step));
-      }
-    };
+    const solveFrom = (first: number) => (hand: Hand) => this.referee.solve(hand, first, index + 1);
     this.player.select(undefined);
     if (await this.player.perform(solveFrom(index), this.taskStart())) return;
     if (this.player.run.peek() !== this.run) return;
@@ -142,6 +154,15 @@ export class Tour {
    */
   private time(): Time {
     return this.player.run.value === this.run && this.player.script.value ? this.player.time.value : 0;
+  }
+
+  private stepName(index: number): string {
+    return `${this.sceneIndex}.${index}`;
+  }
+
+  private pickAt(index: number): Question["choices"][number] | undefined {
+    const step = this.scene.steps[index] as Task | Question;
+    return isTask(step) ? undefined : step.choices[this.player.visit.value.picks[this.stepName(index)] ?? -1];
   }
 
   private seen(): Time {

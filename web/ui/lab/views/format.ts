@@ -14,6 +14,7 @@ export const timeText = (time: Time, digits = 1) => say("time", { ms: (time / MI
 /** Returns the number of decimals for times. The events of the simulator are only microseconds apart. */
 export const timeDigits = (protocol: Protocol) => (protocol === "sim" ? 3 : 1);
 export const isSameInstance = (a: Instance, b: Instance) => a.slot === b.slot && a.key === b.key;
+export const isSameValue = (a: Vote, b: Vote) => a.value === b.value && a.special === b.special;
 
 /** The blocks of Unicode for scripts that run from right to left. */
 const RIGHT_TO_LEFT = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u;

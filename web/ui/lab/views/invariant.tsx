@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MIT
-// Shows the invariant that matters now, with the chosen values, or the checker's report if an invariant is broken.
+// Shows the invariant that matters now, with the chosen values, or the harm if an invariant is broken.
 
 import { useMemo } from "preact/hooks";
 import type { Violation, Vote } from "../run/events";
 import type { Moment } from "../run/recording";
-import { inInstance, isSameInstance, nodeNames, type Protocol, valueText, voteText } from "./format";
+import { inInstance, nodeNames, type Protocol, valueText, voteText } from "./format";
 import { say } from "./say";
 import { stakeText } from "./stake";
+import { choiceOf, harmOf } from "./violation";
 import "./views.css";
 
 const CHOSEN_SHOWN = 3;
@@ -18,22 +19,29 @@ interface InvariantProps {
   hidesChosen?: boolean;
 }
 
+/** The checker's own words, for a reader who knows the simulator. */
+export function Report({ violation: { checker, text } }: { violation: Violation }) {
+  return (
+    <details>
+      <summary>{say("shout.report", { checker })}</summary>
+      <p>{text}</p>
+    </details>
+  );
+}
+
 function Shout({ moment, protocol, violation }: InvariantProps & { violation: Violation }) {
-  const { checker, conflict, text } = violation;
-  const chosenAs = (vote: Vote) =>
-    moment.chosen.findLast((each) => isSameInstance(each, vote) && each.value === vote.value);
+  const { conflict } = violation;
+  const harm = harmOf(moment, violation);
   const evidence = (vote: Vote) => {
-    const chosen = chosenAs(vote);
+    const chosen = choiceOf(moment, vote);
     const told = chosen
       ? say("shout.votes", { vote: voteText(chosen), voters: nodeNames(chosen.voters) })
       : say("shout.believed", { vote: voteText(vote) });
     return inInstance(told, vote, protocol);
   };
-  const agreement = conflict?.every(chosenAs) ? "shout.chosen" : "shout.decided";
-  const other = checker === "assert" ? "shout.assert" : "shout.other";
   return (
     <div class="invariant-view is-broken" role="alert">
-      <strong>{say(checker === "agreement" ? agreement : other, { checker })}</strong>
+      <strong>{say(`harm.${harm}`)}</strong>
       {conflict ? (
         <p class="invariant-values">
           {conflict.map((vote) => (
@@ -41,9 +49,10 @@ function Shout({ moment, protocol, violation }: InvariantProps & { violation: Vi
           ))}
         </p>
       ) : (
-        <p>{text}</p>
+        <p>{say(`harm.${harm}.about`)}</p>
       )}
       <p>{say("shout.end")}</p>
+      {!conflict && <Report violation={violation} />}
     </div>
   );
 }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MIT
 // The logs of all nodes, one below the other, above the values that are chosen. It fills its box, and grows with it.
 
+import { useRef, useState } from "preact/hooks";
 import { useSize } from "../../pictures/measure";
 import { clamp } from "../../pictures/plane";
 import { lookClass, ValueIcon } from "../../pictures/signs";
 import type { Vote } from "../run/events";
 import type { Moment } from "../run/recording";
 import { bareValue, membersText, nodeName, type Protocol, valueText, voteText } from "./format";
-import { type LogCell, type LogTable, logTable, SLOTS_MAX } from "./log-model";
+import { type LogCell, type LogTable, logTable, SLOTS_MAX, SLOTS_MIN } from "./log-model";
 import { type Looks, looksOf } from "./looks";
 import { conditions, isLeader } from "./node-text";
 import { say } from "./say";
@@ -19,7 +20,7 @@ const SLOT_WIDTH = 5.3;
 const ROW_HEIGHT = 2.9;
 const ROW_HEIGHT_MAX = 3.9;
 /** The height for the numbers of the slots, and for the legend. */
-const MARGINS_HEIGHT = 3.8;
+const MARGINS_HEIGHT = 4.4;
 const USUAL_WIDTH = 39;
 const FONT_PIXELS_MIN = 11;
 
@@ -74,6 +75,21 @@ function Row({ row: { node, cells, behind }, looks }: { row: LogTable["rows"][nu
   );
 }
 
+function ChosenCell({ votes, looks }: { votes: Vote[]; looks: Looks }) {
+  const [vote, rival] = votes;
+  return (
+    <td>
+      {rival ? (
+        <div class="log-entry is-broken look-none" title={votes.map((each) => voteText(each)).join("\n")}>
+          {say("log.two")}
+        </div>
+      ) : (
+        vote && <Entry vote={vote} state="chosen" looks={looks} />
+      )}
+    </td>
+  );
+}
+
 function Key({ isLog }: { isLog: boolean }) {
   const names = ["voted", "decided", "missing", ...(isLog ? (["applied"] as const) : [])] as const;
   return (
@@ -88,22 +104,46 @@ function Key({ isLog }: { isLog: boolean }) {
   );
 }
 
+function ScrollButton({ to, isOff, onClick }: { to: "earlier" | "later"; isOff: boolean; onClick(): void }) {
+  const label = say(`log.${to}`);
+  return (
+    <button type="button" aria-label={label} title={label} aria-disabled={isOff} onClick={onClick}>
+      {to === "earlier" ? "‹" : "›"}
+    </button>
+  );
+}
+
 export function LogGrid({ moment, protocol }: { moment: Moment; protocol: Protocol }) {
   const [box, { width, height }] = useSize();
   const font = Math.max(
     FONT_PIXELS_MIN,
     Math.min(width / USUAL_WIDTH, height / ((moment.nodes.length + 2.3) * ROW_HEIGHT)),
   );
-  const { slots, chosen, rows } = logTable(
-    moment,
-    clamp(Math.floor((width / font - NAMES_WIDTH) / SLOT_WIDTH), 3, SLOTS_MAX),
-  );
+  const count = clamp(Math.floor((width / font - NAMES_WIDTH) / SLOT_WIDTH), SLOTS_MIN, SLOTS_MAX);
+  const [end, setEnd] = useState<number>();
+  const { slots, chosen, lastEnd, rows } = logTable(moment, count, end);
+  const shownEnd = slots.at(-1) ?? count;
+  const wheeled = useRef(0);
+
+  function scroll(by: number) {
+    // At its end, the table follows the log again.
+    setEnd(shownEnd + by >= lastEnd && !moment.violation ? undefined : Math.max(count, shownEnd + by));
+  }
+  function onWheel(event: WheelEvent) {
+    const pixels = event.shiftKey ? event.deltaX + event.deltaY : event.deltaX;
+    if (Math.abs(pixels) < Math.abs(event.deltaY)) return;
+    event.preventDefault();
+    wheeled.current += pixels / (SLOT_WIDTH * font);
+    if (Math.abs(wheeled.current) >= 1) scroll(Math.trunc(wheeled.current));
+    wheeled.current %= 1;
+  }
+
   const rowHeight = Math.min(ROW_HEIGHT_MAX * font, (height - MARGINS_HEIGHT * font) / (rows.length + 1));
   const looks = looksOf(moment.actions);
   const unit = protocol === "register" ? "version" : "slot";
   return (
     <div ref={box} class="log-grid" style={{ fontSize: `${font.toFixed(1)}px`, "--row": `${Math.floor(rowHeight)}px` }}>
-      <table aria-label={say(`log.${unit}s`)}>
+      <table aria-label={say(`log.${unit}s`)} onWheel={onWheel}>
         <thead>
           <tr>
             <th scope="col">{say(`log.${unit}`)}</th>
@@ -122,13 +162,17 @@ export function LogGrid({ moment, protocol }: { moment: Moment; protocol: Protoc
         <tfoot>
           <tr>
             <th scope="row">{say("log.chosen")}</th>
-            {chosen.map((vote, index) => (
-              <td key={index}>{vote && <Entry vote={vote} state="chosen" looks={looks} />}</td>
+            {chosen.map((votes, index) => (
+              <ChosenCell key={index} votes={votes} looks={looks} />
             ))}
           </tr>
         </tfoot>
       </table>
-      <Key isLog={unit === "slot"} />
+      <div class="log-foot">
+        {lastEnd > count && <ScrollButton to="earlier" isOff={shownEnd === count} onClick={() => scroll(1 - count)} />}
+        <Key isLog={unit === "slot"} />
+        {lastEnd > count && <ScrollButton to="later" isOff={shownEnd === lastEnd} onClick={() => scroll(count - 1)} />}
+      </div>
     </div>
   );
 }

@@ -6,6 +6,7 @@ import type { Ballot, Vote } from "../run/events";
 import type { Moment } from "../run/recording";
 import type { NodeId } from "../run/script";
 import { isSameInstance } from "./format";
+import { isShownInstance } from "./log-model";
 import { isProposing } from "./node-text";
 
 export interface Tally {
@@ -24,8 +25,9 @@ export interface Quorums {
 }
 
 /** Returns the value chosen in the latest instance, or both values of a conflict. */
-export function lastChoices({ chosen, violation }: Moment): Moment["chosen"] {
-  const instance = violation?.conflict?.[0] ?? chosen.at(-1);
+export function lastChoices(moment: Moment): Moment["chosen"] {
+  const { chosen, violation } = moment;
+  const instance = violation?.conflict?.[0] ?? chosen.findLast((each) => isShownInstance(moment, each));
   return instance ? chosen.filter((each) => isSameInstance(each, instance)) : [];
 }
 

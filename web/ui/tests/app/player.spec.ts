@@ -119,7 +119,7 @@ test("the latest load wins, and the runs of the others are closed", async () => 
   expect(open.size).toBe(0);
 });
 
-test("a finding of the simulator opens shortly before its violation, unless the link names an earlier time", async () => {
+test("a finding of the simulator opens shortly before its violation, unless the link names a time", async () => {
   const player = new Player(openRun);
   const options = "--calm --nodes 3 --partition 100ms --seconds 1s --seed 2".split(" ");
   const load = (at?: number) =>
@@ -131,7 +131,7 @@ test("a finding of the simulator opens shortly before its violation, unless the 
   await playOut(player);
   expect(player.now.value?.violation?.at).toBeLessThan(opened + 5 * MILLISECOND);
   await load(player.time.value);
-  expect(player.time.value).toBe(opened);
+  expect(player.now.value?.violation).toBeDefined();
   await load(MILLISECOND);
   expect(player.time.value).toBe(MILLISECOND);
 });

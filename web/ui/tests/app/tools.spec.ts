@@ -46,7 +46,7 @@ async function lecture(page: Page, labUrl: string): Promise<void> {
   await expect(page.locator(".page-header")).toBeVisible();
 }
 
-test("the mouse uses each tool of messages, links, nodes and members", async ({ page, labUrl }) => {
+test("the mouse uses each tool of messages, links, nodes and members @firefox", async ({ page, labUrl }) => {
   const { button, tool, node, message, link, rows, status, hurry, expectLastAction } = partsOf(page);
   const use = async (name: string, action: Record<string, unknown>) => {
     await tool(name).click();

@@ -69,7 +69,12 @@ test("a link opens at the step of its moment", async () => {
   expect(pages).toEqual(["1 open", "1 done", "2 open", "2 done"]);
   expect((await visit(lesson, 0, { actions: own(), at: 0 })).page()).toBe("1 open");
   expect((await visit(lesson, 0, { actions: own(), at: player.time.value, step: 0 })).page()).toBe("1 done");
-  expect((await visit(lesson, 0, { actions: [], step: 99 })).page(), "a link skips no task").toBe("1 open");
+  expect((await visit(lesson, 0, { actions: [], at: 0, step: 1 })).page(), "a moment skips no task").toBe("1 open");
+  const named = await visit(lesson, 0, { actions: [], step: 1 });
+  expect([named.page(), named.tour.achieved.value], "a bare step has the tasks before it solved").toEqual([
+    "2 open",
+    [],
+  ]);
 });
 
 test("Start again takes back the task, and then the scene", async () => {
