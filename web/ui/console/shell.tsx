@@ -6,6 +6,7 @@ import { Header } from "../shared/header";
 import { api } from "./api";
 import { HealthBanner, LoneLoginNote, PublicBanner } from "./cluster/health-banner";
 import { Findings } from "./insight/findings";
+import { Outcomes } from "./keys/outcomes";
 import { LoginForm } from "./login";
 import { pages } from "./pages";
 import { page } from "./route";
@@ -27,7 +28,7 @@ export function Shell() {
         {login.value && (
           <>
             <span class="console-user muted">{login.value.user}</span>
-            <button type="button" class="console-logout" onClick={() => api.session.end()}>
+            <button type="button" class="console-logout" onClick={logOut}>
               {say("login.leave")}
             </button>
           </>
@@ -45,11 +46,17 @@ export function Shell() {
       <main class="console-main" ref={main} tabIndex={-1}>
         {needsLogin.value ? <PublicBanner /> : <HealthBanner />}
         {needsLogin.value ? <LoginForm /> : <LoneLoginNote />}
-        {needsLogin.value && <Findings />}
+        {needsLogin.value ? <Findings /> : <Outcomes />}
         {isRequired.value !== undefined && !needsLogin.value && current && <current.View />}
       </main>
     </>
   );
+}
+
+/** Also drops the query from the page's address, because it may name a key. */
+function logOut(): void {
+  api.session.end();
+  location.replace(`#/${page.value}`);
 }
 
 /**

@@ -48,6 +48,11 @@ export class Session {
     });
   }
 
+  /** Returns true if the present user may see what this user has left in the tab. Work without a login is everybody's. */
+  owns(user: string | undefined): boolean {
+    return user === undefined || !this.isRequired.value || user === this.login.value?.user;
+  }
+
   begin(login: Login): void {
     withTabStorage((storage) => storage.setItem(this.key, JSON.stringify(login)));
     this.login.value = login;

@@ -5,9 +5,10 @@ import { api } from "../api";
 import { clock, count } from "../format";
 import { EventRows, useReports } from "../insight/events-page";
 import { Findings, useDiskProbe } from "../insight/findings";
+import { Missing } from "../insight/parts";
 import { monitor } from "../live";
 import { mergeEvents } from "../model/chronicle";
-import type { ClusterView } from "../model/view";
+import { type ClusterView, CONDITIONS, type Member } from "../model/view";
 import { say } from "../say";
 import { ClusterRing } from "./cluster-ring";
 import { Latencies, Requests, Slots } from "./curves";
@@ -16,12 +17,17 @@ import { Fact, LivePage, Panel, ToneSign } from "./parts";
 
 const RECENT_EVENTS = 30;
 
+/** Returns true for a member that runs, but gives this browser no findings and events. The banner names one that is down. */
+const isOutOfSight = ({ condition, reach, hasRefusedToken }: Member) =>
+  CONDITIONS[condition].runs && reach !== "untried" && (reach !== "ok" || hasRefusedToken);
+
 export function ClusterPage() {
   useDiskProbe();
   return (
     <LivePage title="tab.cluster">
       {(view) => (
         <>
+          <Missing members={view.members.filter(isOutOfSight)} />
           <Findings />
           <div class="cluster-top">
             <Summary view={view} />
@@ -84,7 +90,7 @@ function Events() {
 
 function RememberedEvents() {
   const { data } = useReports(false);
-  return data ? <EventRows events={mergeEvents(data).slice(0, RECENT_EVENTS)} /> : <SeenEvents />;
+  return data ? <EventRows events={mergeEvents(data.reports).slice(0, RECENT_EVENTS)} /> : <SeenEvents />;
 }
 
 function SeenEvents() {

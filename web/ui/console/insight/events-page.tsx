@@ -11,7 +11,7 @@ import { bytes, clock, duration, moment, rate, span } from "../format";
 import { PlainText } from "../keys/bytes-view";
 import { usePolled } from "../keys/polling";
 import { leadersOf, mergeEvents, type Remembered } from "../model/chronicle";
-import { Missing, nameOf, RootProgress } from "./parts";
+import { Missing, missingMembers, nameOf, RootProgress } from "./parts";
 import { say, type Word } from "./say";
 
 const EVENTS_MS = 3000;
@@ -19,21 +19,24 @@ const FIGURES_MS = 10_000;
 const PAGE_EVENTS = 100;
 const MINUTE_MS = 60_000;
 
-type Reports = ReadonlyMap<string, EventsReport>;
+/** `answered` has the members that have answered the latest poll. */
+type Reports = { reports: ReadonlyMap<string, EventsReport>; answered: ReadonlySet<string> };
 
 /** Polls the members for their events. It keeps the last answer of a member that has failed since. */
 export function useReports(figures: boolean) {
   return usePolled<Reports>(
     "",
-    async (signal, last = new Map()) =>
-      new Map([...last, ...(await api.survey<EventsReport>("/v3/insight/events", { figures }, { signal }))]),
+    async (signal, last) => {
+      const fresh = await api.survey<EventsReport>("/v3/insight/events", { figures }, { signal });
+      return { reports: new Map([...(last?.reports ?? []), ...fresh]), answered: new Set(fresh.keys()) };
+    },
     figures ? FIGURES_MS : EVENTS_MS,
   );
 }
 
 export function EventsPage() {
   const polled = useReports(false);
-  const events = useMemo(() => mergeEvents(polled.data ?? new Map()), [polled.data]);
+  const events = useMemo(() => mergeEvents(polled.data?.reports ?? new Map()), [polled.data]);
   const [isGraveOnly, setGraveOnly] = useState(false);
   const [limit, setLimit] = useState(PAGE_EVENTS);
   const chosen = events.filter(({ tone }) => !isGraveOnly || tone !== "plain");
@@ -43,6 +46,7 @@ export function EventsPage() {
       <RootProgress of={polled} />
       {polled.data && (
         <>
+          <Missing members={missingMembers(polled.data.answered)} />
           <Hour />
           <div class="insight-past">
             <section class="card live-panel" aria-label={say("events")}>
@@ -64,7 +68,6 @@ export function EventsPage() {
             </section>
             <Leaders events={events} />
           </div>
-          <Missing answers={polled.data} />
         </>
       )}
     </div>
@@ -121,7 +124,7 @@ const CURVES: [Word, (figures: Figures) => number | undefined, (value?: number) 
 ];
 
 function Hour() {
-  const reports = [...(useReports(true).data ?? [])].sort(([a], [b]) => nameOf(a).localeCompare(nameOf(b)));
+  const reports = [...(useReports(true).data?.reports ?? [])].sort(([a], [b]) => nameOf(a).localeCompare(nameOf(b)));
   const members = reports.map(([id, { figures = [] }]) => ({
     label: nameOf(id),
     points: figures.map((each) => ({ ...each, at: amount(each.ended_at_ms) })),

@@ -6,12 +6,12 @@ import { useRef, useState } from "preact/hooks";
 import { api } from "../api";
 import type { LaggingWatcher, LoadReport, LoadTable, SlowRequest } from "../api/insight";
 import { amount } from "../api/messages";
-import { bytes, clock, count, duration, rate } from "../format";
+import { bytes, clock, count, duration, names, rate } from "../format";
 import { PlainText } from "../keys/bytes-view";
 import { Fact } from "../keys/parts";
 import { usePolled } from "../keys/polling";
 import { type Labels, type Load, mergeLoad, totalLoad } from "../model/load";
-import { Missing, nameOf, RootProgress } from "./parts";
+import { Missing, missingMembers, nameOf, RootProgress } from "./parts";
 import { say } from "./say";
 import { Bar, type Column, Table } from "./table";
 
@@ -29,14 +29,18 @@ export function LoadPage() {
   if (!isPaused) shown.current = polled.data;
   const all = [...(shown.current ?? [])];
   const member = shown.current?.has(chosen) ? chosen : "";
+  const missing = shown.current ? missingMembers(shown.current) : [];
   return (
     <div class="insight-page">
       <h1 class="unseen">{say("load")}</h1>
       <RootProgress of={polled} />
+      <Missing members={missing} />
       {shown.current && (
         <Report reports={all.filter(([id]) => !member || id === member)}>
           <select aria-label={say("load.of")} value={member} onChange={(event) => choose(event.currentTarget.value)}>
-            <option value="">{say("load.all")}</option>
+            <option value="">
+              {missing.length > 0 ? say("load.without", { names: names(missing) }) : say("load.all")}
+            </option>
             {all.map(([id]) => (
               <option value={id}>{nameOf(id)}</option>
             ))}
@@ -58,7 +62,6 @@ export function LoadPage() {
           </button>
         </Report>
       )}
-      {shown.current && <Missing answers={shown.current} />}
     </div>
   );
 }

@@ -7,8 +7,11 @@
 /** One character for each byte, as atob() returns them. Such strings compare as the store compares keys. */
 export type Bytes = string;
 
-/** Where bytes are shown. In a "line", tabs, line ends and outer spaces are escaped too. */
-export type Shape = "line" | "block";
+/**
+ * Where bytes are shown. In a "line", tabs, line ends and outer spaces are escaped too. A "field" for editing keeps the
+ * spaces and joiners of ordinary text.
+ */
+export type Shape = "line" | "block" | "field";
 
 export interface Piece {
   text: string;
@@ -18,9 +21,20 @@ export interface Piece {
 /** Matches a bounded run of well-formed UTF-8, or one other byte. */
 const UTF8 =
   /((?:[^\x80-\xff]|(?:[\xc2-\xdf]|\xe0[\xa0-\xbf]|\xed[\x80-\x9f]|(?:[\xe1-\xec\xee\xef]|\xf0[\x90-\xbf]|[\xf1-\xf3][\x80-\xbf]|\xf4[\x80-\x8f])[\x80-\xbf])[\x80-\xbf]){1,65536})|./gs;
+/** Matches a selector, joiner or tag that shapes an emoji, and so is seen. */
+const IN_EMOJI = [
+  /(?<=\p{ExtPict})[\ufe0e\ufe0f]/u,
+  /\ufe0f(?=\u20e3)/u,
+  /(?<=[\p{ExtPict}\p{EMod}]\ufe0f?)\u200d(?=\p{ExtPict})/u,
+  /(?<=\u{1f3f4}[\u{e0061}-\u{e007a}]{0,5})[\u{e0061}-\u{e007a}\u{e007f}]/u,
+]
+  .map(({ source }) => source)
+  .join("|");
+const unseen = (except: string) => String.raw`(?=[\p{C}\p{Z}\p{DI}])(?!${IN_EMOJI}|${except}).`;
 const UNSEEN: Record<Shape, RegExp> = {
-  line: /(^ | $|(?! )[\p{C}\p{Z}\p{DI}])/u,
-  block: /((?![ \n\t])[\p{C}\p{Z}\p{DI}])/u,
+  line: new RegExp(`(^ | $|${unseen(" ")})`, "su"),
+  block: new RegExp(`(${unseen("[ \n\t]")})`, "su"),
+  field: new RegExp(`(${unseen(String.raw`[\n\t\p{Zs}\p{Join_Control}\p{VS}]`)})`, "su"),
 };
 const NAMED: Record<string, string> = { "\n": "\\n", "\r": "\\r", "\t": "\\t", "\\": "\\\\" };
 const MEANINGS = new Map(Object.entries(NAMED).map(([character, name]) => [name, character]));
@@ -67,7 +81,7 @@ export function toPieces(bytes: Bytes, shape: Shape): Piece[] {
 
 /** Returns the text if it needs no escape, so that a text area keeps it byte for byte. */
 export function toPlain(bytes: Bytes): string | undefined {
-  const pieces = toPieces(bytes, "block");
+  const pieces = toPieces(bytes, "field");
   return pieces.some(({ isEscape }) => isEscape) ? undefined : (pieces[0]?.text ?? "");
 }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 // The keys of a search as folders with sizes, and the path to a folder.
 
-import { useState } from "preact/hooks";
 import { bytes, count } from "../format";
+import { useRemembered } from "../route";
 import type { Bytes } from "./bytes";
 import { KeyText } from "./bytes-view";
 import { KeyList } from "./key-list";
@@ -14,6 +14,7 @@ import { type Entry, foldersOf, readLevel } from "./usage";
 
 export function Path({ prefix, link }: { prefix: Bytes; link(prefix: Bytes): string }) {
   const folders = foldersOf(prefix);
+  const filter = prefix.slice(folders.at(-1)?.length);
   return (
     <nav class="keys-path" aria-label={say("folders.path")}>
       <a href={link("")}>{say("span.all")}</a>
@@ -22,6 +23,11 @@ export function Path({ prefix, link }: { prefix: Bytes; link(prefix: Bytes): str
           <KeyText bytes={folder.slice(folders[index - 1]?.length)} size={48} />
         </a>
       ))}
+      {filter && (
+        <a href={link(prefix)}>
+          <KeyText bytes={filter} size={48} />*
+        </a>
+      )}
     </nav>
   );
 }
@@ -33,7 +39,7 @@ export const entryLink = ({ name, depth, isCut }: Entry) =>
   keysLink(depth > 0 || isCut ? { prefix: name, end: "" } : { key: name });
 
 export function FolderList({ prefix }: { prefix: Bytes }) {
-  const [starts, setStarts] = useState<Bytes[]>([]);
+  const [starts, setStarts] = useRemembered<Bytes[]>("folderPages", []);
   const from = starts.at(-1) ?? "";
   const level = usePolled(from, (signal) => readLevel(prefix, from, signal), POLL_MS, Infinity);
   const { entries = [], next } = level.data ?? {};

@@ -6,10 +6,16 @@ import { hasEnvelope, outline } from "./kubernetes";
 
 export type Format = "fields" | "json" | "text" | "hex";
 
+/** The white space of JSON on one line: after each comma and colon, and at the end. */
+export interface LineStyle {
+  space: "" | " ";
+  end: "" | "\n";
+}
+
 const SAMPLE_BYTES = 1024;
 const INDENTS_MAX = 32;
 
-function isJson(value: Bytes): boolean {
+export function isJson(value: Bytes): boolean {
   try {
     return /^\s*[{[]/.test(value) && Boolean(JSON.parse(value));
   } catch {
@@ -26,11 +32,14 @@ export function formatsOf(value: Bytes): [Format, ...Format[]] {
   return raw > Math.min(value.length, SAMPLE_BYTES) / 8 ? ["hex", "text"] : ["text", "hex"];
 }
 
-/** Indents JSON by changing only its white space. Parsing would round large numbers, and drop a repeated name. */
-function indent(json: Bytes): Bytes {
+/**
+ * Changes only the white space of JSON. Parsing would round large numbers, and drop a repeated name. Without `space`, it
+ * indents.
+ */
+function layOut(json: Bytes, space?: LineStyle["space"]): Bytes {
   const parts: Bytes[] = [];
   let depth = 0;
-  const line = () => `\n${"  ".repeat(Math.min(depth, INDENTS_MAX))}`;
+  const line = () => (space === undefined ? `\n${"  ".repeat(Math.min(depth, INDENTS_MAX))}` : "");
   const tokens = /[{[]\s*[}\]]|[{}[\],:"]|[^\s{}[\],:"]+/g;
   for (let match = tokens.exec(json); match; match = tokens.exec(json)) {
     const [token] = match;
@@ -45,9 +54,20 @@ function indent(json: Bytes): Bytes {
     } else if (token === "}" || token === "]") {
       depth--;
       parts.push(line() + token);
-    } else parts.push(token === "," ? `,${line()}` : token === ":" ? ": " : token.replace(/\s/g, ""));
+    } else
+      parts.push(token === "," ? `,${space ?? line()}` : token === ":" ? `:${space ?? " "}` : token.replace(/\s/g, ""));
   }
   return parts.join("");
+}
+
+export const indent = (json: Bytes) => layOut(json);
+export const onOneLine = (json: Bytes, { space, end }: LineStyle) => layOut(json, space) + end;
+
+/** Returns the style with which onOneLine() gives exactly this value, if there is one. */
+export function lineStyleOf(value: Bytes): LineStyle | undefined {
+  const end = value.endsWith("\n") ? "\n" : "";
+  const styles = (["", " "] as const).map((space) => ({ space, end }) as const);
+  return isJson(value) ? styles.find((style) => onOneLine(value, style) === value) : undefined;
 }
 
 function dump(value: Bytes): Bytes {

@@ -6,7 +6,7 @@ import type { Bytes } from "./bytes";
 import { KeyText, ValueBlock } from "./bytes-view";
 import { Deletion } from "./change";
 import { Comparisons } from "./comparison";
-import { draftOf, newDraft, setDraft } from "./drafts";
+import { draftOf, EDIT_KIB_MAX, newDraft, setDraft } from "./drafts";
 import { Editor } from "./editor";
 import { History } from "./history";
 import { leaseName, type Pair } from "./pairs";
@@ -16,8 +16,6 @@ import { usePolled } from "./polling";
 import { say } from "./say";
 import { type Reading, readKey } from "./store";
 
-/** The largest value that can be edited. A text area with more stalls the browser for seconds. */
-const EDIT_KIB_MAX = 256;
 const TITLE_BYTES_MAX = 2048;
 
 /** Fetches the value again only after a change. */
@@ -32,11 +30,11 @@ export function KeyCard({ name }: { name: Bytes }) {
   const [tooLargeAt, setTooLargeAt] = useState<bigint>();
   const [at, draft] = [openRevision(), draftOf(name)];
 
-  function edit(value: Bytes) {
+  function edit(value: Bytes, seen: Pair | undefined) {
     setOutcome("");
     const fits = value.length <= EDIT_KIB_MAX * 1024;
     setTooLargeAt(fits ? undefined : at);
-    if (fits) setDraft(name, newDraft(name, value, present.data?.pair));
+    if (fits) setDraft(name, newDraft(name, value, seen));
   }
 
   function onClose(saved?: Bytes) {
@@ -53,7 +51,13 @@ export function KeyCard({ name }: { name: Bytes }) {
         </ItemHeading>
         <Progress of={present} />
         {present.data && at > 0n && (
-          <Earlier name={name} at={at} present={present.data.pair} onRestore={draft ? undefined : edit} />
+          <Earlier
+            key={String(at)}
+            name={name}
+            at={at}
+            present={present.data.pair}
+            onRestore={draft ? undefined : edit}
+          />
         )}
         {present.data && at === 0n && !draft && (
           <Present pair={present.data.pair} onEdit={edit} onDeleted={() => setOutcome(say("delete.done"))} />
@@ -69,7 +73,10 @@ export function KeyCard({ name }: { name: Bytes }) {
   );
 }
 
-function Present({ pair, onEdit, onDeleted }: { pair?: Pair; onEdit(value: Bytes): void; onDeleted(): void }) {
+/** Opens the editor with this value. Its save replaces only the state `seen`. */
+type Edit = (value: Bytes, seen: Pair | undefined) => void;
+
+function Present({ pair, onEdit, onDeleted }: { pair?: Pair; onEdit: Edit; onDeleted(): void }) {
   const [doomed, setDoomed] = useState<Pair>();
   const shown = doomed ?? pair;
   const onDone = () => {
@@ -83,7 +90,7 @@ function Present({ pair, onEdit, onDeleted }: { pair?: Pair; onEdit(value: Bytes
         <Deletion pair={doomed} onDone={onDone} onCancel={() => setDoomed(undefined)} />
       ) : (
         <div class="keys-buttons">
-          <button type="button" class="primary" onClick={() => onEdit(pair?.value ?? "")}>
+          <button type="button" class="primary" onClick={() => onEdit(pair?.value ?? "", pair)}>
             {say(pair ? "key.edit" : "key.create")}
           </button>
           {pair && <Download pair={pair} />}
@@ -98,8 +105,10 @@ function Present({ pair, onEdit, onDeleted }: { pair?: Pair; onEdit(value: Bytes
   );
 }
 
-function Earlier(props: { name: Bytes; at: bigint; present?: Pair; onRestore?(value: Bytes): void }) {
+function Earlier(props: { name: Bytes; at: bigint; present?: Pair; onRestore?: Edit }) {
   const { name, at, present, onRestore } = props;
+  // The present value is not on show here, so a write that arrives meanwhile is one that the user has not seen.
+  const [seen] = useState(present);
   const earlier = usePolled<Reading>(String(at), async (signal, last) => last ?? readKey(name, at, true, signal));
   const pair = earlier.data?.pair;
   return (
@@ -112,7 +121,7 @@ function Earlier(props: { name: Bytes; at: bigint; present?: Pair; onRestore?(va
       {pair && <Version pair={pair} present={present} />}
       {pair && onRestore && (
         <div class="keys-buttons">
-          <button type="button" onClick={() => onRestore(pair.value)}>
+          <button type="button" onClick={() => onRestore(pair.value, seen)}>
             {say("key.restore")}
           </button>
           <Download pair={pair} />

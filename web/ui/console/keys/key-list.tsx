@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 // The keys of a search, a page at a time.
 
-import { useState } from "preact/hooks";
 import { api } from "../api";
+import { useRemembered } from "../route";
 import { type Bytes, prefixEnd, toEscaped } from "./bytes";
 import { KeyText } from "./bytes-view";
 import type { Span } from "./pairs";
@@ -12,8 +12,10 @@ import { usePolled } from "./polling";
 import { say } from "./say";
 import { type Listing, listKeys, PAGE_KEYS, readableSpans } from "./store";
 
+const RIGHTS_POLL_MS = 5000;
+
 export function KeyList({ span }: { span: Span }) {
-  const [starts, setStarts] = useState<Bytes[]>([]);
+  const [starts, setStarts] = useRemembered<Bytes[]>("keyPages", []);
   const from = starts.at(-1) ?? span.from;
   const listing = usePolled(from, (signal) => listKeys({ ...span, from }, signal));
   const { pairs = [], next } = listing.data ?? {};
@@ -73,7 +75,7 @@ export function spanText({ from, end }: Span): string {
  */
 function ReadableSpans() {
   const user = api.session.login.value?.user ?? "";
-  const spans = usePolled<Span[]>(user, async (signal, last) => last ?? readableSpans(user, signal));
+  const spans = usePolled<Span[]>(user, (signal) => readableSpans(user, signal), RIGHTS_POLL_MS);
   return (
     <>
       <p role="status" class="keys-note tone-warn">

@@ -2,6 +2,7 @@
 // The page of keys: the search, the open key, and live changes.
 
 import { useEffect, useRef, useState } from "preact/hooks";
+import { useRemembered } from "../route";
 import { fromEscaped, toEscaped } from "./bytes";
 import { NewKey } from "./editor";
 import { FolderList, Path } from "./folders";
@@ -20,7 +21,7 @@ export function KeysPage() {
   const key = placePart("key");
   const isNew = placePart("new") !== "";
   const prefix = placePart("prefix");
-  const [isFlat, setFlat] = useState(false);
+  const [isFlat, setFlat] = useRemembered("isFlat", false);
   const hasFolders = !placePart("end") && prefix.length < NAME_BYTES_MAX;
   const list = (
     <>

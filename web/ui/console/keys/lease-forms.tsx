@@ -2,25 +2,31 @@
 // The form that grants a lease, and the buttons of an open one.
 
 import { useState } from "preact/hooks";
-import { useWrite } from "./change";
-import { grantLease, type Lease, revokeLease } from "./leases";
+import { page, query } from "../route";
+import { grantLease, type Lease, newLeaseId, revokeLease } from "./leases";
+import { leaseName } from "./pairs";
 import { ItemHeading, Problem, useFocus } from "./parts";
 import { keysLink } from "./place";
 import { say } from "./say";
+import { useWrite } from "./writes";
 
 /** The longest lease that the store grants. */
 const SECONDS_MAX = 9_000_000_000;
 
 export function NewLease() {
-  const { isBusy, problem, write } = useWrite();
+  const { isBusy, problem, write } = useWrite("grant");
   const seconds = useFocus<HTMLInputElement>();
 
   function submit(event: Event) {
     event.preventDefault();
-    void write(async () => {
-      const id = await grantLease(Number(seconds.current?.value));
-      if (seconds.current?.isConnected) location.replace(`#/leases?id=${id}`);
-    });
+    const id = newLeaseId();
+    const link = `#/leases?id=${id}`;
+    const open = () => query.value.has("new") && page.value === "leases" && location.replace(link);
+    void write(
+      { kind: "grant", name: leaseName(id), link },
+      () => grantLease(id, Number(seconds.current?.value)),
+      open,
+    );
   }
 
   return (
@@ -57,7 +63,8 @@ export function LeaseButtons({ lease }: { lease: Lease }) {
 }
 
 function Revocation({ lease, onCancel }: { lease: Lease; onCancel(): void }) {
-  const { isBusy, problem, write } = useWrite();
+  const { isBusy, problem, write, cancel } = useWrite(`revoke ${lease.id}`);
+  const target = { kind: "revoke", name: leaseName(lease.id), link: `#/leases?id=${lease.id}` } as const;
   return (
     <>
       <p ref={useFocus<HTMLParagraphElement>()} tabIndex={-1} class="keys-note tone-bad">
@@ -69,11 +76,11 @@ function Revocation({ lease, onCancel }: { lease: Lease; onCancel(): void }) {
           type="button"
           class="keys-danger"
           aria-disabled={isBusy}
-          onClick={() => write(() => revokeLease(lease.id))}
+          onClick={() => write(target, () => revokeLease(lease.id))}
         >
           {say("revoke.confirm")}
         </button>
-        <button type="button" onClick={onCancel}>
+        <button type="button" aria-disabled={isBusy} onClick={() => cancel(onCancel)}>
           {say("cancel")}
         </button>
       </div>

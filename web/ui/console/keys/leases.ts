@@ -50,7 +50,7 @@ export async function readLeases(
  * Sends a write, and ignores a refusal with `reasonOfRepeat`. The browser may send a request twice, and the store then
  * refuses the second with that reason.
  */
-async function writeOnce(path: string, request: object, reasonOfRepeat: string): Promise<void> {
+async function writeOnce(path: string, request: object, reasonOfRepeat: string): Promise<undefined> {
   try {
     await api.write(path, request);
   } catch (error) {
@@ -58,14 +58,16 @@ async function writeOnce(path: string, request: object, reasonOfRepeat: string):
   }
 }
 
-/** Grants a lease, and returns its id. The page chooses the id, so a repeated request grants no second lease. */
-export async function grantLease(seconds: number): Promise<Int64> {
+/** The page chooses the id of a lease, so a repeated request grants no second one. */
+export function newLeaseId(): Int64 {
   const [bits = 0n] = crypto.getRandomValues(new BigUint64Array(1));
-  const id = String((bits >> 1n) | 1n);
-  await writeOnce("/v3/lease/grant", { ID: id, TTL: String(seconds) }, "lease already exists");
-  return id;
+  return String((bits >> 1n) | 1n);
 }
 
-export function revokeLease(id: Int64): Promise<void> {
+export function grantLease(id: Int64, seconds: number): Promise<undefined> {
+  return writeOnce("/v3/lease/grant", { ID: id, TTL: String(seconds) }, "lease already exists");
+}
+
+export function revokeLease(id: Int64): Promise<undefined> {
   return writeOnce("/v3/lease/revoke", { ID: id }, "lease not found");
 }

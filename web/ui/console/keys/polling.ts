@@ -7,6 +7,7 @@ import { type ApiError, asApiError } from "../api";
 import { pause } from "../pause";
 
 export const POLL_MS = 2000;
+const DENIED_POLL_MS = 5000;
 /**
  * The pause after a read is this many times the read's duration, up to a limit. So a slow read is repeated less often.
  */
@@ -43,8 +44,8 @@ export interface Polled<Data> {
 }
 
 /**
- * Calls `read` again and again, one call at a time, until the server refuses. `read` receives its previous result for
- * the same `subject` as `last`.
+ * Calls `read` again and again, one call at a time, until the server refuses for good. A missing right may be
+ * granted later. `read` receives its previous result for the same `subject` as `last`.
  */
 export function usePolled<Data>(
   subject: string,
@@ -67,12 +68,12 @@ export function usePolled<Data>(
       } catch (thrown) {
         error = asApiError(thrown);
       }
-      const isFinal = error !== undefined && error.kind !== "unavailable";
-      if (!signal.aborted) setState({ subject, data: isFinal ? undefined : data, error });
-      if (isFinal) return;
-      const idleMs = error
-        ? POLL_MS
-        : Math.min(IDLE_FACTOR * (performance.now() - began), idleIntervalsMax * intervalMs);
+      const isRefused = error !== undefined && error.kind !== "unavailable";
+      if (isRefused) data = undefined;
+      if (!signal.aborted) setState({ subject, data, error });
+      if (isRefused && error?.kind !== "denied") return;
+      const restMs = Math.min(IDLE_FACTOR * (performance.now() - began), idleIntervalsMax * intervalMs);
+      const idleMs = isRefused ? DENIED_POLL_MS : error ? POLL_MS : restMs;
       await pause(Math.max(intervalMs, idleMs), signal, refreshed);
     }
   });

@@ -2,44 +2,17 @@
 // A register and its versions (#/registers?key=K). The API has no list of registers, and the page sets none.
 
 import { useState } from "preact/hooks";
-import { api, asApiError, type Int64, int } from "../api";
 import { type Bytes, fromEscaped, toEscaped } from "./bytes";
 import { KeyText, ValueBlock, ValuePreview } from "./bytes-view";
 import { Difference } from "./comparison";
 import { EscapesHint, ItemHeading, ListAndItem, Pager, Progress, VERBATIM } from "./parts";
 import { placePart } from "./place";
 import { usePolled } from "./polling";
+import { readRegister, type Version } from "./registers";
 import { say } from "./say";
 import { PAGE_VERSIONS } from "./versions";
 
-const NOT_FOUND = 5;
-const OUT_OF_RANGE = 11;
 const POLL_MS = 5000;
-
-type Wire = { version?: Int64; value?: string };
-type Version = { version: bigint; value: Bytes };
-
-/** Returns the versions up to `last`, or up to the latest, newest first. */
-async function readPage(name: Bytes, last: bigint | undefined, signal: AbortSignal): Promise<Version[]> {
-  const key = btoa(name);
-  try {
-    const end = last ?? int((await api.read<{ found?: Wire }>("/v3/register/get", { key }, { signal })).found?.version);
-    const from = end < PAGE_VERSIONS ? 0n : end - BigInt(PAGE_VERSIONS - 1);
-    const found: Version[] = [];
-    // The size of an answer is limited, so large versions need several requests.
-    for (let next = from; next <= end;) {
-      const request = { key, from: String(next), limit: Number(end - next) + 1 };
-      const { versions = [] } = await api.read<{ versions?: Wire[] }>("/v3/register/history", request, { signal });
-      if (versions.length === 0) break;
-      found.push(...versions.map(({ version, value = "" }) => ({ version: int(version), value: atob(value) })));
-      next = int(versions.at(-1)?.version) + 1n;
-    }
-    return found.filter(({ version }) => version <= end).reverse();
-  } catch (error) {
-    if ([NOT_FOUND, OUT_OF_RANGE].includes(asApiError(error).code)) return [];
-    throw error;
-  }
-}
 
 export function RegistersPage() {
   const name = placePart("key");
@@ -73,14 +46,15 @@ export function RegistersPage() {
 function Register({ name }: { name: Bytes }) {
   const [ends, setEnds] = useState<bigint[]>([]);
   const [chosen, choose] = useState<bigint>();
-  const page = usePolled(String(ends.at(-1)), (signal) => readPage(name, ends.at(-1), signal), POLL_MS);
-  const versions = page.data ?? [];
+  const end = ends.at(-1);
+  const page = usePolled(String(end), (signal) => readRegister(name, end, PAGE_VERSIONS + 1, signal), POLL_MS);
+  const versions = page.data?.slice(0, PAGE_VERSIONS) ?? [];
+  const older = page.data?.[PAGE_VERSIONS];
   const index = Math.max(
     0,
     versions.findIndex(({ version }) => version === chosen),
   );
-  const [shown, previous] = versions.slice(index);
-  const oldest = versions.at(-1)?.version ?? 0n;
+  const [shown, previous] = page.data?.slice(index) ?? [];
   const label = ({ version }: Version) => say("registers.version", { version: String(version) });
   return (
     <div class="card keys-stack">
@@ -107,11 +81,11 @@ function Register({ name }: { name: Bytes }) {
           </li>
         ))}
       </ol>
-      {(ends.length > 0 || oldest > 0n) && (
+      {(ends.length > 0 || older) && (
         <Pager
           words="history"
           back={ends.length > 0 && (() => setEnds(ends.slice(0, -1)))}
-          forth={oldest > 0n && (() => setEnds([...ends, oldest - 1n]))}
+          forth={older && (() => setEnds([...ends, older.version]))}
         />
       )}
     </div>

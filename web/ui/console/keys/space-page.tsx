@@ -8,14 +8,15 @@ import { bytes, count } from "../format";
 import { Bar, type Column, Table } from "../insight/table";
 import { monitor } from "../live";
 import { clusterAdvice } from "../model/advice";
-import { type Bytes, toEscaped } from "./bytes";
+import { type Bytes, prefixEnd, toEscaped } from "./bytes";
 import { KeyText } from "./bytes-view";
 import { entryLink, Path } from "./folders";
+import { spanText } from "./key-list";
 import { Fact, Progress, StaleNote } from "./parts";
 import { keysLink, placePart } from "./place";
 import { usePolled } from "./polling";
 import { say } from "./say";
-import { type Entry, entryOf, readUsage } from "./usage";
+import { asTree, type Entry, entryOf, type Folder, readUsage } from "./usage";
 
 const SCAN_MS = 5000;
 const REMEDIES = ["delete", "compact"];
@@ -36,6 +37,7 @@ export function SpacePage() {
           <Path prefix={prefix} link={spaceLink} />
           <a href={keysLink({ prefix, end: "" })}>{say("space.browse")}</a>
         </div>
+        {prefix && <p>{spanText({ from: prefix, end: prefixEnd(prefix) })}</p>}
         {usage.error?.kind === "denied" ? <p>{say("space.denied")}</p> : <Progress of={usage} />}
         {usage.data && <Totals report={usage.data} />}
       </div>
@@ -71,22 +73,17 @@ function figure(name: "keys" | "live" | "history" | "revisions"): Column<Entry> 
   return { title: say(`space.${name}`), number: (entry) => entry[name], cell: (entry) => format(entry[name]) };
 }
 
-/** Sorts folders as a tree: each comes before its subfolders, and the larger of two siblings comes first. */
-function asTree(folders: readonly Entry[], parent: Bytes, depth: number): Entry[] {
-  return folders
-    .filter((folder) => folder.depth === depth && folder.name.startsWith(parent))
-    .sort((a, b) => b.live + b.history - a.live - a.history)
-    .flatMap((folder) => [folder, ...asTree(folders, folder.name, depth + 1)]);
-}
-
 function Tables({ report, prefix }: { report: UsageReport; prefix: Bytes }) {
   const total = entryOf(report.total);
   const whole = total.live + total.history;
-  const folder: Column<Entry> = {
+  const folder: Column<Folder> = {
     title: say("space.folder"),
-    cell: ({ name, depth }) => (
-      <a href={spaceLink(name)} style={{ paddingLeft: `${depth - 1}rem` }}>
-        <KeyText bytes={name} />
+    cell: ({ name, depth, isRest }) => (
+      <a
+        href={isRest ? keysLink({ prefix: name, end: "" }) : spaceLink(name)}
+        style={{ paddingLeft: `${depth - 1}rem` }}
+      >
+        {isRest ? say("space.rest") : <KeyText bytes={name} />}
       </a>
     ),
   };
@@ -106,7 +103,7 @@ function Tables({ report, prefix }: { report: UsageReport; prefix: Bytes }) {
     <>
       <Table
         title={say("space.folders")}
-        rows={asTree((report.entries ?? []).map(entryOf), prefix, 1)}
+        rows={asTree((report.entries ?? []).map(entryOf), { ...total, name: prefix, depth: 0 })}
         columns={[folder, figure("keys"), figure("live"), figure("history"), share]}
         empty={say("space.noFolders")}
         limit={10}

@@ -38,6 +38,22 @@ export function readUsage(prefix: Bytes, more: object, signal: AbortSignal): Pro
   return api.read("/v3/insight/usage", { prefix: btoa(prefix), ...more }, { signal, timeoutMs: SCAN_TIMEOUT_MS });
 }
 
+/** A row of the tree of folders. With `isRest`, it has all that the other rows leave of the folder `name`. */
+export type Folder = Entry & { isRest?: boolean };
+
+/** Sorts the folders below `parent` as a tree: each comes before its subfolders, and the larger of two siblings first. */
+export function asTree(folders: readonly Entry[], parent: Entry): Folder[] {
+  const depth = parent.depth + 1;
+  const rows: Folder[] = folders.filter((folder) => folder.depth === depth && folder.name.startsWith(parent.name));
+  const rest = { ...parent, depth, isRest: true };
+  for (const row of rows)
+    for (const figure of ["keys", "live", "history", "revisions"] as const) rest[figure] -= row[figure];
+  if (rows.length > 0 && rest.revisions > 0) rows.push(rest);
+  return rows
+    .sort((a, b) => b.live + b.history - a.live - a.history)
+    .flatMap((row) => (row.isRest ? row : [row, ...asTree(folders, row)]));
+}
+
 export interface Level {
   entries: Entry[];
   /** The start of the next page. */

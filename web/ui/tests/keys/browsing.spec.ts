@@ -89,7 +89,11 @@ test("folders, search, history, registers and rights", async ({ page, startClust
   await expect(rows(page, "Stored keys")).toHaveText(keys.slice(3, 5));
 });
 
-test("a watch outlives its member, and keeps few of many changes", async ({ page, startCluster, expectedErrors }) => {
+test("a watch outlives its member, and keeps few of many changes @firefox", async ({
+  page,
+  startCluster,
+  expectedErrors,
+}) => {
   expectedErrors.push(/net::ERR_|status of 50[34]/);
   const cluster = await startCluster(3, ["--max-txn-ops=5000"]);
   const first = await cluster.leader();

@@ -48,7 +48,7 @@ test("odd bytes are text, and an edit keeps them and the lease, in a small windo
   await expect(page.getByText("This lease has ended")).toBeVisible();
 });
 
-test("no write replaces a value that the user has not seen", async ({ page, startCluster }) => {
+test("no write replaces a value that the user has not seen @firefox", async ({ page, startCluster }) => {
   const cluster = await startCluster(1);
   const member = cluster.member(1);
   const other = shownValue(page, "Value in the store");

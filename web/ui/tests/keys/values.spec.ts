@@ -3,7 +3,7 @@
 
 import { fromText } from "../../console/keys/bytes";
 import { diff } from "../../console/keys/diff";
-import { formatsOf, render } from "../../console/keys/formats";
+import { formatsOf, indent, lineStyleOf, onOneLine, render } from "../../console/keys/formats";
 import { resourceOf } from "../../console/keys/kubernetes";
 import { expect, test } from "../fixtures";
 
@@ -47,6 +47,14 @@ test("JSON is indented, and keeps its numbers, names and strings", () => {
     '{\n  "n": 12345678901234567890,\n  "n": [],\n  "s": [\n    "\\\\",\n    "\\" ,{:"\n  ]\n}',
   );
   expect(render("[".repeat(5000) + "]".repeat(5000), "json").length).toBeLessThan(1_000_000);
+});
+
+test("JSON on one line returns from its indentation byte for byte, or has no style", () => {
+  for (const json of ['{"a":[1.0,{}],"b":" ,: "}', '{"a": [1, 2], "b": {"c": null}}\n']) {
+    const style = lineStyleOf(json);
+    expect(style && onOneLine(indent(json), style)).toBe(json);
+  }
+  expect(['{"a": 1,"b":2}', '{\n "a": 1\n}', "12", '{"a":'].map(lineStyleOf).filter(Boolean)).toEqual([]);
 });
 
 test("the objects of Kubernetes have a kind and a name", () => {
