@@ -12,8 +12,8 @@ if not with_pages
   test('ui', find_program('sh'), suite: 'ui', args: ['-c', 'echo "SKIPPED: this build has no pages; make lab builds them"; exit 77'])
 else
   # Meson would have glibc fill all memory of Node.js with a pattern. The tests ask for that only when they start decree.
-  foreach name : ['lab', 'lab-long', 'console', 'console-long'] # the projects of web/ui/playwright.config.ts
-    test('ui-' + name, find_program('env'), suite: ['ui', 'processes'] + (name.endswith('-long') ? ['thorough'] : []),
+  foreach name : ['lab', 'lab-long', 'console', 'console-long', 'firefox'] # the projects of web/ui/playwright.config.ts
+    test('ui-' + name, find_program('env'), suite: ['ui', 'processes'] + (name in ['lab', 'console'] ? [] : ['thorough']),
       timeout: 900, priority: 20, depends: decree_exe, env: ui_environment + {'MALLOC_PERTURB_': '0'},
       workdir: meson.project_source_root() / 'web/ui', args: ['node_modules/.bin/playwright', 'test', '--project', name])
   endforeach

@@ -11,6 +11,9 @@ import { fileAnswer, serveFolder } from "./support/static-server";
 export type { Cluster, Member } from "./support/cluster";
 export { expect };
 
+/** What Chromium and Firefox log if a member is down. */
+export const NO_CONNECTION = /net::ERR_|CORS request did not succeed/;
+
 type TestFixtures = {
   /** Patterns of the errors that a test expects. Any other error in the browser's log fails the test. */
   expectedErrors: RegExp[];
@@ -82,6 +85,17 @@ export async function expectAccessible(page: Page): Promise<void> {
     nodes.map((node) => `${id}: ${node.html} ${node.failureSummary}`),
   );
   expect(found, "findings of axe-core").toEqual([]);
+}
+
+/** Goes back within a page. In Firefox, page.goBack() would wait for ever for a new document. */
+export async function goBack(page: Page): Promise<void> {
+  await page.evaluate(
+    () =>
+      new Promise<void>((resolve) => {
+        addEventListener("hashchange", () => resolve(), { once: true });
+        history.back();
+      }),
+  );
 }
 
 export async function expectNoSidewaysScroll(page: Page): Promise<void> {

@@ -4,7 +4,7 @@
 
 import { request as forward } from "node:http";
 import type { Page } from "@playwright/test";
-import { expect, expectAccessible, expectNoSidewaysScroll, test } from "../fixtures";
+import { expect, expectAccessible, expectNoSidewaysScroll, goBack, NO_CONNECTION, test } from "../fixtures";
 import { numbered, put } from "../keys/steps";
 import { arePagesEmbedded, builtPage } from "../support/places";
 import { fileAnswer } from "../support/static-server";
@@ -20,12 +20,12 @@ async function expectHealth(page: Page, text: string | RegExp): Promise<void> {
   await expect.poll(() => sentence.textContent(), { intervals: [100] }).toMatch(text);
 }
 
-test("under load, the leader that served the page dies, returns, and the cluster fails @thorough", async ({
+test("under load, the leader that served the page dies, returns, and the cluster fails @thorough @firefox", async ({
   page,
   startCluster,
   expectedErrors,
 }) => {
-  expectedErrors.push(/net::ERR_/);
+  expectedErrors.push(NO_CONNECTION);
   const cluster = await startCluster(3);
   const stopLoad = startLoad(cluster);
   const first = await cluster.leader();
@@ -53,7 +53,7 @@ test("under load, the leader that served the page dies, returns, and the cluster
   await page.getByRole("link", { name: "Events", exact: true }).press("Enter");
   await expect(page.getByRole("region", { name: "Leaders" })).toContainText(`${first.name} leads`);
   await expect(page.getByRole("figure", { name: "Size of the store" }).getByRole("img")).toBeVisible();
-  await page.goBack();
+  await goBack(page);
 
   const frozen = cluster.members.filter((member) => member !== first);
   for (const member of frozen) member.signal("SIGSTOP");

@@ -2,7 +2,7 @@
 // Searching, history, rights and live changes, with real members.
 
 import type { Page } from "@playwright/test";
-import { type Cluster, expect, test } from "../fixtures";
+import { type Cluster, expect, NO_CONNECTION, test } from "../fixtures";
 import { numbered, press, put, rows, shownValue } from "./steps";
 
 async function compareFormatsAndRegisters(page: Page, cluster: Cluster) {
@@ -94,7 +94,7 @@ test("a watch outlives its member, and keeps few of many changes @firefox", asyn
   startCluster,
   expectedErrors,
 }) => {
-  expectedErrors.push(/net::ERR_|status of 50[34]/);
+  expectedErrors.push(NO_CONNECTION, /status of 50[34]/);
   const cluster = await startCluster(3, ["--max-txn-ops=5000"]);
   const first = await cluster.leader();
   const probes = cluster.members.map(({ url }) => page.waitForResponse(`${url}/metrics*`));

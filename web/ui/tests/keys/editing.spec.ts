@@ -2,7 +2,7 @@
 // Creating, changing and deleting keys of a real member.
 
 import { readFileSync } from "node:fs";
-import { expect, expectAccessible, expectNoSidewaysScroll, test } from "../fixtures";
+import { expect, expectAccessible, expectNoSidewaysScroll, goBack, test } from "../fixtures";
 import { field, press, put, rows, shownValue, stored } from "./steps";
 
 const MARKUP = "<img src=x><b>&amp;</b>#?&+%41";
@@ -69,7 +69,7 @@ test("no write replaces a value that the user has not seen @firefox", async ({ p
   await put(member, "town", "theirs");
   await page.getByRole("link", { name: "Leases" }).press("Enter");
   await expect(page.getByText("The store has no leases")).toBeVisible();
-  await page.goBack();
+  await goBack(page);
   await expect(rows(page, "History")).toHaveCount(2);
   await press(page, "Save");
   await expect(other).toHaveText("theirs");

@@ -24,8 +24,10 @@ export function spawnDecree(words: readonly string[]) {
  * Returns free addresses on a random loopback host. Other tests use other hosts, so none takes a port while its member
  * is down.
  */
-export async function freeAddresses(count: number): Promise<string[]> {
-  const host = `127.${randomInt(1, 255)}.${randomInt(256)}.${randomInt(1, 255)}`;
+export async function freeAddresses(
+  count: number,
+  host = `127.${randomInt(1, 255)}.${randomInt(256)}.${randomInt(1, 255)}`,
+): Promise<string[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(0, host));
   await Promise.all(servers.map((server) => once(server, "listening")));
   const addresses = servers.map((server) => `${host}:${(server.address() as AddressInfo).port}`);

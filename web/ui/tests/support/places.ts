@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MIT
-// The programs and pages under test. Three variables name others than the defaults:
+// The programs and pages under test. Four variables name others than the defaults:
 //
 //   DECREE            the program (build/decree)
 //   DECREE_UI         the built pages, which DECREE embeds. Without it, the tests build them into build/web/ui and load
 //                     them from that folder, so a change of a page needs no new program
 //   DECREE_CHROMIUM   the browser (the first Chromium in PATH)
+//   DECREE_FIREFOX    the second browser (firefox-esr)
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
@@ -15,6 +16,7 @@ const built = new Set<string>();
 
 export const decreePath = resolve(process.env.DECREE ?? join(root, "build/decree"));
 export const pagesFolder = resolve(process.env.DECREE_UI ?? join(root, "build/web/ui"));
+export const firefoxPath = join(root, "web/ui/tests/support/firefox.ts");
 export const arePagesEmbedded = process.env.DECREE_UI !== undefined;
 
 /** Returns the folder of a page, which is up to date. */
