@@ -34,7 +34,7 @@ struct log_board {
 };
 
 /* Errors: NOMEM. */
-int log_board_init(struct log_board *board);
+[[nodiscard]] int log_board_init(struct log_board *board);
 void log_board_release(struct log_board *board);
 
 /* Applies a decided command, and wakes the waiting threads if it adds an item. */
@@ -42,13 +42,13 @@ struct ordered_log_result log_board_apply(struct log_board *board, const uint8_t
                                           size_t size);
 
 /* Replaces all items by those of a loaded state, which the board then owns. Errors: NOMEM. */
-int log_board_replace(struct log_board *board, struct ordered_log *items);
+[[nodiscard]] int log_board_replace(struct log_board *board, struct ordered_log *items);
 
 /* Declares that no more items will be added, and wakes all threads that wait for one. */
 void log_board_end(struct log_board *board);
 
 /* Waits until the item exists. Errors: NOT_FOUND after the timeout, CLOSED after log_board_end(). */
-int log_board_wait(struct log_board *board, uint64_t index, uint64_t timeout_ms);
+[[nodiscard]] int log_board_wait(struct log_board *board, uint64_t index, uint64_t timeout_ms);
 
 /* Waits for the next item, or until another thread signals `grown`. The caller holds the lock. */
 void log_board_sleep(struct log_board *board);

@@ -50,9 +50,11 @@ struct node_carrier {
  * the same group. `options` already includes the options of the process. The node takes
  * ownership of `group`, and closes it even if the open fails. `known` is the parsed
  * decree_groups_options.cluster, and must outlive the node. */
-int node_open_in_group(struct decree_node **ret_node, const struct node_carrier *carrier,
-                       void *group, const struct cluster_spec *known,
-                       const struct decree_node_options *options,
-                       const struct decree_node_extras *extras, char **ret_error_text);
+[[nodiscard]] int node_open_in_group(struct decree_node **ret_node,
+                                     const struct node_carrier *carrier, void *group,
+                                     const struct cluster_spec *known,
+                                     const struct decree_node_options *options,
+                                     const struct decree_node_extras *extras,
+                                     char **ret_error_text);
 
 #endif

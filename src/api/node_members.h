@@ -68,8 +68,9 @@ struct node_members {
 };
 
 /* Initialises the struct, and sets the callbacks for members in host_options. Errors: NOMEM. */
-int node_members_init(struct node_members *members, const struct decree_node_options *options,
-                      struct host_options *host_options);
+[[nodiscard]] int node_members_init(struct node_members *members,
+                                    const struct decree_node_options *options,
+                                    struct host_options *host_options);
 void node_members_release(struct node_members *members);
 
 /* The loop thread calls the first function after host_open(), the second after each turn, and the
@@ -98,7 +99,8 @@ uint32_t node_members_version(struct node_members *members, decree_node_id id);
 /* These implement decree_node_compare_states(), decree_node_members() and decree_node_change(). */
 void node_members_compare(struct node_members *members, struct engine_checks checks);
 void node_members_copy(struct node_members *members, struct decree_member_list *ret_list);
-int node_members_change(struct node_members *members, const struct decree_change *given,
-                        decree_change_done *done, void *argument);
+[[nodiscard]] int node_members_change(struct node_members *members,
+                                      const struct decree_change *given, decree_change_done *done,
+                                      void *argument);
 
 #endif

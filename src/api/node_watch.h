@@ -62,7 +62,7 @@ struct node_watch {
 };
 
 /* The struct must be all zero. Errors: NOMEM. */
-int node_watch_init(struct node_watch *watch, struct decree_node *node);
+[[nodiscard]] int node_watch_init(struct node_watch *watch, struct decree_node *node);
 void node_watch_release(struct node_watch *watch);
 
 /* The loop thread calls the first function after host_open(), the second after each turn, and the
@@ -77,14 +77,15 @@ void node_watch_stop(struct node_watch *watch);
 void node_watch_on_call(struct node_watch *watch, bool is_awake);
 
 /* These implement decree_node_hand_over() and decree_node_metrics(). */
-int node_watch_hand_over(struct node_watch *watch, decree_node_id to, uint64_t timeout_ms,
-                         decree_change_done *done, void *argument);
-int node_watch_metrics(struct node_watch *watch, bool is_on_loop,
-                       struct decree_metrics *ret_metrics);
+[[nodiscard]] int node_watch_hand_over(struct node_watch *watch, decree_node_id to,
+                                       uint64_t timeout_ms, decree_change_done *done,
+                                       void *argument);
+[[nodiscard]] int node_watch_metrics(struct node_watch *watch, bool is_on_loop,
+                                     struct decree_metrics *ret_metrics);
 
 /* Queues an order to switch to this version, or with 0 to save, and wakes the loop. Errors: FULL,
  * CLOSED, NOMEM. */
-int node_watch_order(struct node_watch *watch, uint32_t version, uint64_t timeout_ms,
-                     decree_machine_done *done, void *argument);
+[[nodiscard]] int node_watch_order(struct node_watch *watch, uint32_t version, uint64_t timeout_ms,
+                                   decree_machine_done *done, void *argument);
 
 #endif

@@ -18,11 +18,11 @@
 /* Fills all own_size bytes of ret_own from the program's struct. If given is NULL, it counts as all
  * zeros. name is the struct's name, for the error text. sentence has room for SENTENCE_BYTES, or is
  * NULL. Errors: INVALID. */
-int sized_copy_in(void *ret_own, size_t own_size, const void *given, const char *name,
-                  char *sentence);
+[[nodiscard]] int sized_copy_in(void *ret_own, size_t own_size, const void *given, const char *name,
+                                char *sentence);
 
 /* Fills the program's struct, whose struct_size stays as it is. Fields that the library lacks become 0. Errors:
  * INVALID, if struct_size is not set. */
-int sized_copy_out(void *ret_given, const void *own, size_t own_size);
+[[nodiscard]] int sized_copy_out(void *ret_given, const void *own, size_t own_size);
 
 #endif

@@ -65,8 +65,8 @@ typedef int state_take(void *context, struct reader *input);
 
 /* Adds a portion of input, and calls `take` for each element that is complete. Errors: NOMEM;
  * CORRUPT: bytes follow the sum; and those of `take`. Later calls repeat the first error. */
-int state_read(struct state_reader *state, const uint8_t *data, size_t size, state_take *take,
-               void *context);
+[[nodiscard]] int state_read(struct state_reader *state, const uint8_t *data, size_t size,
+                             state_take *take, void *context);
 
 /* Returns true if the input so far is one whole saved state, and its final checksum is right. */
 static inline bool state_is_whole(const struct state_reader *state)
@@ -77,7 +77,7 @@ static inline bool state_is_whole(const struct state_reader *state)
 /* A state_take function calls this if it could not read a number of a head. `available` is the
  * number of input bytes from the beginning of the element. Returns STATE_MORE if the head may only
  * be incomplete, and CORRUPT if enough bytes for any head were available. */
-int state_incomplete(size_t available);
+[[nodiscard]] int state_incomplete(size_t available);
 
 /* A state_take function calls this to add the bytes of an element's head or body to the running
  * checksum. */
@@ -85,12 +85,12 @@ void state_sum(struct state_reader *state, const uint8_t *data, size_t size);
 
 /* A state_take function calls this to read the element of state_add_format(). Returns 0,
  * STATE_MORE, CORRUPT for other letters, or VERSION. */
-int state_take_format(struct state_reader *state, struct reader *input, const char magic[static 4],
-                      uint8_t version);
+[[nodiscard]] int state_take_format(struct state_reader *state, struct reader *input,
+                                    const char magic[static 4], uint8_t version);
 
 /* A state_take function calls this to read the checksum at the end of the state. Returns 0,
  * STATE_MORE, or CORRUPT if the checksum is wrong. */
-int state_take_sum(struct state_reader *state, struct reader *input);
+[[nodiscard]] int state_take_sum(struct state_reader *state, struct reader *input);
 
 void state_reader_release(struct state_reader *state);
 

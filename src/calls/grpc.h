@@ -217,8 +217,8 @@ struct grpc_options {
 };
 
 /* Makes a server, which borrows `tasks`. Errors: NOMEM; INVALID for a route that no service has. */
-int grpc_server_new(struct grpc_server **ret_server, struct tasks *tasks,
-                    const struct grpc_options *options);
+[[nodiscard]] int grpc_server_new(struct grpc_server **ret_server, struct tasks *tasks,
+                                  const struct grpc_options *options);
 
 /* Frees the server. No call may be left, not even one that a handler keeps. NULL is allowed. */
 void grpc_server_free(struct grpc_server *server);
@@ -265,7 +265,7 @@ void grpc_offer_again(struct grpc_call *call);
 
 /* Passes a unary call that waits for its turn through admit() and to its handler again, at once.
  * Returns 0, or the handler's FULL. */
-int grpc_handle_again(struct grpc_call *call);
+[[nodiscard]] int grpc_handle_again(struct grpc_call *call);
 
 /* Returns true if the call's method is a streaming one. A unary method with a stream handler
  * (answers_once) does not count. */
@@ -278,8 +278,8 @@ void grpc_each_stream(struct grpc_server *server, void (*visit)(struct grpc_call
 
 /* Sets a second pair of handlers, to which grpc_detour() can divert a call of any method.
  * `stream` is copied. Errors: NOMEM. */
-int grpc_set_detour(struct grpc_server *server, grpc_handle *handle,
-                    const struct grpc_stream_handler *stream);
+[[nodiscard]] int grpc_set_detour(struct grpc_server *server, grpc_handle *handle,
+                                  const struct grpc_stream_handler *stream);
 
 /* admit() calls this to send the call to the handlers of grpc_set_detour() instead of its own. */
 void grpc_detour(struct grpc_call *call);
@@ -397,7 +397,7 @@ size_t grpc_unsent_bytes(const struct grpc_call *call);
 /* Sends the next piece of a large message. The piece is copied. No other message may be sent
  * between two pieces. For a unary call, call->answer must stay set; after FULL, that function is
  * called when there is room again. Errors: those of grpc_stream_send(), and TOO_LARGE. */
-int grpc_send_piece(struct grpc_call *call, const struct grpc_piece *piece);
+[[nodiscard]] int grpc_send_piece(struct grpc_call *call, const struct grpc_piece *piece);
 
 /* Ends a unary call whose answer was sent in pieces. Call it after the last piece, and after
  * grpc_resume(). */
@@ -423,12 +423,12 @@ void grpc_stream_await_room(struct grpc_call *call);
  *     NOMEM    There is no memory. writable() is not called.
  *     CLOSED   The call was ended, or gone() is about to be called.
  */
-int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size);
-int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *message);
+[[nodiscard]] int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size);
+[[nodiscard]] int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *message);
 
 /* Works like grpc_stream_send() for a large message, and takes over its buffer if that saves a
  * copy. The message begins after GRPC_ROOM_BYTES bytes of the buffer. */
-int grpc_stream_send_whole(struct grpc_call *call, struct byte_buffer *buffer);
+[[nodiscard]] int grpc_stream_send_whole(struct grpc_call *call, struct byte_buffer *buffer);
 
 /* Ends the stream once all earlier messages are sent. An error does not wait for one that is in a
  * spool. `text` explains an error. Calling this function again does nothing. */

@@ -48,11 +48,12 @@ struct grpc_local_request {
 
 /* Calls a method that has no stream handler. done is called once, at the latest when the server stops;
  * *ret_local is valid until then. Errors, and done is not called: NOMEM. */
-int grpc_local_begin(struct grpc_local **ret_local, struct grpc_server *server,
-                     const struct grpc_local_request *request);
+[[nodiscard]] int grpc_local_begin(struct grpc_local **ret_local, struct grpc_server *server,
+                                   const struct grpc_local_request *request);
 
 /* Works like grpc_local_begin(), for a caller that never cancels. */
-int grpc_local_call(struct grpc_server *server, const struct grpc_local_request *request);
+[[nodiscard]] int grpc_local_call(struct grpc_server *server,
+                                  const struct grpc_local_request *request);
 
 /* The callbacks of a local stream. They may send, but must not cancel their stream. */
 struct grpc_local_events {
@@ -67,13 +68,13 @@ struct grpc_local_events {
  * Unless request->stays_open is set, the stream sends the request's message and is then
  * half-closed. `events` is borrowed until the stream ends. Errors: NOMEM; INVALID: no stream has
  * this path. */
-int grpc_local_stream(struct grpc_local **ret_local, struct grpc_server *server,
-                      const struct grpc_local_request *request,
-                      const struct grpc_local_events *events);
+[[nodiscard]] int grpc_local_stream(struct grpc_local **ret_local, struct grpc_server *server,
+                                    const struct grpc_local_request *request,
+                                    const struct grpc_local_events *events);
 
 /* Sends the next message of a stream that stays open. It is copied, and waits until the handler
  * takes it. Errors: NOMEM, TOO_LARGE. */
-int grpc_local_send(struct grpc_local *local, const void *message, size_t size);
+[[nodiscard]] int grpc_local_send(struct grpc_local *local, const void *message, size_t size);
 void grpc_local_half_close(struct grpc_local *local);
 
 void grpc_local_writable(struct grpc_local *local);

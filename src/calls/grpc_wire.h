@@ -125,7 +125,7 @@ void grpc_deadline_arm_own(struct grpc_call *call);
 void grpc_deadline_arm_for_client(struct grpc_call *call);
 
 /* Gives a message to the handler of an admitted call. Returns 0 or FULL. */
-int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t size);
+[[nodiscard]] int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t size);
 
 /* Passes a stream through admit(). Returns true if it has opened. */
 bool grpc_stream_admit(struct grpc_call *call);
@@ -159,7 +159,8 @@ void grpc_spare_tokens_free(struct grpc_server *server);
 /* ---- grpc_counters.c ---- */
 
 /* Makes the counters for all methods. Errors: NOMEM. */
-int grpc_counters_init(struct grpc_counters *counters, const struct grpc_methods *methods);
+[[nodiscard]] int grpc_counters_init(struct grpc_counters *counters,
+                                     const struct grpc_methods *methods);
 void grpc_counters_release(struct grpc_counters *counters);
 
 /* Copies the first bytes of the request, for grpc_request_head(). This is needed before an

@@ -50,7 +50,7 @@ void spool_advance(struct spool *spool, size_t size);
 /* Sends some of the spool's blocks, and frees them. They are the next pieces of a message whose
  * total size is message_bytes. Returns 0 if the spool is then empty, and 1 if more can be sent
  * at once. Errors: as grpc_send_piece(). */
-int spool_send(struct spool *spool, struct grpc_call *call, size_t message_bytes);
+[[nodiscard]] int spool_send(struct spool *spool, struct grpc_call *call, size_t message_bytes);
 
 /* Frees all blocks; the spool can be used again. */
 void spool_release(struct spool *spool);

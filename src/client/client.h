@@ -68,12 +68,13 @@ struct client_options {       /* A field that is 0 gets its default. */
 /* Makes a client, but opens no connection yet. It fails with INVALID, or with NOMEM for a lack of
  * memory or descriptors, and then sets *ret_reason to a static error text. The process must ignore
  * SIGPIPE, because a server may close a connection during a write. */
-int client_new(struct client **ret_client, const struct client_options *options,
-               const char **ret_reason);
+[[nodiscard]] int client_new(struct client **ret_client, const struct client_options *options,
+                             const char **ret_reason);
 
 /* Makes a client that talks only to the server client_endpoint(model). It borrows the TLS context
  * and the login of `model`. Errors: NOMEM. */
-int client_new_probe(struct client **ret_client, const struct client *model, uint64_t timeout_ms);
+[[nodiscard]] int client_new_probe(struct client **ret_client, const struct client *model,
+                                   uint64_t timeout_ms);
 
 /* Frees the client. NULL is allowed. */
 void client_free(struct client *client);

@@ -67,11 +67,12 @@ struct etcd_options {
 };
 
 /* Creates the services. Errors: NOMEM. */
-int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options);
+[[nodiscard]] int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options);
 
 /* Begins to publish the member's name and addresses, and starts automatic compaction. `urls` holds
  * url_count consecutive strings. It is borrowed, as `name` is. Errors: NOMEM. */
-int etcd_serve(struct etcd *etcd, const char *name, const char *urls, size_t url_count);
+[[nodiscard]] int etcd_serve(struct etcd *etcd, const char *name, const char *urls,
+                             size_t url_count);
 
 /* Returns true once the member has reached a quorum, and caught up with it (publisher.h). */
 bool etcd_is_serving(const struct etcd *etcd);

@@ -32,17 +32,17 @@ enum kept_call_state kept_call_settle(struct grpc_call *call, int error);
 
 /* Works like kept_call_settle(), but also answers the call with etcd's error if the backend has
  * refused the operation. Returns what the handler has to return: 0, or FULL. */
-int kept_call_offered(struct grpc_call *call, int error);
+[[nodiscard]] int kept_call_offered(struct grpc_call *call, int error);
 
 /* Works like kept_call_offered(), for a change of members. If the backend has no room, the call
  * fails at once. Changes are made one at a time, so a wait would only end in a timeout. */
-int kept_call_offered_change(struct grpc_call *call, int error);
+[[nodiscard]] int kept_call_offered_change(struct grpc_call *call, int error);
 
 /* kept_call_read() does a linearizable read, and then calls `then`, which answers the call. `then`
  * is not called after an error, or if the client has gone. Returns what the handler has to return:
  * 0, or FULL. */
 typedef void kept_call_then(struct grpc_call *call);
-int kept_call_read(struct grpc_call *call, kept_call_then *then);
+[[nodiscard]] int kept_call_read(struct grpc_call *call, kept_call_then *then);
 
 /* Resumes a kept call in the backend's completion. Returns true if it is to be answered now.
  * Returns false if its client has gone, or if it was answered with the error. */

@@ -65,10 +65,10 @@ struct bolt {
 
 /* Reads and checks the file's meta pages. Errors: INVALID (the file is something else), VERSION,
  * CORRUPT, and those of read. */
-int bolt_open(struct bolt *bolt, struct bolt_file file);
+[[nodiscard]] int bolt_open(struct bolt *bolt, struct bolt_file file);
 
 /* Visits the buckets in the order of their names, and the entries of each in the order of their keys. Errors: CORRUPT, NOMEM,
  * and those of read and of the visitor. */
-int bolt_walk(struct bolt *bolt, const struct bolt_visitor *visitor);
+[[nodiscard]] int bolt_walk(struct bolt *bolt, const struct bolt_visitor *visitor);
 
 #endif

@@ -60,11 +60,12 @@ struct etcd_database {
 /* Reads the whole file, and checks what can be checked without a store. Errors: INVALID (it is not
  * a database of etcd), NOMEM, those of the file, and with a reason CORRUPT, VERSION and TOO_LARGE
  * (users or roles exceed a limit of decree). */
-int etcd_database_check(struct bolt_file file, struct etcd_database *database);
+[[nodiscard]] int etcd_database_check(struct bolt_file file, struct etcd_database *database);
 
 /* Checks the file as etcd_database_check() does, and fills a new store. After an error the store
  * can only be freed. */
-int etcd_database_load(struct bolt_file file, struct etcd_database *database, struct kv *kv);
+[[nodiscard]] int etcd_database_load(struct bolt_file file, struct etcd_database *database,
+                                     struct kv *kv);
 
 #define ETCD_PLACE_BYTES 12u
 
@@ -92,8 +93,9 @@ struct etcd_database_options { /* all may be zero */
 
 /* Loads a database with these options, like etcd_database_load(). If kv is NULL, it only checks the
  * file, like etcd_database_check(). */
-int etcd_database_read(struct bolt_file file, const struct etcd_database_options *options,
-                       struct etcd_database *database, struct kv *kv);
+[[nodiscard]] int etcd_database_read(struct bolt_file file,
+                                     const struct etcd_database_options *options,
+                                     struct etcd_database *database, struct kv *kv);
 
 /* Returns the access of a permission that etcd lists for a role, joined with that of an earlier
  * entry for the same range. etcd may list a range twice, and then allows what either entry allows.

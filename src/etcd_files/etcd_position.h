@@ -23,6 +23,6 @@ struct etcd_position {
 
 /* Finds the last Raft entry that the database has applied. It reads only a few pages. Errors: as
  * bolt_walk(). */
-int etcd_position_read(struct bolt *bolt, struct etcd_position *ret_position);
+[[nodiscard]] int etcd_position_read(struct bolt *bolt, struct etcd_position *ret_position);
 
 #endif

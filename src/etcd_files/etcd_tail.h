@@ -45,6 +45,7 @@ bool etcd_tail_needs_keys(const struct etcd_tail_options *options);
 
 /* Counts the writes that etcd's Raft log has, but its database lacks. Errors: NOMEM, and those of
  * payloads.read(). */
-int etcd_tail_count(const struct etcd_tail_options *options, struct etcd_tail *ret_tail);
+[[nodiscard]] int etcd_tail_count(const struct etcd_tail_options *options,
+                                  struct etcd_tail *ret_tail);
 
 #endif

@@ -88,7 +88,7 @@ void etcd_wal_init(struct etcd_wal *wal, uint64_t applied);
 void etcd_wal_release(struct etcd_wal *wal);
 
 /* Reads the next file of etcd's Raft log. Errors: CORRUPT, NOMEM, and those of the file. */
-int etcd_wal_add(struct etcd_wal *wal, struct bolt_file file, bool is_last);
+[[nodiscard]] int etcd_wal_add(struct etcd_wal *wal, struct bolt_file file, bool is_last);
 
 /* Returns the highest index of a committed snapshot, or 0 if there is no such snapshot. */
 uint64_t etcd_wal_snapshot(const struct etcd_wal *wal);

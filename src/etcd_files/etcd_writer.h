@@ -30,7 +30,7 @@ void etcd_writer_name_leap(struct etcd_writer *writer, uint64_t leap);
 
 /* Does a slice of the first pass, which computes the size of the file. Returns EXTRAS_MORE,
  * EXTRAS_WAITS, or 0 when the size is known. Errors: those of extras_source.read(). */
-int etcd_writer_measure(struct etcd_writer *writer);
+[[nodiscard]] int etcd_writer_measure(struct etcd_writer *writer);
 
 /* Returns extras_are_confirmed() for the file. It is valid once measuring has finished. */
 bool etcd_writer_is_confirmed(const struct etcd_writer *writer);
@@ -40,6 +40,7 @@ uint64_t etcd_writer_left(const struct etcd_writer *writer);
 
 /* Copies the next bytes of the file to `data`, at most `size` of them. A call does only one slice
  * of work, so it may return no bytes. Errors: those of extras_source.read(). */
-int etcd_writer_read(struct etcd_writer *writer, uint8_t *data, size_t size, size_t *ret_size);
+[[nodiscard]] int etcd_writer_read(struct etcd_writer *writer, uint8_t *data, size_t size,
+                                   size_t *ret_size);
 
 #endif

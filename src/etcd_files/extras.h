@@ -94,6 +94,6 @@ struct extras_reader {
 };
 
 /* Reads decree's extra buckets from a database file. Errors: as bolt_open() and bolt_walk(). */
-int extras_read(struct extras_reader *reader, struct bolt_file file);
+[[nodiscard]] int extras_read(struct extras_reader *reader, struct bolt_file file);
 
 #endif

@@ -39,12 +39,13 @@ struct fs_appender {
 };
 
 /* These implement the functions of struct fs_direct_ops. */
-int appender_attach(struct fs_appender *appender, const char *path, uint64_t offset, uint64_t end);
-int appender_write(struct fs_appender *appender, const struct iovec *pieces, size_t count,
-                   uint64_t offset);
-int appender_begin(struct fs_appender *appender, const struct iovec *pieces, size_t count,
-                   uint64_t offset, int event);
-int appender_end(struct fs_appender *appender, bool wait);
+[[nodiscard]] int appender_attach(struct fs_appender *appender, const char *path, uint64_t offset,
+                                  uint64_t end);
+[[nodiscard]] int appender_write(struct fs_appender *appender, const struct iovec *pieces,
+                                 size_t count, uint64_t offset);
+[[nodiscard]] int appender_begin(struct fs_appender *appender, const struct iovec *pieces,
+                                 size_t count, uint64_t offset, int event);
+[[nodiscard]] int appender_end(struct fs_appender *appender, bool wait);
 
 /* Closes the file, if it has one. */
 void appender_detach(struct fs_appender *appender);

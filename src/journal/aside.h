@@ -29,14 +29,14 @@ struct aside_list {
 void aside_name(const struct aside *aside, char *name);
 
 /* Lists the files that were set aside. The caller frees ret_list->files. Errors: IO, NOMEM. */
-int aside_find(const struct directory *directory, struct aside_list *ret_list);
+[[nodiscard]] int aside_find(const struct directory *directory, struct aside_list *ret_list);
 
 /* Sets the file `original` aside, if it exists, by a durable rename. Errors: IO, NOMEM. */
-int aside_add(const struct directory *directory, const char *original);
+[[nodiscard]] int aside_add(const struct directory *directory, const char *original);
 
 /* Renames all files that were set aside to NAME.NUMBER.kept, durably. The newest is renamed
  * first. So if a crash interrupts this, the files that are still set aside form the beginning of
  * a journal. Errors: IO, NOMEM. */
-int aside_keep_all(const struct directory *directory);
+[[nodiscard]] int aside_keep_all(const struct directory *directory);
 
 #endif

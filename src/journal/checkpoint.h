@@ -68,8 +68,8 @@ struct checkpoint_place {
 void checkpoint_name(char *name, uint64_t number);
 
 /* Finds the number of the latest checkpoint, which is 0 if there is none. Errors: IO. */
-int checkpoint_find(struct fs *fs, const char *directory, uint64_t *ret_number,
-                    struct store_error *ret_error);
+[[nodiscard]] int checkpoint_find(struct fs *fs, const char *directory, uint64_t *ret_number,
+                                  struct store_error *ret_error);
 
 /* Deletes what a crash may have left of an unfinished checkpoint. */
 void checkpoint_remove_unfinished(struct fs *fs, const char *directory);
@@ -88,14 +88,15 @@ struct checkpoint_reader {
 
 /* Opens a checkpoint and checks its header. It stays readable if it is deleted meanwhile. Errors: IO,
  * NOMEM, CORRUPT, VERSION, IDENTITY. */
-int checkpoint_reader_open(struct checkpoint_reader *reader, const struct checkpoint_place *place,
-                           uint64_t number, struct store_error *ret_error);
+[[nodiscard]] int checkpoint_reader_open(struct checkpoint_reader *reader,
+                                         const struct checkpoint_place *place, uint64_t number,
+                                         struct store_error *ret_error);
 
 /* Reads and checks the piece with this index, from 0. The size is 0 if there is no such piece. data
  * is valid until the next call. Errors: IO, CORRUPT. */
-int checkpoint_reader_piece(struct checkpoint_reader *reader, uint64_t index,
-                            const uint8_t **ret_data, size_t *ret_size,
-                            struct store_error *ret_error);
+[[nodiscard]] int checkpoint_reader_piece(struct checkpoint_reader *reader, uint64_t index,
+                                          const uint8_t **ret_data, size_t *ret_size,
+                                          struct store_error *ret_error);
 
 void checkpoint_reader_close(struct checkpoint_reader *reader);
 
@@ -134,12 +135,13 @@ struct checkpoint_writer {
 
 /* Begins a file. After an error of this function or the following ones, call
  * checkpoint_writer_abandon(). Errors: IO, NOMEM. */
-int checkpoint_writer_open(struct checkpoint_writer *writer, const struct checkpoint_place *place,
-                           struct store_error *ret_error);
+[[nodiscard]] int checkpoint_writer_open(struct checkpoint_writer *writer,
+                                         const struct checkpoint_place *place,
+                                         struct store_error *ret_error);
 
 /* Adds contents in portions of any size. Whole pieces are the fastest. */
-int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data, size_t size,
-                          struct store_error *ret_error);
+[[nodiscard]] int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data,
+                                        size_t size, struct store_error *ret_error);
 
 /* Does the next step of finishing the file. After the last step the stage is CHECKPOINT_NONE,
  * and the caller may delete the records before first_lsn.
@@ -147,12 +149,13 @@ int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data,
  * read_number is the number of an older checkpoint that a reader has open. The writer does not
  * shrink that checkpoint's file. UINT64_MAX means that a reader may have any older checkpoint open.
  */
-int checkpoint_writer_step(struct checkpoint_writer *writer, decree_lsn first_lsn,
-                           uint64_t read_number, struct store_error *ret_error);
+[[nodiscard]] int checkpoint_writer_step(struct checkpoint_writer *writer, decree_lsn first_lsn,
+                                         uint64_t read_number, struct store_error *ret_error);
 
 /* Does all remaining steps of checkpoint_writer_step() at once. */
-int checkpoint_writer_finish(struct checkpoint_writer *writer, decree_lsn first_lsn,
-                             struct checkpoint_header *ret_header, struct store_error *ret_error);
+[[nodiscard]] int checkpoint_writer_finish(struct checkpoint_writer *writer, decree_lsn first_lsn,
+                                           struct checkpoint_header *ret_header,
+                                           struct store_error *ret_error);
 
 /* Abandons the checkpoint that is being written, if any. The file is deleted unless it has its
  * final name. */

@@ -24,14 +24,15 @@ struct directory {
 };
 
 /* Returns INVALID if the path is missing, or leaves no room for the names of files. */
-int directory_check_path(const struct directory *directory);
+[[nodiscard]] int directory_check_path(const struct directory *directory);
 
-int directory_has(const struct directory *directory, const char *name, bool *ret_exists);
-int directory_list(const struct directory *directory, int (*entry)(void *context, const char *name),
-                   void *context);
+[[nodiscard]] int directory_has(const struct directory *directory, const char *name,
+                                bool *ret_exists);
+[[nodiscard]] int directory_list(const struct directory *directory,
+                                 int (*entry)(void *context, const char *name), void *context);
 
 /* Finds the lowest number of a segment; 0 if there is no segment. */
-int directory_first_segment(const struct directory *directory, uint64_t *ret_number);
+[[nodiscard]] int directory_first_segment(const struct directory *directory, uint64_t *ret_number);
 
 /* Returns true for the name of a checkpoint, of the file "synced" (end_mark.h), or of a file of a
  * salvage or a recovery. Such a file shows that the directory has held a member's data. */
@@ -39,17 +40,18 @@ bool directory_name_is_remains(const char *name);
 
 /* Reads at most bytes_max bytes of a file into memory that the caller frees. Unreadable sectors
  * read as zeros (fs_read_around()). Returns NOT_FOUND if the file does not exist. */
-int directory_read(const struct directory *directory, const char *name, size_t bytes_max,
-                   uint8_t **ret_data, size_t *ret_size);
+[[nodiscard]] int directory_read(const struct directory *directory, const char *name,
+                                 size_t bytes_max, uint8_t **ret_data, size_t *ret_size);
 
 /* Works like directory_read(), but fails if a sector is unreadable. */
-int directory_read_all(const struct directory *directory, const char *name, size_t bytes_max,
-                       uint8_t **ret_data, size_t *ret_size);
+[[nodiscard]] int directory_read_all(const struct directory *directory, const char *name,
+                                     size_t bytes_max, uint8_t **ret_data, size_t *ret_size);
 
 /* These changes are atomic, and durable on success. A missing file is not an error. */
-int directory_replace(const struct directory *directory, const char *name, const void *data,
-                      size_t size);
-int directory_rename(const struct directory *directory, const char *from, const char *to);
-int directory_remove(const struct directory *directory, const char *name);
+[[nodiscard]] int directory_replace(const struct directory *directory, const char *name,
+                                    const void *data, size_t size);
+[[nodiscard]] int directory_rename(const struct directory *directory, const char *from,
+                                   const char *to);
+[[nodiscard]] int directory_remove(const struct directory *directory, const char *name);
 
 #endif

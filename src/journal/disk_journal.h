@@ -57,8 +57,9 @@ struct disk_journal_options {
 /* Locks the directory, and checks its file "identity". A new directory gets its first segment and
  * its identity here. Errors, each with a text: INVALID, NOMEM, IO, LOCKED, IDENTITY, VERSION;
  * CORRUPT if the identity is damaged. */
-int disk_journal_open(struct disk_journal **ret_journal, const struct disk_journal_options *options,
-                      struct store_error *ret_error);
+[[nodiscard]] int disk_journal_open(struct disk_journal **ret_journal,
+                                    const struct disk_journal_options *options,
+                                    struct store_error *ret_error);
 
 /* Returns the random number that the directory got with its identity; never 0. */
 uint64_t disk_journal_folder_id(const struct disk_journal *journal);
@@ -70,7 +71,8 @@ bool disk_journal_is_new(const struct disk_journal *journal);
  * This deletes the segments and the files "identity", "members" and "synced". After a crash, the
  * next open either finds the directory unchanged, or completes the erasing. fs may be NULL.
  * Errors: IO; INVALID if the directory has a checkpoint. */
-int disk_journal_erase(struct fs *fs, const char *directory, struct store_error *ret_error);
+[[nodiscard]] int disk_journal_erase(struct fs *fs, const char *directory,
+                                     struct store_error *ret_error);
 
 /* Takes in the next bytes of a checkpoint whose whole size is `bytes`. A result other than 0 ends
  * the loading with that code. */
@@ -80,8 +82,9 @@ typedef int disk_journal_load(void *context, const uint8_t *data, size_t size, u
  * before disk_journal_recover(), which then delivers only the records that follow. *ret_bytes is
  * the size of the contents, or 0 without a checkpoint. Errors: CORRUPT, VERSION, IDENTITY, IO,
  * NOMEM, or what load returned. */
-int disk_journal_load_checkpoint(struct disk_journal *journal, disk_journal_load *load,
-                                 void *context, uint64_t *ret_bytes, struct store_error *ret_error);
+[[nodiscard]] int disk_journal_load_checkpoint(struct disk_journal *journal,
+                                               disk_journal_load *load, void *context,
+                                               uint64_t *ret_bytes, struct store_error *ret_error);
 
 /* Receives one record during recovery. The record and its value are borrowed for the call; to keep
  * the value, take a reference. A result other than 0 ends the recovery with that code. */
@@ -94,18 +97,19 @@ typedef int disk_journal_restore(void *context, const struct decree_record *reco
  * Errors: VERSION, IO, NOMEM, CORRUPT, or what restore() returned. CORRUPT means damage that may
  * hide a promise. The error's text then names the file and the offset, and no file was changed.
  */
-int disk_journal_recover(struct disk_journal *journal, disk_journal_restore *restore, void *context,
-                         struct store_error *ret_error);
+[[nodiscard]] int disk_journal_recover(struct disk_journal *journal, disk_journal_restore *restore,
+                                       void *context, struct store_error *ret_error);
 
 /* Writes as many records as fit into one batch, in one write and without a sync. *ret_count is
  * their number, at least 1. The lsns must continue those of the last write, which is asserted.
  * Values are read only during the call. After the error IO, nothing counts as written: call again
  * with the same records when the disk has space, unless ret_error->fatal is set. */
-int disk_journal_write(struct disk_journal *journal, const struct decree_record *records,
-                       uint32_t count, uint32_t *ret_count, struct store_error *ret_error);
+[[nodiscard]] int disk_journal_write(struct disk_journal *journal,
+                                     const struct decree_record *records, uint32_t count,
+                                     uint32_t *ret_count, struct store_error *ret_error);
 
 /* Makes everything that was written durable, unless it is already. The error IO is always fatal. */
-int disk_journal_sync(struct disk_journal *journal, struct store_error *ret_error);
+[[nodiscard]] int disk_journal_sync(struct disk_journal *journal, struct store_error *ret_error);
 
 /* Makes all later writes bypass the page cache, if the file system is known to make such writes
  * durable. A write then takes as long as a sync, and the sync after it takes no time. */
@@ -123,20 +127,23 @@ const char *disk_journal_file_system(const struct disk_journal *journal);
  * Errors: FULL: the batch is too large, or the journal has other work to do first; IO: the
  * kernel has refused the write. After either, use disk_journal_write() for the same records.
  */
-int disk_journal_begin(struct disk_journal *journal, const struct decree_record *records,
-                       uint32_t count, int event);
+[[nodiscard]] int disk_journal_begin(struct disk_journal *journal,
+                                     const struct decree_record *records, uint32_t count,
+                                     int event);
 
 /* Checks whether the write of disk_journal_begin() has ended. Pass the same records. *ret_count
  * is the number of records that are durable. It is 0 if the write has not ended, which happens
  * only without `wait`. After the error IO, pass the same records to disk_journal_write(), which
  * reports the fault if it lasts. */
-int disk_journal_end(struct disk_journal *journal, const struct decree_record *records, bool wait,
-                     uint32_t *ret_count);
+[[nodiscard]] int disk_journal_end(struct disk_journal *journal,
+                                   const struct decree_record *records, bool wait,
+                                   uint32_t *ret_count);
 
 /* Calls write() until all records are written, and then sync(). It is for callers without a journal
  * thread. After an IO error that is not fatal, continue behind disk_journal_written_lsn(). */
-int disk_journal_append(struct disk_journal *journal, const struct decree_record *records,
-                        uint32_t count, struct store_error *ret_error);
+[[nodiscard]] int disk_journal_append(struct disk_journal *journal,
+                                      const struct decree_record *records, uint32_t count,
+                                      struct store_error *ret_error);
 
 /* Writes the seal, which records on disk how far the journal is synced. The seal itself is not
  * synced. With it, recovery can tell damage in the synced part from a write that a crash has
@@ -165,9 +172,10 @@ uint64_t disk_journal_dropped_bytes(const struct disk_journal *journal);
  * Returns 0, even if it finds no slot. After an error it returns no pvalues. Errors: IO,
  * CORRUPT, NOMEM.
  */
-int disk_journal_fetch(struct disk_journal *journal, decree_slot first, decree_slot last,
-                       struct decree_pvalue *pvalues, uint32_t pvalues_max, uint32_t *ret_count,
-                       struct store_error *ret_error);
+[[nodiscard]] int disk_journal_fetch(struct disk_journal *journal, decree_slot first,
+                                     decree_slot last, struct decree_pvalue *pvalues,
+                                     uint32_t pvalues_max, uint32_t *ret_count,
+                                     struct store_error *ret_error);
 
 /* Returns the newest segment in which disk_journal_fetch() has found damage, or 0. Nothing more is
  * written to it, and disk_journal_cut() deletes it as soon as a checkpoint replaces it. */
@@ -199,7 +207,8 @@ bool disk_journal_needs_segment(const struct disk_journal *journal,
 /* Permits checkpoints in this directory from now on. This is recorded in the file "identity", so
  * that a release without checkpoints refuses the directory with a clear error. Does nothing if
  * they are permitted already. Errors: IO. */
-int disk_journal_permit_checkpoints(struct disk_journal *journal, struct store_error *ret_error);
+[[nodiscard]] int disk_journal_permit_checkpoints(struct disk_journal *journal,
+                                                  struct store_error *ret_error);
 bool disk_journal_permits_checkpoints(const struct disk_journal *journal);
 
 struct checkpoint_place;

@@ -139,15 +139,15 @@ void disk_journal_note_record(struct disk_journal *journal, const struct decree_
                               uint64_t position);
 
 /* Syncs the current file; a failure is fatal. recovery.c uses it too. */
-int disk_journal_sync_file(struct disk_journal *journal, struct store_error *error);
+[[nodiscard]] int disk_journal_sync_file(struct disk_journal *journal, struct store_error *error);
 
 /* If a copy has taken the place of the current segment, this brings the copy up to date, and
  * continues in it. Errors: IO, also if the path leads to neither of the two. */
-int disk_journal_follow(struct disk_journal *journal, struct store_error *error);
+[[nodiscard]] int disk_journal_follow(struct disk_journal *journal, struct store_error *error);
 
 /* Writes the seal (format.h), which records how far the journal is synced, if that position lies in
  * the current segment. */
-int disk_journal_write_seal(struct disk_journal *journal);
+[[nodiscard]] int disk_journal_write_seal(struct disk_journal *journal);
 
 void fetch_window_release(struct fetch_window *window, struct fs *fs);
 

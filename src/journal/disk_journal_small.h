@@ -18,8 +18,8 @@ void disk_journal_rest(struct disk_journal *journal);
  * records. The next start sets the journal aside, and salvages its records, followed by
  * `records`. `folder` is the result of disk_journal_folder_id(), and may be 0 if no records are
  * given. Errors: IO, NOMEM. */
-int disk_journal_condemn(struct fs *fs, const char *directory, uint64_t folder,
-                         const struct decree_record *records, uint32_t count,
-                         struct store_error *ret_error);
+[[nodiscard]] int disk_journal_condemn(struct fs *fs, const char *directory, uint64_t folder,
+                                       const struct decree_record *records, uint32_t count,
+                                       struct store_error *ret_error);
 
 #endif

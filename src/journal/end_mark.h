@@ -41,20 +41,20 @@ struct end_mark_file {
 
 /* Reads the file's two marks, and returns the later of the intact marks. If neither is intact, it
  * returns zeros. Errors: IO, NOMEM. */
-int end_mark_read(const struct directory *directory, const char *name, uint64_t incarnation,
-                  struct end_mark *ret_mark);
+[[nodiscard]] int end_mark_read(const struct directory *directory, const char *name,
+                                uint64_t incarnation, struct end_mark *ret_mark);
 
 /* Opens the file "synced", and makes it if it is missing. The caller syncs the directory.
  * Returns 0 or a negative errno. */
-int end_mark_open(struct end_mark_file *file, struct fs *fs, const char *directory,
-                  uint64_t incarnation);
+[[nodiscard]] int end_mark_open(struct end_mark_file *file, struct fs *fs, const char *directory,
+                                uint64_t incarnation);
 
 /* Overwrites the first copy of the mark, without a sync. But for the first mark since the file was
  * opened, and the first in a new segment, it writes and syncs both copies. */
 void end_mark_write(struct end_mark_file *file, struct end_mark mark);
 
 /* Writes both copies of the mark, and syncs them if `syncs` is set. Returns 0 or a negative errno. */
-int end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs);
+[[nodiscard]] int end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs);
 
 void end_mark_close(struct end_mark_file *file);
 

@@ -104,12 +104,13 @@ void file_watch_expect(struct file_watch *watch, const char *directory, const ch
 
 /* Checks the next files, at most count_max. Returns 0, IO with JOURNAL_FILE_LOST (journal.h), or a
  * fatal NOMEM if a file could not be added. */
-int file_watch_check(struct file_watch *watch, size_t count_max, struct store_error *ret_error);
+[[nodiscard]] int file_watch_check(struct file_watch *watch, size_t count_max,
+                                   struct store_error *ret_error);
 
 /* Renews the missing files that have this flag, which is FILE_LOCK or FILE_KEPT. No other thread may
  * drop such a file meanwhile. Errors: IO. */
-int file_watch_renew(struct file_watch *watch, enum file_watch_flag flag,
-                     struct store_error *ret_error);
+[[nodiscard]] int file_watch_renew(struct file_watch *watch, enum file_watch_flag flag,
+                                   struct store_error *ret_error);
 
 /* These return what the checks have found, and do not use the disk. */
 bool file_watch_misses(struct file_watch *watch, const char *directory, const char *name);

@@ -40,9 +40,9 @@ void frame_plan(struct frame *frame, const struct decree_record *records, uint32
 /* Encodes the frame that frame_plan() has planned, and fills in its pieces. `header` must have
  * first_lsn, synced and previous set. *ret_chain gets the checksum that ends the frame. Error:
  * NOMEM. */
-int frame_build(struct frame *frame, const struct decree_record *records,
-                struct disk_frame_header header, uint64_t incarnation, uint64_t position,
-                uint64_t *ret_chain);
+[[nodiscard]] int frame_build(struct frame *frame, const struct decree_record *records,
+                              struct disk_frame_header header, uint64_t incarnation,
+                              uint64_t position, uint64_t *ret_chain);
 
 /* Appends zeros to a built frame, so that it ends at a page boundary when it is written at this
  * offset. */

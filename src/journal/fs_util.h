@@ -12,7 +12,8 @@
 
 /* Reads up to size bytes, fewer only at the end of the file. Returns their number, or a negative
  * errno. */
-ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
+[[nodiscard]] ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size,
+                                  uint64_t offset);
 
 /* Works like fs_read_all(), but reads lost sectors as zeros. It is for callers that keep only
  * the data whose checksum is right.
@@ -21,14 +22,17 @@ ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t o
  * its file can be read. If neither can be read, it is more likely that the whole disk or its
  * link is down. No sector counts as lost then, and the error is returned.
  */
-ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
+[[nodiscard]] ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size,
+                                     uint64_t offset);
 
 /* Writes all pieces, in as few calls as possible; a file that takes no bytes counts as ENOSPC.
  * Returns 0 or a negative errno. The array `pieces` is changed. */
-int fs_write_pieces(struct fs *fs, int file, struct iovec *pieces, size_t count, uint64_t offset);
+[[nodiscard]] int fs_write_pieces(struct fs *fs, int file, struct iovec *pieces, size_t count,
+                                  uint64_t offset);
 
-int fs_write_all(struct fs *fs, int file, const void *data, size_t size, uint64_t offset);
-int fs_write_zeros(struct fs *fs, int file, uint64_t size, uint64_t offset);
+[[nodiscard]] int fs_write_all(struct fs *fs, int file, const void *data, size_t size,
+                               uint64_t offset);
+[[nodiscard]] int fs_write_zeros(struct fs *fs, int file, uint64_t size, uint64_t offset);
 
 /* Writes "directory/name" into path[FS_PATH_MAX]. The caller has checked that directory is short
  * enough. */
@@ -39,7 +43,7 @@ uint64_t fs_file_id(struct fs *fs, const char *path);
 
 /* Renames a file that had this id when it was opened. Returns -ESTALE if a copy has taken its place,
  * because the copy may lack the last writes. */
-int fs_rename_own(struct fs *fs, uint64_t id, const char *from, const char *to);
+[[nodiscard]] int fs_rename_own(struct fs *fs, uint64_t id, const char *from, const char *to);
 
 /* Describes a negative errno as "cannot WHAT PATH: ...". Returns DECREE_IO. */
 int fs_fail(struct store_error *error, int result, const char *what, const char *path);
@@ -63,14 +67,15 @@ uint64_t fs_slabs_number(const char *name);
 
 /* Finds the highest number below `below` among the files with this ending. It is 0 if there is no
  * such file. Errors: IO. */
-int fs_find_numbered(struct fs *fs, const char *directory, const char *ending, uint64_t below,
-                     uint64_t *ret_number, struct store_error *ret_error);
+[[nodiscard]] int fs_find_numbered(struct fs *fs, const char *directory, const char *ending,
+                                   uint64_t below, uint64_t *ret_number,
+                                   struct store_error *ret_error);
 
 /* Deletes the files with this ending whose numbers are less than `below`. Errors are ignored. */
 void fs_remove_numbered(struct fs *fs, const char *directory, const char *ending, uint64_t below);
 
 /* Makes the directory and its missing parents, each durable before the next. It may exist already.
  * path must be shorter than FS_PATH_MAX. Returns 0 or a negative errno. */
-int fs_make_directories(struct fs *fs, const char *path);
+[[nodiscard]] int fs_make_directories(struct fs *fs, const char *path);
 
 #endif

@@ -31,27 +31,28 @@ struct identity {
 
 /* Fills in all fields but the incarnation. Returns INVALID if a text is too long, is empty, or has
  * control characters. */
-int identity_init(struct identity *identity, const char *cluster_token, const char *member_name,
-                  decree_node_id member_id, struct store_error *ret_error);
+[[nodiscard]] int identity_init(struct identity *identity, const char *cluster_token,
+                                const char *member_name, decree_node_id member_id,
+                                struct store_error *ret_error);
 
 /* Reads the identity of a directory. Errors: NOT_FOUND if it has none; IO, CORRUPT, VERSION. */
-int identity_read(struct fs *fs, const char *directory, struct identity *ret_identity,
-                  struct store_error *ret_error);
+[[nodiscard]] int identity_read(struct fs *fs, const char *directory, struct identity *ret_identity,
+                                struct store_error *ret_error);
 
 /* Writes the file "identity" durably. Error: IO. */
-int identity_write(struct fs *fs, const char *directory, const struct identity *identity,
-                   struct store_error *ret_error);
+[[nodiscard]] int identity_write(struct fs *fs, const char *directory,
+                                 const struct identity *identity, struct store_error *ret_error);
 
 bool identity_has(const struct identity *identity, enum identity_feature feature);
 
 /* Adds a feature of the format to the file "identity", durably, unless the file has it. Only the
  * file's version changes. Error: IO. */
-int identity_add(struct fs *fs, const char *directory, struct identity *identity,
-                 enum identity_feature feature, struct store_error *ret_error);
+[[nodiscard]] int identity_add(struct fs *fs, const char *directory, struct identity *identity,
+                               enum identity_feature feature, struct store_error *ret_error);
 
 /* Returns IDENTITY if `found` belongs to another member or cluster, and otherwise 0. Incarnations
  * are not compared. */
-int identity_compare(const struct identity *wanted, const struct identity *found,
-                     const char *directory, struct store_error *ret_error);
+[[nodiscard]] int identity_compare(const struct identity *wanted, const struct identity *found,
+                                   const char *directory, struct store_error *ret_error);
 
 #endif

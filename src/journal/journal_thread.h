@@ -52,8 +52,9 @@ struct journal_thread_options {
 
 /* Starts the threads. disk is open and recovered, and belongs to the journal from here on; on
  * failure it still belongs to the caller. Errors: NOMEM, IO. */
-int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal *disk,
-                         const struct journal_thread_options *options);
+[[nodiscard]] int journal_thread_start(struct journal_thread **ret_thread,
+                                       struct disk_journal *disk,
+                                       const struct journal_thread_options *options);
 
 /* Returns the interface for the engine. Its close() first writes and syncs the queued records,
  * if the disk allows that. It then joins the threads, drops all references, and frees the

@@ -25,13 +25,14 @@
 /* Reads the file, and returns its contents with one reference. The contents are NULL if the file or
  * the directory does not exist. The directory need not be locked. Errors: IO, NOMEM, VERSION;
  * CORRUPT, also if the file is missing although the directory's identity requires it. */
-int members_file_read(struct fs *fs, const char *directory, struct decree_value **ret_contents,
-                      struct store_error *ret_error);
+[[nodiscard]] int members_file_read(struct fs *fs, const char *directory,
+                                    struct decree_value **ret_contents,
+                                    struct store_error *ret_error);
 
 /* Works like members_file_read() for a file of any name, and does not look at the identity. It also
  * returns NOT_FOUND. */
-int members_file_read_named(const struct directory *directory, const char *name,
-                            struct decree_value **ret_contents);
+[[nodiscard]] int members_file_read_named(const struct directory *directory, const char *name,
+                                          struct decree_value **ret_contents);
 
 /* Replaces the contents of the file durably, and then does what the flags in `members` ask for.
  * Call it at any time after disk_journal_open(). Errors: IO, NOMEM.
@@ -39,7 +40,8 @@ int members_file_read_named(const struct directory *directory, const char *name,
  * The flag `recovered` is handled first, before the file is replaced. It renames the files that
  * were set aside to NAME.NUMBER.kept, so that a start after a crash cannot delete them.
  */
-int members_file_write(struct disk_journal *journal, const struct journal_members *members,
-                       struct store_error *ret_error);
+[[nodiscard]] int members_file_write(struct disk_journal *journal,
+                                     const struct journal_members *members,
+                                     struct store_error *ret_error);
 
 #endif

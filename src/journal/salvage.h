@@ -23,13 +23,14 @@
  * If the checkpoint needs a first lsn above 1, the new journal has a dummy BOOT record with
  * incarnation 0 at that lsn. salvage_read() never returns that record.
  */
-int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_error);
+[[nodiscard]] int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_error);
 
 /* Works like salvage_set_aside(), but sets all checkpoints aside too. It is for a directory
  * whose files are intact but hold a wrong state. Before the call, note in the file "members"
  * that this step is needed. Call it right after disk_journal_open(), and repeat the call until it has
  * succeeded. */
-int salvage_set_all_aside(struct disk_journal *journal, struct store_error *ret_error);
+[[nodiscard]] int salvage_set_all_aside(struct disk_journal *journal,
+                                        struct store_error *ret_error);
 
 struct salvage_summary {
     uint64_t records; /* the number of intact records */
@@ -41,15 +42,18 @@ struct salvage_summary {
 /* Calls restore for each intact record in the segments that salvage_set_aside() has set aside,
  * oldest first. The lsn of each record is 0. Call it before disk_journal_recover(). Errors: IO,
  * NOMEM, or what restore returned. */
-int salvage_read(struct disk_journal *journal, disk_journal_restore *restore, void *context,
-                 struct salvage_summary *ret_summary, struct store_error *ret_error);
+[[nodiscard]] int salvage_read(struct disk_journal *journal, disk_journal_restore *restore,
+                               void *context, struct salvage_summary *ret_summary,
+                               struct store_error *ret_error);
 
 /* Works like salvage_read(). In addition, it passes to `damaged` the accept records that have a
  * wrong checksum but can still be parsed. Any field of such a record may be wrong, so use these
  * records only for display. Some of them may in fact be intact. */
-int salvage_read_with_damaged(struct disk_journal *journal, disk_journal_restore *restore,
-                              disk_journal_restore *damaged, void *context,
-                              struct salvage_summary *ret_summary, struct store_error *ret_error);
+[[nodiscard]] int salvage_read_with_damaged(struct disk_journal *journal,
+                                            disk_journal_restore *restore,
+                                            disk_journal_restore *damaged, void *context,
+                                            struct salvage_summary *ret_summary,
+                                            struct store_error *ret_error);
 
 /* Deletes all files that were set aside, if there are any. */
 void salvage_delete(struct disk_journal *journal);

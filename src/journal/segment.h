@@ -51,7 +51,7 @@ void segment_remove_unfinished(struct fs *fs, const char *directory);
 /* Makes the whole segment at once, durably and under its final name. Any thread may call this, but
  * only one at a time for a directory. After a failure nothing counts as made, and it can be tried
  * again. Errors: IO. */
-int segment_prepare(const struct segment_order *order, struct store_error *ret_error);
+[[nodiscard]] int segment_prepare(const struct segment_order *order, struct store_error *ret_error);
 
 /* Makes the segment in steps, so that others can use the disk in between. Call it until
  * maker->is_complete is set, or until it fails.
@@ -62,8 +62,8 @@ int segment_prepare(const struct segment_order *order, struct store_error *ret_e
  * For a reused file, a step reads `bytes` bytes, and notes the last byte of each sector (the
  * edges in format.h). With `hurries`, the rest is not read, and its edges stay unknown.
  */
-int segment_step(struct segment_maker *maker, uint64_t bytes, bool hurries,
-                 struct store_error *ret_error);
+[[nodiscard]] int segment_step(struct segment_maker *maker, uint64_t bytes, bool hurries,
+                               struct store_error *ret_error);
 
 /* Deletes the unfinished file, if there is one. */
 void segment_abandon(struct segment_maker *maker);

@@ -16,26 +16,26 @@
 /* ---- files ---- */
 
 /* Makes contents and size durable, also against a failure of power. */
-int os_sync(int file);
+[[nodiscard]] int os_sync(int file);
 
 /* Works like os_sync(), and also syncs all attributes. For a directory, it syncs the names. */
-int os_sync_whole(int file);
+[[nodiscard]] int os_sync_whole(int file);
 
 /* Waits until the written data have been handed to the disk. Unlike os_sync(), this does not
  * make them durable. */
-int os_write_back(int file);
+[[nodiscard]] int os_write_back(int file);
 
 /* Writes the pieces at this offset. Returns the number of bytes written, which may be fewer than
  * asked for. */
-ssize_t os_write_at(int file, const struct iovec *pieces, int count, uint64_t offset);
+[[nodiscard]] ssize_t os_write_at(int file, const struct iovec *pieces, int count, uint64_t offset);
 
 /* Allocates disk space for the first `bytes` of a file in one step; new bytes are zeros. Returns
  * -EOPNOTSUPP if the file system cannot do that. */
-int os_reserve(int file, uint64_t bytes);
+[[nodiscard]] int os_reserve(int file, uint64_t bytes);
 
 /* Works like os_reserve(), but only for an empty file. If the file system cannot reserve space,
  * it writes zeros instead. */
-int os_reserve_surely(int file, uint64_t bytes);
+[[nodiscard]] int os_reserve_surely(int file, uint64_t bytes);
 
 enum os_file_use { OS_FILE_IN_ORDER = 1, OS_FILE_SOON, OS_FILE_NOT_SOON };
 
@@ -45,13 +45,13 @@ void os_file_advise(int file, uint64_t offset, uint64_t size, enum os_file_use u
 /* Locks the file against all other descriptors, even those of this process, until it is closed.
  * Returns -EWOULDBLOCK if another descriptor has the lock.
  */
-int os_lock(int file);
+[[nodiscard]] int os_lock(int file);
 
 /* Returns a new file without a name, or -EOPNOTSUPP if that is impossible in this directory. */
-int os_open_unnamed(const char *directory);
+[[nodiscard]] int os_open_unnamed(const char *directory);
 
 /* Like mkstemp(). */
-int os_open_temporary(char *pattern);
+[[nodiscard]] int os_open_temporary(char *pattern);
 
 /* ---- direct writes: past the page cache, and each durable when it ends ---- */
 
@@ -60,7 +60,7 @@ int os_open_temporary(char *pattern);
 bool os_direct_is_durable(const char *directory, char *ret_kind, size_t kind_bytes);
 
 /* Opens a file for direct writes, and returns its descriptor. */
-int os_direct_open(const char *path);
+[[nodiscard]] int os_direct_open(const char *path);
 
 /* Returns true if writes to this file may be sectors of 512 bytes, instead of blocks of 4 KiB. */
 bool os_direct_takes_sectors(int file);
@@ -69,7 +69,7 @@ bool os_direct_takes_sectors(int file);
  * Chooses whether the writes to an ordinary descriptor bypass the page cache. That does not make
  * them durable.
  */
-int os_direct_set(int file, bool is_direct);
+[[nodiscard]] int os_direct_set(int file, bool is_direct);
 
 /* Returns the offset of the file's first hole at or after `offset`. A hole is a part that was
  * never written, even if its space is reserved. */
@@ -83,12 +83,12 @@ struct os_direct_queue {
  * Begins a write. A queue holds only one at a time. When the write has ended, the kernel raises the
  * event whose descriptor is `event`.
  */
-int os_direct_begin(struct os_direct_queue *queue, int file, const void *bytes, size_t size,
-                    uint64_t offset, int event);
+[[nodiscard]] int os_direct_begin(struct os_direct_queue *queue, int file, const void *bytes,
+                                  size_t size, uint64_t offset, int event);
 
 /* Gets the result of os_direct_begin(), which is the number of bytes written. Without `wait`, it
  * returns -EINPROGRESS if the write has not ended. */
-ssize_t os_direct_end(struct os_direct_queue *queue, bool wait);
+[[nodiscard]] ssize_t os_direct_end(struct os_direct_queue *queue, bool wait);
 
 void os_direct_release(struct os_direct_queue *queue);
 
@@ -119,13 +119,13 @@ void os_trim_heap(void);
 
 /* Creates a socket, which is non-blocking unless `blocks` is set. Like socket(), it returns -1 and
  * sets errno on failure. */
-int os_socket(int family, int type, bool blocks);
+[[nodiscard]] int os_socket(int family, int type, bool blocks);
 
 /* Like send(), but a closed connection raises no signal. */
-ssize_t os_send(int socket, const void *bytes, size_t size);
+[[nodiscard]] ssize_t os_send(int socket, const void *bytes, size_t size);
 
 /* Like recv(), but never waits. */
-ssize_t os_receive_now(int socket, void *bytes, size_t size);
+[[nodiscard]] ssize_t os_receive_now(int socket, void *bytes, size_t size);
 
 /* Returns the bytes that the other machine has acknowledged, or 0 if that is unknown. */
 uint64_t os_tcp_acked(int socket);
@@ -156,7 +156,7 @@ struct os_event {
     int descriptor;
 };
 
-int os_event_open(struct os_event *ret_event);
+[[nodiscard]] int os_event_open(struct os_event *ret_event);
 void os_event_raise(const struct os_event *event);
 void os_event_clear(const struct os_event *event);
 void os_event_close(struct os_event *event);

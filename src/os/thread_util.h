@@ -18,11 +18,12 @@ bool thread_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t dea
 
 /* Starts a thread to which no signal is delivered, with a stack of at least 1 MiB. The name has at
  * most 15 bytes. Returns 0 or an errno. */
-int thread_start(pthread_t *thread, const char *name, void *(*run)(void *argument), void *argument);
+[[nodiscard]] int thread_start(pthread_t *thread, const char *name, void *(*run)(void *argument),
+                               void *argument);
 
 /* Works like thread_start(), but with a stack of this size, unless that is 0. A small stack leaves
  * more room under a limit on the address space. */
-int thread_start_with_stack(pthread_t *thread, const char *name, size_t stack_bytes,
-                            void *(*run)(void *argument), void *argument);
+[[nodiscard]] int thread_start_with_stack(pthread_t *thread, const char *name, size_t stack_bytes,
+                                          void *(*run)(void *argument), void *argument);
 
 #endif

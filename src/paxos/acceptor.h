@@ -57,10 +57,10 @@ bool acceptor_answer(const struct acceptor *acceptor, const struct held *held,
                      const struct outbox *outbox, struct decree_message *ret_message);
 
 /* Takes in a journal record while the node restores. Errors: CORRUPT. */
-int acceptor_restore(struct acceptor *acceptor, const struct decree_record *record);
+[[nodiscard]] int acceptor_restore(struct acceptor *acceptor, const struct decree_record *record);
 
 /* Restores only the ballot of a vote, because a snapshot already contains the vote's slot. */
-int acceptor_restore_promise(struct acceptor *acceptor, struct decree_ballot ballot);
+[[nodiscard]] int acceptor_restore_promise(struct acceptor *acceptor, struct decree_ballot ballot);
 
 /* Copies another node's vote into this acceptor during a repair, and sends no reply. The
  * acceptor raises its promise to the vote's ballot if it is lower. It accepts the vote unless

@@ -25,12 +25,13 @@ size_t configuration_size(const struct decree_members *members);
 void configuration_write(const struct decree_members *members, struct writer *writer);
 
 /* Decodes a configuration. ret_members->notes points into data. Errors: CORRUPT. */
-int configuration_decode(const uint8_t *data, size_t size, struct decree_members *ret_members);
+[[nodiscard]] int configuration_decode(const uint8_t *data, size_t size,
+                                       struct decree_members *ret_members);
 
 /* Checks a configuration, and converts it to the membership of the node `self`. Errors: INVALID,
  * QUORUM, TOO_LARGE. */
-int configuration_check(const struct decree_members *members, decree_node_id self,
-                        struct membership *ret_membership);
+[[nodiscard]] int configuration_check(const struct decree_members *members, decree_node_id self,
+                                      struct membership *ret_membership);
 
 /* Returns true if the command is a valid successor of the configuration with this epoch. In that
  * case it stores the new configuration in ret_membership. All nodes get the same result for a

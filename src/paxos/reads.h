@@ -64,7 +64,7 @@ struct reads {
 };
 
 /* Adds a read of the host or of a peer to the open batch. Errors: FULL. */
-int reads_add(struct reads *reads, uint64_t name, decree_node_id node);
+[[nodiscard]] int reads_add(struct reads *reads, uint64_t name, decree_node_id node);
 
 /* Returns true if any read waits to be sent. */
 bool reads_wait(const struct reads *reads);

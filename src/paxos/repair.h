@@ -8,8 +8,10 @@
 
 /* These handle the events LEARN (decisions) and ADOPT (another node's votes). Errors: FULL,
  * INVALID. */
-int core_learn(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, uint32_t count);
-int core_adopt(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, uint32_t count);
+[[nodiscard]] int core_learn(struct decree_paxos *paxos, const struct decree_pvalue *pvalues,
+                             uint32_t count);
+[[nodiscard]] int core_adopt(struct decree_paxos *paxos, const struct decree_pvalue *pvalues,
+                             uint32_t count);
 
 /* Sets whether the core is passive. A passive core never tries to become leader, not even as the
  * only voter. */

@@ -53,8 +53,8 @@ struct replica {
 
 /* Takes in a command of a client. `configures` is DECREE_CONFIGURES for a change of members, and
  * otherwise 0. Errors: FULL, TOO_LARGE. */
-int replica_propose(struct replica *replica, struct decree_value *value, uint64_t configures,
-                    struct outbox *outbox);
+[[nodiscard]] int replica_propose(struct replica *replica, struct decree_value *value,
+                                  uint64_t configures, struct outbox *outbox);
 
 /* Returns the next proposal that was not sent to the leader yet, or NULL. Its sequence is
  * replica->sent + 1. */

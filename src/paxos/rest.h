@@ -16,8 +16,8 @@
 
 /* Works like decree_paxos_open() or decree_paxos_open_guest(). `pages` is borrowed. Unless it is
  * NULL, it provides the memory instead of config.alloc. */
-int paxos_open_in(struct decree_paxos **ret_paxos, const struct decree_config *config,
-                  bool is_guest, const struct pages *pages);
+[[nodiscard]] int paxos_open_in(struct decree_paxos **ret_paxos, const struct decree_config *config,
+                                bool is_guest, const struct pages *pages);
 
 /* Returns true if nothing waits, and each slot that the node knows of is decided, delivered and
  * durable. Call it after decree_paxos_take(). */

@@ -7,6 +7,6 @@
 
 /* Restores one record of the journal, oldest first. Errors: CORRUPT if it contradicts the records
  * before; FULL if the caller must first fetch decisions with decree_paxos_take(). */
-int core_restore(struct decree_paxos *paxos, const struct decree_record *record);
+[[nodiscard]] int core_restore(struct decree_paxos *paxos, const struct decree_record *record);
 
 #endif

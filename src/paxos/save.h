@@ -33,10 +33,10 @@
 #include "core.h"
 
 /* Loads the bytes that decree_paxos_save() has written. Errors: CORRUPT, INVALID, MISUSE. */
-int core_load(struct decree_paxos *paxos, const uint8_t *data, size_t size);
+[[nodiscard]] int core_load(struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
 /* Appends records again for all that must survive when the older journal is deleted: the
  * incarnation, the promise and all votes above the delivered slots. Errors: FULL. */
-int core_rewrite(struct decree_paxos *paxos);
+[[nodiscard]] int core_rewrite(struct decree_paxos *paxos);
 
 #endif

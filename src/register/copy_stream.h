@@ -49,8 +49,8 @@ struct decree_value *copy_stream_take_page(struct copy_stream *stream, uint32_t 
 
 /* Takes a record, which is borrowed until the next put. Errors: NOT_FOUND if it is not whole yet;
  * CORRUPT. */
-int copy_stream_take_record(struct copy_stream *stream, uint32_t value_bytes_max,
-                            struct register_record *ret_record);
+[[nodiscard]] int copy_stream_take_record(struct copy_stream *stream, uint32_t value_bytes_max,
+                                          struct register_record *ret_record);
 
 /* Sends a request for a page, or a page, once all records so far are durable. The message is lost
  * if the outbox is full or memory runs out. */

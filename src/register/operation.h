@@ -109,9 +109,9 @@ struct operation {
 };
 
 /* Takes in a request that has been checked. Errors: NOMEM, and then nothing has changed. */
-int operation_add(struct decree_registers *registers, struct cell *cell,
-                  const struct decree_register_request *request,
-                  const struct operation_rules *rules);
+[[nodiscard]] int operation_add(struct decree_registers *registers, struct cell *cell,
+                                const struct decree_register_request *request,
+                                const struct operation_rules *rules);
 
 /* Adds a get for which no request waits. If `copy` is not NULL, the get resolves a version for
  * that copy. Otherwise it fetches a version for the catch-up. The operation is counted in

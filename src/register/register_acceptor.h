@@ -53,24 +53,25 @@ struct register_record register_record_of(const struct cell *cell, enum register
 
 /* Handles a query, prepare, accept, decision or compaction. It comes from a member, from this node,
  * or from a proposer outside the cluster (node 0). Errors: NOMEM, and then nothing has changed. */
-int register_acceptor_on_message(struct register_acceptor *acceptor, struct cell *cell,
-                                 const struct decree_register_message *message);
+[[nodiscard]] int register_acceptor_on_message(struct register_acceptor *acceptor,
+                                               struct cell *cell,
+                                               const struct decree_register_message *message);
 
 /* Restores a record from the journal at a start, oldest first. Errors: NOMEM; CORRUPT if it
  * contradicts the records before. */
-int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *cell,
-                              const struct register_record *record);
+[[nodiscard]] int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *cell,
+                                            const struct register_record *record);
 
 /* Takes in a record of another member's state (copy_stream.h), and appends records only for what
  * is new to this node. Errors: NOMEM; CORRUPT for a record that cannot occur in a copy. */
-int register_acceptor_adopt(struct register_acceptor *acceptor, struct cell *cell,
-                            const struct register_record *record);
+[[nodiscard]] int register_acceptor_adopt(struct register_acceptor *acceptor, struct cell *cell,
+                                          const struct register_record *record);
 
 /* Drops the versions below the higher of `first` and cell->first_wanted. Either limit is ignored if
  * it is above the highest version that is known to be chosen. The compaction is recorded in the
  * journal. The record also covers versions that were dropped earlier, without a record, because of
  * keep_versions. Errors: NOMEM. */
-int register_acceptor_compact(struct register_acceptor *acceptor, struct cell *cell,
-                              uint64_t first);
+[[nodiscard]] int register_acceptor_compact(struct register_acceptor *acceptor, struct cell *cell,
+                                            uint64_t first);
 
 #endif

@@ -58,7 +58,8 @@ void registers_doubt(struct decree_registers *registers, uint64_t incarnation);
 
 /* Takes in an intact record of the damaged journal, oldest first. Any other records may be missing.
  * Call it after registers_doubt() and before RESTORE. Errors: NOMEM. */
-int registers_salvage(struct decree_registers *registers, struct decree_value *record);
+[[nodiscard]] int registers_salvage(struct decree_registers *registers,
+                                    struct decree_value *record);
 
 /* Makes a node that has lost records begin to copy from all other members. The node must have the
  * latest configuration. This counts as a step, and does nothing if the copy has begun. */

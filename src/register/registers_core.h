@@ -148,8 +148,8 @@ void registers_move_cursor(struct decree_registers *registers, struct cell **cur
                            struct cell *cell);
 
 /* Restores a record from the journal at a start. Errors: NOMEM, CORRUPT. */
-int registers_restore_record(struct decree_registers *registers,
-                             const struct register_record *record);
+[[nodiscard]] int registers_restore_record(struct decree_registers *registers,
+                                           const struct register_record *record);
 
 /* These append a record, and return false if memory runs out. */
 bool registers_append(struct decree_registers *registers, const struct register_record *record);
@@ -178,7 +178,7 @@ uint64_t registers_append_boot(struct decree_registers *registers);
 
 /* rewrite_begin() begins to append the state of all keys to the journal again, and rewrite_some()
  * appends a slice of these records. Both are in rewrite.c. */
-int rewrite_begin(struct decree_registers *registers);
+[[nodiscard]] int rewrite_begin(struct decree_registers *registers);
 void rewrite_some(struct decree_registers *registers);
 
 #endif

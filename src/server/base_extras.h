@@ -40,8 +40,8 @@ struct extras_load { /* all zero at first */
  * the callback `take` of struct extras_reader, with a struct extras_load as the context.
  * extras_load_end() checks that the log and the registers are complete. Errors: CORRUPT, VERSION,
  * NOMEM. */
-int extras_load_add(void *context, enum extras_stream stream, struct kv_bytes bytes);
-int extras_load_end(struct extras_load *load);
+[[nodiscard]] int extras_load_add(void *context, enum extras_stream stream, struct kv_bytes bytes);
+[[nodiscard]] int extras_load_end(struct extras_load *load);
 void extras_load_release(struct extras_load *load);
 
 /* Explains an error of extras_load_add() or extras_load_end() in the buffer `sentence`, and returns
@@ -53,11 +53,11 @@ int extras_load_explain(const struct extras_load *load, int error, const char *p
 
 /* Mixes the checksums of base.log and base.registers into `sum`, which is that of base.snapshot.
  * Errors: IO. */
-int base_extras_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence);
+[[nodiscard]] int base_extras_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence);
 
 /* Checks base.log and base.registers. If base.log exists, its contents replace *log. Errors: IO,
  * CORRUPT, VERSION, NOMEM. */
-int base_extras_load(const char *data_dir, struct ordered_log **log, char *sentence);
+[[nodiscard]] int base_extras_load(const char *data_dir, struct ordered_log **log, char *sentence);
 
 /* Shrinks base.log and base.registers to their checksums. A file that cannot be shrunk stays as it
  * is. */

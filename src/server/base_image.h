@@ -41,7 +41,8 @@ bool base_image_has_tail(const uint8_t *data, size_t size);
 /* Loads the store from the file at `path`. `options` must name the slab files of data_dir. Errors:
  * IO, NOMEM, VERSION, and CORRUPT, also if a slab file is missing or has a damaged table. The
  * error's explanation needs a buffer of SENTENCE_BYTES. */
-int base_image_load(const char *path, const char *data_dir, const struct kv_options *options,
-                    struct kv **ret_kv, uint8_t ret_sum[static SHA256_BYTES], char *sentence);
+[[nodiscard]] int base_image_load(const char *path, const char *data_dir,
+                                  const struct kv_options *options, struct kv **ret_kv,
+                                  uint8_t ret_sum[static SHA256_BYTES], char *sentence);
 
 #endif

@@ -49,7 +49,8 @@ struct disk_watch {
 
 /* Starts to watch the disks of these directories, which are borrowed until disk_watch_release().
  * That call is needed after an error too. Errors: NOMEM. */
-int disk_watch_init(struct disk_watch *watch, const char *data_dir, const char *journal_dir);
+[[nodiscard]] int disk_watch_init(struct disk_watch *watch, const char *data_dir,
+                                  const char *journal_dir);
 
 /* Frees the watch, which may also be all zero. */
 void disk_watch_release(struct disk_watch *watch);

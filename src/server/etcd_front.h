@@ -23,17 +23,18 @@ struct etcd_front;
 
 /* Creates the client port and its services. Errors: NOMEM; INVALID or IO if the settings for CORS
  * or for authentication are unusable. error_text explains the error. */
-int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
-                    const struct etcd_front_options *options, char *error_text);
+[[nodiscard]] int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
+                                  const struct etcd_front_options *options, char *error_text);
 
 /* Listens on one more host; see listener_add(). */
-int etcd_front_listen(struct etcd_front *front, const char *host, uint16_t port,
-                      const struct tls_policy *tls, uint16_t *ret_port);
+[[nodiscard]] int etcd_front_listen(struct etcd_front *front, const char *host, uint16_t port,
+                                    const struct tls_policy *tls, uint16_t *ret_port);
 
 /* Works like etcd_front_listen(), for a port that serves only /metrics and the member's health. Do
  * not call it after etcd_front_close(). */
-int etcd_front_listen_metrics(struct etcd_front *front, const char *host, uint16_t port,
-                              const struct tls_policy *tls, uint16_t *ret_port);
+[[nodiscard]] int etcd_front_listen_metrics(struct etcd_front *front, const char *host,
+                                            uint16_t port, const struct tls_policy *tls,
+                                            uint16_t *ret_port);
 
 /* Returns the services, which are valid until etcd_front_free(). The client port runs and stops
  * them itself. */

@@ -31,10 +31,10 @@ bool failpoint_host_is_safe(const char *host, char *error_text);
 /* Listens on `host`, which must have passed failpoint_host_is_safe(). Port 0 takes a free one.
  * failpoints, cluster and logger are borrowed. Errors: NOMEM, IO. An error is explained in
  * error_text, a buffer of SENTENCE_BYTES. */
-int failpoint_port_open(struct failpoint_port **ret_port, uv_loop_t *loop,
-                        struct failpoints *failpoints, const struct cluster_spec *cluster,
-                        const char *host, uint16_t port, const struct logger *logger,
-                        char *error_text);
+[[nodiscard]] int failpoint_port_open(struct failpoint_port **ret_port, uv_loop_t *loop,
+                                      struct failpoints *failpoints,
+                                      const struct cluster_spec *cluster, const char *host,
+                                      uint16_t port, const struct logger *logger, char *error_text);
 
 uint16_t failpoint_port_number(const struct failpoint_port *port);
 

@@ -58,8 +58,8 @@ enum host_store_use {
 
 /* Makes an empty store, which keeps its older slabs in files of data_dir. data_dir and memory are
  * borrowed until host_store_release(), which is needed after an error too. Errors: NOMEM. */
-int host_store_init(struct host_store *store, const char *data_dir, struct member_memory *memory,
-                    enum host_store_use use);
+[[nodiscard]] int host_store_init(struct host_store *store, const char *data_dir,
+                                  struct member_memory *memory, enum host_store_use use);
 /* Frees the contents of `store`, which may also be all zero. */
 void host_store_release(struct host_store *store);
 
@@ -69,8 +69,8 @@ struct kv_options host_store_options(struct host_store *store);
 /* Tests the file system, and begins to watch the free disk space. Call this before the node starts.
  * journal_dir is borrowed, and is NULL if the journal is in the data directory. Errors, with an
  * explanation in error_text: IO, if the file system cannot hold slab files; NOMEM. */
-int host_store_use_disks(struct host_store *store, struct fs *fs, const char *journal_dir,
-                         char *error_text);
+[[nodiscard]] int host_store_use_disks(struct host_store *store, struct fs *fs,
+                                       const char *journal_dir, char *error_text);
 
 /* Returns the largest size for a file of the journal that suits its disk. Call it after
  * host_store_use_disks(). */
@@ -86,12 +86,12 @@ int host_store_explain(const struct host_store *store, int error, char *error_te
 
 /* Checks the store after the start. Errors, with an explanation in error_text: CORRUPT, if the
  * store is incomplete (kv_mend.h), and the member has no peer. */
-int host_store_check(const struct host_store *store, char *error_text);
+[[nodiscard]] int host_store_check(const struct host_store *store, char *error_text);
 
 /* Fills the store from the snapshot that the data directory was restored from; see snapshot_file.h.
  * Errors: LOCKED, NOMEM, IO, INVALID, VERSION, CORRUPT. An error is explained in error_text, a
  * buffer of SENTENCE_BYTES. */
-int host_store_load_base(struct host_store *store, char *error_text);
+[[nodiscard]] int host_store_load_base(struct host_store *store, char *error_text);
 
 /* Connects the store to its node and services, with kv_backend_attach(). Call it when the host is
  * open. */
@@ -110,6 +110,6 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns);
  * succeed, it sets is_used_up and returns CLOSED. The member must then start again, and skip
  * this check.
  */
-int host_store_try_votes(struct host_store *store, const struct engine *engine);
+[[nodiscard]] int host_store_try_votes(struct host_store *store, const struct engine *engine);
 
 #endif

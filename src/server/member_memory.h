@@ -25,8 +25,9 @@ void member_memory_prepare_process(const struct memory_limit *limit);
 
 /* Computes the member's memory budget. request_bytes_max limits a client's request, and 0 selects
  * the default. `logger` is borrowed until member_memory_release(). Errors: NOMEM. */
-int member_memory_init(struct member_memory *memory, const struct memory_limit *limit,
-                       size_t request_bytes_max, const char *data_dir, const struct logger *logger);
+[[nodiscard]] int member_memory_init(struct member_memory *memory, const struct memory_limit *limit,
+                                     size_t request_bytes_max, const char *data_dir,
+                                     const struct logger *logger);
 void member_memory_release(struct member_memory *memory); /* accepts a zeroed struct */
 
 /* Logs the memory limit, where it comes from, and the main parts of the budget. */

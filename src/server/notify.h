@@ -9,12 +9,12 @@
 
 /* Sends the state, or does nothing if $NOTIFY_SOCKET is not set. Returns 0 or an errno, which is
  * EAGAIN while systemd does not read. */
-int notify_manager(const char *state);
+[[nodiscard]] int notify_manager(const char *state);
 
 /* Asks systemd to wait another minute for the start, and to show this text. */
 void notify_waiting(const char *status);
 
 /* Sends READY=1, and replaces an earlier text. Returns what notify_manager() returns. */
-int notify_ready(void);
+[[nodiscard]] int notify_ready(void);
 
 #endif

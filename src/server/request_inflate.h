@@ -7,7 +7,7 @@
 #include "byte_buffer.h"
 
 /* Decompresses a request into `out`. It serves as inflate() of struct grpc_port_options. */
-int request_inflate(struct byte_buffer *out, const uint8_t *data, uint32_t size,
-                    uint32_t bytes_max);
+[[nodiscard]] int request_inflate(struct byte_buffer *out, const uint8_t *data, uint32_t size,
+                                  uint32_t bytes_max);
 
 #endif

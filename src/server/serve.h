@@ -18,6 +18,6 @@
  *
  * Flags that act only once are cleared in options->settings when a restart must not repeat them.
  */
-int serve_run(struct serve_options *options, char *error_text);
+[[nodiscard]] int serve_run(struct serve_options *options, char *error_text);
 
 #endif

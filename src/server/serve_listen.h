@@ -12,9 +12,9 @@
 
 /* Listens on all addresses of options->clients, whose ports are stored in ret_ports, and of
  * options->metrics. Errors: IO, with an explanation in error_text. */
-int serve_listen(struct etcd_front *front, const struct serve_options *options,
-                 struct tls_context *tls, uint16_t ret_ports[SERVE_ADDRESSES_MAX],
-                 char *error_text);
+[[nodiscard]] int serve_listen(struct etcd_front *front, const struct serve_options *options,
+                               struct tls_context *tls, uint16_t ret_ports[SERVE_ADDRESSES_MAX],
+                               char *error_text);
 
 /* Adds a watch for each name among the addresses for clients. */
 void serve_listen_watch(struct listen_watch **watches, uv_loop_t *loop,

@@ -30,12 +30,12 @@ static inline bool serve_tls_is_on(const struct tls_settings *settings)
 
 /* Reads the certificates and keys, and warns of settings that leave a port unprotected. Errors:
  * INVALID, IO, NOMEM. */
-int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *options,
-                   const struct logger *logger, char *error_text);
+[[nodiscard]] int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *options,
+                                 const struct logger *logger, char *error_text);
 
 /* Starts to watch the certificates and keys for changes. Errors: NOMEM; serve_tls_unwatch() is
  * needed then too. */
-int serve_tls_watch(struct serve_tls *tls, uv_loop_t *loop);
+[[nodiscard]] int serve_tls_watch(struct serve_tls *tls, uv_loop_t *loop);
 
 /* These read the files again, stop watching them, and free the contexts. They do nothing for a
  * zeroed struct. */

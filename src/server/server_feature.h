@@ -60,8 +60,8 @@ struct process_features { /* all zero at first */
 };
 
 /* Calls open() of all features. The caller closes them after an error too. Errors: NOMEM. */
-int process_features_open(struct process_features *features, const char *data_dir,
-                          const struct logger **logger);
+[[nodiscard]] int process_features_open(struct process_features *features, const char *data_dir,
+                                        const struct logger **logger);
 void process_features_on_folder_locked(const struct process_features *features);
 void process_features_on_sudden_end(const struct process_features *features, const char *reason);
 void process_features_close(struct process_features *features, const char *reason);
@@ -75,8 +75,9 @@ struct front_features { /* all zero at first */
 
 /* Calls front_init() of all features. `process` may be NULL. The caller releases the features after
  * an error too. Errors: NOMEM. */
-int front_features_init(struct front_features *features, const struct process_features *process,
-                        const struct front_parts *parts, struct etcd_options *etcd);
+[[nodiscard]] int front_features_init(struct front_features *features,
+                                      const struct process_features *process,
+                                      const struct front_parts *parts, struct etcd_options *etcd);
 void front_features_start(const struct front_features *features);
 void front_features_close(struct front_features *features, void (*closed)(void *context),
                           void *context);

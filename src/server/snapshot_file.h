@@ -30,34 +30,38 @@ struct snapshot_summary {
 /* Reads the whole file, and checks it as far as possible without building a store. Errors:
  * NOT_FOUND, IO, NOMEM, INVALID (it is no native snapshot), VERSION, CORRUPT. An error is explained
  * in `sentence`, a buffer of SENTENCE_BYTES. */
-int snapshot_file_check(const char *path, struct snapshot_summary *ret_summary, char *sentence);
+[[nodiscard]] int snapshot_file_check(const char *path, struct snapshot_summary *ret_summary,
+                                      char *sentence);
 
 /* Works like snapshot_file_check(), and also builds a store from the file. */
-int snapshot_file_load(const char *path, const struct kv_options *options, struct kv **ret_kv,
-                       struct snapshot_summary *ret_summary, char *sentence);
+[[nodiscard]] int snapshot_file_load(const char *path, const struct kv_options *options,
+                                     struct kv **ret_kv, struct snapshot_summary *ret_summary,
+                                     char *sentence);
 
 /* Derives the token of a restored cluster from the user's token and the snapshot's SHA-256, `sum`.
  * If `sum` is NULL, the cluster began empty, and `token` is only copied. ret_token has
  * SNAPSHOT_TOKEN_BYTES. Errors: INVALID, if the result is too long. */
-int snapshot_base_token(const char *token, const uint8_t *sum, char *ret_token, char *sentence);
+[[nodiscard]] int snapshot_base_token(const char *token, const uint8_t *sum, char *ret_token,
+                                      char *sentence);
 
 /* Sets *ret_found if the data directory was restored from a snapshot. Writes the cluster token to
  * ret_token: snapshot_base_token() derives it from the user's `token` and that snapshot, if there
  * is one. Errors: INVALID, IO, CORRUPT. */
-int snapshot_base_find(const char *data_dir, const char *token, char *ret_token, bool *ret_found,
-                       char *sentence);
+[[nodiscard]] int snapshot_base_find(const char *data_dir, const char *token, char *ret_token,
+                                     bool *ret_found, char *sentence);
 
 /* Returns true if the data directory has a base.snapshot that ends with this SHA-256. */
 bool snapshot_base_has_sum(const char *data_dir, const uint8_t *sum);
 
 /* Shrinks base.snapshot to its SHA-256, after a checkpoint has replaced it. The cluster's token
  * still needs that sum. Errors: IO; then the file stays as it is. */
-int snapshot_base_shrink(const char *data_dir);
+[[nodiscard]] int snapshot_base_shrink(const char *data_dir);
 bool snapshot_base_is_shrunk(const char *data_dir);
 
 /* Loads base.snapshot, the store that a restored data directory begins with. Errors: as
  * snapshot_file_load(). */
-int snapshot_base_load(const char *data_dir, const struct kv_options *options,
-                       const struct logger *logger, struct kv **ret_kv, char *sentence);
+[[nodiscard]] int snapshot_base_load(const char *data_dir, const struct kv_options *options,
+                                     const struct logger *logger, struct kv **ret_kv,
+                                     char *sentence);
 
 #endif

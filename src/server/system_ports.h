@@ -24,13 +24,14 @@ extern const struct etcd_crypto system_crypto;
 
 /* Checks --auth-token, its keys and the file with root's password, and changes nothing. Errors:
  * INVALID, IO, NOMEM. error_text explains the error. */
-int system_ports_check(const struct settings *settings, bool is_founding, char *error_text);
+[[nodiscard]] int system_ports_check(const struct settings *settings, bool is_founding,
+                                     char *error_text);
 
 /* Reads the files that the settings name, and fills in options->root_hash and all functions of
  * struct etcd_ports but the clock. `system` must be all zero, and must be released after an error
  * too. Errors: as system_ports_check(). */
-int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_options *options,
-                      char *error_text);
+[[nodiscard]] int system_ports_init(struct system_ports *system, uv_loop_t *loop,
+                                    struct etcd_options *options, char *error_text);
 
 /* Starts the workers that hash passwords, sign tokens and sum snapshots. They keep `owner` open
  * until they are closed. */

@@ -18,11 +18,12 @@
 
 /* Copies the program's struct, and checks that it is complete. Errors: INVALID, with a reason of at
  * most SENTENCE_BYTES. */
-int storage_copy_in(struct decree_storage *ret_own, const struct decree_storage *given,
-                    char *sentence);
+[[nodiscard]] int storage_copy_in(struct decree_storage *ret_own,
+                                  const struct decree_storage *given, char *sentence);
 
 /* Makes a file system on a copy of `storage`. Errors: those of storage_copy_in(), and NOMEM. */
-int storage_fs_new(struct fs **ret_fs, const struct decree_storage *storage, char *sentence);
+[[nodiscard]] int storage_fs_new(struct fs **ret_fs, const struct decree_storage *storage,
+                                 char *sentence);
 void storage_fs_free(struct fs *fs);
 
 #endif

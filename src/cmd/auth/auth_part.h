@@ -26,8 +26,8 @@ struct auth_arguments {
  * Runs the part that the command line names, and returns the exit status. A part's child is NULL,
  * range_with_values_argp, or a parser of new_password.h. Its word_count does not count a range.
  */
-int auth_parts_run(const char *command, const struct client_part *parts, const char *help, int argc,
-                   char **argv);
+[[nodiscard]] int auth_parts_run(const char *command, const struct client_part *parts,
+                                 const char *help, int argc, char **argv);
 
 /* Makes a call, and prints its error or its response. Returns true if the caller must print the
  * response itself, which is the case for the output format "simple". */

@@ -43,10 +43,10 @@ struct cert_store { /* the caller zeroes it and sets folder */
     char error_text[SENTENCE_BYTES];
 };
 
-int cert_store_open(struct cert_store *store);
+[[nodiscard]] int cert_store_open(struct cert_store *store);
 
 /* Opens an empty store, and writes no file yet. Fails if the folder holds a CA. */
-int cert_store_create(struct cert_store *store);
+[[nodiscard]] int cert_store_create(struct cert_store *store);
 
 /* Deletes the files of a store that cert_store_create() has opened. */
 void cert_store_discard(const struct cert_store *store);
@@ -56,15 +56,15 @@ void cert_store_release(struct cert_store *store);
 
 /* Appends a new client CA and a new peer CA, in memory only. They get a later start of validity
  * than the present CAs, which is how a rotation tells new from old. */
-int cert_store_add_cas(struct cert_store *store, int64_t lifetime_seconds);
+[[nodiscard]] int cert_store_add_cas(struct cert_store *store, int64_t lifetime_seconds);
 
-int cert_store_save_cas(struct cert_store *store);
-int cert_store_save_records(struct cert_store *store);
+[[nodiscard]] int cert_store_save_cas(struct cert_store *store);
+[[nodiscard]] int cert_store_save_records(struct cert_store *store);
 
 /* cert_store_export_cas() writes the trusted CAs of one side, clients or peers, to `path`.
  * cert_store_export_crls() writes the revocation lists of all CAs. */
-int cert_store_export_cas(struct cert_store *store, size_t side, const char *path);
-int cert_store_export_crls(struct cert_store *store, const char *path);
+[[nodiscard]] int cert_store_export_cas(struct cert_store *store, size_t side, const char *path);
+[[nodiscard]] int cert_store_export_crls(struct cert_store *store, const char *path);
 
 /* Returns FOLDER/name, or FOLDER/name/file. */
 struct cert_path cert_store_path(const struct cert_store *store, const char *name,

@@ -41,21 +41,24 @@ bool cert_subject_find(const STACK_OF(X509) *record, const char *name,
 
 /* Calls `visit` for each member and client that is not revoked, until a call fails. `visit` may
  * issue certificates. */
-int cert_subjects_visit(struct cert_store *store,
-                        int (*visit)(struct cert_store *store, const struct cert_subject *subject));
+[[nodiscard]] int cert_subjects_visit(struct cert_store *store,
+                                      int (*visit)(struct cert_store *store,
+                                                   const struct cert_subject *subject));
 
 /* Fails if the name or the folder of a new subject is taken. */
-int cert_subject_check_new(struct cert_store *store, const char *name, bool is_member);
+[[nodiscard]] int cert_subject_check_new(struct cert_store *store, const char *name,
+                                         bool is_member);
 
 /* Makes new keys and certificates for a member or client, and writes all files of its folder. */
-int cert_subject_issue(struct cert_store *store, const struct cert_subject *subject);
+[[nodiscard]] int cert_subject_issue(struct cert_store *store, const struct cert_subject *subject);
 
 /* Writes the trusted CAs and the revocation lists into the folder of a member or client. */
-int cert_subject_export_trust(struct cert_store *store, const struct cert_subject *subject);
+[[nodiscard]] int cert_subject_export_trust(struct cert_store *store,
+                                            const struct cert_subject *subject);
 
 /* Revokes all certificates that the name has had, and updates the folders of all members and
  * clients. */
-int cert_subject_revoke(struct cert_store *store, const char *name);
+[[nodiscard]] int cert_subject_revoke(struct cert_store *store, const char *name);
 
 /* Deletes the folder that cert_subject_issue() has written, whole or in part. */
 void cert_subject_discard(const struct cert_store *store, const char *name);

@@ -21,11 +21,11 @@ struct pid_file {
 
 /* Creates or opens the file, and locks it. `path` is borrowed until pid_file_drop(). Returns 0 or a
  * negative errno. -EWOULDBLOCK means that another process has the lock; see pid_file_read(). */
-int pid_file_take(struct pid_file *file, const char *path);
+[[nodiscard]] int pid_file_take(struct pid_file *file, const char *path);
 
 /* Writes this process's pid, its start time, and the port on which it listens. Returns 0 or a
  * negative errno. */
-int pid_file_write(struct pid_file *file, uint16_t port);
+[[nodiscard]] int pid_file_write(struct pid_file *file, uint16_t port);
 
 /* Deletes the file, and releases its lock. */
 void pid_file_drop(struct pid_file *file);

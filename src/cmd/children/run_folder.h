@@ -37,7 +37,8 @@ const char *run_folder_name(const char *given);
 /* Opens the folder. If it is new, this creates it with its parents, and chooses the addresses.
  * Errors: INVALID, if it was made for another count; IO; CORRUPT. An error's text goes to
  * `sentence`, a buffer of SENTENCE_BYTES. */
-int run_folder_open(struct run_folder *folder, const char *path, uint32_t count, char *sentence);
+[[nodiscard]] int run_folder_open(struct run_folder *folder, const char *path, uint32_t count,
+                                  char *sentence);
 
 /* Lists the processes as the members of a cluster. Process N has the name "N" and the member id N +
  * 1. */
@@ -49,7 +50,7 @@ void run_folder_path(const char *path, uint32_t id, const char *name, char *ret_
 
 /* Makes a new folder for one run of `decree master`, which only this user can access. On failure,
  * it returns IO and writes the reason to `sentence`. */
-int run_folder_make_fresh(char *ret_path, char *sentence);
+[[nodiscard]] int run_folder_make_fresh(char *ret_path, char *sentence);
 
 /* Writes the path of the directory in which run_folder_make_fresh() makes its folders. */
 void run_folder_fresh_root(char *ret_path);

@@ -27,7 +27,8 @@ struct subcommand;
 
 /* Collects the subcommands and options of a command. Returns 0, or prints an error and returns an
  * exit status. */
-int completion_words_of(const struct subcommand *command, struct completion_words *ret_words);
+[[nodiscard]] int completion_words_of(const struct subcommand *command,
+                                      struct completion_words *ret_words);
 
 /* Returns true for an option whose value is the name of a file or of a folder. */
 bool completion_word_is_path(const struct completion_word *word);

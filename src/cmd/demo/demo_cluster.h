@@ -35,17 +35,17 @@ struct demo_cluster {
 const char *demo_cluster_root(void);
 
 /* Makes the folder, and chooses free ports. Returns 0 or a negative errno. */
-int demo_cluster_init(struct demo_cluster *cluster, bool keep);
+[[nodiscard]] int demo_cluster_init(struct demo_cluster *cluster, bool keep);
 
 /* Starts a node that is not running. Returns 0 or a negative errno. */
-int demo_node_start(struct demo_cluster *cluster, size_t index);
+[[nodiscard]] int demo_node_start(struct demo_cluster *cluster, size_t index);
 
 /* Sends SIGKILL to the node, and waits for its end. */
 void demo_node_kill(struct demo_node *node);
 
 /* Sends SIGTERM to the node, and waits for its end. Returns its exit status, or -1 if it had to be
  * killed after timeout_ms. */
-int demo_node_stop(struct demo_node *node, uint64_t timeout_ms);
+[[nodiscard]] int demo_node_stop(struct demo_node *node, uint64_t timeout_ms);
 
 /* Returns true if a node that should be running has ended by itself. */
 bool demo_node_has_died(struct demo_node *node);

@@ -26,8 +26,9 @@ struct base_file;
 /* Begins to write the first store ("base") of a folder that has no base.snapshot. All pointers are
  * borrowed until base_file_close(), which is needed after an error too. If there is a logger,
  * progress is logged there instead of printed. */
-int base_file_open(struct base_file **ret_file, const char *folder,
-                   const struct memory_limit *limit, const struct logger *logger, char *sentence);
+[[nodiscard]] int base_file_open(struct base_file **ret_file, const char *folder,
+                                 const struct memory_limit *limit, const struct logger *logger,
+                                 char *sentence);
 
 /* Returns the options for a store that writes its slab files to the folder. The caller must
  * either free that store before base_file_close(), or hand it over with base_file_take_store(). */
@@ -42,22 +43,22 @@ uint64_t base_file_index_bytes(const struct base_file *file);
  * announces how many bytes will come, for the progress report. base_file_add() takes the next
  * bytes, and can also fail with CORRUPT. */
 void base_file_expect(struct base_file *file, const char *work, uint64_t bytes);
-int base_file_add(struct base_file *file, const uint8_t *data, size_t size);
+[[nodiscard]] int base_file_add(struct base_file *file, const uint8_t *data, size_t size);
 
 /* Builds the new store by copying `kv`, whose own files are in another place. */
-int base_file_copy_store(struct base_file *file, const struct kv *kv);
+[[nodiscard]] int base_file_copy_store(struct base_file *file, const struct kv *kv);
 
 /* Computes the SHA-256 of the store's snapshot. *ret_bytes gets the size of the snapshot
  * including that SHA-256; ret_bytes may be NULL. This function can also fail with CORRUPT. A
  * caller that already knows the SHA-256 need not call it. */
-int base_file_sum(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES],
-                  uint64_t *ret_bytes);
+[[nodiscard]] int base_file_sum(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES],
+                                uint64_t *ret_bytes);
 
 /* Makes the slab files and their list durable, and deletes the slab files of earlier attempts. */
-int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTES]);
+[[nodiscard]] int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTES]);
 void base_file_close(struct base_file *file); /* NULL is fine */
 
-int base_file_name(const char *folder, char *sentence);
+[[nodiscard]] int base_file_name(const char *folder, char *sentence);
 
 /* Both delete base.snapshot and its slab files, in a folder where no member has started.
  * base_file_empty() leaves an empty base.snapshot.part, for a new attempt. A file that cannot be

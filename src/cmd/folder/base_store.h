@@ -16,8 +16,8 @@ struct base_store {
 /* Sets up the store's memory and slab files. Data that exceed the memory go to files in `folder`,
  * which must exist and is borrowed. No existing file is deleted. Errors: NOMEM. Release the store
  * after an error too. */
-int base_store_init(struct base_store *store, const struct memory_limit *limit, const char *folder,
-                    enum host_store_use use);
+[[nodiscard]] int base_store_init(struct base_store *store, const struct memory_limit *limit,
+                                  const char *folder, enum host_store_use use);
 void base_store_release(struct base_store *store);
 
 /* Ends the process. This is the out_of_memory callback in base_store.options. */

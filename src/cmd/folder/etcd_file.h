@@ -33,7 +33,7 @@ struct etcd_file { /* all zero while it is closed */
 };
 
 /* Opens the file for reading. Errors: IO. */
-int etcd_file_open(struct etcd_file *file, const char *path, char *sentence);
+[[nodiscard]] int etcd_file_open(struct etcd_file *file, const char *path, char *sentence);
 void etcd_file_close(struct etcd_file *file);
 
 /* Locks the database, so that no etcd can start on it until the file is closed. Returns false if an
@@ -47,9 +47,10 @@ struct bolt_file etcd_file_port(struct etcd_file *file);
 void etcd_file_expect(void *context, uint64_t at);
 
 /* Reads `size` bytes at this offset. They are valid until the next read. Errors: IO, NOMEM. */
-int etcd_file_see(struct etcd_file *file, uint64_t at, size_t size, const uint8_t **ret_data);
+[[nodiscard]] int etcd_file_see(struct etcd_file *file, uint64_t at, size_t size,
+                                const uint8_t **ret_data);
 
 /* Returns the error IO if somebody has written to the file since it was opened. */
-int etcd_file_check_unchanged(const struct etcd_file *file);
+[[nodiscard]] int etcd_file_check_unchanged(const struct etcd_file *file);
 
 #endif

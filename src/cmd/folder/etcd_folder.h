@@ -42,7 +42,7 @@ struct etcd_folder {        /* The owner sets the fields up to `sentence`, and z
 
 /* Opens etcd's database and log. Errors: LOCKED (etcd runs), CORRUPT, VERSION, IDENTITY (log or
  * database is missing), IO, NOMEM. Close it after an error too. */
-int etcd_folder_open(struct etcd_folder *folder);
+[[nodiscard]] int etcd_folder_open(struct etcd_folder *folder);
 void etcd_folder_close(struct etcd_folder *folder);
 
 struct etcd_payloads etcd_folder_payloads(struct etcd_folder *folder);
@@ -55,8 +55,8 @@ int etcd_folder_count_missing(struct etcd_folder *folder, struct kv *kv,
 
 /* Lists the files in `path` that are named NUMBER-NUMBER with this ending. The caller frees
  * names->items, after an error too. Errors: IO, NOMEM. */
-int etcd_folder_list(const char *path, const char *ending, struct etcd_names *names,
-                     char *sentence);
+[[nodiscard]] int etcd_folder_list(const char *path, const char *ending, struct etcd_names *names,
+                                   char *sentence);
 
 /* Writes the error text for a parser's error at offset `at` of the file, and returns that error. */
 int etcd_folder_explain(const struct etcd_folder *folder, const struct etcd_file *file, int error,
@@ -75,6 +75,6 @@ void etcd_stamp_take(const char *snap, const char *log, struct etcd_stamp *stamp
 
 /* Opens and locks etcd's database, the file db in the folder `snap`. Errors: LOCKED, IO. Close the
  * file after an error too. */
-int etcd_folder_lock(const char *snap, struct etcd_file *file, char *sentence);
+[[nodiscard]] int etcd_folder_lock(const char *snap, struct etcd_file *file, char *sentence);
 
 #endif

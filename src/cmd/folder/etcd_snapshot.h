@@ -32,6 +32,6 @@ struct etcd_snapshot {
 /* Fills a new store, or only checks the file if kv is NULL. An error's text goes to `sentence`, a
  * buffer of SENTENCE_BYTES. Errors: IO, NOMEM, INVALID (not a database of etcd), VERSION, CORRUPT,
  * TOO_LARGE. */
-int etcd_snapshot_read(struct etcd_snapshot *snapshot, struct kv *kv, char *sentence);
+[[nodiscard]] int etcd_snapshot_read(struct etcd_snapshot *snapshot, struct kv *kv, char *sentence);
 
 #endif

@@ -22,14 +22,15 @@ struct file_store {
  * that is read-only. The store needs a close after an error too. Errors: as snapshot_file_load()
  * and etcd_snapshot_read().
  */
-int file_store_open(struct file_store *store, const char *path, const char *near, char *sentence);
+[[nodiscard]] int file_store_open(struct file_store *store, const char *path, const char *near,
+                                  char *sentence);
 
 /*
  * Works like file_store_open() with all its checks, for a caller that never reads a value. Large
  * values of etcd's format are left out.
  */
-int file_store_open_keys(struct file_store *store, const char *path, const char *near,
-                         char *sentence);
+[[nodiscard]] int file_store_open_keys(struct file_store *store, const char *path, const char *near,
+                                       char *sentence);
 void file_store_close(struct file_store *store);
 
 #endif

@@ -64,11 +64,11 @@ void folder_layout_find(struct folder_layout *layout, const char *given, const c
 /* Checks whether a member can start in the folder. A folder that does not exist is fine. The errors
  * are those of start_check_place(). An error's text goes to `sentence`, a buffer of
  * SENTENCE_BYTES. */
-int folder_layout_check(const struct folder_layout *layout, char *sentence);
+[[nodiscard]] int folder_layout_check(const struct folder_layout *layout, char *sentence);
 
 /* Makes the empty member/wal and the placeholder member/snap/db, which start scripts for etcd
  * expect. On failure, it returns IO and writes the reason to `sentence`. */
-int folder_layout_mark(struct folder_layout *layout, char *sentence);
+[[nodiscard]] int folder_layout_mark(struct folder_layout *layout, char *sentence);
 
 /* Undoes folder_layout_mark() if the folder has no data, as after a start that has failed. */
 void folder_layout_unmark(const struct folder_layout *layout);
@@ -76,11 +76,12 @@ void folder_layout_unmark(const struct folder_layout *layout);
 /* Sets *ret_fs to the file system that the journal must use, or to NULL for the usual one. That
  * file system is valid as long as `layout` is. It fails with IO, LOCKED or IDENTITY, and writes the
  * reason to `sentence`. */
-int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence);
+[[nodiscard]] int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs,
+                                             char *sentence);
 
 /* Writes the journal's path to the file "journal-dir" in `home`, unless the file has it already. It
  * fails as directory_replace() does, and writes the reason to `sentence`. */
-int folder_record_journal(const char *home, const char *journal, char *sentence);
+[[nodiscard]] int folder_record_journal(const char *home, const char *journal, char *sentence);
 
 /* Returns true if the journal is in another folder than the member's other files (--wal-dir). */
 bool folder_layout_is_split(const struct folder_layout *layout);
@@ -90,7 +91,7 @@ bool folder_has_saved_state(const char *folder);
 
 /* Works like fs_make_directories(). `path` begins with `top`, and each new directory below `top`
  * gets the owner of its parent (fs_owner.h). */
-int folder_make_below(const char *top, const char *path);
+[[nodiscard]] int folder_make_below(const char *top, const char *path);
 
 bool folder_is_placeholder(const char *path);
 bool folder_is_empty_file(const char *path);

@@ -44,13 +44,13 @@ struct folder_remains { /* The struct is all zero at first, and must not be move
 /* Reads the saved store and the votes, and locks the folder. An error's text goes to `sentence`, a
  * buffer of SENTENCE_BYTES. Errors: INVALID (no member has had the folder), LOCKED, VERSION, IO,
  * NOMEM. Release the remains after an error too. */
-int folder_remains_read(struct folder_remains *remains, const struct folder_layout *layout,
-                        char *sentence);
+[[nodiscard]] int folder_remains_read(struct folder_remains *remains,
+                                      const struct folder_layout *layout, char *sentence);
 
 /* Works like folder_remains_read(), but reads only the journal's votes, and leaves the folder
  * unlocked. */
-int folder_remains_read_votes(struct folder_remains *remains, struct fs *fs, const char *data_dir,
-                              char *sentence);
+[[nodiscard]] int folder_remains_read_votes(struct folder_remains *remains, struct fs *fs,
+                                            const char *data_dir, char *sentence);
 void folder_remains_release(struct folder_remains *remains);
 
 #endif

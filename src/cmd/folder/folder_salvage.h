@@ -14,8 +14,8 @@
 /* Builds a store from the folder. A process may call this only once. The store and its files
  * stay until the process ends. On failure, it returns an error code, such as those of
  * folder_remains_read(), and writes an explanation to `sentence`, a buffer of SENTENCE_BYTES. */
-int folder_salvage(const char *folder, const struct memory_limit *limit, struct kv **ret_kv,
-                   char *sentence);
+[[nodiscard]] int folder_salvage(const char *folder, const struct memory_limit *limit,
+                                 struct kv **ret_kv, char *sentence);
 
 /* Appends the command that salvages this folder to the text of a refusal. */
 void folder_salvage_advise(const char *folder, char *sentence);

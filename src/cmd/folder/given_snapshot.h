@@ -12,8 +12,10 @@
 
 /* These work like snapshot_file_check() and snapshot_file_load(), but also accept a base.snapshot
  * that is an image. */
-int given_snapshot_check(const char *path, struct snapshot_summary *ret_summary, char *sentence);
-int given_snapshot_load(const char *path, const struct kv_options *options, struct kv **ret_kv,
-                        struct snapshot_summary *ret_summary, char *sentence);
+[[nodiscard]] int given_snapshot_check(const char *path, struct snapshot_summary *ret_summary,
+                                       char *sentence);
+[[nodiscard]] int given_snapshot_load(const char *path, const struct kv_options *options,
+                                      struct kv **ret_kv, struct snapshot_summary *ret_summary,
+                                      char *sentence);
 
 #endif

@@ -31,7 +31,8 @@ struct recovery_trial_options { /* all borrowed */
  * without being judged: one without a valid identity, for which no recovery will run, and one that
  * belongs to another program than the server. An error's text goes to `error_text`, a buffer of
  * SENTENCE_BYTES. The errors are those of host_recover() and of snapshot_base_load(). */
-int recovery_trial_run(const struct recovery_trial_options *options, char *error_text);
+[[nodiscard]] int recovery_trial_run(const struct recovery_trial_options *options,
+                                     char *error_text);
 
 #define RECOVERY_DESPITE_DAMAGE "--force-new-cluster --accept-damaged-values"
 

@@ -24,17 +24,18 @@ struct snapshot_extras {
 /* Checks decree's own buckets in the file, and counts their contents. `kv` is NULL, or the store
  * that was loaded from the same file. That store then gets the alarms and the leases' remaining
  * times from these buckets. Errors: IO, NOMEM, CORRUPT, VERSION. */
-int snapshot_extras_read(const char *path, struct kv *kv, struct snapshot_extras *ret_extras,
-                         char *sentence);
+[[nodiscard]] int snapshot_extras_read(const char *path, struct kv *kv,
+                                       struct snapshot_extras *ret_extras, char *sentence);
 
 /* Passes decree's own buckets to the caller's reader. Errors: as snapshot_extras_read(). */
-int snapshot_extras_walk(const char *path, struct extras_reader *reader, char *sentence);
+[[nodiscard]] int snapshot_extras_walk(const char *path, struct extras_reader *reader,
+                                       char *sentence);
 
 /* Prints what the user should know before using the snapshot's registers or its ordered log. */
 void snapshot_extras_warn(const struct snapshot_extras *extras);
 
 /* Restores the registers and the ordered log to the data folder, as the files that base_extras.h
  * describes, and syncs them. Errors: IO, NOMEM, CORRUPT. */
-int snapshot_extras_restore(const char *path, const char *data_dir, char *sentence);
+[[nodiscard]] int snapshot_extras_restore(const char *path, const char *data_dir, char *sentence);
 
 #endif

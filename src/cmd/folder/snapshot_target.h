@@ -24,11 +24,12 @@ struct snapshot_target {
     char part[PATH_MAX + sizeof(".part")];
 };
 
-int snapshot_target_open(struct snapshot_target *target, const char *path);
-int snapshot_target_write(struct snapshot_target *target, const uint8_t *data, size_t size);
+[[nodiscard]] int snapshot_target_open(struct snapshot_target *target, const char *path);
+[[nodiscard]] int snapshot_target_write(struct snapshot_target *target, const uint8_t *data,
+                                        size_t size);
 
 /* Closes the target. If status is 0, FILE.part becomes FILE. Otherwise it deletes FILE.part, and
  * returns status. */
-int snapshot_target_close(struct snapshot_target *target, int status);
+[[nodiscard]] int snapshot_target_close(struct snapshot_target *target, int status);
 
 #endif

@@ -40,7 +40,7 @@ void key_command_parse(struct key_command *command, const struct argp *argp, con
                        int argc, char **argv);
 
 /* Sends the request, prints the answer, and frees the request's memory. Returns the exit status. */
-int key_command_run(struct key_command *command);
+[[nodiscard]] int key_command_run(struct key_command *command);
 
 /* Prints an answer in the simple format. */
 void key_response_print(const Etcdserverpb__ResponseOp *response, bool hex);

@@ -47,12 +47,14 @@ struct lock_session {
 
 /* Gets a lease, and starts the renewing thread. `settings` and `command` are borrowed until the
  * process ends. Returns EXIT_OK, or prints an error and returns an exit status. */
-int lock_session_begin(struct lock_session *session, const struct client_settings *settings,
-                       const char *command, int64_t seconds);
+[[nodiscard]] int lock_session_begin(struct lock_session *session,
+                                     const struct client_settings *settings, const char *command,
+                                     int64_t seconds);
 
 /* Waits until the session has won the lock or the election. Returns EXIT_OK, or prints an error and
  * returns an exit status. */
-int lock_session_contend(struct lock_session *session, const char *name, const char *value);
+[[nodiscard]] int lock_session_contend(struct lock_session *session, const char *name,
+                                       const char *value);
 
 /* Runs the user's program under the lock, and waits for its end. */
 void lock_session_run(struct lock_session *session, char **program, struct lock_job_end *ret_end);
@@ -65,6 +67,6 @@ _Noreturn void lock_session_end(struct lock_session *session, int status);
 
 /* Marks the session as having won, and prints its key and value. Returns EXIT_OK, or prints an
  * error and returns an exit status. */
-int lock_session_print(struct lock_session *session);
+[[nodiscard]] int lock_session_print(struct lock_session *session);
 
 #endif

@@ -8,9 +8,9 @@
 
 struct table;
 
-int endpoint_health(int argc, char **argv);
-int endpoint_status(int argc, char **argv);
-int endpoint_hashkv(int argc, char **argv);
+[[nodiscard]] int endpoint_health(int argc, char **argv);
+[[nodiscard]] int endpoint_status(int argc, char **argv);
+[[nodiscard]] int endpoint_hashkv(int argc, char **argv);
 
 /* Adds the cells of `decree status` for a StatusResponse, from ENDPOINT to ERRORS. */
 void status_add_row(struct table *table, const char *endpoint, const ProtobufCMessage *message);

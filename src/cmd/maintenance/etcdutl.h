@@ -4,6 +4,6 @@
 #define DECREE_CMD_ETCDUTL_H
 
 /* Runs etcdutl's command in the words after the program's name. Returns the exit status. */
-int etcdutl_run(int argc, char **argv);
+[[nodiscard]] int etcdutl_run(int argc, char **argv);
 
 #endif

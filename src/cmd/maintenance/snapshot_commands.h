@@ -6,10 +6,10 @@
 
 #include <stdint.h>
 
-int snapshot_save(int argc, char **argv);
-int snapshot_status(int argc, char **argv);
-int snapshot_restore(int argc, char **argv);
-int snapshot_convert(int argc, char **argv);
+[[nodiscard]] int snapshot_save(int argc, char **argv);
+[[nodiscard]] int snapshot_status(int argc, char **argv);
+[[nodiscard]] int snapshot_restore(int argc, char **argv);
+[[nodiscard]] int snapshot_convert(int argc, char **argv);
 
 /* The cluster from which a snapshot was saved, and the store's revision at that time. */
 struct snapshot_origin {

@@ -11,7 +11,7 @@
  * Prints the table of `decree member status`, the quorums, and advice. With `simple`, it prints
  * only the rows. Returns the exit status.
  */
-int member_print_status(const Decree__V1__MembersReport *report, bool simple);
+[[nodiscard]] int member_print_status(const Decree__V1__MembersReport *report, bool simple);
 
 /* Prints the differences between two reports on the members. If `before` is NULL, it prints the
  * planned change, and all that it waits for. */
@@ -24,7 +24,7 @@ void member_print_done(const Decree__V1__MembersReport *report);
 void member_print_pending(FILE *stream, const Decree__V1__MembersReport *report);
 
 /* Prints "PROBLEM 'TEXT'" and the members on stderr. Returns EXIT_FAILED. */
-int member_print_choices(const Decree__V1__MembersReport *report, const char *problem,
-                         const char *text);
+[[nodiscard]] int member_print_choices(const Decree__V1__MembersReport *report, const char *problem,
+                                       const char *text);
 
 #endif

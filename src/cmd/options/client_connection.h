@@ -13,7 +13,8 @@
  * Finds the servers that the options or the environment name. Returns 0, or prints an error and
  * returns an exit status.
  */
-int client_endpoints(const struct client_settings *settings, struct endpoints *ret_endpoints);
+[[nodiscard]] int client_endpoints(const struct client_settings *settings,
+                                   struct endpoints *ret_endpoints);
 
 /* Returns the first of a member's client URLs whose scheme suits the command, or else the first of all. */
 const char *client_choose_url(const struct client_settings *settings, char *const *urls,
@@ -21,7 +22,8 @@ const char *client_choose_url(const struct client_settings *settings, char *cons
 
 /* Makes a client for the servers that the settings name. Returns 0, or an exit status after an
  * error text on stderr. */
-int client_connect(const struct client_settings *settings, struct client **ret_client);
+[[nodiscard]] int client_connect(const struct client_settings *settings,
+                                 struct client **ret_client);
 
 /* Prints the client's last error and a hint for it to stderr, without asking a server. Returns
  * false if there is no hint. */
@@ -35,7 +37,8 @@ typedef void client_print(const void *context, const ProtobufCMessage *response)
 
 /* Makes a client for one call, prints the response or the error, and flushes stdout. Returns the
  * exit status. */
-int client_ask(const struct client_settings *settings, const ProtobufCMessage *request,
-               client_print *print, const void *context);
+[[nodiscard]] int client_ask(const struct client_settings *settings,
+                             const ProtobufCMessage *request, client_print *print,
+                             const void *context);
 
 #endif

@@ -53,7 +53,7 @@ int client_options_count(int argc, char **argv);
 
 /* Prints an error for `--write-out protobuf`, and returns the exit status. A command calls this
  * if its output is not a message of the API. */
-int client_options_refuse_protobuf(void);
+[[nodiscard]] int client_options_refuse_protobuf(void);
 
 /* Refuses an argument of a command that asks servers about themselves. If it were ignored, another
  * server would answer than the one it names. Only an empty argument, as scripts leave it, passes. */

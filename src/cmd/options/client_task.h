@@ -38,13 +38,13 @@ void client_task_parse(struct client_task *task, argp_parser_t parser, int argc,
 
 /* Connects, calls `run`, frees the response and the client, and flushes stdout. Returns the exit
  * status. */
-int client_task_run(struct client_task *task, void (*run)(struct client_task *task));
+[[nodiscard]] int client_task_run(struct client_task *task, void (*run)(struct client_task *task));
 
 /* Parses and runs the part that the command line names, and returns the exit status. The last of
  * `parts` has a NULL command. */
-int client_task_run_part(struct client_task *task, const char *command,
-                         const struct client_part *parts, argp_parser_t parser, const char *help,
-                         int argc, char **argv);
+[[nodiscard]] int client_task_run_part(struct client_task *task, const char *command,
+                                       const struct client_part *parts, argp_parser_t parser,
+                                       const char *help, int argc, char **argv);
 
 /* Makes a call. The task keeps the response until its next call. */
 enum grpc_status client_task_try(struct client_task *task, const ProtobufCMessage *request);

@@ -9,7 +9,7 @@
 
 /* Returns the index of `word` in `words`, or of the only entry that it abbreviates; otherwise -1.
  * The list ends with NULL. */
-int command_word_find(const char *const *words, const char *word);
+[[nodiscard]] int command_word_find(const char *const *words, const char *word);
 
 /* Moves the command's word to argv[0], or returns false if there is none. It is the first word
  * that is neither a flag nor a flag's value. It is not known yet which flags take a value,
@@ -41,7 +41,7 @@ struct command_part {
 
 /* Chooses a subcommand as command_choose_part() does, runs it, and returns its exit status. The
  * last of `parts` has a NULL word. */
-int command_run_part(const char *command, const struct command_part *parts, const char *help,
-                     int argc, char **argv);
+[[nodiscard]] int command_run_part(const char *command, const struct command_part *parts,
+                                   const char *help, int argc, char **argv);
 
 #endif

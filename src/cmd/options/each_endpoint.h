@@ -28,8 +28,8 @@ typedef int each_endpoint_ask(void *context, struct client *client, const char *
 /* Calls `ask` for each endpoint in turn, and returns the worst exit status. If no client can be
  * made for an endpoint, it prints an error and continues. With --cluster, a voter that has
  * published no address counts as one that does not answer, except under the name etcdctl. */
-int each_endpoint_run(const struct each_endpoint_settings *settings, each_endpoint_ask *ask,
-                      void *context);
+[[nodiscard]] int each_endpoint_run(const struct each_endpoint_settings *settings,
+                                    each_endpoint_ask *ask, void *context);
 
 /* Makes one call, whose response has etcd's header. */
 typedef enum grpc_status each_endpoint_call(void *context, struct client *client,
@@ -65,7 +65,7 @@ struct each_endpoint_view {
 };
 
 /* Asks each endpoint, and prints the answers as `view` describes. Returns the exit status. */
-int each_endpoint_show(const struct each_endpoint_settings *settings,
-                       const struct each_endpoint_view *view, void *context);
+[[nodiscard]] int each_endpoint_show(const struct each_endpoint_settings *settings,
+                                     const struct each_endpoint_view *view, void *context);
 
 #endif

@@ -21,7 +21,7 @@ bool etcdctl_is_name(void);
 bool etcdutl_is_name(void);
 
 /* Returns as_etcdctl if the program was started as etcdctl or etcdutl, and otherwise as_decree. */
-int etcdctl_status(int as_decree, int as_etcdctl);
+[[nodiscard]] int etcdctl_status(int as_decree, int as_etcdctl);
 
 /* Takes a status of exit_status.h. Under the name etcdctl, it returns the status that etcdctl
  * usually has in that case, and otherwise the status itself. */

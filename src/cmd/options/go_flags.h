@@ -33,6 +33,6 @@ void go_flags_release(struct go_flags *flags);
 
 /* Returns how many words the flag in `word` takes, including its value. Returns 0 if the word is
  * not the full name of a flag. */
-int go_flags_words(const struct argp *argp, const char *word);
+[[nodiscard]] int go_flags_words(const struct argp *argp, const char *word);
 
 #endif

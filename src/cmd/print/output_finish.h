@@ -9,7 +9,7 @@
 #define DECREE_CMD_OUTPUT_FINISH_H
 
 /* Flushes stdout. Returns EXIT_OK, or EXIT_FAILED after an error text on stderr, as for a full disk. */
-int output_finish(void);
+[[nodiscard]] int output_finish(void);
 
 /*
  * Returns true if the reader of stdout has left. A command that only runs to print should then

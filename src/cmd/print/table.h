@@ -28,21 +28,23 @@ __attribute__((format(printf, 2, 3))) void table_add(struct table *table, const 
 
 /* Each of the following functions prints the table and frees it. A table that has only headings is
  * not printed. They return 0, or print an error and return EXIT_FAILED if memory has run out. */
-int table_print(struct table *table);
-int table_print_simple(struct table *table); /* one line for each row, without the headings */
+[[nodiscard]] int table_print(struct table *table);
+[[nodiscard]] int table_print_simple(
+    struct table *table); /* one line for each row, without the headings */
 
 /* Prints aligned columns without borders. `sides` has a letter for each column: l aligns it left,
  * and r right. Control characters become "?". */
-int table_print_columns(struct table *table, FILE *stream, const char *sides);
+[[nodiscard]] int table_print_columns(struct table *table, FILE *stream, const char *sides);
 
 /* Works like table_print_columns(), within `width` unless that is 0. While the table is too wide,
  * columns are dropped from the right: first those that have only dashes, then those whose letter in
  * `sides` is a capital. Columns that still do not fit continue on a further line. */
-int table_print_within(struct table *table, FILE *stream, const char *sides, size_t width);
+[[nodiscard]] int table_print_within(struct table *table, FILE *stream, const char *sides,
+                                     size_t width);
 
 /* Prints the table in the format "table" or "simple". Unless `native` is set, the format "table"
  * looks as in etcdctl: headings are centred and always printed, and cells are wrapped and aligned
  * right. */
-int table_print_as(struct table *table, enum output_format format, bool native);
+[[nodiscard]] int table_print_as(struct table *table, enum output_format format, bool native);
 
 #endif

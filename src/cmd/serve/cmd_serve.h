@@ -9,6 +9,6 @@
 bool serve_is_etcd(int argc, char **argv);
 
 /* Works like `decree serve`, but with etcd's defaults. Returns the exit status. */
-int serve_as_etcd(int argc, char **argv);
+[[nodiscard]] int serve_as_etcd(int argc, char **argv);
 
 #endif

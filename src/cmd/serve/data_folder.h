@@ -43,7 +43,7 @@ bool data_folder_has_token(const char *folder, const char *token);
 
 /* Writes the file DIR/founders. Returns 0 or IO. An error's text goes to `error_text`, a buffer of
  * SENTENCE_BYTES. */
-int founders_file_write(const struct serve_options *options, char *error_text);
+[[nodiscard]] int founders_file_write(const struct serve_options *options, char *error_text);
 
 /* Reads the file DIR/founders. Returns false if it is missing or damaged. */
 bool founders_file_read(const char *folder, struct folder_members *members,

@@ -19,10 +19,11 @@
 /* Reads the file into `flags`. As in etcd, its values replace all flags with etcd's names. Call
  * serve_flags_release() afterwards, even after an error. Errors: IO, INVALID, NOMEM; `sentence`
  * holds SENTENCE_BYTES. */
-int etcd_config_file_read(struct serve_flags *flags, const char *path, char *sentence);
+[[nodiscard]] int etcd_config_file_read(struct serve_flags *flags, const char *path,
+                                        char *sentence);
 
 /* Works like etcd_config_file_read() for the decoded text of a file. Both borrow `path`. */
-int etcd_config_file_parse(struct serve_flags *flags, const char *path, const char *text,
-                           char *sentence);
+[[nodiscard]] int etcd_config_file_parse(struct serve_flags *flags, const char *path,
+                                         const char *text, char *sentence);
 
 #endif

@@ -13,30 +13,31 @@
  * Adds the URLs in `text` to ret_addresses, without duplicates. `label` is the flag's name as the
  * user gave it. After the error INVALID, `sentence` (SENTENCE_BYTES) says what is wrong.
  */
-int etcd_urls_parse(const char *label, const char *text, struct serve_addresses *ret_addresses,
-                    char *sentence);
+[[nodiscard]] int etcd_urls_parse(const char *label, const char *text,
+                                  struct serve_addresses *ret_addresses, char *sentence);
 
 /* Works like etcd_urls_parse(), and also accepts "unix://PATH" and "unix:/PATH", or "unixs" for TLS. */
-int etcd_urls_parse_clients(const char *label, const char *text,
-                            struct serve_addresses *ret_addresses, char *sentence);
+[[nodiscard]] int etcd_urls_parse_clients(const char *label, const char *text,
+                                          struct serve_addresses *ret_addresses, char *sentence);
 
 /* Works like etcd_urls_parse() for "host:port,...", where the scheme is optional. */
-int addresses_parse(const char *text, struct serve_addresses *ret_addresses, char *sentence);
+[[nodiscard]] int addresses_parse(const char *text, struct serve_addresses *ret_addresses,
+                                  char *sentence);
 
 /*
  * Reads a list of members. They get their ids in the order of their names, because the order of
  * --initial-cluster has no meaning, unlike that of --cluster. A member may have several URLs.
  */
-int etcd_cluster_parse(const char *label, const char *text, struct cluster_spec *ret_cluster,
-                       char *sentence);
+[[nodiscard]] int etcd_cluster_parse(const char *label, const char *text,
+                                     struct cluster_spec *ret_cluster, char *sentence);
 
 /* Works like etcd_cluster_parse() for the list that `etcdctl member add` prints. In that list,
  * members that have not started have no name, so this makes one up for each of their URLs. If
  * there are several such URLs, they may really belong to one member, and *ret_is_exact is set to
  * false. */
-int etcd_cluster_parse_printed(const char *label, const char *text,
-                               struct cluster_spec *ret_cluster, bool *ret_is_exact,
-                               char *sentence);
+[[nodiscard]] int etcd_cluster_parse_printed(const char *label, const char *text,
+                                             struct cluster_spec *ret_cluster, bool *ret_is_exact,
+                                             char *sentence);
 
 /* Returns how many entries of a list "name=URL,..." have this name. */
 size_t etcd_cluster_count_urls(const char *text, const char *name);

@@ -36,9 +36,9 @@ const char *log_rotation_parse(const char *text, struct log_rotation *ret_rotati
 /* Opens file->path. If a file is open already, it reopens the path only if that file was moved
  * away, as by logrotate. It does not block on a pipe without a reader. This and the next
  * function return 0 or an errno. */
-int log_file_open(struct log_file *file);
+[[nodiscard]] int log_file_open(struct log_file *file);
 
-int log_file_append(struct log_file *file, const char *line, size_t size);
+[[nodiscard]] int log_file_append(struct log_file *file, const char *line, size_t size);
 
 /* Deletes and compresses rotated files as the rules demand. It acts once after a start, and
  * once after each rotation. This may take seconds. */

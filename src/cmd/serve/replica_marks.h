@@ -48,13 +48,13 @@ uint32_t request_awaited_replicas(uint32_t count);
  * if no path begins with $DECREE_ONLY_IF. Each of the three has the form DIR/PREFIX, and is ignored
  * if it is not given. Errors: INVALID, IO, NOMEM. An error's text goes to `error_text`, a buffer of
  * SENTENCE_BYTES. */
-int request_check(const char *once, bool *ret_is_over, char *error_text);
+[[nodiscard]] int request_check(const char *once, bool *ret_is_over, char *error_text);
 
 /* request_trace_make() creates the empty file which shows that a request has been carried out.
  * backups_keep() protects the backups whose paths start with `beginning` from rotation. In both,
  * `beginning` has the form DIR/PREFIX, and the errors are those of request_check(). */
-int request_trace_make(const char *beginning, char *error_text);
-int backups_keep(const char *beginning, char *error_text);
+[[nodiscard]] int request_trace_make(const char *beginning, char *error_text);
+[[nodiscard]] int backups_keep(const char *beginning, char *error_text);
 
 /* The options of a restore or recovery that come from environment variables. The Helm chart passes
  * them that way because an image of release 0.3.0 would refuse unknown flags. */
@@ -67,7 +67,7 @@ struct repair_marks {
     bool is_done;
 };
 
-int repair_marks_read(struct repair_marks *ret_marks, char *error_text);
+[[nodiscard]] int repair_marks_read(struct repair_marks *ret_marks, char *error_text);
 
 /* Call this after a restore or recovery of the folder. It writes or removes the file "awaited", and
  * creates the trace file if `once` is set. A failure is only a warning on stderr, because the

@@ -9,13 +9,13 @@
 
 /* Sets replicas, cluster and self from options->settings, if these have --auto-join. Errors:
  * INVALID. An error's text goes to `sentence`, a buffer of SENTENCE_BYTES. */
-int replica_flags_read(struct serve_options *options, const struct serve_flags *flags,
-                       char *sentence);
+[[nodiscard]] int replica_flags_read(struct serve_options *options, const struct serve_flags *flags,
+                                     char *sentence);
 
 /* Works like serve_run(), for a member with --auto-join. */
-int replica_serve(struct serve_options *options, char *error_text);
+[[nodiscard]] int replica_serve(struct serve_options *options, char *error_text);
 
 /* Carries out --request-founding. Returns 0 only if the replicas have a cluster. */
-int replica_request_founding(const struct serve_options *options, char *error_text);
+[[nodiscard]] int replica_request_founding(const struct serve_options *options, char *error_text);
 
 #endif

@@ -49,18 +49,20 @@ struct flag_label {
 };
 
 /* Sets a flag. `value` is NULL for a switch without a value. Errors: INVALID. */
-int serve_flags_set(struct serve_flags *flags, unsigned flag, const char *value, char *error_text);
+[[nodiscard]] int serve_flags_set(struct serve_flags *flags, unsigned flag, const char *value,
+                                  char *error_text);
 
 /*
  * Reads the environment variables of flags that were not given. If with_etcds is true, it also
  * reads etcd's variables, ETCD_*. Errors: INVALID.
  */
-int serve_flags_set_from_environment(struct serve_flags *flags, bool with_etcds, char *error_text);
+[[nodiscard]] int serve_flags_set_from_environment(struct serve_flags *flags, bool with_etcds,
+                                                   char *error_text);
 
 /* Converts the flags to `settings`, and fills all its fields. `notes` gets a warning for each
  * setting whose value differs from what its flag says. Errors: INVALID. */
-int serve_flags_read(const struct serve_flags *flags, struct settings *settings,
-                     const char *notes[SETTING_COUNT], char *error_text);
+[[nodiscard]] int serve_flags_read(const struct serve_flags *flags, struct settings *settings,
+                                   const char *notes[SETTING_COUNT], char *error_text);
 
 /* Logs each flag that has no effect, each variable that a flag overrides, and each variable that is unknown. */
 void serve_flags_tell(const struct serve_flags *flags, const struct logger *logger);
@@ -95,7 +97,8 @@ struct flag_label setting_label(const struct serve_flags *flags, enum setting se
 int64_t setting_number(const struct serve_flags *flags, enum setting setting, int64_t otherwise);
 
 /* Returns the error INVALID if the given value is outside the setting's bounds or choices. */
-int setting_check(const struct serve_flags *flags, enum setting setting, char *error_text);
+[[nodiscard]] int setting_check(const struct serve_flags *flags, enum setting setting,
+                                char *error_text);
 
 /* Returns true for --join and for --initial-cluster-state existing. These flags do not matter to
  * a member that already has data. */

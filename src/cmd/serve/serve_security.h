@@ -22,8 +22,9 @@ struct serve_security {
 
 /* Adds the settings for TLS and users to the options. These must already have their settings,
  * addresses, members and data folder. Errors: INVALID. */
-int serve_security_read(struct serve_security *security, struct serve_options *options,
-                        const struct serve_flags *flags, char *error_text);
+[[nodiscard]] int serve_security_read(struct serve_security *security,
+                                      struct serve_options *options,
+                                      const struct serve_flags *flags, char *error_text);
 
 /* Warns of flags without effect, and of client addresses that stay without TLS. */
 void serve_security_warn(const struct serve_options *options, const struct serve_flags *flags);

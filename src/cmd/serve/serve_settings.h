@@ -36,13 +36,13 @@ struct serve_settings {
 
 /* Computes the settings from the flags and the data folder. The settings borrow from `flags`.
  * Returns 0 or a decree_error. An error's text goes to `sentence`, a buffer of SENTENCE_BYTES. */
-int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
-                        char *sentence);
+[[nodiscard]] int serve_settings_read(struct serve_settings *ret_settings,
+                                      const struct serve_flags *flags, char *sentence);
 
 /* Reads the settings again for a member that has taken over etcd's data. Call it when all
  * members have agreed on the new cluster. Before this call, the settings list only this member. */
-int serve_settings_read_inherited(struct serve_settings *ret_settings,
-                                  const struct serve_flags *flags, char *sentence);
+[[nodiscard]] int serve_settings_read_inherited(struct serve_settings *ret_settings,
+                                                const struct serve_flags *flags, char *sentence);
 
 /* Falls back to localhost as the listening address for peers. This happens if the member is
  * alone in its cluster and its machine lacks the advertised address, as in a container. Such

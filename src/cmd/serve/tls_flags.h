@@ -24,10 +24,12 @@ struct tls_flags {
 
 /* Fills the TLS settings for clients or for peers, except for auto_hosts and logger. They borrow
  * from `flags` and `paths`. Errors: INVALID. */
-int tls_flags_read(const struct tls_flags *flags, enum tls_side side, struct tls_paths *paths,
-                   struct tls_settings *settings, char *error_text);
+[[nodiscard]] int tls_flags_read(const struct tls_flags *flags, enum tls_side side,
+                                 struct tls_paths *paths, struct tls_settings *settings,
+                                 char *error_text);
 
 /* Explains that `what` needs a certificate, and which flags give one. Returns INVALID. */
-int tls_flags_fail_without_certificate(enum tls_side side, const char *what, char *error_text);
+[[nodiscard]] int tls_flags_fail_without_certificate(enum tls_side side, const char *what,
+                                                     char *error_text);
 
 #endif

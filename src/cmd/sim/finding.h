@@ -40,7 +40,7 @@ void finding_write(const struct finding *finding, FILE *out);
 
 /* Reads a finding from an untrusted file, and checks that its options allow a run. *ret_choice
  * borrows nothing from the file. Errors: IO, INVALID, NOMEM; error_text holds SENTENCE_BYTES. */
-int finding_read(const char *path, char *error_text, struct finding *ret_finding,
-                 struct sim_choice *ret_choice);
+[[nodiscard]] int finding_read(const char *path, char *error_text, struct finding *ret_finding,
+                               struct sim_choice *ret_choice);
 
 #endif

@@ -8,6 +8,6 @@
 
 /* Runs `decree sim --forever`, and returns the exit status. SIGINT, SIGTERM and SIGHUP stay
  * blocked. */
-int soak_run(const struct soak_plan *plan, bool json);
+[[nodiscard]] int soak_run(const struct soak_plan *plan, bool json);
 
 #endif

@@ -33,7 +33,7 @@ enum soak_outcome {
 /* Asks the worker to begin the run that worker->seed and worker->kind describe. The options of
  * that run must be valid. If the worker has no process, this starts one, which inherits the
  * signal mask. Returns 0 or a negative errno. */
-int soak_worker_ask(struct soak_worker *worker, const struct soak_plan *plan);
+[[nodiscard]] int soak_worker_ask(struct soak_worker *worker, const struct soak_plan *plan);
 
 /* Waits for the end of the worker's run, and returns its outcome. A run that is killed twice counts
  * as failed, because it may have exhausted the memory. */

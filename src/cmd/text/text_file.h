@@ -7,7 +7,7 @@
 
 /* Reads the whole file as a string. The caller frees the text. Errors: IO, INVALID, NOMEM;
  * error_text holds SENTENCE_BYTES. */
-int text_file_read(const char *path, char *error_text, char **ret_text);
+[[nodiscard]] int text_file_read(const char *path, char *error_text, char **ret_text);
 
 /* Returns the start of a line; the first has the number 1. Returns "" for a line behind the end. */
 const char *text_file_line(const char *text, size_t number);

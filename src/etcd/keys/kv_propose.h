@@ -15,25 +15,27 @@ struct decree_value *command_value_of_call(const struct grpc_call *call,
 
 /* Proposes the command, if the store has room for it. After an error done is not called. Errors:
  * those of backend_ops.propose, BACKEND_NO_SPACE and BACKEND_MEMORY_FULL. */
-int kv_offer(struct backend *backend, const struct command *command, decree_done *done,
-             void *argument);
+[[nodiscard]] int kv_offer(struct backend *backend, const struct command *command,
+                           decree_done *done, void *argument);
 
 /* Checks the user's rights, keeps the call, and proposes the command. The check comes first, so a
  * refused command reaches neither the journal nor the quota. A greedy client's call may first wait
  * for its turn (write_shares.h). The handler passes the result on to kept_call_offered(). If that
  * result is 0, `then` is called once, even after an error or if the client has gone. */
 typedef void kv_completed(struct grpc_call *call, int error, const struct kv_result *result);
-int kv_ask(struct grpc_call *call, const struct command *command, kv_completed *then);
+[[nodiscard]] int kv_ask(struct grpc_call *call, const struct command *command, kv_completed *then);
 
 /* kv_propose() keeps the call and proposes the command. When that is applied, `then` answers the
  * call. It is not called after an error, or if the client has gone. If it is NULL, the answer is a
  * header alone. Returns what the handler has to return: 0, or FULL. */
 typedef void kv_applied(struct grpc_call *call, const struct kv_result *outcome);
-int kv_propose(struct grpc_call *call, const struct command *command, kv_applied *then);
+[[nodiscard]] int kv_propose(struct grpc_call *call, const struct command *command,
+                             kv_applied *then);
 
 /* Works like kv_propose(), for a command that deletes keys, which it reports with
  * kv_report_deletion(). */
-int kv_propose_deletion(struct grpc_call *call, const struct command *command, kv_applied *then);
+[[nodiscard]] int kv_propose_deletion(struct grpc_call *call, const struct command *command,
+                                      kv_applied *then);
 
 /* Reports the keys that a command has deleted to the hook on_deletion (service_feature.h). Call
  * this in the completion of kv_ask(), before kv_proposed(). */

@@ -45,9 +45,9 @@ struct auto_compaction {
 
 /* Initializes the state. The mode must not be AUTO_COMPACTION_OFF. `revision` is the store's
  * current revision. Errors: NOMEM. */
-int auto_compaction_init(struct auto_compaction *compaction,
-                         const struct auto_compaction_options *options, uint64_t now_ms,
-                         int64_t revision);
+[[nodiscard]] int auto_compaction_init(struct auto_compaction *compaction,
+                                       const struct auto_compaction_options *options,
+                                       uint64_t now_ms, int64_t revision);
 
 /* Returns the interval at which auto_compaction_tick() must be called. */
 uint64_t auto_compaction_interval_ms(const struct auto_compaction *compaction);

@@ -23,9 +23,10 @@ struct auto_compactor {
 /* Starts the automatic compaction. Does nothing if the mode is AUTO_COMPACTION_OFF. backend and
  * logger are borrowed until it is closed and the backend has completed all that it was asked.
  * Errors: NOMEM. */
-int auto_compactor_open(struct auto_compactor *compactor, struct tasks *tasks,
-                        struct backend *backend, const struct auto_compaction_options *options,
-                        const struct logger *logger);
+[[nodiscard]] int auto_compactor_open(struct auto_compactor *compactor, struct tasks *tasks,
+                                      struct backend *backend,
+                                      const struct auto_compaction_options *options,
+                                      const struct logger *logger);
 
 /* Stops the automatic compaction. Does nothing if it is not open. */
 void auto_compactor_close(struct auto_compactor *compactor);

@@ -20,12 +20,12 @@ bool register_waits_for_disk(struct grpc_call *call, uint32_t size);
 
 /* Schedules a retry of a call that waits for the disk, or refuses it if it has waited too long.
  * Returns what the handler has to return. */
-int register_await_disk(struct grpc_call *call);
+[[nodiscard]] int register_await_disk(struct grpc_call *call);
 
 /* Handles the value that the backend returns when it is offered a request for the registers. It
  * works like kept_call_offered(), but answers errors with register_fail(). If the backend is
  * full, the call waits only briefly. */
-int register_offered(struct grpc_call *call, int error);
+[[nodiscard]] int register_offered(struct grpc_call *call, int error);
 
 /* Resumes a call in the completion of its request, like kept_call_resume(), but answers errors with
  * register_fail(). */

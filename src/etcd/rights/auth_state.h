@@ -31,7 +31,7 @@ struct auth_state {
 
 /* Initializes the state. Release the state after an error too, and only after the tasks have
  * stopped. Errors: NOMEM. */
-int auth_state_init(struct auth_state *auth);
+[[nodiscard]] int auth_state_init(struct auth_state *auth);
 void auth_state_release(struct auth_state *auth);
 
 static inline void auth_audit(const struct auth_state *auth, const struct audit_entry *entry)

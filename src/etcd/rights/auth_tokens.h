@@ -31,8 +31,8 @@ struct auth_tokens {
 
 /* Initializes the tables of tokens. `seconds` is the lifetime of a simple token. The tables must be
  * released after an error too. Errors: NOMEM. */
-int auth_tokens_init(struct auth_tokens *tokens, struct backend *backend,
-                     const struct etcd_ports *ports, uint32_t seconds);
+[[nodiscard]] int auth_tokens_init(struct auth_tokens *tokens, struct backend *backend,
+                                   const struct etcd_ports *ports, uint32_t seconds);
 
 static inline bool auth_tokens_are_jwts(const struct auth_tokens *tokens)
 {

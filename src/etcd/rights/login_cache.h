@@ -32,9 +32,10 @@ struct login_cache { /* an all-zero struct is an empty cache */
 
 /* Computes the fingerprint under which a login is cached. `host` is a seeded hash of the client's
  * address. Errors: NOMEM. */
-int login_cache_print(struct login_cache *cache, const struct etcd_ports *ports,
-                      struct kv_bytes user, uint64_t host, const struct password_work *work,
-                      struct login_print *ret_print);
+[[nodiscard]] int login_cache_print(struct login_cache *cache, const struct etcd_ports *ports,
+                                    struct kv_bytes user, uint64_t host,
+                                    const struct password_work *work,
+                                    struct login_print *ret_print);
 
 void login_cache_add(struct login_cache *cache, const struct login_print *print, uint64_t now_ms);
 

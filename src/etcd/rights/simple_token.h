@@ -29,7 +29,7 @@ struct simple_token {
 };
 
 /* Makes a random token, and the record by which the other members learn of it. Errors: NOMEM. */
-int simple_token_make(const struct etcd_ports *ports, struct simple_token *ret_token);
+[[nodiscard]] int simple_token_make(const struct etcd_ports *ports, struct simple_token *ret_token);
 
 bool simple_token_has_form(struct kv_bytes text);
 

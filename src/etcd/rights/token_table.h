@@ -46,7 +46,7 @@ struct token_table {
 
 /* Initializes a table for at most count_max tokens. Errors: NOMEM. A table that is all zero, or has
  * failed, may be released too. */
-int token_table_init(struct token_table *table, uint32_t count_max, uint64_t seed);
+[[nodiscard]] int token_table_init(struct token_table *table, uint32_t count_max, uint64_t seed);
 void token_table_release(struct token_table *table);
 
 /* Finds or creates the account of a user, whose name is not empty. Returns NULL if out of

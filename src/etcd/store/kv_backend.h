@@ -92,8 +92,8 @@ struct kv_backend {
 };
 
 /* Makes an empty store. memory is borrowed until release. Errors: NOMEM. */
-int kv_backend_init(struct kv_backend *backend, const struct kv_store_port *stores,
-                    struct member_memory *memory);
+[[nodiscard]] int kv_backend_init(struct kv_backend *backend, const struct kv_store_port *stores,
+                                  struct member_memory *memory);
 
 /* Sets how many bytes the store may hold. 0 selects the default, and a negative number means no
  * limit. */
@@ -136,7 +136,7 @@ void kv_backend_after_turn(struct kv_backend *backend);
 bool kv_backend_tidy(struct kv_backend *backend);
 
 /* Sets this member's addresses for clients: "http://host:port,http://...". Errors: TOO_LARGE. */
-int kv_backend_set_client_urls(struct kv_backend *backend, const char *urls);
+[[nodiscard]] int kv_backend_set_client_urls(struct kv_backend *backend, const char *urls);
 
 void kv_backend_release(struct kv_backend *backend);
 

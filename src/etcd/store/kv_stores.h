@@ -37,8 +37,8 @@ struct kv_stores {
 };
 
 /* Makes an empty store. port is copied. Errors: NOMEM. */
-int kv_stores_init(struct kv_stores *stores, const struct kv_store_port *port,
-                   const struct logger *logger);
+[[nodiscard]] int kv_stores_init(struct kv_stores *stores, const struct kv_store_port *port,
+                                 const struct logger *logger);
 void kv_stores_release(struct kv_stores *stores);
 
 /* Frees a slice of old stores. Returns true if there is more to free now. */
@@ -46,7 +46,7 @@ bool kv_stores_free_some(struct kv_stores *stores);
 
 /* Replaces the store by an empty one. Call this when a change of the data's master (kv_custody())
  * needs a new store. Errors: NOMEM. */
-int kv_stores_renew(struct kv_stores *stores);
+[[nodiscard]] int kv_stores_renew(struct kv_stores *stores);
 
 /* These load a saved store, like the load functions of struct decree_machine. `spares` has intact
  * copies of damaged values for the loader (image_loader_replace()), or is NULL.
@@ -56,8 +56,9 @@ int kv_stores_renew(struct kv_stores *stores);
 struct kv_loading;
 struct spare_values;
 struct kv_loading *kv_stores_load_begin(struct kv_stores *stores, struct spare_values *spares);
-int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading, const uint8_t *data,
-                        size_t size);
-int kv_stores_load_end(struct kv_stores *stores, struct kv_loading *loading, bool accept);
+[[nodiscard]] int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading,
+                                      const uint8_t *data, size_t size);
+[[nodiscard]] int kv_stores_load_end(struct kv_stores *stores, struct kv_loading *loading,
+                                     bool accept);
 
 #endif

@@ -105,7 +105,8 @@ void watch_stream_open(struct watch_stream *stream, struct watch_hub *hub,
 
 /* Handles a request of a watch stream, and responds. Returns FULL if there is no room for the
  * response; then nothing was done. */
-int watch_stream_request(struct watch_stream *stream, const struct watch_request *request);
+[[nodiscard]] int watch_stream_request(struct watch_stream *stream,
+                                       const struct watch_request *request);
 
 /* Resumes a stream. Call it when there is room again, after send() has returned FULL. */
 void watch_stream_writable(struct watch_stream *stream);

@@ -62,7 +62,8 @@ struct failpoints_options {
 };
 
 /* Creates the failpoints of a node, with none armed. Errors: NOMEM. */
-int failpoints_new(struct failpoints **ret_failpoints, const struct failpoints_options *options);
+[[nodiscard]] int failpoints_new(struct failpoints **ret_failpoints,
+                                 const struct failpoints_options *options);
 
 /* Frees the failpoints. Call this after the node is closed. NULL is allowed. */
 void failpoints_free(struct failpoints *failpoints);

@@ -131,8 +131,8 @@ struct host_options {
 /* Opens the data directory, replays the journal, listens and starts the node. It does not run the
  * loop, except to clean up after a failure. `sentence` has SENTENCE_BYTES, and gets the text of an
  * error. Errors: as decree_node_open(). */
-int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
-              char *sentence);
+[[nodiscard]] int host_open(struct host **ret_host, uv_loop_t *loop,
+                            const struct host_options *options, char *sentence);
 
 /* Works like request_new(), but is quicker for a thread that proposes much. Any thread may call
  * it. */
@@ -142,11 +142,11 @@ struct request *host_new_proposal(struct host *host, uint32_t size, decree_done 
 /* Submits a request; any thread may call this. The request later completes with 0 or LOST. A
  * register's request completes with the register's answer. If this function returns an error,
  * the caller still owns the request. Errors: FULL, TOO_LARGE, INVALID, MISUSE, CLOSED. */
-int host_submit(struct host *host, struct request *request);
+[[nodiscard]] int host_submit(struct host *host, struct request *request);
 
 /* Works like host_submit(), for the loop's own thread while the loop is not running. It wakes the
  * loop. */
-int host_submit_waking(struct host *host, struct request *request);
+[[nodiscard]] int host_submit_waking(struct host *host, struct request *request);
 
 /* Returns the engine with its clock set, for engine_propose() and engine_read() outside of
  * completions. The requests are processed when this iteration of the loop ends. Returns NULL if the

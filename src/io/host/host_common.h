@@ -45,16 +45,17 @@ struct host_common {
 /* Initializes `common`, which must be all zero and embedded in its owner's struct. When everything
  * else is closed, free_owner() is called. It must call host_common_release() and free the owner.
  * Errors, each with a text: IO. */
-int host_common_init(struct host_common *common, uv_loop_t *loop, void (*free_owner)(void *owner),
-                     void *owner, char *sentence);
+[[nodiscard]] int host_common_init(struct host_common *common, uv_loop_t *loop,
+                                   void (*free_owner)(void *owner), void *owner, char *sentence);
 
 /* Makes the loop run a turn; any thread may call this. context is the struct host_common. */
 void host_common_wake(void *context);
 
 /* Starts the journal's thread. The wake function in `given` need not be set. Errors, each with a
  * text: as journal_thread_start(). */
-int host_common_start_journal(struct host_common *common,
-                              const struct journal_thread_options *given, char *sentence);
+[[nodiscard]] int host_common_start_journal(struct host_common *common,
+                                            const struct journal_thread_options *given,
+                                            char *sentence);
 
 /* Starts the turns. This must be the last step of opening. libuv calls the newest prepare handle
  * first, so the node's turn then runs before the transport's turns. The transport can thus write

@@ -138,17 +138,19 @@ bool host_explain_load(const struct host *host, int error, char *ret_text);
 /* ---- the steps of opening; each error comes with a text of SENTENCE_BYTES ---- */
 
 /* Locks and reads the data directory, and opens transport, engine and journal. */
-int host_start_parts(struct host *host, struct host_start *start, char *error_text);
+[[nodiscard]] int host_start_parts(struct host *host, struct host_start *start, char *error_text);
 
 /* Copies this node's id and roster from the file "members" into the host, and sets
  * start->contact. */
 void host_take_standing(struct host *host, struct host_start *start);
 
-int host_open_engine(struct host *host, const struct host_start *start); /* writes no error text */
-int host_open_transport(struct host *host, const struct host_start *start, char *error_text);
+[[nodiscard]] int host_open_engine(struct host *host,
+                                   const struct host_start *start); /* writes no error text */
+[[nodiscard]] int host_open_transport(struct host *host, const struct host_start *start,
+                                      char *error_text);
 
 /* Opens the journal of a node without a data directory. Errors, without a text: NOMEM. */
-int host_open_volatile_journal(struct host *host);
+[[nodiscard]] int host_open_volatile_journal(struct host *host);
 
 /* Returns the size of the largest value of a register, or 0 if the host has no registers. */
 uint32_t host_register_bytes_max(const struct host_options *options);

@@ -108,20 +108,22 @@ struct host_recovery {
  *
  * Errors: NOT_FOUND, LOCKED, CORRUPT, VERSION, IO, NOMEM. Each is explained in error_text, a buffer
  * of SENTENCE_BYTES. Only after IO or NOMEM may a file have changed. */
-int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
-                 uint64_t leap, const struct logger *logger, struct host_recovery *recovery,
-                 char *error_text);
+[[nodiscard]] int host_recover(const char *data_dir,
+                               uint64_t (*public_id)(const char *token, const char *name),
+                               uint64_t leap, const struct logger *logger,
+                               struct host_recovery *recovery, char *error_text);
 
 /* Works like host_recover(), but on the file system `fs`. It sets no ids for clients to see (public
  * ids), and logs nothing. */
-int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *recovery,
-                    char *error_text);
+[[nodiscard]] int host_recover_on(struct fs *fs, const char *data_dir,
+                                  struct host_recovery *recovery, char *error_text);
 
 /* Runs a recovery as a trial that changes no file. `machine` may be NULL. Otherwise it must be the
  * member's own state machine, without a function to save its state. The trial then gives it the
  * checkpoint and the commands. If the cluster was restored, the machine also needs the state that
  * the cluster began with, as at a normal start. Errors: as host_recover(), IDENTITY. */
-int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_machine *machine,
-                      struct host_recovery *recovery, char *error_text);
+[[nodiscard]] int host_try_recovery(struct fs *fs, const char *data_dir,
+                                    const struct decree_machine *machine,
+                                    struct host_recovery *recovery, char *error_text);
 
 #endif

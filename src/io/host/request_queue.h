@@ -97,11 +97,12 @@ void request_queue_release(struct request_queue *queue);
 
 /* Takes ownership of the request, or returns FULL. Any thread may call this. If *ret_wake is set,
  * the caller must wake the loop. */
-int request_queue_push(struct request_queue *queue, struct request *request, bool *ret_wake);
+[[nodiscard]] int request_queue_push(struct request_queue *queue, struct request *request,
+                                     bool *ret_wake);
 
 /* Takes ownership of the request and appends it to the list, or returns FULL. This and the
  * following functions are for the loop's thread. */
-int request_queue_append(struct request_queue *queue, struct request *request);
+[[nodiscard]] int request_queue_append(struct request_queue *queue, struct request *request);
 
 /* Moves the requests that other threads have pushed to the loop's own list, in the order in which
  * they were pushed. */

@@ -20,7 +20,8 @@ bool address_list_parse(struct address_list *ret_addresses, const char *host, ui
 
 /* Asks the resolver for addresses of IPv4 and IPv6, at most ADDRESS_LIST_MAX, and waits for it. Any thread may call this.
  * Returns 0, or libuv's error and an empty list. */
-int address_list_look_up(struct address_list *ret_addresses, const char *host, uint16_t port);
+[[nodiscard]] int address_list_look_up(struct address_list *ret_addresses, const char *host,
+                                       uint16_t port);
 
 /* Writes "address:port" of the other end of a connection into ret_text, a buffer of
  * ADDRESS_TEXT_BYTES. */
@@ -28,7 +29,7 @@ void address_of_peer(const uv_tcp_t *socket, char *ret_text);
 
 /* Gets the peer's address. An IPv4 peer gets an IPv4 address, even on a socket for both families.
  * Returns 0 or libuv's error. */
-int address_get_peer(const uv_tcp_t *socket, struct sockaddr_storage *ret_address);
+[[nodiscard]] int address_get_peer(const uv_tcp_t *socket, struct sockaddr_storage *ret_address);
 
 /* Works like address_get_peer(), for this end of the connection. */
 [[nodiscard]] int address_get_own(const uv_tcp_t *socket, struct sockaddr_storage *ret_address);

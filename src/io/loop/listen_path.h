@@ -10,6 +10,6 @@
 
 /* Binds the socket, which creates its file. The caller removes that file later. An existing file is
  * replaced only if it is the socket of a dead process. Returns 0 or libuv's error. */
-int listen_path_bind(uv_tcp_t *listener, const char *path);
+[[nodiscard]] int listen_path_bind(uv_tcp_t *listener, const char *path);
 
 #endif

@@ -8,7 +8,7 @@
 #include "standard_files.h"
 
 /* Returns 0 or libuv's error. */
-static inline int loop_init(uv_loop_t *loop)
+[[nodiscard]] static inline int loop_init(uv_loop_t *loop)
 {
     standard_files_fill();
     return uv_loop_init(loop);

@@ -20,7 +20,7 @@ struct waker {
 };
 
 /* Returns 0 or libuv's error. After an error there is nothing to close. */
-int waker_init(struct waker *waker, uv_loop_t *loop);
+[[nodiscard]] int waker_init(struct waker *waker, uv_loop_t *loop);
 
 /* Makes the loop run an iteration. Several calls may cause only one. Any thread may call this,
  * until waker_release(). */

@@ -33,9 +33,9 @@ static inline bool peer_certificates_are_wanted(const struct decree_tls_options 
 /* Loads the certificates and watches their files, if the options ask for TLS. Without a loop,
  * the files are not watched. logger is borrowed, and may be NULL. Errors: as tls_context_open().
  * Call peer_certificates_stop() and peer_certificates_release() after an error too. */
-int peer_certificates_open(struct peer_certificates *certificates, uv_loop_t *loop,
-                           const struct decree_tls_options *options, const struct logger *logger,
-                           char *error_text);
+[[nodiscard]] int peer_certificates_open(struct peer_certificates *certificates, uv_loop_t *loop,
+                                         const struct decree_tls_options *options,
+                                         const struct logger *logger, char *error_text);
 
 void peer_certificates_stop(struct peer_certificates *certificates);
 void peer_certificates_release(struct peer_certificates *certificates);

@@ -149,8 +149,8 @@ void encoder_release(struct encoder *encoder);
 
 /* Encodes a message. The frame has references on values, so frame_free() must be called on the same thread. Errors:
  * TOO_LARGE, NOMEM. */
-int encoder_encode(struct encoder *encoder, const struct peer_message *message,
-                   struct frame **ret_frame);
+[[nodiscard]] int encoder_encode(struct encoder *encoder, const struct peer_message *message,
+                                 struct frame **ret_frame);
 
 /* Allocates a frame for another encoding, such as JSON. The caller writes its `size` bytes at
  * *ret_bytes. Returns NULL when out of memory. */
@@ -164,8 +164,8 @@ void frame_copy(const struct frame *frame, uint8_t *data);
 
 /* Reads the header from FRAME_HEADER_BYTES bytes. Errors: CORRUPT: another magic number; VERSION; TOO_LARGE: a frame of
  * more than frame_bytes_max. */
-int frame_header_read(struct frame_header *ret_header, const uint8_t *data,
-                      uint32_t frame_bytes_max);
+[[nodiscard]] int frame_header_read(struct frame_header *ret_header, const uint8_t *data,
+                                    uint32_t frame_bytes_max);
 
 /* Returns true if the payload matches the header's checksum. */
 bool frame_is_sound(const struct frame_header *header, const uint8_t *payload);
@@ -178,15 +178,16 @@ void decoder_release(struct decoder *decoder);
  * key stays in the payload. A frame of an unknown type gives MEMBER_UNKNOWN. Each value has one reference, which decoder_drop() drops. The values'
  * bytes stay in the chunk, unless they fill only a small part of it or `chunk` is NULL; then they
  * are copied. Errors: CORRUPT, NOMEM. */
-int decoder_decode(struct decoder *decoder, const struct frame_header *header,
-                   const uint8_t *payload, struct chunk *chunk, decree_node_id from,
-                   decree_node_id to, struct peer_letter *ret_decoded);
+[[nodiscard]] int decoder_decode(struct decoder *decoder, const struct frame_header *header,
+                                 const uint8_t *payload, struct chunk *chunk, decree_node_id from,
+                                 decree_node_id to, struct peer_letter *ret_decoded);
 void decoder_drop(struct decoder *decoder, const struct peer_letter *decoded);
 
 /* Writes a hello with its header: HELLO_FRAME_BYTES bytes. */
 void hello_write(const struct hello *hello, uint8_t *data);
 
 /* Reads the payload of a hello that has passed frame_is_sound(). Errors: CORRUPT. */
-int hello_read(struct hello *ret_hello, const struct frame_header *header, const uint8_t *payload);
+[[nodiscard]] int hello_read(struct hello *ret_hello, const struct frame_header *header,
+                             const uint8_t *payload);
 
 #endif

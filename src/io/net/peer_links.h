@@ -146,8 +146,8 @@ typedef int peer_links_open(struct transport **ret_transport, uv_loop_t *loop,
  * `host` has the same form as listen_host. The peer must not be connected already. Errors: NOMEM;
  * INVALID if there would be more than PEER_LINKS_MAX peers, if `peer` is this node, or if `host` is
  * too long. */
-int peer_links_connect(struct transport *transport, decree_node_id peer, const char *host,
-                       uint16_t port);
+[[nodiscard]] int peer_links_connect(struct transport *transport, decree_node_id peer,
+                                     const char *host, uint16_t port);
 
 /* Ends both links to a peer and drops what waits for it. To give a peer a new address, call this and
  * peer_links_connect(). Connections that the peer has made to this node are not closed. */
@@ -156,7 +156,8 @@ void peer_links_disconnect(struct transport *transport, decree_node_id peer);
 /* Makes `peers` the set of peers, by connecting and disconnecting as needed. A peer whose
  * address is unchanged keeps its links. The sink may call this function. Errors: as
  * peer_links_connect(); a second call then completes the work. */
-int peer_links_set(struct transport *transport, const struct peer_address *peers, uint32_t count);
+[[nodiscard]] int peer_links_set(struct transport *transport, const struct peer_address *peers,
+                                 uint32_t count);
 
 /* Returns the address from which the message came that the sink is handling, or "unknown". `transport` may
  * be NULL. */

@@ -205,13 +205,15 @@ struct peer_links {
 
 /* Initializes a transport. `calls` are the callbacks of its loop_part, and get `links` as their
  * context. Errors: NOMEM. After an error, the caller frees the transport. */
-int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_loop_t *loop,
-                    const struct loop_part_calls *calls, const struct peer_links_config *config,
-                    const struct transport_sink *sink);
+[[nodiscard]] int peer_links_init(struct peer_links *links, const struct peer_wire *wire,
+                                  uv_loop_t *loop, const struct loop_part_calls *calls,
+                                  const struct peer_links_config *config,
+                                  const struct transport_sink *sink);
 
 /* Writes the text of libuv's error for a failed listen into error_text, a buffer of
  * PEER_LINKS_ERROR_BYTES. Returns DECREE_IO. */
-int peer_links_listen_failed(const struct peer_links *links, int error, char *error_text);
+[[nodiscard]] int peer_links_listen_failed(const struct peer_links *links, int error,
+                                           char *error_text);
 
 /* Returns the TLS policy for one address of config.more_listen. */
 struct tls_policy peer_links_more_policy(const struct peer_links *links,

@@ -29,7 +29,7 @@ struct roster_fetch_options {
 /* Asks the peers, at most DECREE_MEMBERS_MAX, and blocks until each has answered or failed, or
  * the time is up. It runs a loop of its own. A peer with https needs a TLS context. SIGPIPE must
  * be ignored or blocked. Errors: IO, NOMEM. */
-int roster_fetch(const struct peer_address *peers, uint32_t count,
-                 const struct roster_fetch_options *options);
+[[nodiscard]] int roster_fetch(const struct peer_address *peers, uint32_t count,
+                               const struct roster_fetch_options *options);
 
 #endif

@@ -27,7 +27,7 @@ struct replica_wait_options { /* all borrowed */
  * own. If SIGTERM or SIGINT ends the wait, *ret_step is REPLICA_WAIT. Afterwards options->round
  * has the last answers of the other replicas. Errors: INVALID, IO, NOMEM. They come with a text
  * in error_text, which has SENTENCE_BYTES. */
-int replica_wait(const struct replica_wait_options *options, enum replica_step *ret_step,
-                 char *error_text);
+[[nodiscard]] int replica_wait(const struct replica_wait_options *options,
+                               enum replica_step *ret_step, char *error_text);
 
 #endif

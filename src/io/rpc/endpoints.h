@@ -46,6 +46,7 @@ struct endpoints {
 
 /* Parses a list of addresses, and leaves each `tls` NULL. Returns 0, or INVALID with a static text
  * in *ret_reason. */
-int endpoints_parse(const char *text, struct endpoints *ret_endpoints, const char **ret_reason);
+[[nodiscard]] int endpoints_parse(const char *text, struct endpoints *ret_endpoints,
+                                  const char **ret_reason);
 
 #endif

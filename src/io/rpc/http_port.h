@@ -93,8 +93,8 @@ void http_port_init(struct http_port *port, uv_loop_t *loop, const struct http_p
                     const struct logger *logger, uint32_t connections_max, uint32_t greeting_ms);
 
 /* Accepts connections on one more host; see listener_add(). */
-int http_port_listen(struct http_port *port, const char *host, uint16_t number,
-                     const struct tls_policy *tls, uint16_t *ret_number);
+[[nodiscard]] int http_port_listen(struct http_port *port, const char *host, uint16_t number,
+                                   const struct tls_policy *tls, uint16_t *ret_number);
 
 /* Closes the listeners, and the new connections that have not been handed to a server yet.
  * closed(context) is called from the loop. */

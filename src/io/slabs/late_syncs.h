@@ -53,7 +53,7 @@ void late_syncs_begin(struct late_syncs *late);
 
 /* Waits until the directory and all files that late_syncs_add() has accepted are durable.
  * Returns 0, or the errno of the first sync that has failed. It may be called again. */
-int late_syncs_finish(struct late_syncs *late);
+[[nodiscard]] int late_syncs_finish(struct late_syncs *late);
 
 /* Closes the waiting files without a sync, unless the syncs have begun. */
 void late_syncs_release(struct late_syncs *late);

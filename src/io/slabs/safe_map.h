@@ -18,7 +18,7 @@
 /* Maps `size` bytes of a file, or only zeros if `file` is -1. Unless `faults` is NULL, *faults
  * is incremented atomically each time before a page is replaced with zeros. The first call
  * installs the handler of SIGBUS. Returns 0 or an errno. */
-int safe_map(int file, size_t size, uint64_t *faults, const uint8_t **ret_mapped);
+[[nodiscard]] int safe_map(int file, size_t size, uint64_t *faults, const uint8_t **ret_mapped);
 
 /* Makes a shared, writable mapping for one writer. Returns NULL on an error.
  *
@@ -37,7 +37,7 @@ bool safe_map_has_faults(const uint8_t *byte);
 /* Tries again to read mapped bytes that were replaced with zeros after a read error. If the disk
  * can read them now, the whole mapping shows the file again. Returns 0, SAFE_MAP_SHORT if the file
  * ends before them, or the errno of the read. */
-int safe_map_reread(int file, const uint8_t *bytes, size_t size);
+[[nodiscard]] int safe_map_reread(int file, const uint8_t *bytes, size_t size);
 
 /* Removes the pages of some read-only mappings from the process's resident memory. Each call
  * treats 1/one_in of the mappings, and the next call continues with others. */

@@ -46,8 +46,9 @@ struct slab_files_options {
 };
 
 /* Opens the slab files of a directory, and fills in *ret_disk. Errors: NOMEM. */
-int slab_files_open(struct slab_files **ret_files, const struct slab_files_options *options,
-                    struct slab_disk *ret_disk);
+[[nodiscard]] int slab_files_open(struct slab_files **ret_files,
+                                  const struct slab_files_options *options,
+                                  struct slab_disk *ret_disk);
 
 /* Reports whether the member is calm, which means that no burst of commands is running. This
  * decides what happens to the memory of a slab that has moved to a file. While the member is
@@ -78,11 +79,11 @@ bool slab_files_miss(const struct slab_files *files, uint64_t number);
 
 /* Locks the data directory with the same lock that the journal uses. The lock is held until
  * *ret_file is closed. Returns 0 or an errno. */
-int slab_files_lock(const struct slab_files *files, int *ret_file);
+[[nodiscard]] int slab_files_lock(const struct slab_files *files, int *ret_file);
 
 /* Tests whether the directory supports mapping an unnamed file. Returns 0, or the errno with which
  * its file system refuses that. */
-int slab_files_try_mapping(const char *directory);
+[[nodiscard]] int slab_files_try_mapping(const char *directory);
 
 /* Returns true if the directory is on a copy-on-write file system such as btrfs, even if
  * overlayfs lies on top of that. */

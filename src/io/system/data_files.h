@@ -21,7 +21,8 @@ bool data_files_lack_journal(struct fs *fs, const char *path);
 
 /* Replaces a file in one durable step. Returns 0, or DECREE_IO, in which case the old file
  * stays. */
-int data_files_replace(const char *directory, const char *name, const void *data, size_t size);
+[[nodiscard]] int data_files_replace(const char *directory, const char *name, const void *data,
+                                     size_t size);
 
 /* UINT64_MAX in a field means that it is unknown. */
 struct disk_space {

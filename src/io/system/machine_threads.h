@@ -30,7 +30,7 @@ struct machine_lane {
 
 /* Creates a pool of at most count_max threads, and starts one. Another thread starts whenever a job
  * finds no idle thread. Errors: NOMEM; IO if no thread can be started. */
-int machine_threads_open(struct machine_threads **ret_threads, uint32_t count_max);
+[[nodiscard]] int machine_threads_open(struct machine_threads **ret_threads, uint32_t count_max);
 
 /* Stops and frees the threads. Call this after the engines of all lanes are closed. NULL is
  * allowed. */

@@ -16,7 +16,7 @@ bool spare_file_exists(const char *directory, uint64_t bytes);
 
 /* These create and remove the file, and return 0 or an errno. A file that cannot be completed is
  * removed. */
-int spare_file_make(const char *directory, uint64_t bytes);
-int spare_file_remove(const char *directory);
+[[nodiscard]] int spare_file_make(const char *directory, uint64_t bytes);
+[[nodiscard]] int spare_file_remove(const char *directory);
 
 #endif

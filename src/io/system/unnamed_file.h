@@ -14,9 +14,9 @@
 uint64_t unnamed_file_room(const char *directory);
 
 /* Makes a file for `size` bytes. Returns a descriptor, or a negative errno. */
-int unnamed_file_open(const char *directory, size_t size);
+[[nodiscard]] int unnamed_file_open(const char *directory, size_t size);
 
 /* Works like unnamed_file_open() for a file that stays empty, and so needs no room. */
-int unnamed_file_open_empty(const char *directory);
+[[nodiscard]] int unnamed_file_open_empty(const char *directory);
 
 #endif

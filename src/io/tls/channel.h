@@ -29,31 +29,36 @@ struct channel {
 };
 
 /* Initializes a channel. This and all other functions that return int return libuv's errors. */
-int channel_init(struct channel *channel, uv_loop_t *loop);
+[[nodiscard]] int channel_init(struct channel *channel, uv_loop_t *loop);
 
 /* Sets up TLS for an accepted connection, as the policy says. Call this before reading starts.
  * `policy` is copied, and may be NULL. Handshakes are bounded in number and time, and refused ones
  * are logged. */
-int channel_accept(struct channel *channel, const struct tls_policy *policy, bool offers_http2);
+[[nodiscard]] int channel_accept(struct channel *channel, const struct tls_policy *policy,
+                                 bool offers_http2);
 
 /* Begins the handshake on a connected socket. The server's certificate must be valid for `host`.
  * done() is called once, later, unless the channel is closed first. Reading and writing may begin
  * when done() reports 0. */
-int channel_connect(struct channel *channel, struct tls_context *context, const char *host,
-                    bool wants_http2, void (*done)(struct channel *channel, int error));
+[[nodiscard]] int channel_connect(struct channel *channel, struct tls_context *context,
+                                  const char *host, bool wants_http2,
+                                  void (*done)(struct channel *channel, int error));
 
-int channel_read_start(struct channel *channel, uv_alloc_cb allocate, uv_read_cb read);
+[[nodiscard]] int channel_read_start(struct channel *channel, uv_alloc_cb allocate,
+                                     uv_read_cb read);
 void channel_read_stop(struct channel *channel);
 
 /* Writes without waiting. Returns the number of bytes taken, or UV_EAGAIN. If all are taken, the
  * kernel has them. Otherwise the next write must begin with the first byte that was not taken. */
-int channel_try_write(struct channel *channel, const uv_buf_t *buffers, unsigned count);
+[[nodiscard]] int channel_try_write(struct channel *channel, const uv_buf_t *buffers,
+                                    unsigned count);
 
 /* Works like uv_write(). Only one write may be pending at a time. */
-int channel_write(uv_write_t *write, struct channel *channel, const uv_buf_t *buffers,
-                  unsigned count, uv_write_cb written);
+[[nodiscard]] int channel_write(uv_write_t *write, struct channel *channel, const uv_buf_t *buffers,
+                                unsigned count, uv_write_cb written);
 
-int channel_shutdown(uv_shutdown_t *shutdown, struct channel *channel, uv_shutdown_cb shut);
+[[nodiscard]] int channel_shutdown(uv_shutdown_t *shutdown, struct channel *channel,
+                                   uv_shutdown_cb shut);
 
 /* Closes the channel. uv_is_closing() is true at once. A pending write or shutdown ends with
  * UV_ECANCELED before closed() is called. */

@@ -146,7 +146,7 @@ static inline uint64_t channel_now_ms(const struct channel_tls *tls)
 }
 
 /* These functions are in channel.c. */
-int channel_socket(const struct channel_tls *tls);
+[[nodiscard]] int channel_socket(const struct channel_tls *tls);
 void channel_wake(struct channel_tls *tls);
 void channel_fail(struct channel_tls *tls, int error, const char *reason); /* reason may be NULL */
 void channel_leave_job(struct channel_tls *tls);

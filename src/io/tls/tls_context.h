@@ -79,8 +79,8 @@ struct tls_status {
 
 /* Reads the files, and creates a context. error_text has SENTENCE_BYTES, and gets the file and the
  * cause of an error. Errors: INVALID, IO, NOMEM. */
-int tls_context_open(struct tls_context **ret_context, const struct tls_settings *settings,
-                     char *error_text);
+[[nodiscard]] int tls_context_open(struct tls_context **ret_context,
+                                   const struct tls_settings *settings, char *error_text);
 
 /* Frees a context. Call this after its last channel has closed. NULL is allowed. */
 void tls_context_free(struct tls_context *context);

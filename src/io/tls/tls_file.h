@@ -17,7 +17,7 @@ struct tls_file {
 
 /* Reads the file. The caller sets role and path, and releases the file even after a failure. Waits
  * for the writer of a pipe if allows_pipe is set. Errors: INVALID, IO, NOMEM. */
-int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text);
+[[nodiscard]] int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text);
 
 /* From now on, caches the contents of each pipe until the process ends, so that its path can be
  * read more than once. A program calls this before it starts threads. The library never calls it,
@@ -25,7 +25,8 @@ int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text);
 void tls_file_keep_pipes(void);
 
 /* Copies the contents of a file that was read before. Errors: NOMEM. */
-int tls_file_copy(struct tls_file *file, const struct tls_file *original, char *error_text);
+[[nodiscard]] int tls_file_copy(struct tls_file *file, const struct tls_file *original,
+                                char *error_text);
 
 /* Wipes and frees the file's contents. */
 void tls_file_release(struct tls_file *file);

@@ -24,10 +24,11 @@ struct tls_folder {
 /* Fills in the settings for a member's two ports, either of which may be NULL. It sets
  * client_cert_auth in both. To accept clients without a certificate, the caller clears that flag
  * and ca_file. */
-int tls_folder_member(struct tls_folder *folder, const char *path, struct tls_settings *client,
-                      struct tls_settings *peer, char *error_text);
+[[nodiscard]] int tls_folder_member(struct tls_folder *folder, const char *path,
+                                    struct tls_settings *client, struct tls_settings *peer,
+                                    char *error_text);
 
-int tls_folder_client(struct tls_folder *folder, const char *path, struct tls_settings *settings,
-                      char *error_text);
+[[nodiscard]] int tls_folder_client(struct tls_folder *folder, const char *path,
+                                    struct tls_settings *settings, char *error_text);
 
 #endif

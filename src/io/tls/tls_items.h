@@ -32,15 +32,15 @@ struct tls_items {
  * are not proper PEM, and damaged items of kinds that are not wanted. But it never skips a block
  * if revocations would be lost.
  */
-int tls_items_decode(struct tls_items *items, const struct tls_file *file,
-                     enum tls_item_kind wanted, char *error_text);
+[[nodiscard]] int tls_items_decode(struct tls_items *items, const struct tls_file *file,
+                                   enum tls_item_kind wanted, char *error_text);
 
 /* Reads a regular file, and decodes it like tls_items_decode(). Errors: also IO. */
-int tls_items_load(struct tls_items *items, const char *path, enum tls_item_kind wanted,
-                   char *error_text);
+[[nodiscard]] int tls_items_load(struct tls_items *items, const char *path,
+                                 enum tls_item_kind wanted, char *error_text);
 
 /* Returns the index of the first certificate for the key, or -1. */
-int tls_items_find(const struct tls_items *items, const EVP_PKEY *key);
+[[nodiscard]] int tls_items_find(const struct tls_items *items, const EVP_PKEY *key);
 
 void tls_items_release(struct tls_items *items);
 

@@ -21,10 +21,11 @@ struct tls_rules {
 
 /* Checks and copies the settings. The caller releases the rules even after a failure. Errors:
  * INVALID, NOMEM. */
-int tls_rules_init(struct tls_rules *rules, const struct tls_settings *settings, char *error_text);
+[[nodiscard]] int tls_rules_init(struct tls_rules *rules, const struct tls_settings *settings,
+                                 char *error_text);
 void tls_rules_release(struct tls_rules *rules);
 
 /* Checks a list of cipher suites. Returns INVALID if a name is not one of Go's. */
-int tls_rules_check_ciphers(const char *list, char *error_text);
+[[nodiscard]] int tls_rules_check_ciphers(const char *list, char *error_text);
 
 #endif

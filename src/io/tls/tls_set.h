@@ -37,8 +37,8 @@ struct tls_set {
 
 /* Builds a set from the files' contents, and returns it with one reference. It refuses certificates
  * that have expired at the time `now`. Errors: INVALID, NOMEM. */
-int tls_set_new(const struct tls_rules *rules, const struct tls_files *files, int64_t now,
-                char *error_text, struct tls_set **ret_set);
+[[nodiscard]] int tls_set_new(const struct tls_rules *rules, const struct tls_files *files,
+                              int64_t now, char *error_text, struct tls_set **ret_set);
 
 struct tls_set *tls_set_hold(struct tls_set *set);
 void tls_set_drop(struct tls_set *set); /* NULL is fine */

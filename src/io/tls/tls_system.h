@@ -11,12 +11,13 @@
 /* Checks that OpenSSL offers SHA-256. If it does not, its configuration is broken, and all later
  * calls would fail as if memory had run out. Errors: INVALID, with a sentence that names the
  * configuration. */
-int tls_system_check(char *error_text);
+[[nodiscard]] int tls_system_check(char *error_text);
 
 /* Restricts a new SSL_CTX to the TLS versions and ciphers that both `rules` and the system's policy
  * allow. It also demands 112 bits of security, unless the policy demands more. Errors: INVALID,
  * NOMEM. */
-int tls_system_restrict(SSL_CTX *side, const struct tls_rules *rules, char *error_text);
+[[nodiscard]] int tls_system_restrict(SSL_CTX *side, const struct tls_rules *rules,
+                                      char *error_text);
 
 /* Returns a text for the user that says which keys are strong enough for the security level of
  * `side`. */

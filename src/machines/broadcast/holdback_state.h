@@ -34,7 +34,8 @@ struct holdback_save;
 struct holdback_save *holdback_save_new(const struct holdback *holdback);
 
 /* Works like save_next of struct decree_machine. */
-int holdback_save_next(struct holdback_save *save, uint8_t *data, size_t size, size_t *ret_size);
+[[nodiscard]] int holdback_save_next(struct holdback_save *save, uint8_t *data, size_t size,
+                                     size_t *ret_size);
 void holdback_save_free(struct holdback_save *save);
 
 /* ---- loading ---- */
@@ -45,10 +46,10 @@ struct holdback_load;
 struct holdback_load *holdback_load_new(void);
 
 /* Takes untrusted bytes, in portions of any size. Errors: CORRUPT, VERSION, NOMEM. */
-int holdback_load_next(struct holdback_load *load, const uint8_t *data, size_t size);
+[[nodiscard]] int holdback_load_next(struct holdback_load *load, const uint8_t *data, size_t size);
 
 /* Replaces the state. Returns CORRUPT, and changes nothing, if the bytes are not complete. */
-int holdback_load_apply(struct holdback_load *load, struct holdback *holdback);
+[[nodiscard]] int holdback_load_apply(struct holdback_load *load, struct holdback *holdback);
 void holdback_load_free(struct holdback_load *load);
 
 #endif

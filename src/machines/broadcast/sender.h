@@ -32,7 +32,8 @@ void sender_init(struct sender *sender, decree_node_id self, uint64_t incarnatio
 
 /* Fills in the envelope for the next message, which has `size` bytes. Call sender_sent() once the
  * message is proposed, which uses up its sequence number. Errors: FULL. */
-int sender_name(const struct sender *sender, uint32_t size, struct envelope *ret_envelope);
+[[nodiscard]] int sender_name(const struct sender *sender, uint32_t size,
+                              struct envelope *ret_envelope);
 void sender_sent(struct sender *sender, uint32_t size);
 
 /* Notes that a message is delivered at this node. Returns true if it is the oldest one under

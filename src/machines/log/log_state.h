@@ -38,7 +38,8 @@ struct log_save *log_save_new(const struct ordered_log *log);
 uint64_t log_save_lowest(const struct log_save *save);
 
 /* Works like save_next of struct decree_machine. */
-int log_save_next(struct log_save *save, uint8_t *data, size_t size, size_t *ret_size);
+[[nodiscard]] int log_save_next(struct log_save *save, uint8_t *data, size_t size,
+                                size_t *ret_size);
 void log_save_free(struct log_save *save);
 
 /* ---- loading ---- */
@@ -49,7 +50,7 @@ struct log_load;
 struct log_load *log_load_new(void);
 
 /* Takes untrusted bytes, in portions of any size. Errors: CORRUPT, VERSION, NOMEM. */
-int log_load_next(struct log_load *load, const uint8_t *data, size_t size);
+[[nodiscard]] int log_load_next(struct log_load *load, const uint8_t *data, size_t size);
 
 /* Returns the log, which the caller owns, or NULL if the state is not complete. */
 struct ordered_log *log_load_take(struct log_load *load);

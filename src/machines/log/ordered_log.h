@@ -110,7 +110,8 @@ const uint8_t *ordered_log_command(const struct ordered_log *log, uint64_t index
 /* These restore a saved log. First make an empty log continue at the index `next`, then add the
  * dropped items, and then the kept ones. Errors: NOMEM; CORRUPT if the bytes are not an item. */
 void ordered_log_continue(struct ordered_log *log, uint64_t next, const struct log_limits *limits);
-int ordered_log_restore_dropped(struct ordered_log *log, const struct log_remembered *remembered);
-int ordered_log_restore(struct ordered_log *log, const uint8_t *data, size_t size);
+[[nodiscard]] int ordered_log_restore_dropped(struct ordered_log *log,
+                                              const struct log_remembered *remembered);
+[[nodiscard]] int ordered_log_restore(struct ordered_log *log, const uint8_t *data, size_t size);
 
 #endif

@@ -125,7 +125,7 @@ uint64_t replay_check_take_unchecked(struct replay_check *check);
 bool replay_check_is_in_doubt(const struct replay_check *check);
 
 /* Call this before a client gets an answer from the present state. Returns 0, or the error that it must get instead. */
-int replay_check_serve(struct replay_check *check);
+[[nodiscard]] int replay_check_serve(struct replay_check *check);
 
 /* Returns true if the present state is still to get its note. */
 bool replay_check_owes_note(const struct replay_check *check);

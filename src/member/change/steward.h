@@ -57,8 +57,8 @@ struct steward {
 bool steward_holds_commands(struct steward *steward);
 
 /* Queues a request for a change of members. See engine_change() for the arguments and errors. */
-int steward_request(struct steward *steward, const struct roster_change *change,
-                    uint64_t timeout_ns, engine_changed *done, void *argument);
+[[nodiscard]] int steward_request(struct steward *steward, const struct roster_change *change,
+                                  uint64_t timeout_ns, engine_changed *done, void *argument);
 
 /* Advances the first request in the queue, or a change that the leader makes by itself. `own` is
  * what this node reports of itself in its greetings. */

@@ -61,6 +61,6 @@ bool versions_convert(struct versions *versions, uint32_t version);
  * that version. The error normally also sets `trouble`, which stops the machine. It does not if
  * a peer has sent a state from before the last switch, because that peer will soon have a newer
  * one. */
-int versions_on_load(struct versions *versions, uint32_t version);
+[[nodiscard]] int versions_on_load(struct versions *versions, uint32_t version);
 
 #endif

@@ -71,8 +71,8 @@ size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, u
 
 /* Reads a whole head, as loader_write_head() writes it, without calling a machine. Errors: as
  * loader_add(). */
-int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, const uint8_t *data,
-                    size_t size);
+[[nodiscard]] int loader_add_head(struct loader *loader, const struct decree_paxos *paxos,
+                                  const uint8_t *data, size_t size);
 
 /* Returns the slot of a checkpoint, given its first bytes. Returns 0 if they are damaged. */
 decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size);
@@ -82,13 +82,14 @@ bool loader_peek_mark(const uint8_t *data, size_t size);
 
 /* Loads the next bytes of a checkpoint. Errors: CORRUPT, VERSION (the machine cannot load, or lacks
  * the version), NOMEM, or the machine's. After an error, call loader_drop(). */
-int loader_add(struct loader *loader, const struct decree_paxos *paxos,
-               const struct decree_machine *machine, const uint8_t *data, size_t size);
+[[nodiscard]] int loader_add(struct loader *loader, const struct decree_paxos *paxos,
+                             const struct decree_machine *machine, const uint8_t *data,
+                             size_t size);
 
 /* Replaces the machine's state by the loaded one. Call it when all bytes have come. Errors:
  * CORRUPT, or the machine's; then the state is as before. loader->saved stays valid until
  * loader_drop(). */
-int loader_accept(struct loader *loader, const struct decree_machine *machine);
+[[nodiscard]] int loader_accept(struct loader *loader, const struct decree_machine *machine);
 
 /* Frees everything. Does nothing if nothing is being loaded. */
 void loader_drop(struct loader *loader, const struct decree_machine *machine);

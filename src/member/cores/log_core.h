@@ -59,14 +59,15 @@ struct log_core {
 
 /* Opens the Paxos core. Errors: as decree_paxos_open(). Call log_core_close() after an error
  * too. */
-int log_core_open(struct log_core *log, const struct decree_config *config, bool is_guest);
+[[nodiscard]] int log_core_open(struct log_core *log, const struct decree_config *config,
+                                bool is_guest);
 void log_core_close(struct log_core *log);
 
 /* Frees the tables that are empty, to save memory while the member is idle; see paxos/rest.h. */
 void log_core_rest(struct log_core *log);
 
 /* Passes an event to the core, with the present time. Errors: as decree_paxos_step(). */
-static inline int log_core_step(struct log_core *log, struct decree_event *event)
+[[nodiscard]] static inline int log_core_step(struct log_core *log, struct decree_event *event)
 {
     int error;
 
@@ -104,9 +105,9 @@ bool log_core_has_room(const struct log_core *log, const struct decree_message *
 
 /* log_core_propose() works like engine_propose(), with a PROPOSE or CONFIGURE event.
  * log_core_read() works like engine_read(). */
-int log_core_propose(struct log_core *log, struct decree_event *event, decree_done *done,
-                     void *argument);
-int log_core_read(struct log_core *log, decree_done *done, void *argument);
+[[nodiscard]] int log_core_propose(struct log_core *log, struct decree_event *event,
+                                   decree_done *done, void *argument);
+[[nodiscard]] int log_core_read(struct log_core *log, decree_done *done, void *argument);
 
 /* log_core_complete() calls the completion of a decided command, if it was proposed at this node
  * since its start. log_core_complete_read() calls that of the read with this id. */

@@ -53,12 +53,13 @@ bool register_backup_is_confirmed(const struct register_backup *backup,
 
 /* Adds the next few register versions to the backup, with references to their values. Returns 1 if
  * there are more, else 0. Errors: NOMEM. */
-int register_backup_copy(struct register_backup *backup, const struct decree_registers *core);
+[[nodiscard]] int register_backup_copy(struct register_backup *backup,
+                                       const struct decree_registers *core);
 
 /* Returns the next bytes of the backup, as save_next of struct decree_machine does. Call it once
  * register_backup_copy() has returned 0. After the last bytes it begins again. */
-int register_backup_read(struct register_backup *backup, uint8_t *data, size_t size,
-                         size_t *ret_size);
+[[nodiscard]] int register_backup_read(struct register_backup *backup, uint8_t *data, size_t size,
+                                       size_t *ret_size);
 
 /* ---- reading ---- */
 
@@ -76,7 +77,8 @@ void register_seeding_free(struct register_seeding *seeding); /* NULL is fine */
 
 /* Loads the next bytes of a backup. They are untrusted, and may come in portions of any size.
  * Errors: CORRUPT, VERSION, NOMEM. */
-int register_seeding_add(struct register_seeding *seeding, const uint8_t *data, size_t size);
+[[nodiscard]] int register_seeding_add(struct register_seeding *seeding, const uint8_t *data,
+                                       size_t size);
 
 /* Ends the load of a backup, and returns its totals. Returns false if the backup was incomplete. */
 bool register_seeding_end(const struct register_seeding *seeding,

@@ -44,8 +44,8 @@ struct register_core {
 
 /* Opens the core of the registers. Errors: as decree_registers_open(). Call register_core_close()
  * after an error too. */
-int register_core_open(struct register_core *registers,
-                       const struct decree_registers_config *config);
+[[nodiscard]] int register_core_open(struct register_core *registers,
+                                     const struct decree_registers_config *config);
 
 /* Completes open requests with LOST. The member has no registers afterwards. */
 void register_core_close(struct register_core *registers);
@@ -60,7 +60,8 @@ bool register_core_rise(struct register_core *registers);
 
 /* Restores a record from the journal. Call lsn_map_restored() for it first. Errors: CORRUPT,
  * NOMEM. */
-int register_core_restore(struct register_core *registers, struct decree_value *value);
+[[nodiscard]] int register_core_restore(struct register_core *registers,
+                                        struct decree_value *value);
 
 /* Passes the core an event that has no data. Returns false if memory runs out, which only happens
  * with REWRITE. */
@@ -92,7 +93,8 @@ static inline bool register_core_has_persisted(const struct register_core *regis
 /* ---- these need registers ---- */
 
 /* Passes an event to the core. Errors: as decree_registers_step(). */
-int register_core_step(struct register_core *registers, struct decree_register_event *event);
+[[nodiscard]] int register_core_step(struct register_core *registers,
+                                     struct decree_register_event *event);
 
 /* Reports the journal's progress and the time to the core. */
 void register_core_step_due(struct register_core *registers);
@@ -109,11 +111,11 @@ void register_core_answer(struct register_core *registers,
 
 /* These start a request to the registers. See engine_register() and engine_register_call() for the
  * arguments and errors. */
-int register_core_request(struct register_core *registers,
-                          const struct decree_register_request *request, decree_register_done *done,
-                          void *argument);
-int register_core_call(struct register_core *registers,
-                       const struct decree_register_message *message, engine_register_replied *done,
-                       void *argument);
+[[nodiscard]] int register_core_request(struct register_core *registers,
+                                        const struct decree_register_request *request,
+                                        decree_register_done *done, void *argument);
+[[nodiscard]] int register_core_call(struct register_core *registers,
+                                     const struct decree_register_message *message,
+                                     engine_register_replied *done, void *argument);
 
 #endif

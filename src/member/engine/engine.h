@@ -120,7 +120,7 @@ struct engine_counters {
 
 /* Allocates all memory of the core; config is copied. Errors: as
  * decree_paxos_open(). */
-int engine_open(struct engine **ret_engine, const struct engine_config *config);
+[[nodiscard]] int engine_open(struct engine **ret_engine, const struct engine_config *config);
 
 /* Closes the engine. Open proposals and reads complete with LOST, in order. NULL is allowed. */
 void engine_close(struct engine *engine);
@@ -138,16 +138,16 @@ void engine_set_now(struct engine *engine, uint64_t now_ns);
 
 /* Loads the contents of a checkpoint, in portions of any size. Errors: CORRUPT, NOMEM; VERSION: the
  * machine cannot load its state; or an error of the machine. */
-int engine_load(struct engine *engine, const uint8_t *data, size_t size);
+[[nodiscard]] int engine_load(struct engine *engine, const uint8_t *data, size_t size);
 
 /* Ends the loading of a checkpoint, after engine_load() has got all of it. The journal's records
  * then need not begin with the first slot. Errors: as engine_load(); INVALID: the checkpoint was
  * written with other limits of the core. */
-int engine_load_end(struct engine *engine);
+[[nodiscard]] int engine_load_end(struct engine *engine);
 
 /* Restores one record of the journal, oldest first, before engine_start(). Applies the decisions
  * that follow from it. record is borrowed. Errors: CORRUPT. */
-int engine_restore(struct engine *engine, const struct decree_record *record);
+[[nodiscard]] int engine_restore(struct engine *engine, const struct decree_record *record);
 
 /* Call this after the last record. It returns true if the journal is cut, but has only records of
  * the registers. Each checkpoint appends the log's promise again, so such a journal is damaged, and
@@ -161,33 +161,35 @@ void engine_start(struct engine *engine, struct journal *journal, struct transpo
 /* Proposes a command. The engine takes its own reference on value. A later turn calls done when the
  * command is applied here, with the result of apply; or with LOST. Errors, without a call of done:
  * FULL (call again after a turn), TOO_LARGE. */
-int engine_propose(struct engine *engine, struct decree_value *value, decree_done *done,
-                   void *argument);
+[[nodiscard]] int engine_propose(struct engine *engine, struct decree_value *value,
+                                 decree_done *done, void *argument);
 
 /* Proposes a configuration from decree_members_encode(), see <decree/paxos.h>. It works like
  * engine_propose(), but the result is NULL whether or not the change took effect. Errors: also
  * INVALID, QUORUM. */
-int engine_configure(struct engine *engine, struct decree_value *value, decree_done *done,
-                     void *argument);
+[[nodiscard]] int engine_configure(struct engine *engine, struct decree_value *value,
+                                   decree_done *done, void *argument);
 
 /* Returns the members, as decree_paxos_members() does. */
 void engine_members(const struct engine *engine, struct decree_members *ret_members);
 
 /* Begins a linearizable read. A later turn calls done when the state may be read, with result NULL;
  * or with LOST. Errors, without a call of done: FULL. */
-int engine_read(struct engine *engine, decree_done *done, void *argument);
+[[nodiscard]] int engine_read(struct engine *engine, decree_done *done, void *argument);
 
 /* Begins an operation on registers. The request is borrowed for the call, and its name is ignored.
  * A later turn calls done. Errors, without a call of done: FULL (call again after a turn), INVALID,
  * TOO_LARGE, NOMEM; MISUSE if the engine has no registers. */
-int engine_register(struct engine *engine, const struct decree_register_request *request,
-                    decree_register_done *done, void *argument);
+[[nodiscard]] int engine_register(struct engine *engine,
+                                  const struct decree_register_request *request,
+                                  decree_register_done *done, void *argument);
 
 /* Sends a PREPARE or an ACCEPT to this node's acceptor of registers, for a proposer outside of the
  * cluster. from, to and number are ignored. A later turn calls done when the answer is durable.
  * Errors, without a call of done: as for engine_register(). */
-int engine_register_call(struct engine *engine, const struct decree_register_message *message,
-                         engine_register_replied *done, void *argument);
+[[nodiscard]] int engine_register_call(struct engine *engine,
+                                       const struct decree_register_message *message,
+                                       engine_register_replied *done, void *argument);
 
 /* Tries to become the leader at once, even if another node leads. Does nothing while the node
  * reaches no quorum or its journal does not keep up. */

@@ -233,7 +233,7 @@ bool engine_cannot_lead(const struct engine *engine);
 
 /* Opens a machine on disk, and the queue of its commands. Call this after members_open(). Errors:
  * NOMEM. */
-int engine_open_applier(struct engine *engine, const struct engine_config *config);
+[[nodiscard]] int engine_open_applier(struct engine *engine, const struct engine_config *config);
 void engine_turn_applier(struct engine *engine);
 
 /* ---- engine_checkpoints.c ---- */
@@ -273,7 +273,7 @@ void engine_on_checkpoint_read(void *context, decree_node_id to, const struct jo
 
 /* Makes the Paxos core continue after the slot of the checkpoint that was just loaded. Errors: as
  * decree_paxos_step(). */
-int engine_follow_loader(struct engine *engine);
+[[nodiscard]] int engine_follow_loader(struct engine *engine);
 
 /* ---- engine_room.c ---- */
 
@@ -306,7 +306,7 @@ bool engine_ask_for_smaller_state(struct engine *engine);
 /* Call members_open() after both cores are open, members_prepare() after the last record is
  * restored, and members_start() after the cores have started. */
 void members_open(struct engine *engine, const struct engine_members_config *config);
-int members_prepare(struct engine *engine, struct journal_members *ret_members);
+[[nodiscard]] int members_prepare(struct engine *engine, struct journal_members *ret_members);
 void members_start(struct engine *engine);
 
 /* Call members_on_configuration() when a configuration is decided, whether or not it takes effect.

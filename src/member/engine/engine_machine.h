@@ -19,8 +19,8 @@ struct engine;
 
 /* Copies and checks the struct with which a program describes its machine. After an error,
  * `sentence` has the reason; it needs room for SENTENCE_BYTES. Errors: INVALID. */
-int engine_copy_machine(struct decree_disk_machine *ret_machine,
-                        const struct decree_disk_machine *given, char *sentence);
+[[nodiscard]] int engine_copy_machine(struct decree_disk_machine *ret_machine,
+                                      const struct decree_disk_machine *given, char *sentence);
 
 /* Returns the error that has ended the machine, even before engine_start(). If there is none, it
  * returns the problem that the last ENGINE_EVENT_MACHINE has reported. The kind is 0 if there was
@@ -43,9 +43,9 @@ bool engine_lacks_state(const struct engine *engine);
 const struct decree_value *engine_voted_command(const struct engine *engine, decree_slot slot);
 
 /* Copies and checks a program's versions, like engine_copy_machine(). `given` may be NULL. */
-int engine_copy_versions(struct engine_versions *ret_versions,
-                         const struct decree_machine_versions *given, bool is_on_disk,
-                         char *sentence);
+[[nodiscard]] int engine_copy_versions(struct engine_versions *ret_versions,
+                                       const struct decree_machine_versions *given, bool is_on_disk,
+                                       char *sentence);
 
 /* Returns the version of the machine that is in force at the applied slot. */
 uint32_t engine_version(const struct engine *engine);
@@ -62,7 +62,7 @@ struct engine_switch engine_switch_progress(const struct engine *engine, uint32_
 
 /* Asks for a checkpoint that includes all slots applied so far. Errors: REFUSED if the machine or
  * the journal cannot save, or if the state is in doubt (replay_check.h). */
-int engine_save(struct engine *engine, uint64_t *ret_ticket);
+[[nodiscard]] int engine_save(struct engine *engine, uint64_t *ret_ticket);
 
 /* Returns true once the requested checkpoint is durable. `ticket` comes from engine_save(). */
 bool engine_has_saved(const struct engine *engine, uint64_t ticket);

@@ -68,14 +68,14 @@ struct engine_members_config {
 /* ---- the start ---- */
 
 /* Takes in a record that is still intact in a damaged journal. Errors: NOMEM. */
-int engine_salvage(struct engine *engine, const struct decree_record *record);
+[[nodiscard]] int engine_salvage(struct engine *engine, const struct decree_record *record);
 void engine_salvage_end(struct engine *engine, decree_slot last_slot);
 
 /* Prepares the start, after all records are restored. Unless ret_members->contents is NULL, the
  * owner writes it durably to the file "members" before engine_start(), and drops the reference.
  * Errors: NOMEM; CLOSED: the machine has failed; CORRUPT: the node is making a new cluster of
  * itself, and has too little of the state for that. */
-int engine_prepare(struct engine *engine, struct journal_members *ret_members);
+[[nodiscard]] int engine_prepare(struct engine *engine, struct journal_members *ret_members);
 
 /* ---- functions that return state; their results are valid until any other call ---- */
 
@@ -138,7 +138,7 @@ bool engine_choose_own_lead(struct engine *engine);
 /* Asks for a change of members. `change` is copied. The request waits until earlier changes are
  * done, and their voters have copied their data. Errors, without a call of done: FULL, NOMEM;
  * MISUSE: the members of this engine cannot change. */
-int engine_change(struct engine *engine, const struct roster_change *change, uint64_t timeout_ns,
-                  engine_changed *done, void *argument);
+[[nodiscard]] int engine_change(struct engine *engine, const struct roster_change *change,
+                                uint64_t timeout_ns, engine_changed *done, void *argument);
 
 #endif

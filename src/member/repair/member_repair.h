@@ -119,7 +119,7 @@ void repair_finish(struct repair *repair);
 
 /* These take in the intact records of a damaged journal, for engine_salvage() and
  * engine_salvage_end(). */
-int repair_salvage(struct repair *repair, const struct decree_record *record);
+[[nodiscard]] int repair_salvage(struct repair *repair, const struct decree_record *record);
 void repair_salvage_end(struct repair *repair, decree_slot last_slot);
 
 /* Returns true if this node has enough data to make a new cluster of itself. Returns false if it

@@ -45,8 +45,8 @@ struct cluster_spec {
 /* Parses `text` into ret_spec. With addresses_optional, an entry may be a name without an
  * address, which suits nodes that need no network. On the error INVALID, `sentence` gets a
  * message that says which part of the text is wrong, and why. It needs room for SENTENCE_BYTES. */
-int cluster_spec_parse(struct cluster_spec *ret_spec, const char *text, bool addresses_optional,
-                       char *sentence);
+[[nodiscard]] int cluster_spec_parse(struct cluster_spec *ret_spec, const char *text,
+                                     bool addresses_optional, char *sentence);
 
 bool cluster_name_is_valid(const char *name);
 
@@ -56,12 +56,13 @@ void cluster_entry_copy(const char *text, size_t size, char *ret_entry);
 
 /* Parses "host:port" or "[host]:port". Port 0 is allowed only if port_zero is set. After INVALID,
  * `sentence` has the reason. */
-int cluster_address_parse(char *ret_host, uint16_t *ret_port, const char *text, bool port_zero,
-                          char *sentence);
+[[nodiscard]] int cluster_address_parse(char *ret_host, uint16_t *ret_port, const char *text,
+                                        bool port_zero, char *sentence);
 
 /* Parses an address, which may begin with http:// or https://, into `member`. After the error
  * INVALID, `sentence` has the reason. */
-int cluster_member_parse_address(struct cluster_member *member, const char *text, char *sentence);
+[[nodiscard]] int cluster_member_parse_address(struct cluster_member *member, const char *text,
+                                               char *sentence);
 
 void cluster_member_contact(const struct cluster_member *member,
                             struct roster_contact *ret_contact);

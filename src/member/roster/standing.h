@@ -69,6 +69,6 @@ struct decree_value *standing_encode(const struct standing *standing);
 
 /* Decodes the contents of the file "members". Errors, after which *standing is undefined: VERSION,
  * CORRUPT. */
-int standing_decode(const struct decree_value *bytes, struct standing *standing);
+[[nodiscard]] int standing_decode(const struct decree_value *bytes, struct standing *standing);
 
 #endif

@@ -64,12 +64,12 @@ struct start {
 
 /* start_find() decides how to start, and locks the data directory. start_read() loads the
  * directory's contents into the engine. Both return 0, or the error of start->plan.refusal. */
-int start_find(struct start *start);
-int start_read(struct start *start);
+[[nodiscard]] int start_find(struct start *start);
+[[nodiscard]] int start_read(struct start *start);
 
 /* Reads the file "members" (standing.h) of a data directory, without locking the directory. Errors:
  * NOT_FOUND if there is no such file; those of members_file_read(). */
-int start_read_standing(struct fs *fs, const char *folder, struct standing *standing,
-                        struct store_error *ret_error);
+[[nodiscard]] int start_read_standing(struct fs *fs, const char *folder, struct standing *standing,
+                                      struct store_error *ret_error);
 
 #endif

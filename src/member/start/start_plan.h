@@ -91,8 +91,8 @@ struct start_plan {
 };
 
 /* Decides the next step of a start. Returns 0, or the error of ret_plan->refusal. */
-int start_decide(const struct start_settings *settings, const struct start_facts *facts,
-                 struct start_plan *ret_plan);
+[[nodiscard]] int start_decide(const struct start_settings *settings,
+                               const struct start_facts *facts, struct start_plan *ret_plan);
 
 /* Keeps the roster that a peer has sent, if it belongs to this member's cluster and is the latest
  * so far. */
@@ -110,12 +110,13 @@ void start_hear_refusal(struct start_peers *peers, decree_node_id peer, const ui
 
 /* Decides whether a member with a damaged journal can be repaired. `latest` is the latest roster
  * that was read. Returns 0 if the journal may be set aside. */
-int start_decide_repair(struct start_plan *plan, const struct roster *latest, const char *damage);
+[[nodiscard]] int start_decide_repair(struct start_plan *plan, const struct roster *latest,
+                                      const char *damage);
 
 /* Decides whether the member may run, after all its files are read. Returns 0 if it may. It is
  * refused if it needs a repair that no peer can give, or has used up the numbers that count its
  * starts (incarnations). */
-int start_decide_run(struct start_plan *plan, const struct roster *latest);
+[[nodiscard]] int start_decide_run(struct start_plan *plan, const struct roster *latest);
 
 /* Returns true for the roster that a recovery assumes when the folder does not know its members. */
 bool start_roster_is_guess(const struct roster *roster);
@@ -140,7 +141,7 @@ struct start_place { /* facts that the server checks before it opens any file or
  * have set the refusal's name and folder. start_check_place() returns 0 if the data directory
  * can be used. For start_refuse_fate(), the caller sets the refusal's other fields too, and the
  * fate must not be ENGINE_FATE_FAILED. */
-int start_check_place(struct start_refusal *refusal, const struct start_place *place);
+[[nodiscard]] int start_check_place(struct start_refusal *refusal, const struct start_place *place);
 int start_refuse_file(struct start_refusal *refusal, const struct store_error *error);
 int start_refuse_fate(struct start_refusal *refusal, enum engine_fate fate, bool is_repaired_next);
 

@@ -190,8 +190,8 @@ enum refusal_wording { REFUSAL_IN_SERVER, REFUSAL_IN_LIBRARY, REFUSAL_IN_LOG, RE
 int start_refuse(struct start_refusal *refusal, enum refusal_kind kind);
 
 /* Writes the refusal's error message, of at most SENTENCE_BYTES, and returns its error code. */
-int start_refusal_write(const struct start_refusal *refusal, enum refusal_wording wording,
-                        char *ret_sentence);
+[[nodiscard]] int start_refusal_write(const struct start_refusal *refusal,
+                                      enum refusal_wording wording, char *ret_sentence);
 
 /* These return the commands that replace and recover a member, for use in other messages. */
 const char *start_replace_command(enum refusal_wording wording);

@@ -46,8 +46,8 @@ struct audit_log {
 
 /* Opens the audit log. `path` may be NULL. `path` and `logger` are borrowed. Errors: IO, which is
  * explained in error_text. */
-int audit_log_init(struct audit_log *log, uv_loop_t *loop, const char *path,
-                   const struct logger *logger, char *error_text);
+[[nodiscard]] int audit_log_init(struct audit_log *log, uv_loop_t *loop, const char *path,
+                                 const struct logger *logger, char *error_text);
 
 /* Frees the audit log, which may be all zero. Call this after the loop has ended; the loop runs
  * until all lines are written. */

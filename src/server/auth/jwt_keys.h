@@ -41,8 +41,8 @@ struct jwt_keys { /* The keys never change after they are read, so any thread ma
 /* Reads the keys that `options` names. That text has the form
  * "sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m". `life_seconds` holds without ttl=. Unknown options are logged. The keys must
  * be released after an error too. Errors: INVALID, IO, NOMEM. error_text explains the error. */
-int jwt_keys_init(struct jwt_keys *keys, const char *options, uint32_t life_seconds,
-                  const struct logger *logger, char *error_text);
+[[nodiscard]] int jwt_keys_init(struct jwt_keys *keys, const char *options, uint32_t life_seconds,
+                                const struct logger *logger, char *error_text);
 void jwt_keys_release(struct jwt_keys *keys); /* the keys may be all zero */
 
 #endif

@@ -20,7 +20,7 @@ bool jwt_token_has_form(struct kv_bytes text);
 
 /* Returns 0 if the token is acceptable. It must have the claims exp, revision and username, be
  * valid now, be signed with this method and key, and name no audience or ours. Errors: INVALID. */
-int jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
-                     struct jwt_claims *ret_claims);
+[[nodiscard]] int jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text,
+                                   uint64_t now_seconds, struct jwt_claims *ret_claims);
 
 #endif

@@ -17,11 +17,11 @@ struct secret_file { /* the file's contents, which the owner wipes */
 
 /* Reads the file. `flag` is the option that has named the file; an error text begins with it.
  * Errors: IO; INVALID: the file is empty or too large. */
-int secret_file_read(struct secret_file *file, const char *path, const char *flag,
-                     char *error_text);
+[[nodiscard]] int secret_file_read(struct secret_file *file, const char *path, const char *flag,
+                                   char *error_text);
 
 /* Works like secret_file_read(), but decodes the text with text_decoder.h. */
-int secret_file_read_text(struct secret_file *file, const char *path, const char *flag,
-                          char *error_text);
+[[nodiscard]] int secret_file_read_text(struct secret_file *file, const char *path,
+                                        const char *flag, char *error_text);
 
 #endif

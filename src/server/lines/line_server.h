@@ -71,13 +71,13 @@ bool line_is_http(const uint8_t *bytes, size_t size);
 
 /* Makes a server. `handler` and `limits` are copied, and `logger` is borrowed. The last two may be
  * NULL. Errors: NOMEM. */
-int line_server_open(struct line_server **ret_server, uv_loop_t *loop,
-                     const struct line_handler *handler, const struct line_limits *limits,
-                     const struct logger *logger);
+[[nodiscard]] int line_server_open(struct line_server **ret_server, uv_loop_t *loop,
+                                   const struct line_handler *handler,
+                                   const struct line_limits *limits, const struct logger *logger);
 
 /* Starts to listen; call it only once. See listener_add(). */
-int line_server_listen(struct line_server *server, const char *host, uint16_t port,
-                       const struct tls_policy *tls, uint16_t *ret_port);
+[[nodiscard]] int line_server_listen(struct line_server *server, const char *host, uint16_t port,
+                                     const struct tls_policy *tls, uint16_t *ret_port);
 
 /* Writes all output now. */
 void line_server_flush(struct line_server *server);

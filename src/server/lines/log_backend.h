@@ -34,8 +34,8 @@ struct log_backend {
 
 /* Makes an empty log. `cluster` and `self` describe the members until a host is attached.
  * `machines` is borrowed, and the log's machine is added to it. Errors: NOMEM. */
-int log_backend_init(struct log_backend *backend, const struct cluster_spec *cluster,
-                     decree_node_id self, struct machines *machines);
+[[nodiscard]] int log_backend_init(struct log_backend *backend, const struct cluster_spec *cluster,
+                                   decree_node_id self, struct machines *machines);
 void log_backend_release(struct log_backend *backend);
 
 /* These connect the log to its node, and disconnect it. Call them when the host has opened, and
@@ -61,7 +61,7 @@ const char *log_backend_name(const struct log_backend *backend, decree_node_id i
                              char text[static LOG_NAME_BYTES]);
 
 /* Forgets all items, before the journal is replayed again. Errors: NOMEM. */
-int log_backend_restart(struct log_backend *backend);
+[[nodiscard]] int log_backend_restart(struct log_backend *backend);
 
 /* Proposes this member's limits for the log's size, unless they were proposed already. Call it
  * after each turn, because the first attempts may fail: a node that was just opened has no room for
@@ -80,15 +80,16 @@ bool log_backend_is_full(const struct log_backend *backend);
 
 /* Encodes a command that appends these values as one item. The caller gets one reference. Errors:
  * TOO_LARGE, NOMEM. */
-int log_backend_make(const struct log_backend *backend, const struct command_caller *caller,
-                     uint64_t request_id, const struct decree_log_value *values,
-                     uint32_t value_count, struct decree_value **ret_command);
+[[nodiscard]] int log_backend_make(const struct log_backend *backend,
+                                   const struct command_caller *caller, uint64_t request_id,
+                                   const struct decree_log_value *values, uint32_t value_count,
+                                   struct decree_value **ret_command);
 
 /* Proposes a command. done() gets a const struct ordered_log_result, which is borrowed for the
  * call. Its error is REFUSED if the caller lacks the right when the command is applied. Errors:
  * FULL, also while there is no node. */
-int log_backend_propose(struct log_backend *backend, struct decree_value *command,
-                        decree_done *done, void *argument);
-int log_backend_read(struct log_backend *backend, decree_done *done, void *argument);
+[[nodiscard]] int log_backend_propose(struct log_backend *backend, struct decree_value *command,
+                                      decree_done *done, void *argument);
+[[nodiscard]] int log_backend_read(struct log_backend *backend, decree_done *done, void *argument);
 
 #endif

@@ -42,6 +42,6 @@ struct log_member_options { /* borrowed until log_member_run() returns; 0 takes 
  * Returns a decree_error if it could not start, or IDENTITY if the cluster refuses its data
  * directory. error_text, a buffer of SENTENCE_BYTES, explains the error.
  */
-int log_member_run(const struct log_member_options *options, char *error_text);
+[[nodiscard]] int log_member_run(const struct log_member_options *options, char *error_text);
 
 #endif

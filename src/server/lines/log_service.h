@@ -24,12 +24,13 @@ struct log_service;
 
 /* Creates the service. All arguments are borrowed. `auth` is NULL if the backend has no store;
  * `logger` may be NULL. Errors: NOMEM. */
-int log_service_open(struct log_service **ret_service, uv_loop_t *loop, struct log_backend *backend,
-                     struct auth_state *auth, const struct logger *logger);
+[[nodiscard]] int log_service_open(struct log_service **ret_service, uv_loop_t *loop,
+                                   struct log_backend *backend, struct auth_state *auth,
+                                   const struct logger *logger);
 
 /* Starts to listen for clients. See line_server_listen() for the arguments and errors. */
-int log_service_listen(struct log_service *service, const char *host, uint16_t port,
-                       const struct tls_policy *tls, uint16_t *ret_port);
+[[nodiscard]] int log_service_listen(struct log_service *service, const char *host, uint16_t port,
+                                     const struct tls_policy *tls, uint16_t *ret_port);
 
 /* Answers the requests that are decided, and retries those for which the engine had no room. Call
  * it after each turn of the node. */

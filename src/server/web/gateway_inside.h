@@ -38,15 +38,15 @@ void gateway_body_read(struct gateway *gateway, struct http_call *call,
 /* Calls a streaming method for an HTTP request, and begins the answer. It sets the request's
  * callbacks itself. After an error the caller must still answer the call. Errors: NOMEM; INVALID:
  * the method is not a stream. */
-int gateway_stream(struct gateway *gateway, struct http_call *call,
-                   const struct grpc_local_request *request,
-                   const ProtobufCMethodDescriptor *descriptor);
+[[nodiscard]] int gateway_stream(struct gateway *gateway, struct http_call *call,
+                                 const struct grpc_local_request *request,
+                                 const ProtobufCMethodDescriptor *descriptor);
 
 /* Works like gateway_stream(), for methods that wait and then give one answer. INVALID means that
  * the method is not of this kind. */
-int gateway_wait(struct gateway *gateway, struct http_call *call,
-                 const struct grpc_local_request *request,
-                 const ProtobufCMethodDescriptor *descriptor);
+[[nodiscard]] int gateway_wait(struct gateway *gateway, struct http_call *call,
+                               const struct grpc_local_request *request,
+                               const ProtobufCMethodDescriptor *descriptor);
 
 /* Converts a message that comes in pieces to JSON. The owner sets the first two fields, and zeroes
  * the rest. */
@@ -60,8 +60,8 @@ struct gateway_pieces {
 
 /* Converts the next piece of a message to JSON, and writes it to an HTTP response that has begun.
  * Errors: FULL, CLOSED, NOMEM. */
-int gateway_pieces_write(struct gateway_pieces *pieces, struct gateway *gateway,
-                         struct http_call *call, const struct grpc_piece *piece);
+[[nodiscard]] int gateway_pieces_write(struct gateway_pieces *pieces, struct gateway *gateway,
+                                       struct http_call *call, const struct grpc_piece *piece);
 void gateway_pieces_release(struct gateway_pieces *pieces);
 
 /* The limit for the memory of one unpacked message. */

@@ -38,6 +38,6 @@ void page_answer(const struct page *page, struct http_call *call, const char *na
                  const char *policy);
 
 /* Decompresses the file's contents, and appends them to `out`. Errors: NOMEM. */
-int page_file_inflate(const struct page_file *file, struct byte_buffer *out);
+[[nodiscard]] int page_file_inflate(const struct page_file *file, struct byte_buffer *out);
 
 #endif

@@ -53,12 +53,13 @@ struct web {
 
 /* Opens the HTTP/1.1 server, which the caller passes on as grpc_port_options.http1. Errors: NOMEM;
  * INVALID, if a CORS origin is malformed. */
-int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *options);
+[[nodiscard]] int web_open(struct web *web, uv_loop_t *loop,
+                           const struct etcd_front_options *options);
 
 /* Listens on a separate port for metrics and health; see http1_listen(). The caller closes
  * web->metrics together with the gRPC server, and web_release() then frees it. */
-int web_listen_metrics(struct web *web, const char *host, uint16_t port,
-                       const struct tls_policy *tls, uint16_t *ret_port);
+[[nodiscard]] int web_listen_metrics(struct web *web, const char *host, uint16_t port,
+                                     const struct tls_policy *tls, uint16_t *ret_port);
 
 /* Connects the routes with the services that they call and count. Call it before any client
  * connects. */

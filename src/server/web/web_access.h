@@ -28,8 +28,8 @@ struct web_access {
 
 /* Parses the lists of allowed origins and hosts, which have commas. Errors: NOMEM; INVALID, if an
  * origin is too long or has invalid characters. */
-int web_access_open(struct web_access *access, struct backend *backend, const char *origins,
-                    const char *hosts);
+[[nodiscard]] int web_access_open(struct web_access *access, struct backend *backend,
+                                  const char *origins, const char *hosts);
 void web_access_release(struct web_access *access); /* accepts a zeroed struct */
 
 /* Refuses the requests of foreign pages. It serves as http1_options.admit. */

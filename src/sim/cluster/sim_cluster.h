@@ -189,14 +189,15 @@ void sim_node_thaw(struct sim_node *node);
  * These make a client's request. They return CLOSED if the node is down or frozen, or the engine's
  * error. `done` is never called before they return.
  */
-int sim_node_propose(struct sim_node *node, struct decree_value *value, decree_done *done,
-                     void *argument);
-int sim_node_read(struct sim_node *node, decree_done *done, void *argument);
+[[nodiscard]] int sim_node_propose(struct sim_node *node, struct decree_value *value,
+                                   decree_done *done, void *argument);
+[[nodiscard]] int sim_node_read(struct sim_node *node, decree_done *done, void *argument);
 
 /* Works like sim_node_propose() for an operation on registers. Its deadline is in the world's
  * time. */
-int sim_node_register(struct sim_node *node, const struct decree_register_request *request,
-                      decree_register_done *done, void *argument);
+[[nodiscard]] int sim_node_register(struct sim_node *node,
+                                    const struct decree_register_request *request,
+                                    decree_register_done *done, void *argument);
 
 /*
  * Asks a node to hand the lead over to `to`, as an operator may ask any node at any time. Does
@@ -215,8 +216,8 @@ void sim_node_wake(struct sim_node *node);
 void sim_node_configure(struct sim_node *node, struct decree_members *members);
 
 /* Asks a node for a change of the roster. The errors are those of sim_node_propose(). */
-int sim_node_change(struct sim_node *node, const struct roster_change *change, uint64_t timeout_ns,
-                    engine_changed *done, void *argument);
+[[nodiscard]] int sim_node_change(struct sim_node *node, const struct roster_change *change,
+                                  uint64_t timeout_ns, engine_changed *done, void *argument);
 
 /* Returns the node's status, which is all zero if the node is not up. */
 struct decree_status sim_node_status(const struct sim_node *node);

@@ -11,7 +11,7 @@
 #include "sim_cluster.h"
 
 /* Opens the engine and the journal, and restores all records. Errors: as start.h; then both are closed again. */
-int sim_node_open(struct sim_node *node);
+[[nodiscard]] int sim_node_open(struct sim_node *node);
 
 /* Gives the engine the time of the node's clock, as its owner must before each call. */
 void sim_node_set_now(struct sim_node *node);

@@ -69,7 +69,7 @@ void sim_tally_spoil(struct sim_node *node, enum tally_fault fault);
  * checksum of commands on the way. In runs with odd seeds, it flips a bit of the checksum if the
  * fault TALLY_OTHER_COMMANDS is due. In runs with even seeds, it leaves the checksum out at
  * random. */
-int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size);
+[[nodiscard]] int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size);
 
 /* ---- the checker ---- */
 

@@ -262,17 +262,17 @@ void user_machine_check(const struct user_machine *machine);
 
 bool user_machine_save_begin(struct user_machine *machine);
 /* Appends the next portion of a save to `bytes`. It returns what the user's save_next does. */
-int user_machine_save_next(struct user_machine *machine, struct byte_buffer *bytes);
+[[nodiscard]] int user_machine_save_next(struct user_machine *machine, struct byte_buffer *bytes);
 void user_machine_save_end(struct user_machine *machine);
 /* Makes a whole save with the three functions above. Returns false if the machine refuses. */
 bool user_machine_save(struct user_machine *machine, struct byte_buffer *bytes);
 
 void user_machine_load_begin(struct user_machine *machine);
 /* Passes bytes to the machine's load. With `split`, they come in portions of random sizes. */
-int user_machine_load_next(struct user_machine *machine, const uint8_t *data, size_t size,
-                           bool split);
+[[nodiscard]] int user_machine_load_next(struct user_machine *machine, const uint8_t *data,
+                                         size_t size, bool split);
 /* Ends the machine's load. `step` is the step at which the loaded state was saved. */
-int user_machine_load_end(struct user_machine *machine, bool accept, size_t step);
+[[nodiscard]] int user_machine_load_end(struct user_machine *machine, bool accept, size_t step);
 
 /* ---- user_disk.c; after a failure, these return CLOSED ---- */
 
@@ -299,22 +299,24 @@ static inline void user_take_back(uint8_t *copy, size_t size)
 void user_disk_make(struct user_machine *machine, struct user_folder *folder);
 
 /* Calls the machine's open, and sets machine->step from the position that it reports. */
-int user_disk_open(struct user_machine *machine, struct decree_position *ret_position);
+[[nodiscard]] int user_disk_open(struct user_machine *machine,
+                                 struct decree_position *ret_position);
 void user_disk_close(struct user_machine *machine);
 
 /* Applies the machine's next `count` commands from sim->steps. In `entries`, the caller sets only
  * is_awaited. This function fills in the commands and their positions. */
-int user_disk_apply(struct user_machine *machine, struct decree_entry *entries, uint32_t count);
-int user_disk_convert(struct user_machine *machine, uint32_t from, uint32_t to);
-int user_disk_sync(struct user_machine *machine);
+[[nodiscard]] int user_disk_apply(struct user_machine *machine, struct decree_entry *entries,
+                                  uint32_t count);
+[[nodiscard]] int user_disk_convert(struct user_machine *machine, uint32_t from, uint32_t to);
+[[nodiscard]] int user_disk_sync(struct user_machine *machine);
 struct decree_position user_disk_position(const struct user_machine *machine, size_t step);
 
 /* ---- user_disk_trials.c ---- */
 
 /* Calls user_disk_open(). Checks that the opened state includes sim->steps up to durable_step at
  * least, and that it equals the reference machine's state at the same point. */
-int user_disk_reopen(struct user_machine *machine, size_t durable_step, const char *when,
-                     struct decree_position *ret_position);
+[[nodiscard]] int user_disk_reopen(struct user_machine *machine, size_t durable_step,
+                                   const char *when, struct decree_position *ret_position);
 
 /* Lets a temporary instance of the user's machine open `files`, which a crash of `machine` would
  * leave. This function takes ownership of `files`. */
@@ -344,8 +346,9 @@ void user_compare(struct user_machine *machine, const char *when, const char *ca
 
 /* Copies and checks the versions of the new and the old program from the options. `sentence` holds
  * SENTENCE_BYTES. Errors: INVALID. */
-int user_programs_read(struct user_programs *ret_programs, const struct decree_sim_options *options,
-                       bool is_on_disk, char *sentence);
+[[nodiscard]] int user_programs_read(struct user_programs *ret_programs,
+                                     const struct decree_sim_options *options, bool is_on_disk,
+                                     char *sentence);
 
 /* A test of an upgrade has an old and a new release of the user's program. This returns the
  * versions that the machine's release supports, and its callbacks such as `enter` and `convert`.

@@ -32,7 +32,7 @@ struct disk_faults { /* The chances of faults are per million, for each call. */
 struct disk;
 struct disk_names;
 
-int disk_new(struct disk **ret_disk, uint64_t seed);
+[[nodiscard]] int disk_new(struct disk **ret_disk, uint64_t seed);
 void disk_free(struct disk *disk);
 
 /* Returns the disk as a file system, for a journal. */

@@ -43,12 +43,12 @@ void sim_wire_init(struct sim_wire *wire, uint64_t kind, const struct sim_wire_o
 void sim_wire_release(struct sim_wire *wire);
 
 /* Encodes the message into wire->bytes. Errors: as encoder_encode(). */
-int sim_wire_write(struct sim_wire *wire, const struct peer_message *message);
+[[nodiscard]] int sim_wire_write(struct sim_wire *wire, const struct peer_message *message);
 
 /* Decodes the bytes into *ret_letter, a message with its storage. Free it with sim_wire_drop()
  * before the next read. Errors: CORRUPT. */
-int sim_wire_read(struct sim_wire *wire, decree_node_id from, decree_node_id to,
-                  const uint8_t *bytes, size_t size, struct peer_letter *ret_letter);
+[[nodiscard]] int sim_wire_read(struct sim_wire *wire, decree_node_id from, decree_node_id to,
+                                const uint8_t *bytes, size_t size, struct peer_letter *ret_letter);
 void sim_wire_drop(struct sim_wire *wire, const struct peer_letter *letter);
 
 #endif

@@ -23,24 +23,25 @@ struct backup_arguments {
 };
 
 /* These carry out the subcommands of `decree backup`, and return the exit status. */
-int backup_follow(const struct backup_arguments *arguments);
-int backup_status(const struct backup_arguments *arguments);
-int backup_list(const struct backup_arguments *arguments);
-int backup_changes(const struct backup_arguments *arguments);
-int backup_verify(const struct backup_arguments *arguments);
-int backup_undo(const struct backup_arguments *arguments);
-int backup_export(const struct backup_arguments *arguments);
+[[nodiscard]] int backup_follow(const struct backup_arguments *arguments);
+[[nodiscard]] int backup_status(const struct backup_arguments *arguments);
+[[nodiscard]] int backup_list(const struct backup_arguments *arguments);
+[[nodiscard]] int backup_changes(const struct backup_arguments *arguments);
+[[nodiscard]] int backup_verify(const struct backup_arguments *arguments);
+[[nodiscard]] int backup_undo(const struct backup_arguments *arguments);
+[[nodiscard]] int backup_export(const struct backup_arguments *arguments);
 
 /* If *folder has the copies of several backups, this lists them on standard error, and sets *folder
  * to the newest, or fails if that is in doubt. A path that ends with "/." means the backup at the top. Call it only once. Returns
  * 0, or an error with a message in `sentence`. */
-int backup_choose_copy(const char **folder, char *sentence);
+[[nodiscard]] int backup_choose_copy(const char **folder, char *sentence);
 
 /* Lets a backup's folder be used in place of a snapshot file. It acts only if *file is such a
  * folder, or if `to` is not NULL. It then builds a snapshot of the moment `to`, or of the latest
  * moment, as a nameless file in the folder `scratch`. *file is set to a path that opens this
  * snapshot for as long as the process lives. Returns 0, or an error with a message in
  * `sentence`. */
-int backup_replace_folder(const char **file, const char *to, const char *scratch, char *sentence);
+[[nodiscard]] int backup_replace_folder(const char **file, const char *to, const char *scratch,
+                                        char *sentence);
 
 #endif

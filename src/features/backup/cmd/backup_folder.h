@@ -44,25 +44,27 @@ struct backup_path {
 struct backup_path backup_path(const char *folder, uint64_t number, const char *ending);
 
 /* Lists the files of folder->path, and forgets what was read before. Errors: INVALID, IO, NOMEM. */
-int backup_folder_list(struct backup_folder *folder);
+[[nodiscard]] int backup_folder_list(struct backup_folder *folder);
 void backup_folder_release(struct backup_folder *folder);
 
 /* Lists the folder, and notes in folder->moments what can be restored. Damage is no error, and gets
  * a warning on standard error. Errors: those of backup_folder_list(), and VERSION. */
-int backup_folder_read(struct backup_folder *folder);
+[[nodiscard]] int backup_folder_read(struct backup_folder *folder);
 
 /* Works like backup_folder_read(), but reads only the files that the newest span needs. A span is a
  * period in which the backup saw each change as it happened. */
-int backup_folder_read_newest(struct backup_folder *folder);
+[[nodiscard]] int backup_folder_read_newest(struct backup_folder *folder);
 
 /* Fills folder->moments from only the files `first` to `last`. The folder must be listed
  * already. */
-int backup_folder_read_between(struct backup_folder *folder, uint64_t first, uint64_t last);
+[[nodiscard]] int backup_folder_read_between(struct backup_folder *folder, uint64_t first,
+                                             uint64_t last);
 
 /* Checks that the folder has not lost its newest changes, and that `latest` is the last moment
  * in them. The caller must have read up to the last file. Errors: CORRUPT; IO; NOT_FOUND if the
  * follower has begun a new chain, and has no full snapshot yet. */
-int backup_folder_check_end(struct backup_folder *folder, const struct backup_moment *latest);
+[[nodiscard]] int backup_folder_check_end(struct backup_folder *folder,
+                                          const struct backup_moment *latest);
 
 /* Returns the highest number that a file of the folder has, or has had. */
 uint64_t backup_folder_last_number(const struct backup_folder *folder);
@@ -72,15 +74,15 @@ uint64_t backup_folder_last_number(const struct backup_folder *folder);
 bool backup_folder_has_expired(const struct backup_folder *folder, uint64_t number);
 
 /* Opens a file of changes. The reader must be closed even after an error. */
-int backup_folder_open_file(struct backup_folder *folder, uint64_t number,
-                            struct backup_reader *ret_reader);
+[[nodiscard]] int backup_folder_open_file(struct backup_folder *folder, uint64_t number,
+                                          struct backup_reader *ret_reader);
 
 /* Closes the reader. Returns `error` if that is not 0, and otherwise IO if a read has failed. */
-int backup_folder_close_file(struct backup_folder *folder, uint64_t number,
-                             struct backup_reader *reader, int error);
+[[nodiscard]] int backup_folder_close_file(struct backup_folder *folder, uint64_t number,
+                                           struct backup_reader *reader, int error);
 
 /* Gives the size of a snapshot file, and the SHA-256 at its end. Returns 0, an errno, or BACKUP_WRONG. */
-int backup_snapshot_identify(const char *path, struct backup_full *ret_full);
+[[nodiscard]] int backup_snapshot_identify(const char *path, struct backup_full *ret_full);
 
 /* Returns true if the snapshot with this number is missing, or if its size or SHA-256 differs from
  * `full`. A file that cannot be read does not count as lost. */
@@ -97,7 +99,7 @@ bool backup_folder_write_mark(const struct backup_folder *folder, const struct b
 /* Creates the folder if it is missing, and locks it until the process ends. *lock keeps the lock
  * file's descriptor, and must be -1 at the first call. A later call locks again if somebody has
  * deleted that file. Errors: IO, LOCKED. */
-int backup_folder_lock(struct backup_folder *folder, int *lock);
+[[nodiscard]] int backup_folder_lock(struct backup_folder *folder, int *lock);
 bool backup_folder_is_followed(const struct backup_folder *folder);
 
 /* Returns true if the path still names this open file. */

@@ -45,7 +45,8 @@ struct history_answer backup_ask_history(struct client *client, uint64_t cluster
  * store that is compacted at the revision `compacted`. It stores the digest in end->proof, and
  * updates end->compacted. After an error, folder->sentence says why, and the follower must begin a
  * new chain of files. */
-int backup_renew_digest(struct backup_folder *folder, struct backup_place *end, int64_t compacted);
+[[nodiscard]] int backup_renew_digest(struct backup_folder *folder, struct backup_place *end,
+                                      int64_t compacted);
 
 /* Restores a moment as a test, and computes the digest of a store that continues it and is compacted
  * at `compacted`. That store has leapt if `compacted` is above the moment's revision. The digest and its

@@ -25,7 +25,7 @@ typedef bool backup_revision_take(void *context, const struct backup_revision *r
 /* Calls `take` for each revision that has changed a key with the prefix. A damaged or missing file
  * is reported on standard error, noted in the folder, and skipped. Errors: INVALID if the folder has
  * no backup, IO if a file expires after the first call of `take`, and those of reading. */
-int backup_revisions_visit(struct backup_folder *folder, const char *prefix,
-                           backup_revision_take *take, void *context);
+[[nodiscard]] int backup_revisions_visit(struct backup_folder *folder, const char *prefix,
+                                         backup_revision_take *take, void *context);
 
 #endif

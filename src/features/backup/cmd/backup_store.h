@@ -11,13 +11,14 @@
  * Reads the folder, and finds the moment that the value of --to names. NULL means the latest one.
  * Errors: INVALID, CORRUPT, and those of reading.
  */
-int backup_moment_find(struct backup_folder *folder, const char *to,
-                       struct backup_moment *ret_moment);
+[[nodiscard]] int backup_moment_find(struct backup_folder *folder, const char *to,
+                                     struct backup_moment *ret_moment);
 
 /* Finds the latest state of the store that the backup can restore. The folder must be read already.
  * Errors: those of backup_folder_check_end(), and NOT_FOUND if the backup has no full snapshot yet
  * from which a restore can begin. */
-int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret_moment);
+[[nodiscard]] int backup_moment_latest(struct backup_folder *folder,
+                                       struct backup_moment *ret_moment);
 
 /* A store that is restored from a backup. A process has only one such store open at a time, because
  * each may take the process's whole memory budget. A second thread that needs a store waits in
@@ -40,19 +41,19 @@ struct backup_store {
  *
  * The store keeps its values in the folder of the file `near` (file_store_open()). NULL means the
  * snapshot's folder. Close the store even after an error. Errors: CORRUPT, VERSION, IO, NOMEM. */
-int backup_store_load(struct backup_store *store, struct backup_folder *folder,
-                      const struct backup_moment *moment, const char *near);
-int backup_store_replay(struct backup_store *store, struct backup_folder *folder,
-                        const struct backup_moment *moment);
-int backup_store_open(struct backup_store *store, struct backup_folder *folder,
-                      const struct backup_moment *moment, const char *near);
+[[nodiscard]] int backup_store_load(struct backup_store *store, struct backup_folder *folder,
+                                    const struct backup_moment *moment, const char *near);
+[[nodiscard]] int backup_store_replay(struct backup_store *store, struct backup_folder *folder,
+                                      const struct backup_moment *moment);
+[[nodiscard]] int backup_store_open(struct backup_store *store, struct backup_folder *folder,
+                                    const struct backup_moment *moment, const char *near);
 void backup_store_close(struct backup_store *store);
 
 /* Restores the moment as a test, and closes the store again. The values are checked but not
  * kept, because the success of a restore does not depend on their contents. Unless ret_extras_ms is
  * NULL, it gets backup_store_extras_ms(). */
-int backup_store_try(struct backup_folder *folder, const struct backup_moment *moment,
-                     int64_t *ret_extras_ms);
+[[nodiscard]] int backup_store_try(struct backup_folder *folder, const struct backup_moment *moment,
+                                   int64_t *ret_extras_ms);
 
 /* Returns the time of a replayed store's registers and ordered log. It is 0 if the store has none, and
  * its member, of release 0.6.0, would not have told of any. */

@@ -95,7 +95,7 @@ size_t disk_notes_encode(const struct disk_notes *notes, uint8_t data[DISK_NOTES
 
 /* Decodes the notes from the contents of the file groups/process. Errors, after which the notes are
  * undefined: VERSION, CORRUPT. */
-int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size);
+[[nodiscard]] int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size);
 
 /* Returns the random number that identifies the local disk, for a report to a neighbour. Returns 0
  * until the number is stored durably. */

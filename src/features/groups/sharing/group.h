@@ -71,13 +71,13 @@ struct group {
 };
 
 /* Attaches the group's engine and journal to the shared links. Errors: as shared_links_enter(). */
-int group_enter(struct group *group, struct engine *engine, struct group_journal *journal,
-                decree_node_id self, uint64_t life);
+[[nodiscard]] int group_enter(struct group *group, struct engine *engine,
+                              struct group_journal *journal, decree_node_id self, uint64_t life);
 
 /* A joining member calls this before its start, instead of group_enter(). The group then has no
  * engine, and can only ask its peers for the roster, with group_ask(). The owner sets the
  * routes, and calls group_leave() when it is done. */
-int group_enter_asking(struct group *group);
+[[nodiscard]] int group_enter_asking(struct group *group);
 void group_ask(struct group *group);
 
 /* Calls `take` for each answer to group_ask() that has arrived. */
@@ -86,7 +86,7 @@ void group_take_answers(struct group *group,
 
 /* Replaces the group's routes to its peers, through shared_links_route(). Call it in the group's
  * turn. */
-int group_route(struct group *group, const struct route_wish *wishes, uint32_t count);
+[[nodiscard]] int group_route(struct group *group, const struct route_wish *wishes, uint32_t count);
 
 /* Begins a turn of the group. Returns true if it is awake in this turn. The engine's clock is then set. */
 bool group_begin_turn(struct group *group, uint64_t now_ns);

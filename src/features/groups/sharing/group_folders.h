@@ -69,50 +69,54 @@ void group_folder_path(const struct group_folders *folders, const char *name, ch
  * damaged. */
 
 /* Completes the group's removal, if one was interrupted. */
-int group_folder_tidy(const struct group_folders *folders, const char *name,
-                      struct store_error *ret_error);
+[[nodiscard]] int group_folder_tidy(const struct group_folders *folders, const char *name,
+                                    struct store_error *ret_error);
 
 /* Completes all interrupted removals, except those that meet a damaged file or an entry that cannot
  * be deleted. Call it at the start, when the data directory is locked. */
-int group_folders_tidy(const struct group_folders *folders, struct store_error *ret_error);
+[[nodiscard]] int group_folders_tidy(const struct group_folders *folders,
+                                     struct store_error *ret_error);
 
 /* Lists the groups that exist, in the order of strcmp(). */
-int group_folders_list(const struct group_folders *folders, struct group_names *ret_names,
-                       struct store_error *ret_error);
+[[nodiscard]] int group_folders_list(const struct group_folders *folders,
+                                     struct group_names *ret_names, struct store_error *ret_error);
 
 /* Finds out whether the group exists, and its generation (`life`). For a missing group, *ret_life
  * is the generation that a new one would have. */
-int group_folder_find(const struct group_folders *folders, const char *name, bool *ret_exists,
-                      uint64_t *ret_life, struct store_error *ret_error);
+[[nodiscard]] int group_folder_find(const struct group_folders *folders, const char *name,
+                                    bool *ret_exists, uint64_t *ret_life,
+                                    struct store_error *ret_error);
 
 /* Describes in `trace` what this disk has of the group. `trace` is undefined after an error. It
  * only reads, so another thread may use the group meanwhile. It can also return VERSION. */
-int group_folder_inspect(const struct group_folders *folders, const char *name,
-                         struct group_trace *trace, struct store_error *ret_error);
+[[nodiscard]] int group_folder_inspect(const struct group_folders *folders, const char *name,
+                                       struct group_trace *trace, struct store_error *ret_error);
 
 /* Calls `each` for every group that has a directory or was removed here. A name may come twice. */
-int group_folders_each_name(const struct group_folders *folders,
-                            void (*each)(void *context, const char *name), void *context,
-                            struct store_error *ret_error);
+[[nodiscard]] int group_folders_each_name(const struct group_folders *folders,
+                                          void (*each)(void *context, const char *name),
+                                          void *context, struct store_error *ret_error);
 
 /* These read and durably replace the file "process". The caller frees *ret_data. Reading returns
  * NOT_FOUND if the file is missing. */
-int group_folders_read_notes(const struct group_folders *folders, size_t bytes_max,
-                             uint8_t **ret_data, size_t *ret_size, struct store_error *ret_error);
-int group_folders_write_notes(const struct group_folders *folders, const uint8_t *data, size_t size,
-                              struct store_error *ret_error);
+[[nodiscard]] int group_folders_read_notes(const struct group_folders *folders, size_t bytes_max,
+                                           uint8_t **ret_data, size_t *ret_size,
+                                           struct store_error *ret_error);
+[[nodiscard]] int group_folders_write_notes(const struct group_folders *folders,
+                                            const uint8_t *data, size_t size,
+                                            struct store_error *ret_error);
 
 /* Stores `life` durably. It is the group's generation, which rises each time that a removed group
  * is made again. For a new group, call this before its member first starts. */
-int group_folder_keep_life(const struct group_folders *folders, const char *name, uint64_t life,
-                           struct store_error *ret_error);
+[[nodiscard]] int group_folder_keep_life(const struct group_folders *folders, const char *name,
+                                         uint64_t life, struct store_error *ret_error);
 
 /* Deletes the directory of a group whose first start has failed, unless it has data. */
 void group_folder_drop_unused(const struct group_folders *folders, const char *name);
 
 /* Removes a closed group. After a crash the group exists as before, or not at all. This needs no
  * room on the disk. Errors: IO, NOMEM, CORRUPT; NOT_FOUND if there is no such group. */
-int group_folder_remove(const struct group_folders *folders, const char *name,
-                        struct store_error *ret_error);
+[[nodiscard]] int group_folder_remove(const struct group_folders *folders, const char *name,
+                                      struct store_error *ret_error);
 
 #endif

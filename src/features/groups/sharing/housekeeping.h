@@ -23,8 +23,8 @@
  * processes' disks (disk_notes.h). Call this at the start, when the data directory is locked. The
  * file also records whether this process may have lost a disk, so if it is damaged, the process
  * assumes that it may have. Errors: IO, NOMEM, VERSION. */
-int housekeeping_start(struct sharing *sharing, const struct group_folders *folders,
-                       struct store_error *ret_error);
+[[nodiscard]] int housekeeping_start(struct sharing *sharing, const struct group_folders *folders,
+                                     struct store_error *ret_error);
 
 /* Does the disk work that is due. The caller holds the lock, which this function releases
  * meanwhile. Returns the time of the next call, or UINT64_MAX if none is needed before

@@ -213,8 +213,8 @@ void shared_links_release(struct shared_links *links);
 
 /* Keeps a link to another process of the cluster, even while no group has a member there.
  * Errors: NOMEM; FULL: there are links to NEIGHBOURS_MAX processes already. */
-int shared_links_keep(struct shared_links *links, const char *name,
-                      const struct process_address *address);
+[[nodiscard]] int shared_links_keep(struct shared_links *links, const char *name,
+                                    const struct process_address *address);
 
 /* Records that this process may have lost an earlier disk (disk_notes.h), and notifies all groups. */
 void shared_links_doubt(struct shared_links *links);
@@ -223,7 +223,7 @@ void shared_links_doubt(struct shared_links *links);
 
 /* Adds a group. In `local`, the fields `key`, wire_id, `life` and `self` must be set, and the
  * others zero. Errors: NOMEM; CONFLICT: another group has its key. */
-int shared_links_enter(struct shared_links *links, struct local_group *local);
+[[nodiscard]] int shared_links_enter(struct shared_links *links, struct local_group *local);
 
 /* Removes the group, tells its other members that it is absent, and frees its routes and its
  * inbox. */
@@ -232,8 +232,8 @@ void shared_links_leave(struct shared_links *links, struct local_group *local);
 /* Replaces the routes of a group (`local`) with one route for each member in `wishes`. After an
  * error, some routes are missing. Errors: NOMEM; FULL: links to more than NEIGHBOURS_MAX
  * processes would be needed. */
-int shared_links_route(struct shared_links *links, struct local_group *local,
-                       const struct route_wish *wishes, uint32_t count);
+[[nodiscard]] int shared_links_route(struct shared_links *links, struct local_group *local,
+                                     const struct route_wish *wishes, uint32_t count);
 
 /* Returns the group's route to this member, or NULL. */
 struct route *local_group_route(const struct local_group *local, decree_node_id member);

@@ -183,6 +183,6 @@ bool shared_entry_read(struct reader *batch, struct shared_entry *ret_entry);
 
 /* Reads the next record of an entry that shared_entry_read() has accepted. If the record has a
  * value, it is a copy, which the caller must release with decree_value_unref(). Errors: NOMEM. */
-int shared_entry_next(struct shared_entry *entry, struct decree_record *ret_record);
+[[nodiscard]] int shared_entry_next(struct shared_entry *entry, struct decree_record *ret_record);
 
 #endif

@@ -36,7 +36,7 @@ struct replay_options {
  * disk_journal_open(); FULL: the disk has no room for the records. After FULL, *ret_disk is set
  * too, but serves only to keep the directory locked. The caller may then remove groups, close
  * *ret_disk, and try again. */
-int shared_replay(const struct replay_options *options, struct disk_journal **ret_disk,
-                  struct store_error *ret_error);
+[[nodiscard]] int shared_replay(const struct replay_options *options,
+                                struct disk_journal **ret_disk, struct store_error *ret_error);
 
 #endif

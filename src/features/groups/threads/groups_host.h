@@ -94,16 +94,17 @@ struct groups_host {
 
 /* Opens the shared journal and the network, and starts the threads. The struct must be all zero. The errors are those of
  * decree_node_open(), and `sentence` needs SENTENCE_BYTES. */
-int groups_host_open(struct groups_host *host, const struct groups_host_options *options,
-                     char *sentence);
+[[nodiscard]] int groups_host_open(struct groups_host *host,
+                                   const struct groups_host_options *options, char *sentence);
 
 /* Completes a start that has found the disk full. Call it before a group is opened. Errors, with a
  * text in `sentence`: FULL, and those of groups_host_open(). */
-int groups_host_complete_start(struct groups_host *host, char *sentence);
+[[nodiscard]] int groups_host_complete_start(struct groups_host *host, char *sentence);
 
 /* Deletes the files of a group. The caller must have reserved its name with
  * hosted_group_claim(). Errors: as group_folder_remove(). */
-int groups_host_remove(struct groups_host *host, const char *name, struct store_error *ret_error);
+[[nodiscard]] int groups_host_remove(struct groups_host *host, const char *name,
+                                     struct store_error *ret_error);
 
 /* Offers a group's log line to be merged with equal lines of other groups (log_fold.h). If this
  * returns true, the line will be part of a later summary, and the caller must not write it. Any

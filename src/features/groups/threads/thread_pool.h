@@ -89,7 +89,7 @@ void pool_init(struct thread_pool *pool, const struct pool_centre *centre, uint6
 
 /* Starts the threads. After the error IO, the owner calls pool_stop() and then calls the close() of
  * struct pool_centre itself. */
-int pool_start(struct thread_pool *pool);
+[[nodiscard]] int pool_start(struct thread_pool *pool);
 
 /* Stops the threads, and waits for them. The tasks of all groups must have ended. Before this
  * returns, the thread that polls for I/O calls the close() of struct pool_centre. */

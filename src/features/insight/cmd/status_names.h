@@ -7,6 +7,6 @@
 #include "each_endpoint.h"
 
 /* Asks the endpoints for their status, and prints it. Returns the exit status. */
-int status_show(const struct each_endpoint_settings *settings);
+[[nodiscard]] int status_show(const struct each_endpoint_settings *settings);
 
 #endif

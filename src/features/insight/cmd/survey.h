@@ -50,11 +50,11 @@ struct survey {
 };
 
 /* The functions that return an int return 0, or print an error and return an exit status. */
-int survey_open(struct survey **ret_survey, const struct survey_settings *settings);
+[[nodiscard]] int survey_open(struct survey **ret_survey, const struct survey_settings *settings);
 
 /* Asks each member for its diagnosis, and then sends it `request`, unless that is NULL. The
  * function succeeds even if calls to members fail; see survey_error(). */
-int survey_ask(struct survey *survey, const ProtobufCMessage *request);
+[[nodiscard]] int survey_ask(struct survey *survey, const ProtobufCMessage *request);
 
 /*
  * Calls `work` in parallel for each struct survey_member from the index `first` on, and waits for
@@ -63,7 +63,7 @@ int survey_ask(struct survey *survey, const ProtobufCMessage *request);
 void survey_each(struct survey *survey, size_t first, void *(*work)(void *member));
 
 /* Fails unless a member has answered all calls of survey_ask(). */
-int survey_check(const struct survey *survey);
+[[nodiscard]] int survey_check(const struct survey *survey);
 
 /* Combines the members' diagnoses (judgement.h). The judgement points into them, so it is valid
  * until the next survey_ask(). */

@@ -26,7 +26,7 @@ void migrate_arguments_parse(int argc, char **argv, struct migrate_arguments *ar
 
 /* Builds the source (etcd's addresses, login and certificates) from the arguments, and reads the files that they name.
  * Free it with decree__v1__migration_source__free_unpacked(). Returns 0, or an exit status after an error text on stderr. */
-int migrate_arguments_source(const struct migrate_arguments *arguments,
-                             Decree__V1__MigrationSource **ret_source);
+[[nodiscard]] int migrate_arguments_source(const struct migrate_arguments *arguments,
+                                           Decree__V1__MigrationSource **ret_source);
 
 #endif

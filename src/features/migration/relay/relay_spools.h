@@ -23,7 +23,7 @@ bool relay_spools_add(struct relay_spools *spools, const uint8_t *data, size_t s
 
 /* Sends a part of the first message, which must be complete. Returns 0 when all of it is sent, and 1 if more can be sent
  * at once. Errors: as grpc_send_piece(). */
-int relay_spools_send(struct relay_spools *spools, struct grpc_call *call);
+[[nodiscard]] int relay_spools_send(struct relay_spools *spools, struct grpc_call *call);
 
 /* Frees all messages. The queue can be used again. */
 void relay_spools_release(struct relay_spools *spools);

@@ -103,7 +103,7 @@ bool relayed_is_delayed(const struct grpc_call *call, uint64_t delay_ms);
 
 /* Sets the handler for the calls that grpc_detour() diverts. That handler passes them on to etcd,
  * or makes them wait. Errors: NOMEM. */
-int relayed_calls_set_detour(struct grpc_server *calls);
+[[nodiscard]] int relayed_calls_set_detour(struct grpc_server *calls);
 
 /* relayed_calls_wake() wakes all relayed calls. relayed_calls_wake_checks() wakes only those that wait for
  * etcd's users, to have their rights checked. */

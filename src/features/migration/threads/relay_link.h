@@ -55,7 +55,8 @@ bool relay_link_tend(struct relay_link *link, bool is_wanted);
 size_t relay_link_count(const struct relay_link *link);
 struct upstream_call *relay_link_begin(struct relay_link *link,
                                        const struct relay_request *request);
-int relay_link_send(struct upstream_call *upstream, const uint8_t *message, size_t size);
+[[nodiscard]] int relay_link_send(struct upstream_call *upstream, const uint8_t *message,
+                                  size_t size);
 void relay_link_half_close(struct upstream_call *upstream);
 void relay_link_cancel(struct upstream_call *upstream);
 

@@ -24,7 +24,7 @@
 struct chat_log;
 
 /* Errors: NOMEM. */
-int chat_log_new(struct chat_log **ret_log);
+[[nodiscard]] int chat_log_new(struct chat_log **ret_log);
 void chat_log_free(struct chat_log *log); /* NULL is fine */
 
 /* Returns the log as a state machine. The result of a command is a decree_slot, the slot that has

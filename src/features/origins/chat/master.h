@@ -27,6 +27,6 @@ struct master_options {   /* The options are borrowed until master_run() returns
 
 /* Plays the script, and returns the exit status: 0, EXIT_FAILED, EXIT_USAGE, or 130 after an
  * interruption. Errors are printed to standard error. */
-int master_run(const struct master_options *options);
+[[nodiscard]] int master_run(const struct master_options *options);
 
 #endif

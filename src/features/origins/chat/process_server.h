@@ -43,6 +43,6 @@ struct process_options { /* The options are borrowed until process_run() returns
 /* Runs the process until SIGTERM or SIGINT, and then returns 0. Once its port is open, it prints a
  * line that begins with 'ready' to standard output. If it cannot start, it returns a decree_error,
  * with a reason in `sentence` (SENTENCE_BYTES). */
-int process_run(const struct process_options *options, char *sentence);
+[[nodiscard]] int process_run(const struct process_options *options, char *sentence);
 
 #endif

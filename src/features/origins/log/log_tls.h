@@ -27,7 +27,8 @@ extern const struct argp log_tls_argp;
 const char *log_tls_set(struct log_tls *tls, const char *name, const char *value);
 
 /* Turns the settings into the server's TLS options, which borrow from tls. Errors: INVALID. */
-int log_tls_read(struct log_tls *tls, struct serve_tls_options *options, char *error_text);
+[[nodiscard]] int log_tls_read(struct log_tls *tls, struct serve_tls_options *options,
+                               char *error_text);
 
 /* Refuses an open port beside one with TLS; see open_ports.h. Errors: INVALID. */
 [[nodiscard]] int log_tls_check_ports(const struct serve_tls_options *options,

@@ -23,8 +23,8 @@ struct synod_arguments {
 /* Parses argv, whose first word is the command. For --help and for unknown flags it ends the
  * process, unless argp_flags has ARGP_NO_EXIT. Errors: INVALID, QUORUM, with a reason in `sentence`
  * (SENTENCE_BYTES). The reason is empty if argp has already printed it. */
-int synod_arguments_parse(struct synod_arguments *ret_arguments, int argc, char **argv,
-                          unsigned argp_flags, char *sentence);
+[[nodiscard]] int synod_arguments_parse(struct synod_arguments *ret_arguments, int argc,
+                                        char **argv, unsigned argp_flags, char *sentence);
 
 /* Returns "http", "grpc" or "tcp". */
 const char *synod_kind_name(enum peer_network kind);

@@ -5,6 +5,6 @@
 #define DECREE_CMD_SYNOD_GET_H
 
 /* Runs the command, and returns its exit status. The arguments begin at argv[1]. */
-int synod_get(int argc, char **argv);
+[[nodiscard]] int synod_get(int argc, char **argv);
 
 #endif

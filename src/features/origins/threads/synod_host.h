@@ -82,8 +82,8 @@ struct synod_host_options { /* The host copies these options, but only borrows `
 /* Opens the data directory, restores the state, and begins to listen. It runs the loop only to
  * clean up after a failure. Errors, with a reason in `sentence` (SENTENCE_BYTES): INVALID, NOMEM,
  * IO, LOCKED, IDENTITY, VERSION, CORRUPT. */
-int synod_host_open(struct synod_host **ret_host, uv_loop_t *loop,
-                    const struct synod_host_options *options, char *sentence);
+[[nodiscard]] int synod_host_open(struct synod_host **ret_host, uv_loop_t *loop,
+                                  const struct synod_host_options *options, char *sentence);
 
 /* Returns the chosen value, which is borrowed, or NULL if this node does not know of one. */
 struct decree_value *synod_host_value(const struct synod_host *host);

@@ -40,7 +40,8 @@ void synod_journal_release(struct synod_journal *journal);
 
 /* Applies one record of the journal to the restored state. Pass the oldest record first. Returns
  * CORRUPT if a synod cannot have written the record. */
-int synod_journal_restore(struct synod_journal *journal, const struct decree_record *record);
+[[nodiscard]] int synod_journal_restore(struct synod_journal *journal,
+                                        const struct decree_record *record);
 
 /* Returns the state that the restored records add up to, or NULL if there was no record. The result
  * is borrowed. */

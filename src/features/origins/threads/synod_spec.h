@@ -33,8 +33,9 @@ struct synod_spec {
 /* Parses the addresses of this node and of the others. `others` may be empty or NULL. A quorum size
  * of 0 means a majority. Errors, with a reason in `sentence` (SENTENCE_BYTES): INVALID; QUORUM if
  * the quorum sizes are unsafe. */
-int synod_spec_parse(struct synod_spec *ret_spec, const char *self, const char *others,
-                     uint32_t prepare_quorum, uint32_t vote_quorum, char *sentence);
+[[nodiscard]] int synod_spec_parse(struct synod_spec *ret_spec, const char *self,
+                                   const char *others, uint32_t prepare_quorum,
+                                   uint32_t vote_quorum, char *sentence);
 
 /* Returns the name of a node, or "?" if no node has this id. */
 const char *synod_spec_name(const struct synod_spec *spec, decree_node_id id);
@@ -45,6 +46,7 @@ const char *synod_spec_name(const struct synod_spec *spec, decree_node_id id);
 uint64_t synod_spec_id(const struct synod_spec *spec);
 
 /* Reads one address. Errors: INVALID, with a sentence. */
-int synod_address_parse(struct synod_member *ret_member, const char *text, char *sentence);
+[[nodiscard]] int synod_address_parse(struct synod_member *ret_member, const char *text,
+                                      char *sentence);
 
 #endif

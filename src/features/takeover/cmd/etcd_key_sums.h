@@ -15,7 +15,7 @@
 
 /* Fills in the checksum for each revision of `sums`, in one pass over the database. It needs about
  * 60 bytes of memory for each key. Errors: as etcd_database_read(). */
-int etcd_key_sums(struct bolt_file file, struct etcd_database *database,
-                  struct takeover_key_sums *sums);
+[[nodiscard]] int etcd_key_sums(struct bolt_file file, struct etcd_database *database,
+                                struct takeover_key_sums *sums);
 
 #endif

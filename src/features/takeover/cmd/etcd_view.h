@@ -29,6 +29,6 @@ struct etcd_view {
 
 /* Reads etcd's members from its folder. Errors, with a text in folder->sentence: CORRUPT, IO,
  * NOMEM; TOO_LARGE: etcd has more members than decree can have. */
-int etcd_view_read(struct etcd_folder *folder, struct etcd_view *ret_members);
+[[nodiscard]] int etcd_view_read(struct etcd_folder *folder, struct etcd_view *ret_members);
 
 #endif

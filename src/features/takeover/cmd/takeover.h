@@ -18,14 +18,15 @@
 /* Carries out the takeover, and waits for the other members as long as it takes. options->cluster
  * has only this member, as its flags describe it. On success, the file of takeover_record.h says
  * whether this member founds the cluster or joins it. */
-int takeover_run(const struct serve_options *options, const struct folder_layout *layout,
-                 char *sentence);
+[[nodiscard]] int takeover_run(const struct serve_options *options,
+                               const struct folder_layout *layout, char *sentence);
 
 /*
  * Call this at each start of a folder that was taken over. It refuses the folder if etcd runs on
  * it, or has run on it since. Otherwise *ret_lock keeps etcd from starting on it while that file is
  * open, and a link (folder_layout.h) does so afterwards. The caller closes the file, after an error too.
  */
-int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_lock, char *sentence);
+[[nodiscard]] int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_lock,
+                                 char *sentence);
 
 #endif

@@ -38,8 +38,8 @@ struct takeover_peers_options {
 
 /* Opens the port, and prepares the calls to the other members. Errors, with a text in `sentence`
  * (SENTENCE_BYTES): IO, NOMEM. Call takeover_peers_close() after an error too. */
-int takeover_peers_open(struct takeover_peers **ret_peers,
-                        const struct takeover_peers_options *options, char *sentence);
+[[nodiscard]] int takeover_peers_open(struct takeover_peers **ret_peers,
+                                      const struct takeover_peers_options *options, char *sentence);
 
 /* Waits briefly until the others have received this member's last claim (its state in the
  * takeover), and frees `peers`. NULL is fine. */
@@ -49,7 +49,7 @@ void takeover_peers_close(struct takeover_peers *peers);
  * work. Meanwhile the owner must call no other function of this file. The thread reads only the
  * ids of options.own, so the owner may change its other fields. `peers` may be NULL. If
  * takeover_peers_leave() fails with NOMEM, no thread runs. */
-int takeover_peers_leave(struct takeover_peers *peers, char *sentence);
+[[nodiscard]] int takeover_peers_leave(struct takeover_peers *peers, char *sentence);
 void takeover_peers_return(struct takeover_peers *peers);
 
 /* Closes the store that is being sent to other members. Call this before deleting its files. NULL
@@ -86,7 +86,8 @@ const char *takeover_peers_reason(const struct takeover_peers *peers, uint64_t i
  * end. It answers the other members meanwhile. *received counts the bytes that the file has, so a
  * later call continues there. Errors: LOST, with a reason in `sentence`; those of
  * base_file_add(). */
-int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_claim *source,
-                         struct base_file *file, uint64_t *received, char *sentence);
+[[nodiscard]] int takeover_peers_fetch(struct takeover_peers *peers,
+                                       const struct takeover_claim *source, struct base_file *file,
+                                       uint64_t *received, char *sentence);
 
 #endif

@@ -37,8 +37,10 @@ struct takeover_record {
 
 /* These write and read the takeover's file in `folder`. Errors, with a text in `sentence`
  * (SENTENCE_BYTES): IO, NOMEM; for reading also NOT_FOUND, CORRUPT and VERSION. */
-int takeover_record_write(const struct takeover_record *record, const char *folder, char *sentence);
-int takeover_record_read(struct takeover_record *record, const char *folder, char *sentence);
+[[nodiscard]] int takeover_record_write(const struct takeover_record *record, const char *folder,
+                                        char *sentence);
+[[nodiscard]] int takeover_record_read(struct takeover_record *record, const char *folder,
+                                       char *sentence);
 
 /* Derives the new cluster's token from etcd's cluster id. --initial-cluster-token is not used,
  * because etcd ignores it for a folder with data. */

@@ -125,8 +125,8 @@ struct takeover_plan { /* The plan's pointers refer to the claims, which must ou
  * database lacks committed writes, the takeover is then refused instead of waiting longer. That
  * does not apply if the member already has the agreed base, or if the operator accepts the loss.
  */
-int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
-                    bool is_alone_for_long, struct takeover_plan *ret_plan);
+[[nodiscard]] int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
+                                  bool is_alone_for_long, struct takeover_plan *ret_plan);
 
 /* Finds the member with this id. Returns NULL if the view has no such member. */
 const struct takeover_member *takeover_find(const struct takeover_view *view, uint64_t id);

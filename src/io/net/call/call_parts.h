@@ -49,10 +49,10 @@ static inline struct call_transport *call_transport_of(const struct peer_links *
 /* ---- call_transport.c ---- */
 
 /* Opens a transport whose struct, of struct_bytes, begins with struct call_transport. */
-int call_transport_new(struct transport **ret_transport, size_t struct_bytes,
-                       const struct peer_wire *wire, uv_loop_t *loop,
-                       const struct peer_links_config *config, const struct transport_sink *sink,
-                       char *error_text);
+[[nodiscard]] int call_transport_new(struct transport **ret_transport, size_t struct_bytes,
+                                     const struct peer_wire *wire, uv_loop_t *loop,
+                                     const struct peer_links_config *config,
+                                     const struct transport_sink *sink, char *error_text);
 
 /* Frees the contents of the struct, but not the struct itself. The release() function of the http
  * or grpc transport calls this. */

@@ -15,8 +15,8 @@
 /* Works like user_transport_open(), with a new transport on the hub; so the owner calls
  * user_transport_poll(). close() leaves the hub. Errors: NOMEM; INVALID if the hub already has a
  * transport with this id. */
-int memory_transport_open(struct transport **ret_transport, struct decree_hub *hub,
-                          const struct user_transport_config *config,
-                          const struct transport_sink *sink);
+[[nodiscard]] int memory_transport_open(struct transport **ret_transport, struct decree_hub *hub,
+                                        const struct user_transport_config *config,
+                                        const struct transport_sink *sink);
 
 #endif

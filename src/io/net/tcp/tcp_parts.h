@@ -64,13 +64,13 @@ extern const struct peer_wire tcp_wire;
 
 /* Writes from a queue that is not empty, with one system call. Returns the bytes written, which may
  * be fewer than offered, or an error of libuv. */
-ssize_t tcp_write_queue(struct channel *channel, const struct send_queue *queue,
-                        size_t *ret_offered);
+[[nodiscard]] ssize_t tcp_write_queue(struct channel *channel, const struct send_queue *queue,
+                                      size_t *ret_offered);
 
 /* ---- tcp_inbound.c ---- */
 
 extern const struct loop_part_calls tcp_listener_calls;
-int tcp_listener_open(struct tcp *tcp, char *error_text);
+[[nodiscard]] int tcp_listener_open(struct tcp *tcp, char *error_text);
 void tcp_listener_close(struct peer_links *links);
 
 /* ---- tcp_votes.c ---- */

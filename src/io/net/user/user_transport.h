@@ -41,9 +41,10 @@ struct user_transport_config {
 
 /* Connects the node to the transport. sink is copied. close() disconnects the node, and calls
  * closed() before it returns. Errors: INVALID if another node is using the transport. */
-int user_transport_open(struct transport **ret_transport, struct decree_transport *user,
-                        const struct user_transport_config *config,
-                        const struct transport_sink *sink);
+[[nodiscard]] int user_transport_open(struct transport **ret_transport,
+                                      struct decree_transport *user,
+                                      const struct user_transport_config *config,
+                                      const struct transport_sink *sink);
 
 /* Delivers the messages in the inbox. Returns false if it was empty. Do not call it from inside the
  * sink. */

@@ -129,8 +129,8 @@ void grpc_client_flush(struct grpc_client *client);
 /* Sends a copy of the message on a stream. Do not call this after grpc_client_half_close() or
  * done(). Errors: NOMEM; FULL: 1 MiB is still unsent, so the message was not taken. That limit
  * does not restrict the size of a single message. */
-int grpc_client_send(struct grpc_client *client, struct grpc_client_call *call,
-                     const uint8_t *message, size_t size);
+[[nodiscard]] int grpc_client_send(struct grpc_client *client, struct grpc_client_call *call,
+                                   const uint8_t *message, size_t size);
 
 /* Tells the server that a stream will send no more messages. */
 void grpc_client_half_close(struct grpc_client *client, struct grpc_client_call *call);

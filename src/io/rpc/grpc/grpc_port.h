@@ -35,16 +35,18 @@ struct grpc_port_options {
 
 /* Opens a port for an existing server, which is borrowed. The server's owner must run the
  * server's tasks. Errors: NOMEM. */
-int grpc_open_for(struct grpc_port **ret_port, uv_loop_t *loop, struct grpc_server *server,
-                  const struct grpc_port_options *options);
+[[nodiscard]] int grpc_open_for(struct grpc_port **ret_port, uv_loop_t *loop,
+                                struct grpc_server *server,
+                                const struct grpc_port_options *options);
 
 /* Opens a port with a server and tasks of its own. Errors: as grpc_server_new(). */
-int grpc_open(struct grpc_port **ret_port, uv_loop_t *loop, const struct grpc_options *calls,
-              const struct grpc_port_options *options);
+[[nodiscard]] int grpc_open(struct grpc_port **ret_port, uv_loop_t *loop,
+                            const struct grpc_options *calls,
+                            const struct grpc_port_options *options);
 
 /* These functions work like their namesakes in http2.h. Closing ends the open streams at once. */
-int grpc_listen(struct grpc_port *port, const char *host, uint16_t number,
-                const struct tls_policy *tls, uint16_t *ret_number);
+[[nodiscard]] int grpc_listen(struct grpc_port *port, const char *host, uint16_t number,
+                              const struct tls_policy *tls, uint16_t *ret_number);
 void grpc_flush(struct grpc_port *port);
 void grpc_counters(const struct grpc_port *port, struct http2_counters *ret_counters);
 void grpc_close(struct grpc_port *port, uint32_t grace_ms, void (*closed)(void *context),

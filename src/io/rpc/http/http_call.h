@@ -116,7 +116,7 @@ void http_stream_begin(struct http_call *call, unsigned status, const char *cont
 /* Sends one piece at once, and makes no callback. Errors: CLOSED: gone() is about to be called;
  * FULL: the client does not read, and the piece was not taken. FULL never occurs if all earlier
  * pieces were sent. */
-int http_stream_write(struct http_call *call, const void *data, size_t size);
+[[nodiscard]] int http_stream_write(struct http_call *call, const void *data, size_t size);
 
 void http_stream_end(struct http_call *call);
 

@@ -62,13 +62,13 @@ struct http1_options { /* `limits` is copied. The other pointers are borrowed un
 };
 
 /* Creates a server, which does not listen yet. Errors: NOMEM. */
-int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
-               const struct http1_options *options);
+[[nodiscard]] int http1_open(struct http1_server **ret_server, uv_loop_t *loop,
+                             const struct http1_options *options);
 
 /* Starts to accept connections on one more host; see listener_add(). A server that shares a port with gRPC
  * (grpc_port_options.http1) does not listen itself. */
-int http1_listen(struct http1_server *server, const char *host, uint16_t port,
-                 const struct tls_policy *tls, uint16_t *ret_port);
+[[nodiscard]] int http1_listen(struct http1_server *server, const char *host, uint16_t port,
+                               const struct tls_policy *tls, uint16_t *ret_port);
 
 /* Begins to close the server. It stops accepting, and closes idle connections. Open calls get at
  * most grace_ms to end. A client that is still receiving an answer gets longer, as in

@@ -58,7 +58,8 @@ struct http1_client *http1_client_open(uv_loop_t *loop, const struct endpoint *e
 /* Queues a request. Errors: NOMEM; CLOSED: the connection has ended, and sink.closed follows soon;
  * FULL: too much is unsent, and the request was not taken. A request of any size is taken if no
  * other request is waiting. */
-int http1_client_send(struct http1_client *client, const struct http1_client_request *request);
+[[nodiscard]] int http1_client_send(struct http1_client *client,
+                                    const struct http1_client_request *request);
 
 /* Returns true if the connection has ended because its TLS handshake failed, so the server has seen no
  * request. May be called until sink.closed returns. */

@@ -18,15 +18,15 @@ size_t http1_parser_feed(struct http1_reader *reader, const char *bytes, size_t 
 
 /* Takes the result of one of the reader's callbacks, notes in `reader` whether it asks to stop, and
  * returns it. */
-static inline int http1_parser_note(struct http1_reader *reader, int result)
+[[nodiscard]] static inline int http1_parser_note(struct http1_reader *reader, int result)
 {
     if (result != 0)
         reader->outcome = HTTP1_READ_STOPPED;
     return result;
 }
 
-static inline int http1_parser_pass_body(struct http1_reader *reader, const char *bytes,
-                                         size_t size)
+[[nodiscard]] static inline int http1_parser_pass_body(struct http1_reader *reader,
+                                                       const char *bytes, size_t size)
 {
     reader->body_pieces++;
     return http1_parser_note(reader, reader->calls->body(reader->context, bytes, size));

@@ -161,13 +161,13 @@ struct http2_counters {
  * `http1` gets the port's connections that speak HTTP/1. It is closed together with this server,
  * but not freed. If `http1` is NULL, such clients get an error.
  */
-int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
-               const struct http2_handler *handler, struct http1_server *http1,
-               const struct http2_limits *limits, const struct logger *logger);
+[[nodiscard]] int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
+                             const struct http2_handler *handler, struct http1_server *http1,
+                             const struct http2_limits *limits, const struct logger *logger);
 
 /* Starts to accept connections on one more host; see listener_add(). */
-int http2_listen(struct http2_server *server, const char *host, uint16_t port,
-                 const struct tls_policy *tls, uint16_t *ret_port);
+[[nodiscard]] int http2_listen(struct http2_server *server, const char *host, uint16_t port,
+                               const struct tls_policy *tls, uint16_t *ret_port);
 
 /* Writes the pending frames now, instead of at the end of the loop's turn. Do not call this from a
  * handler. */
@@ -248,8 +248,8 @@ void http2_answer_begin(struct http2_stream *stream, const struct http2_field *h
 /* Reserves room for a piece in stream->out. The caller fills it, and sends it with
  * http2_answer_more(). Errors: NOMEM; FULL: too much is unsent. After FULL, handler.request() is
  * called again once there is room. */
-int http2_answer_room(struct http2_stream *stream, size_t size, size_t unsent_bytes_max,
-                      uint8_t **ret_room);
+[[nodiscard]] int http2_answer_room(struct http2_stream *stream, size_t size,
+                                    size_t unsent_bytes_max, uint8_t **ret_room);
 void http2_answer_more(struct http2_stream *stream, size_t size);
 
 /* Returns the size of the largest piece that the budget allows a stream with nothing unsent. It is

@@ -23,8 +23,8 @@ struct json_cursor {
 
 /* Checks that the text is one object or array, and returns a cursor at its first token. After an
  * error, `sentence` says what is wrong. Errors: INVALID; TOO_LARGE: it is nested too deeply. */
-int json_check(const char *text, size_t size, uint32_t depth_max, char *sentence,
-               struct json_cursor *ret_cursor);
+[[nodiscard]] int json_check(const char *text, size_t size, uint32_t depth_max, char *sentence,
+                             struct json_cursor *ret_cursor);
 
 /* Writes a sentence with the cursor's line and column, and returns INVALID. */
 int json_refuse(const struct json_cursor *cursor, const char *what, char *sentence);

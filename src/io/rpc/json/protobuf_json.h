@@ -59,8 +59,9 @@ struct protobuf_json_document;
 /* Checks and borrows a text that is one object, or an array of objects. `limits` may be NULL. On
  * failure, `sentence` says what is wrong, and where. Errors: INVALID; NOMEM; TOO_LARGE: the nesting
  * exceeds `limits`. */
-int protobuf_json_open(struct protobuf_json_document **ret_document, const char *text, size_t size,
-                       const struct protobuf_json_limits *limits, char *sentence);
+[[nodiscard]] int protobuf_json_open(struct protobuf_json_document **ret_document, const char *text,
+                                     size_t size, const struct protobuf_json_limits *limits,
+                                     char *sentence);
 
 /* Returns the number of objects in the document, which is 1 unless it is an array. */
 size_t protobuf_json_count(const struct protobuf_json_document *document);
@@ -68,17 +69,18 @@ size_t protobuf_json_count(const struct protobuf_json_document *document);
 /* Converts the object at this index to a message, which lives until the arena is reset. After an
  * error, `sentence` names the faulty field: "paxos.pvalues[2].slot: not a number". Errors: INVALID;
  * NOMEM, also if the arena has reached its limit. The indexes of successive calls must not fall. */
-int protobuf_json_message(ProtobufCMessage **ret_message, struct protobuf_json_document *document,
-                          size_t index, const ProtobufCMessageDescriptor *descriptor,
-                          struct arena *arena, char *sentence);
+[[nodiscard]] int protobuf_json_message(ProtobufCMessage **ret_message,
+                                        struct protobuf_json_document *document, size_t index,
+                                        const ProtobufCMessageDescriptor *descriptor,
+                                        struct arena *arena, char *sentence);
 
 void protobuf_json_close(struct protobuf_json_document *document); /* NULL is fine */
 
 /* Opens, converts and closes in one call, for a text that is one object. */
-int protobuf_json_read(ProtobufCMessage **ret_message, const char *text, size_t size,
-                       const struct protobuf_json_limits *limits,
-                       const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
-                       char *sentence);
+[[nodiscard]] int protobuf_json_read(ProtobufCMessage **ret_message, const char *text, size_t size,
+                                     const struct protobuf_json_limits *limits,
+                                     const ProtobufCMessageDescriptor *descriptor,
+                                     struct arena *arena, char *sentence);
 
 /* ---- helpers for other code that walks over messages ---- */
 

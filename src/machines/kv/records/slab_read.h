@@ -18,15 +18,15 @@ struct slab_origin {
     uint64_t file; /* the number of the file */
 };
 
-int slab_read_item(struct slab_origin origin, const struct slab_table *table, uint32_t at,
-                   struct slab_item *ret_item);
-int slab_check_value(struct slab_origin origin, const struct slab_item *item);
-int slab_check_order(struct slab_origin origin, const struct slab_table *table);
-int slab_check_header(struct slab_origin origin, const uint8_t *mapped);
+[[nodiscard]] int slab_read_item(struct slab_origin origin, const struct slab_table *table,
+                                 uint32_t at, struct slab_item *ret_item);
+[[nodiscard]] int slab_check_value(struct slab_origin origin, const struct slab_item *item);
+[[nodiscard]] int slab_check_order(struct slab_origin origin, const struct slab_table *table);
+[[nodiscard]] int slab_check_header(struct slab_origin origin, const uint8_t *mapped);
 
 /* Reads the table from the disk again. A caller whose own check of the table has failed calls this,
  * and then repeats the check. Returns 0 or an errno. */
-int slab_reread_table(struct slab_origin origin, const struct slab_table *table);
+[[nodiscard]] int slab_reread_table(struct slab_origin origin, const struct slab_table *table);
 
 /* Returns the errno in the result of a check, or 0 if the result is not an errno. */
 static inline int slab_errno(int result)
