@@ -605,8 +605,8 @@ def stored_term(folder):
 
 
 class Copies:
-    """A copy in object storage, as packaging/copy-backup lays it out from release 0.6.0 on. The backup at the top has the higher
-    revision, and that in the subfolder later-* is the newer one."""
+    """A copy in object storage, as packaging/copy-backup lays it out from release 0.6.0 on. The backups at the top and in the
+    subfolder later-* are of two stores, so a restore must name one."""
 
     def write(self, folder):
         top = pathlib.Path(folder) / "copy"
@@ -623,11 +623,17 @@ class Copies:
             shutil.rmtree(work)
         return {"keys": keys}
 
+    def check_files(self, folder, values):
+        done = subprocess.run([DECREE, "backup", "export", folder / "copy", "/dev/stdout"], capture_output=True, timeout=TIMEOUT)
+        assert b"later-20270108T030000Z-0000' has cluster" in done.stderr, "the subfolder is found"
+
     def start(self, folder):
         self.member, restored = Alone(), pathlib.Path(folder) / "restored"
         if not restored.exists():
             restored.mkdir()
-            run("snapshot", "restore", pathlib.Path(folder) / "copy", "--name", "n1", "--data", restored / "n1")
+            later, = pathlib.Path(folder).glob("copy/later-*")
+            run("backup", "verify", f"{later.parent}/.")
+            run("snapshot", "restore", later, "--name", "n1", "--data", restored / "n1")
         self.member.start(restored)
 
     def stop(self):
