@@ -474,7 +474,8 @@ def has_revision(folder, revision):
 
 @pytest.mark.parametrize("founders", ["old old new", "new old new", "new new old"])
 def test_founders_of_two_releases_agree_on_ids_and_keep_them(released, tmp_path, founders):
-    """The third founder comes when the others have decided their first roster, or wait for it. Then all go back, and forward again."""
+    """The third founder comes when the others have decided their first roster, or wait for it. Then all go back, and
+    forward again."""
     cluster = Cluster(tmp_path)
     try:
         for node, age in zip(cluster.nodes, founders.split()):
