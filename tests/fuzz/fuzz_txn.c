@@ -159,7 +159,7 @@ static size_t run_and_capture(char *errors, size_t room)
         captured = fmemopen(errors, room, "w");
         setvbuf(captured, NULL, _IONBF, 0);
     }
-    rewind(captured);
+    (void)fseek(captured, 0, SEEK_SET);
     stderr = captured;
     run_command();
     stderr = real;

@@ -272,8 +272,7 @@ static void renew_store(struct kv_backend *backend)
 {
     if (kv_stores_renew(&backend->stores) != 0) {
         log_error(backend->stores.logger, "out_of_memory",
-                  "reason=\"there is no room for the new store of a %s; the member must stop\"",
-                  kv_extension->name);
+                  "reason=\"there is no room for the new store; the member must stop\"");
         abort();
     }
     backend->result = (struct kv_result){.revision = kv_revision(backend->stores.kv)};

@@ -226,14 +226,14 @@ int listener_add(struct listener *listener, const char *host, uint16_t port,
 /* ---- accepting ---- */
 
 /* Ranks how closely an address that was added names the one that a connection has dialled. 0 means not at all. */
-static unsigned listener_closeness(const struct sockaddr_storage *added,
+static unsigned listener_closeness(const struct sockaddr_storage *bound,
                                    const struct sockaddr_storage *dialled)
 {
-    if (!listen_address_is_wildcard(added))
-        return listen_address_covers(added, dialled) ? 3 : 0;
-    if (listen_address_port(added) != listen_address_port(dialled))
+    if (!listen_address_is_wildcard(bound))
+        return listen_address_covers(bound, dialled) ? 3 : 0;
+    if (listen_address_port(bound) != listen_address_port(dialled))
         return 0;
-    return added->ss_family == dialled->ss_family ? 2 : 1;
+    return bound->ss_family == dialled->ss_family ? 2 : 1;
 }
 
 /* Returns the policy of the closest address. One that was added twice, as under two names, has what either has. */

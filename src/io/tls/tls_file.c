@@ -67,6 +67,7 @@ static int file_read_all(struct tls_file *file, int descriptor, char *error_text
 
         if (file->contents == NULL || BUF_MEM_grow_clean(file->contents, size + READ_BYTES) == 0)
             return sentence_explain(error_text, DECREE_NOMEM);
+        /* NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): a pipe can be read only once */
         got = read(descriptor, file->contents->data + size, READ_BYTES);
         if (got < 0 && errno != EINTR)
             return file_report_errno(file, error_text);

@@ -19,7 +19,7 @@ bool engine_is_idle(const struct engine *engine);
 bool engine_is_calm(const struct engine *engine);
 
 /* Returns true if the peer has sent anything within an election timeout. */
-bool engine_hears(const struct engine *engine, decree_node_id peer);
+bool engine_hears(const struct engine *engine, decree_node_id id);
 
 /* Returns true if the node has never voted, learned a decision, or accepted a peer as a member of
  * its cluster. */

@@ -45,7 +45,7 @@ static const char *output_of(void (*print)(const Decree__V1__MigrationReport *))
     fflush(stdout);
     assert_int_equal(dup2(standard_output, STDOUT_FILENO), STDOUT_FILENO);
     close(standard_output);
-    rewind(captured);
+    (void)fseek(captured, 0, SEEK_SET);
     text[fread(text, 1, sizeof(text) - 1, captured)] = '\0';
     fclose(captured);
     return text;

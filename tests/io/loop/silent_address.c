@@ -28,6 +28,7 @@ void silent_address_open(struct silent_address *silent, struct sockaddr_storage 
     silent->listener = listen_on_free_port(ret_address, 0);
     for (int i = 0; i < SILENT_ADDRESS_FILLERS; i++) {
         silent->fillers[i] = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        /* NOLINTNEXTLINE(bugprone-unused-return-value): it only has to fill the backlog */
         (void)connect(silent->fillers[i], (struct sockaddr *)ret_address,
                       sizeof(struct sockaddr_in));
     }

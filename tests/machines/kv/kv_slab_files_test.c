@@ -620,7 +620,8 @@ static void a_comparison_for_equality_meets_damage_only_if_the_caller_counts_it(
     cut_power(member);
     only_file(member)->cache[only_file(member)->size - 1] ^= 1;
     start(member);
-    for (compare.result = COMPARE_EQUAL; compare.result <= COMPARE_NOT_EQUAL; compare.result++) {
+    for (int result = COMPARE_EQUAL; result <= COMPARE_NOT_EQUAL; result++) {
+        compare.result = (uint8_t)result;
         assert_true(kv_files_meets_damage(member->kv, &txn, true));
         assert_int_equal(kv_files_meets_damage(member->kv, &txn, false),
                          compare.result == COMPARE_LESS || compare.result == COMPARE_GREATER);

@@ -39,6 +39,7 @@ static void node_answer(struct synod_node *node, const char *value, const char *
         node->requests[i].slot = value != NULL ? SYNOD_SLOT : 0;
         node->requests[i].error = error;
         lab_report_answer(node->cluster->lab, &node->requests[i]);
+        node->requests[i].value = NULL; /* it is only borrowed */
     }
     node->request_count = 0;
     node->ask_at_ns = NEVER;

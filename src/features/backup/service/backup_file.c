@@ -241,7 +241,7 @@ enum backup_read backup_read_frame(struct backup_reader *reader, struct backup_f
         return result;
     reader_init(&fields, reader->buffer.data, HEAD_BYTES);
     size = read_u32(&fields);
-    if (read_u32(&fields) != (uint32_t)~size)
+    if (read_u32(&fields) != ~size)
         return backup_judge_rest(reader);
     ret_frame->flags = read_u32(&fields);
     ret_frame->time_ms = (int64_t)read_u64(&fields);

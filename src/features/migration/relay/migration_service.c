@@ -184,8 +184,8 @@ static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder
     return grpc_is_awaited(call);
 }
 
-_Static_assert((int)DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW == (int)MIGRATION_FOLLOW &&
-                   (int)DECREE__V1__MIGRATION_ORDER__KIND__FINISH == (int)MIGRATION_FINISH,
+_Static_assert((long)DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW == (long)MIGRATION_FOLLOW &&
+                   (long)DECREE__V1__MIGRATION_ORDER__KIND__FINISH == (long)MIGRATION_FINISH,
                "orders have the same numbers in both");
 
 /* Sets the identity with which this cluster marks the alarms and locks that it puts on etcd. If the

@@ -147,8 +147,8 @@ static void check_lease_can_end(void *context, const struct kv_pair *pair)
     struct kv_lease lease;
 
     if (pair->lease != 0 && kv_lease(world->decree, pair->lease, &lease))
-        move_expect(world, lease.granted >= 1 && (int64_t)lease.granted <= 600 + lease.id,
-                    MOVE_DATA, "a key has a lease that never ends");
+        move_expect(world, lease.granted >= 1 && lease.granted <= 600 + lease.id, MOVE_DATA,
+                    "a key has a lease that never ends");
 }
 
 /* Checks that no key in decree has a lease with an endless TTL. A client's lock with such a

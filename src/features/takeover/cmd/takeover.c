@@ -284,7 +284,7 @@ static int takeover_sum_keys(struct takeover *takeover, struct takeover_key_sums
     start_report_begin(&report, START_REPORT_MS);
     start_report_detail(&report, "comparing the folders of etcd");
     error = etcd_key_sums(etcd_file_port(&folder->database), &database, wanted);
-    (void)start_report_end(&report);
+    start_report_end(&report);
     if (error == 0)
         takeover->record.claim.key_sums = *wanted;
     takeover_peers_return(takeover->peers);
