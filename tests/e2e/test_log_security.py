@@ -208,7 +208,10 @@ def test_a_member_without_a_majority_gives_no_items(served):
     served.cluster.start(others[0])
     assert [client.line(), client.line()] == ["ITEMS 1 1", "ITEM 1 1 n1 a"]
 
+    served.cluster.start(others[1])
+    served.cluster.wait_for_leader()
     served.enable()
-    others[0].kill()
+    for node in others:
+        node.kill()
     for request in "GET 1", "SYNC":  # requests without a user are refused at once, even without a quorum
         assert client.ask(request).startswith(NO_USER)
