@@ -8,8 +8,8 @@
  * without rosters. A directory with only an identity is unused, and a member that joins erases it.
  *
  * A member without data asks its peers whether it should found a cluster, or has a place in a
- * running one. It is safe to found without an answer, because the greetings between members also
- * expose an emptied directory. So if TLS to a peer fails, a founder treats that peer as down.
+ * running one. It may start without an answer, because its engine then waits for all founders
+ * (engine_founders.c). So if TLS to a peer fails, a founder treats that peer as down.
  */
 #ifndef DECREE_MEMBER_START_PLAN_H
 #define DECREE_MEMBER_START_PLAN_H
