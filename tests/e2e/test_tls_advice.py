@@ -75,9 +75,11 @@ def test_advice_has_no_name_that_cert_refuses(make_cluster):
 def test_advice_for_a_refused_member(make_cluster):
     cluster = make_cluster(3).with_tls()
     n1, _, n3 = cluster.nodes
-    cluster.ca.issue("peer", folder=n3.certs)
-    cluster.start()
+    cluster.started()
     logged(n1, READY)
+    n3.kill()
+    cluster.ca.issue("peer", folder=n3.certs)
+    cluster.start(n3)
     logged(n1, "link_tls_failed")
     assert re.search("n3 does not answer.*link_tls_failed.*tls_refused", decree(cluster, "member status").stdout)
 
