@@ -74,7 +74,6 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
     /* Receives log lines, on any thread; NULL: standard error. Those of a group have its name. */
     void (*log)(void *context, enum decree_log_level level, const char *line);
     void *log_context;
-    bool waits_for_founders; /* has no effect: a process always waits; see FOUNDERS above */
 };
 
 /* Locks the data directory, listens, and starts the threads. No group runs yet. ret_error_text and the

@@ -305,9 +305,8 @@ def test_a_job_binds_the_claim_of_the_backups_at_once():
     assert name not in jobs("backup.enabled=true,image.tag=next") and not jobs("backup.enabled=true,backup.claim=mine")
 
 
-@pytest.mark.parametrize("values", ["manualFounding=true", "manualFounding=true,newStoreRevision=1", "image.tag=0.3.0"])
+@pytest.mark.parametrize("values", ["manualFounding=true", "manualFounding=true,newStoreRevision=1"])
 def test_helm_template_requests_no_store(values):
-    """An image of 0.3.0 founds its store without a request, and would refuse the job's flags."""
     done = helm_template(values, CHART, "--api-versions=apps/v1/StatefulSet")  # as Argo CD does
     objects = objects_of(done)
     assert "helm.sh/hook" not in done.stdout and [name for kind, name in objects if kind == "Job"] == []

@@ -790,7 +790,7 @@ def test_story_of_a_release_of_0_3_and_kubectl_scale(operator, tmp_path):
     subprocess.run(["tar", "-x", "--one-top-level=released"], input=archive.stdout, cwd=tmp_path, check=True)
     operator.chart = tmp_path / "released"
     if "DECREE_RELEASED" in os.environ:  # as in tests/compat/; the program 0.3.0 shares no cluster with today's
-        operator.town.images["decree:0.3.0"] = os.environ["DECREE_RELEASED"] + "/0.5.0/decree"
+        operator.town.images["decree:0.3.0"] = os.environ["DECREE_RELEASED"] + "/0.6.0/decree"
     assert operator.install(3)
     operator.wait_until_whole()
     assert operator.back_up()
