@@ -8,6 +8,7 @@
 #include <decree/error.h>
 
 #include "arithmetic.h"
+#include "spool.h"
 
 #define MESSAGE_BYTES_MAX (2u * 1024 * 1024)
 #define REQUEST_TIMEOUT_MS 7000u
@@ -64,8 +65,12 @@ void grpc_call_close(struct grpc_call *call)
         if (call->method->stream->gone != NULL)
             call->method->stream->gone(call);
     }
-    if (call->backlog != NULL || call->held.bytes > 0 || call->ends_after_backlog)
-        grpc_memory_release(call);
+    if (call->backlog != NULL)
+        spool_free(call->backlog);
+    call->backlog = NULL;
+    call->ends_after_backlog = false;
+    if (call->held.bytes > 0)
+        budget_watches_remove(&call->held, call->held.bytes);
     if (call->has_admission)
         call->server->options.dismiss(call);
     if (call->has_token)
@@ -529,90 +534,6 @@ void grpc_stream_await_room(struct grpc_call *call)
     assert(call->opened && !call->is_over);
     call->wants_writable = true;
     call->wire->await_room(call);
-}
-
-/* Reserves room for a message of a stream, and writes its prefix. */
-static int begin_message(struct grpc_call *call, size_t size, uint8_t **ret_room)
-{
-    int error;
-
-    if (!grpc_may_send(call))
-        return DECREE_CLOSED;
-    if (size > UINT32_MAX)
-        return DECREE_TOO_LARGE;
-    if (call->backlog != NULL)
-        return DECREE_FULL;
-    error = call->wire->room(call, GRPC_PREFIX_BYTES + size, ret_room);
-    if (error != 0) {
-        call->wants_writable = error == DECREE_FULL;
-        return error;
-    }
-    grpc_prefix_write(*ret_room, (uint32_t)size);
-    *ret_room += GRPC_PREFIX_BYTES;
-    return 0;
-}
-
-static void end_message(struct grpc_call *call, size_t size)
-{
-    grpc_count_sent(call, size);
-    call->wire->more(call, GRPC_PREFIX_BYTES + size);
-}
-
-int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size)
-{
-    uint8_t *room;
-    int error;
-
-    if (grpc_needs_spool(call, size))
-        return grpc_send_spooled(call, message, size);
-    error = begin_message(call, size, &room);
-    if (error != 0)
-        return error;
-    if (size > 0)
-        memcpy(room, message, size);
-    end_message(call, size);
-    return 0;
-}
-
-static int send_message_spooled(struct grpc_call *call, const ProtobufCMessage *message,
-                                size_t size)
-{
-    uint8_t *bytes = malloc(size);
-    int error = bytes == NULL
-                    ? DECREE_NOMEM
-                    : grpc_send_spooled(call, bytes, protobuf_c_message_pack(message, bytes));
-
-    free(bytes);
-    return error;
-}
-
-int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *message)
-{
-    size_t size = protobuf_c_message_get_packed_size(message);
-    uint8_t *room;
-    int error;
-
-    if (grpc_needs_spool(call, size))
-        return send_message_spooled(call, message, size);
-    error = begin_message(call, size, &room);
-    if (error != 0)
-        return error;
-    protobuf_c_message_pack(message, room);
-    end_message(call, size);
-    return 0;
-}
-
-int grpc_stream_send_whole(struct grpc_call *call, struct byte_buffer *buffer)
-{
-    size_t size = buffer->size - GRPC_ROOM_BYTES;
-
-    _Static_assert(GRPC_ROOM_BYTES == GRPC_PREFIX_BYTES, "the prefix fits");
-    grpc_prefix_write(buffer->data, (uint32_t)size);
-    if (!grpc_may_send(call) || size > UINT32_MAX || call->wire->take == NULL ||
-        call->backlog != NULL || grpc_needs_spool(call, size) || !call->wire->take(call, buffer))
-        return grpc_stream_send(call, buffer->data + GRPC_ROOM_BYTES, size);
-    grpc_count_sent(call, size);
-    return 0;
 }
 
 void grpc_stream_end(struct grpc_call *call, enum grpc_status status, const char *text)

@@ -7,6 +7,9 @@
  */
 #include "grpc_wire.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include <decree/error.h>
 
 #include "spool.h"
@@ -51,13 +54,6 @@ int grpc_stream_take(struct grpc_call *call, const uint8_t *message, size_t size
 
 /* ---- the backlog ---- */
 
-static void backlog_free(struct spool *backlog)
-{
-    if (backlog != NULL)
-        spool_release(backlog);
-    free(backlog);
-}
-
 /* Returns NULL if neither memory nor disk has room. */
 static struct spool *backlog_new(const struct grpc_call *call, const uint8_t *data, size_t size)
 {
@@ -69,7 +65,7 @@ static struct spool *backlog_new(const struct grpc_call *call, const uint8_t *da
     spool_append(backlog, data, size);
     if (!backlog->failed)
         return backlog;
-    backlog_free(backlog);
+    spool_free(backlog);
     return NULL;
 }
 
@@ -86,7 +82,7 @@ static int backlog_send(struct grpc_call *call)
     if (result == DECREE_FULL)
         call->backlog = backlog;
     else
-        backlog_free(backlog);
+        spool_free(backlog);
     if (result != 0 && result != DECREE_FULL)
         grpc_stream_end(call, GRPC_UNAVAILABLE, "decree: no memory for a message of this size");
     return result;
@@ -98,7 +94,7 @@ static bool can_spool(const struct grpc_call *call)
            grpc_takes_pieces(call);
 }
 
-bool grpc_needs_spool(const struct grpc_call *call, size_t size)
+static bool grpc_needs_spool(const struct grpc_call *call, size_t size)
 {
     return size > BUDGET_FREE_BYTES && !call->is_over && call->backlog == NULL && can_spool(call) &&
            size > grpc_stream_room(call);
@@ -106,7 +102,7 @@ bool grpc_needs_spool(const struct grpc_call *call, size_t size)
 
 /* Without any room, the stream waits in its connection's line, and needs no copy meanwhile. The
  * handler of a method with one answer does not expect FULL. */
-int grpc_send_spooled(struct grpc_call *call, const uint8_t *message, size_t size)
+static int grpc_send_spooled(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     int error;
 
@@ -119,6 +115,92 @@ int grpc_send_spooled(struct grpc_call *call, const uint8_t *message, size_t siz
         return DECREE_NOMEM;
     error = backlog_send(call);
     return error == 0 || error == DECREE_FULL ? 0 : DECREE_CLOSED;
+}
+
+/* ---- a stream's messages ---- */
+
+/* Reserves room for a message of a stream, and writes its prefix. */
+static int begin_message(struct grpc_call *call, size_t size, uint8_t **ret_room)
+{
+    int error;
+
+    if (!grpc_may_send(call))
+        return DECREE_CLOSED;
+    if (size > UINT32_MAX)
+        return DECREE_TOO_LARGE;
+    if (call->backlog != NULL)
+        return DECREE_FULL;
+    error = call->wire->room(call, GRPC_PREFIX_BYTES + size, ret_room);
+    if (error != 0) {
+        call->wants_writable = error == DECREE_FULL;
+        return error;
+    }
+    grpc_prefix_write(*ret_room, (uint32_t)size);
+    *ret_room += GRPC_PREFIX_BYTES;
+    return 0;
+}
+
+static void end_message(struct grpc_call *call, size_t size)
+{
+    grpc_count_sent(call, size);
+    call->wire->more(call, GRPC_PREFIX_BYTES + size);
+}
+
+int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    uint8_t *room;
+    int error;
+
+    if (grpc_needs_spool(call, size))
+        return grpc_send_spooled(call, message, size);
+    error = begin_message(call, size, &room);
+    if (error != 0)
+        return error;
+    if (size > 0)
+        memcpy(room, message, size);
+    end_message(call, size);
+    return 0;
+}
+
+static int send_message_spooled(struct grpc_call *call, const ProtobufCMessage *message,
+                                size_t size)
+{
+    uint8_t *bytes = malloc(size);
+    int error = bytes == NULL
+                    ? DECREE_NOMEM
+                    : grpc_send_spooled(call, bytes, protobuf_c_message_pack(message, bytes));
+
+    free(bytes);
+    return error;
+}
+
+int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *message)
+{
+    size_t size = protobuf_c_message_get_packed_size(message);
+    uint8_t *room;
+    int error;
+
+    if (grpc_needs_spool(call, size))
+        return send_message_spooled(call, message, size);
+    error = begin_message(call, size, &room);
+    if (error != 0)
+        return error;
+    protobuf_c_message_pack(message, room);
+    end_message(call, size);
+    return 0;
+}
+
+int grpc_stream_send_whole(struct grpc_call *call, struct byte_buffer *buffer)
+{
+    size_t size = buffer->size - GRPC_ROOM_BYTES;
+
+    _Static_assert(GRPC_ROOM_BYTES == GRPC_PREFIX_BYTES, "the prefix fits");
+    grpc_prefix_write(buffer->data, (uint32_t)size);
+    if (!grpc_may_send(call) || size > UINT32_MAX || call->wire->take == NULL ||
+        call->backlog != NULL || grpc_needs_spool(call, size) || !call->wire->take(call, buffer))
+        return grpc_stream_send(call, buffer->data + GRPC_ROOM_BYTES, size);
+    grpc_count_sent(call, size);
+    return 0;
 }
 
 void grpc_stream_writable(struct grpc_call *call)
@@ -144,13 +226,4 @@ void grpc_spool_answer(struct grpc_call *call)
     call->backlog = backlog_new(call, call->out->data, size);
     if (call->backlog != NULL)
         byte_buffer_release(call->out);
-}
-
-void grpc_memory_release(struct grpc_call *call)
-{
-    backlog_free(call->backlog);
-    call->backlog = NULL;
-    call->ends_after_backlog = false;
-    if (call->held.bytes > 0)
-        budget_watches_remove(&call->held, call->held.bytes);
 }

@@ -139,16 +139,9 @@ void grpc_stream_half_close(struct grpc_call *call);
 /* Continues a stream that has waited for room. */
 void grpc_stream_writable(struct grpc_call *call);
 
-/* Returns true if a stream's next message must go through grpc_send_spooled(). */
-bool grpc_needs_spool(const struct grpc_call *call, size_t size);
-[[nodiscard]] int grpc_send_spooled(struct grpc_call *call, const uint8_t *message, size_t size);
-
 /* Moves a unary answer from call->out to call->backlog if the budget has no room for it. The wire then
  * sends it in pieces. */
 void grpc_spool_answer(struct grpc_call *call);
-
-/* Frees the call's backlog, and ends its grpc_hold(). */
-void grpc_memory_release(struct grpc_call *call);
 
 /* ---- grpc_token.c ---- */
 

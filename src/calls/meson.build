@@ -6,7 +6,7 @@ if not with_calls
 endif
 calls_sources = [
   'arena.c', 'client_budget.c', 'fair_queue.c', 'grpc.c', 'grpc_counters.c', 'grpc_local.c', 'grpc_methods.c', 'grpc_parse.c',
-  'grpc_memory.c', 'grpc_status.c', 'grpc_token.c', 'spool.c',
+  'grpc_memory.c', 'grpc_status.c', 'grpc_token.c', 'spool.c', 'spool_send.c',
 ]
 calls_sources = not with_units ? files(calls_sources) : custom_target(command: [write_units, calls_sources],
   output: run_command(units, ' '.join(calls_sources), check: true).stdout().split())

@@ -55,4 +55,7 @@ void spool_advance(struct spool *spool, size_t size);
 /* Frees all blocks; the spool can be used again. */
 void spool_release(struct spool *spool);
 
+/* Also frees the spool itself, which is from malloc(). */
+void spool_free(struct spool *spool);
+
 #endif

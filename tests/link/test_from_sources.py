@@ -83,7 +83,7 @@ def test_pip_installs_the_repository_with_the_library_inside(tmp_path, monkeypat
     make_repository(tmp_path / "decree.git")
     run(sys.executable, "-m", "venv", "venv", cwd=tmp_path)
     install = ["venv/bin/pip", "--isolated", "install", "--no-index", "--no-cache-dir", f"git+file://{tmp_path}/decree.git"]
-    assert "apt install gcc libuv1-dev" in run("sh", "-c", '"$@" 2>&1', "sh", *install, status=1, cwd=tmp_path, CC="false")
+    assert "decree needs GCC 16 or clang 22" in run("sh", "-c", '"$@" 2>&1', "sh", *install, status=1, cwd=tmp_path, CC="false")
 
     run(*install, cwd=tmp_path, CFLAGS="-O0")
     program = "import decree; print(decree.Log().append(b''), decree._library.library()._name)"
