@@ -8,6 +8,7 @@ With ETCDCTL35=PATH in the environment, the test first writes the file anew from
 import difflib
 import os
 import re
+import shlex
 import subprocess
 from pathlib import Path
 
@@ -128,6 +129,30 @@ def test_slips_are_refused_under_every_name(ask, tmp_path, name):
         assert done.returncode != 0 and done.stderr and not done.stdout, (line, data)
     assert ask("get k").stdout == b"k\nv\n"
     assert ask("txn", whole.replace(b"k", b"other"), program=tmp_path / name).stdout == b"SUCCESS\n\nOK\n"
+
+
+@pytest.mark.parametrize("name", ["decree", "etcdctl"])
+@pytest.mark.parametrize("in_txn", [False, True])
+def test_del_deletes_many_keys_only_on_purpose(make_cluster, tmp_path, name, in_txn):
+    node = make_cluster(1).started().nodes[0]
+    (tmp_path / name).symlink_to(DECREE)
+
+    def delete(line):
+        done = subprocess.run([tmp_path / name, f"--endpoints={node.endpoint}", *(["txn"] if in_txn else shlex.split(line))],
+                              input=f"\n{line}\n\n\n", capture_output=True, text=True, timeout=60, check=False)
+        return done, b"".join(kv.key for kv in node.client.range(b"\0", b"\0").kvs)
+
+    for key in b"\1", b"a", b"b", b"c", b"d", b"e", b"f":
+        node.client.put(key, b"")
+    for line, advice in [('del "" --prefix', "del --all"), ('del "" --from-key', "del --all"), ('del "" z --range', "del --all"),
+                         ("del a c", "--range"), ("del a c --range=false", "--range"), ("del a --all", "no key"),
+                         ("del --prefix", "missing")]:
+        done, left = delete(line)
+        assert done.returncode != 0 and advice in done.stderr and left == b"\1abcdef", line
+    for line, expected in [("del a c --range", b"\1cdef"), ("del c", b"\1def"), ("del d --prefix", b"\1ef"),
+                           ("del f --from-key", b"\1e"), ("del --all", b"")]:
+        done, left = delete(line)
+        assert (done.returncode, left) == (0, expected), done.stderr
 
 
 def test_empty_values_and_endpoints_need_to_be_meant(shared_single):

@@ -236,7 +236,7 @@ def test_tls_and_users(sides):
     alice = sides.cluster.ca.issue("alice", hosts=[], usage=["client"])
     as_alice = ("--cert", alice.cert, "--key", alice.key)
     sides.decree("put", "staff/a", "1", *as_alice)
-    for words in (("put", "other", "1"), ("get", "other"), ("del", "", "--prefix"), ("user", "delete", "alice")):
+    for words in (("put", "other", "1"), ("get", "other"), ("del", "--all"), ("user", "delete", "alice")):
         assert "permission denied" in sides.decree(*words, *as_alice, status=1).stderr
     assert "permission denied" in sides.decree("put", "other", "1", "--user", "alice:first", status=1).stderr
     assert sides.etcd("get", "staff/a", "--print-value-only").stdout == "1\n"

@@ -16,7 +16,7 @@ struct key_request {
         Etcdserverpb__DeleteRangeRequest del;
     };
     struct range_arguments range;
-    bool print_value_only;
+    bool print_value_only, deletes_range, deletes_all;
     void *memory; /* the owner frees it */
 };
 

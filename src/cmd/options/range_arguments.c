@@ -15,7 +15,8 @@ enum { OPTION_FROM_KEY = 0x200 };
 
 static const struct argp_option range_options[] = {
     {0, 0, 0, 0, "Which keys:", 1},
-    {"prefix", 'p', 0, 0, "All keys that begin with KEY. An empty KEY means all keys", 1},
+    {"prefix", 'p', 0, 0,
+     "All keys that begin with KEY. To get or watch all keys, give an empty KEY", 1},
     {"from-key", OPTION_FROM_KEY, 0, 0, "All keys from KEY to the last", 1},
     {0},
 };
@@ -23,7 +24,7 @@ static const struct argp_option range_options[] = {
 static const struct argp_option options_with_values[] = {
     {0, 0, 0, 0, "Which keys:", 1},
     {"prefix", 'p', "BOOL", OPTION_ARG_OPTIONAL,
-     "All keys that begin with KEY. An empty KEY means all keys", 1},
+     "All keys that begin with KEY. To get or watch all keys, give an empty KEY", 1},
     {"from-key", OPTION_FROM_KEY, "BOOL", OPTION_ARG_OPTIONAL, "All keys from KEY to the last", 1},
     {0},
 };
