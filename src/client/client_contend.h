@@ -2,8 +2,8 @@
 /* client_contend.h -- waits for a lock or for leadership, using only a key and a watch.
  *
  * It creates the same keys as etcd's Lock and Election services, so it shares one queue with
- * their clients. It does not call these services, because that is unsafe after a failover. The
- * first server deletes the key when it notices the broken call, even if a second server has
+ * their clients. It does not call these services, because that is unsafe after a failover in
+ * etcd. The first server deletes the key when it notices the broken call, even if a second server has
  * granted the lock since.
  */
 #ifndef DECREE_CLIENT_CLIENT_CONTEND_H

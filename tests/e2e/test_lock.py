@@ -207,6 +207,27 @@ def test_a_member_that_notices_a_broken_connection_late_leaves_the_key_alone(ste
     end(waiting, signal.SIGTERM, 0)
 
 
+@pytest.mark.parametrize("verb", ["lock", "campaign"])
+def test_a_broken_call_leaves_the_key_of_its_repetition_alone(steady, verb):
+    second = steady.wait_for_leader()
+    first = next(node for node in steady.nodes if node is not second)
+    value = [b"me"] if verb == "campaign" else []
+    with contextlib.closing(Concurrency(second.endpoint)) as side:
+        lease, held = side.grant(), side.lock(b"l", side.grant())
+        with contextlib.closing(LateProxy(first.client_port)) as proxy, contextlib.closing(Concurrency(proxy.endpoint)) as early:
+            broken = getattr(early, f"{verb}_later")(b"l", lease, *value)
+            wait_until(lambda: len(first.client.range(b"l/", b"l0", timeout=SECONDS).kvs) == 2, SECONDS, "the call waits")
+            first.process.send_signal(signal.SIGSTOP)
+            proxy.cut()
+            assert broken.exception(SECONDS)
+            side.unlock(held.key)
+            getattr(side, verb)(b"l", lease, *value)
+        first.process.send_signal(signal.SIGCONT)
+        for _ in range(3):  # a deletion by this member would come before the last of these writes
+            first.client.put(b"later", b"", timeout=SECONDS)
+        assert side.keys(b"l/") == [b"l/%x" % lease]
+
+
 def test_a_waiter_wins_only_with_the_oldest_key(single):
     line = []
     for _ in range(3):

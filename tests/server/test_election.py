@@ -55,14 +55,14 @@ def test_campaign_proclaim_leader_resign(side):
     key = response.leader
     assert (key.name, key.key, key.rev, key.lease, response.header.revision) == (b"e", b"e/abc", 2, lease, 2)
     assert side.campaign(b"e", lease, b"v1").leader == key, "who leads wins again"
-    assert side.leader(b"e").kv.version == 1
+    assert side.leader(b"e").kv.version == 2, "the second call shows that it shares the key"
     assert side.campaign(b"e", lease, b"v2").leader == key
     kv = side.leader(b"e").kv
-    assert (kv.key, kv.value, kv.create_revision, kv.version, kv.lease) == (b"e/abc", b"v2", 2, 2, lease)
-    assert side.proclaim(key, b"v3").header.revision == 4
+    assert (kv.key, kv.value, kv.create_revision, kv.version, kv.lease) == (b"e/abc", b"v2", 2, 3, lease)
+    assert side.proclaim(key, b"v3").header.revision == 5
     assert side.leader(b"e").kv.value == b"v3"
-    assert side.resign(key).header.revision == 5
-    assert side.resign(key).header.revision == 5, "who has resigned may say so again"
+    assert side.resign(key).header.revision == 6
+    assert side.resign(key).header.revision == 6, "who has resigned may say so again"
     assert failure(lambda: side.proclaim(key, b"v4")) == ("UNKNOWN", "election: not leader")
     assert failure(lambda: side.leader(b"e")) == ("UNKNOWN", "election: no leader")
 

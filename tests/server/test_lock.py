@@ -39,8 +39,9 @@ def test_lock_and_unlock(side):
     assert side.lock(b"name", 0xabc).key == b"name/abc", "one lease stands in line once"
     kv = side.client.range(b"name/abc").kvs[0]
     assert (kv.lease, kv.value, kv.create_revision) == (0xabc, b"", 2)
-    assert side.unlock(first.key).header.revision == 3
-    assert side.unlock(first.key).header.revision == 3, "to unlock what is free changes nothing"
+    assert kv.mod_revision == 3, "the second call shows that it shares the key"
+    assert side.unlock(first.key).header.revision == 4
+    assert side.unlock(first.key).header.revision == 4, "to unlock what is free changes nothing"
 
 
 def test_one_after_the_other(side):
@@ -147,6 +148,15 @@ def test_one_of_two_calls_with_one_lease_gives_up(side):
     holds_for(lambda: len(side.keys(b"l/")) == 2, 0.3, "the key is still needed")
     side.unlock(held.key)
     assert second.result().key == b"l/%x" % leases[1]
+
+
+def test_both_calls_with_one_lease_give_up(side):
+    held, lease = side.lock(b"l", side.grant()), side.grant()
+    calls = [side.lock_later(b"l", lease) for _ in range(2)]
+    wait_until(lambda: [kv.version for kv in side.client.range(b"l/%x" % lease).kvs] == [2], SECONDS, "both wait")
+    for call in calls:
+        call.cancel()
+    wait_until(lambda: side.keys(b"l/") == [held.key], SECONDS, "their key is gone")
 
 
 def test_the_servers_own_time_limit_is_not_for_waiting(start):

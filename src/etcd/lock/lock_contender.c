@@ -429,8 +429,9 @@ static void contender_take_back(struct lock_contender *contender)
     else if (is_shared(contender))
         contender_free(contender);
     else
-        contender_propose(contender, lock_release(&parts, contender->key, contender->made),
-                          on_left);
+        contender_propose(
+            contender, lock_withdraw(&parts, &contender->prefix, contender->key, contender->made),
+            on_left);
 }
 
 /* ---- the task ---- */

@@ -15,7 +15,8 @@
  * does not itself wake the event loop.
  *
  * A contender that gives up deletes what it made: the lease that it was granted, or its key. The
- * key stays if another call of this member waits with the same lease, and so with the same key.
+ * key stays if another call of this member waits with the same lease, and so with the same key. It
+ * also stays if such a call of any member may have won (lock_withdraw()).
  *
  * A contender acts as its user. The user's rights are checked again whenever the contender wakes, but
  * the token may expire during the wait. If the user lacks the right to clean up, the server deletes the

@@ -149,25 +149,22 @@ static struct command *change_if_made(struct lock_command *parts, struct kv_byte
     return &parts->txn;
 }
 
-/* The txn puts the key if it does not exist. Otherwise it gets the key, and puts it unless it
- * already has the value. */
+/* The txn puts the key if it does not exist. Otherwise it gets the key, and puts it again, which
+ * shows lock_withdraw() that the key is shared. */
 struct command *lock_enter(struct lock_command *parts, const struct lock_entry *entry)
 {
     struct command *command = change_if_made(parts, entry->key, 0);
+    const struct command touch = {
+        .op = COMMAND_PUT,
+        .u.put = {.key = entry->key, .ignore_value = true, .ignore_lease = true}};
 
     assert(entry->lease != 0);
     parts->change = put_of(entry);
-    parts->same = (struct command_compare){
-        .target = COMPARE_VALUE, .result = COMPARE_EQUAL, .key = entry->key, .value = entry->value};
     parts->otherwise[0] = (struct command){.op = COMMAND_RANGE,
                                            .u.range = {.key = entry->key, .keys_only = true}};
-    parts->otherwise[1] = (struct command){.op = COMMAND_TXN,
-                                           .u.txn = {.compares = &parts->same,
-                                                     .compare_count = 1,
-                                                     .failure = &parts->change,
-                                                     .failure_count = 1}};
+    parts->otherwise[1] = entry->sets_value ? parts->change : touch;
     command->u.txn.failure = parts->otherwise;
-    command->u.txn.failure_count = entry->sets_value ? 2 : 1;
+    command->u.txn.failure_count = 2;
     return command;
 }
 
@@ -187,6 +184,27 @@ struct command *lock_release(struct lock_command *parts, struct kv_bytes key, in
 {
     parts->change = (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range = {.key = key}};
     return change_if_made(parts, key, revision);
+}
+
+struct command *lock_withdraw(struct lock_command *parts, const struct lock_prefix *prefix,
+                              struct kv_bytes key, int64_t revision)
+{
+    struct command *command = lock_release(parts, key, revision);
+
+    parts->is_held[0] = (struct command_compare){
+        .target = COMPARE_MOD, .result = COMPARE_GREATER, .key = key, .number = revision};
+    parts->is_held[1] = (struct command_compare){.target = COMPARE_CREATE,
+                                                 .result = COMPARE_GREATER,
+                                                 .key = {prefix->begin, prefix->size},
+                                                 .range_end = {prefix->end, prefix->size},
+                                                 .number = revision - 1};
+    parts->otherwise[0] = (struct command){.op = COMMAND_TXN,
+                                           .u.txn = {.compares = parts->is_held,
+                                                     .compare_count = 2,
+                                                     .failure = &parts->change,
+                                                     .failure_count = 1}};
+    command->u.txn.success = parts->otherwise;
+    return command;
 }
 
 struct command *lock_proclaim(struct lock_command *parts, const struct lock_entry *entry,

@@ -51,13 +51,13 @@ bool lock_is_alone(const struct kv *kv, const struct lock_prefix *prefix);
 /* Returns true if the key exists, and was made at this revision. */
 bool lock_is_there(const struct kv *kv, struct kv_bytes key, int64_t revision);
 
-/* The memory for a command on a lock. lock_enter(), lock_release() and lock_proclaim() build
+/* The memory for a command on a lock. The functions below build
  * their command in it, and return a pointer to that command. They do not set the command's
  * `caller`. */
 
 struct lock_command {
     struct command txn, change, otherwise[2];
-    struct command_compare made, same;
+    struct command_compare made, is_held[2];
 };
 
 struct lock_entry {
@@ -76,6 +76,12 @@ int64_t lock_entered(const struct kv_result *outcome, bool *ret_made);
 
 /* Builds a command that deletes the key if it was created at this revision. */
 struct command *lock_release(struct lock_command *parts, struct kv_bytes key, int64_t revision);
+
+/* Works like lock_release(), for a call that gives up. Calls with the same lease share a key, also
+ * at different members, and one of them may have won. So the key stays if it is the oldest, and has
+ * been written since its creation. */
+struct command *lock_withdraw(struct lock_command *parts, const struct lock_prefix *prefix,
+                              struct kv_bytes key, int64_t revision);
 
 /* Builds a command that sets the key's value if the key was created at this revision;
  * outcome->succeeded shows that. With lease 0, the key keeps its lease. */
