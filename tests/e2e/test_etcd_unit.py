@@ -75,6 +75,37 @@ def test_a_purge_deletes_only_a_link(switch, was_on):
     assert switch("on").returncode == 0 and (HOME / "data").read_text() == "Paris"
 
 
+@pytest.mark.parametrize("pid", ["5\n", "0\n"])
+@pytest.mark.parametrize("has_disk", [False, True])
+def test_an_upgrade_of_the_package_protects_the_data(switch, tmp_path, pid, has_disk):
+    script = Path(os.environ["DECREE_SOURCE"], "debian/decree.postinst").read_text()
+    script = script.replace("/usr/share/decree", str(tmp_path)).replace("/usr/sbin", str(tmp_path))
+    (tmp_path / "deb-systemd-invoke").write_text("#!/bin/sh\necho $1 >>/run/invoked\n")
+    (tmp_path / "deb-systemd-invoke").chmod(0o755)
+
+    def upgrade():
+        """Returns whether it asks for a restart of its own."""
+        Path("/run/invoked").write_text("")
+        subprocess.run(["sh", "-c", script, "postinst", "configure", "0.6.0"], timeout=60, check=True,
+                       env=dict(os.environ, PATH=f"{tmp_path}:{os.environ['PATH']}"))
+        return Path("/run/invoked").read_text() == "try-restart\n"
+
+    Path("/run/pid").write_text(pid)
+    assert not upgrade() and not HOME.is_symlink() and not DROP_IN.exists(), "etcd itself is left alone"
+    DROP_IN.parent.mkdir(parents=True)
+    DROP_IN.touch()
+    if has_disk:
+        with covered(HOME):
+            assert upgrade() and Path("/run/pid").read_text() == pid
+        return
+    (HOME / "data").write_text("Paris")
+    assert upgrade() == (pid == "0\n")
+    assert Path("/run/pid").read_text() == ("0\n" if pid == "0\n" else "7\n")
+    assert upgrade()
+    purge()
+    assert (SHELTER / "data").read_text() == "Paris"
+
+
 def test_a_disk_must_be_mounted_elsewhere(switch):
     with covered(HOME):
         refused = switch("on")
