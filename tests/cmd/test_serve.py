@@ -184,10 +184,24 @@ class ServeTest(unittest.TestCase):
                 said = process.communicate(timeout=TIMEOUT)[1]
             return re.findall(r'other_data_found new="(\S+)" found="(\S+)"', said)
 
+        def refusal(cwd, *flags):
+            done = subprocess.run([DECREE, "serve", "--listen=127.0.0.1:0", f"--cluster=n1=127.0.0.1:{free_ports(1)[0]}", *flags],
+                                  cwd=os.path.join(self.folder, cwd), capture_output=True, text=True, timeout=TIMEOUT, check=False)
+            self.assertEqual(done.returncode, 64)
+            self.assertFalse(os.path.exists(os.path.join(self.folder, cwd, "decree.data")))
+            return done.stderr
+
         top = os.path.realpath(self.folder)
         os.makedirs(os.path.join(top, "project", "deep"))
         self.assertEqual(others(), [])
         self.assertEqual(others(), [], "the folder is not new any more")
+        for cwd, *flags in ["project/deep"], ["project", "--data=decree.data"]:
+            self.assertIn(f"has data in {top}/decree.data;", refusal(cwd, *flags))
+        self.assertEqual(others("--data-dir", f"{top}/decree.data", cwd="project/deep"), [])
+        os.rename(f"{top}/decree.data", f"{top}/named")
+        self.assertIn(f"has data in {top}/named;", refusal("."))
+        os.rename(f"{top}/named", f"{top}/decree.data")
+        os.mkdir(f"{top}/project/deep/decree.data")
         self.assertEqual(others(cwd="project/deep"), [(f"{top}/project/deep/decree.data", f"{top}/decree.data")])
         self.assertEqual(others("--data", "new"), [(f"{top}/new", f"{top}/decree.data")])
         self.assertEqual(others("--data", "second", "--cluster-token", "other"), [])

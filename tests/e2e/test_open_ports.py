@@ -2,6 +2,7 @@
 """test_open_ports.py -- no port is open by accident: beside TLS, by a slip, or to a web page. Runs in sandbox.py."""
 import http.client
 import json
+import re
 import socket
 import subprocess
 
@@ -61,6 +62,19 @@ def test_consistent_settings_start(etcd, words, flags):
 
 def test_a_variable_keeps_a_port_open(etcd, words):
     etcd(1, *words(CLIENTS + PLAIN_PEERS), DECREE_PEER_ALLOW_PLAINTEXT="true").serves()
+
+
+@pytest.mark.parametrize("plain, side", [("--listen-client-urls=http://0.0.0.0:4001", "client"), (PLAIN_PEERS, "peer")])
+def test_forgotten_certificates_open_no_port(etcd, words, tmp_path, plain, side):
+    etcd(1, *words(plain)).serves().stop()
+    for _ in range(2):
+        etcd(1, *words(CLIENTS)).serves().stop()
+    etcd(1).serves().stop()  # on loopback
+    etcd(1, *words(plain), f"--{side}-allow-plaintext").serves().stop()
+    refusal = etcd(1, *words(plain)).refusal()
+    assert f"has run with TLS, but now its {side} port on 0.0.0.0" in refusal
+    (tmp_path / re.search(r"delete (\S+/had-tls)", refusal)[1]).unlink()
+    etcd(1, *words(plain)).serves()
 
 
 def test_the_peer_address_in_the_folder_counts(etcd, words):

@@ -73,6 +73,12 @@ static void record_journal_dir(const struct serve_options *options)
                  "reason=\"%s\" hint=\"the next start tries again\"", sentence);
 }
 
+static void record_in_folder(const struct serve_options *options)
+{
+    record_journal_dir(options);
+    serve_security_record(options);
+}
+
 /*
  * Finishes preparing the folder, calls `run`, and cleans up afterwards. `run` is serve_run() or
  * works like it. is_forced says that the flags have --force-new-cluster, even if a takeover has used it up.
@@ -99,7 +105,7 @@ static int serve_folder_run(struct serve_settings *settings, bool is_forced,
         error = folder_layout_open_journal(layout, &options->fs, sentence);
     options->journal_dir = options->fs != NULL ? layout->journal : NULL;
     options->needed_files = needed;
-    options->on_journal_open = record_journal_dir;
+    options->on_journal_open = record_in_folder;
     if (error == 0 && layout->wal_dir != NULL && options->fs == NULL)
         log_info(
             options->logger, "flag_without_effect",
@@ -144,7 +150,6 @@ static void log_settings(const struct serve_settings *settings, const struct ser
                  serve_tls_is_on(&options->tls.peers) ? "https" : "http", self->host,
                  (unsigned)self->port);
     serve_security_warn(options, flags);
-    data_folder_log_other(options);
 }
 
 /* Prints which program holds an address of this member. Only the first busy address is explained;
@@ -324,7 +329,10 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
     options->shared_flags = shared_flags;
     log_settings(settings, flags, logger);
     warn_of_openssl(logger);
-    error = serve_folder_run(settings, is_forced, may_wait ? replica_serve : serve_run, sentence);
+    error = data_folder_check_other(options, setting_text(flags, SETTING(data)) == NULL, sentence);
+    if (error == 0)
+        error = serve_folder_run(settings, is_forced, may_wait ? replica_serve : serve_run,
+                                 sentence);
     options->shared_flags = NULL;
     if (error == DECREE_CORRUPT)
         correct_remedy(options, sentence);

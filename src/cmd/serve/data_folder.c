@@ -182,20 +182,37 @@ static bool begin_search(struct sibling_search *search, const char *folder)
            search->name[0] != '\0' && realpath(parent, search->parent) != NULL;
 }
 
-void data_folder_log_other(const struct serve_options *options)
+int data_folder_check_other(const struct serve_options *options, bool is_default, char *error_text)
 {
     struct sibling_search search = {.options = options};
+    struct stat status;
+    const char *parent;
+    bool is_slip;
 
     /* A restored folder has data in base.snapshot before it has the file "identity". */
     if (data_folder_has_file(options->data_dir, "identity") ||
         data_folder_has_file(options->data_dir, SNAPSHOT_BASE_NAME) ||
         !begin_search(&search, options->given_dir))
-        return;
-    if (search_beside(&search) || search_above(&search))
-        log_warn(options->logger, "other_data_found",
-                 "new=\"%s/%s\" found=\"%s\" hint=\"the new folder begins with an empty store; "
-                 "--data FOLDER serves the data that were found\"",
-                 strcmp(search.parent, "/") == 0 ? "" : search.parent, search.name, search.found);
+        return 0;
+    if (search_above(&search))
+        is_slip = options->given_dir[0] != '/';
+    else if (search_beside(&search))
+        is_slip = is_default && options->cluster.count == 1;
+    else
+        return 0;
+    parent = strcmp(search.parent, "/") == 0 ? "" : search.parent;
+    if (is_slip && !options->join && options->replicas.count == 0 &&
+        stat(options->given_dir, &status) != 0)
+        return sentence_fail(
+            error_text, DECREE_INVALID,
+            "%.400s/%.100s would begin an empty store, but this member has data in %.400s; give that "
+            "folder as --data-dir. For a new store, make the new folder first",
+            parent, search.name, search.found);
+    log_warn(options->logger, "other_data_found",
+             "new=\"%s/%s\" found=\"%s\" hint=\"the new folder begins with an empty store; "
+             "--data FOLDER serves the data that were found\"",
+             parent, search.name, search.found);
+    return 0;
 }
 
 /* ---- the file "founders" ---- */

@@ -35,8 +35,13 @@ bool data_folder_read_members(const char *folder, struct folder_members *members
 /* Helps a user who has started the member from the wrong working directory. If the member's data
  * folder is empty, this looks for another folder with data of the same member, and logs its
  * path. It checks the data folder's siblings. It also checks for a folder of the same name in
- * the directories above, and in $HOME. */
-void data_folder_log_other(const struct serve_options *options);
+ * the directories above, and in $HOME.
+ *
+ * It returns INVALID if the new folder is neither made nor clearly named: a relative path has the
+ * data above it, or a single member's default has them beside it. Other finds prove nothing, because
+ * independent stores with default names look alike, and a repair moves old data aside. */
+[[nodiscard]] int data_folder_check_other(const struct serve_options *options, bool is_default,
+                                          char *error_text);
 
 /* Returns true if the data belong to a cluster that was founded with this token. */
 bool data_folder_has_token(const char *folder, const char *token);

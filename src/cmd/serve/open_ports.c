@@ -65,6 +65,21 @@ static int peers_check_demand(const struct serve_tls_options *tls, const struct 
         peers->host);
 }
 
+int open_ports_check_after_tls(const struct open_side *clients, const struct open_side *peers,
+                               const char *folder, char *error_text)
+{
+    bool is_client = clients->plain_host != NULL && !clients->is_allowed;
+
+    if (!is_client && (peers->plain_host == NULL || peers->is_allowed))
+        return 0;
+    return sentence_fail(
+        error_text, DECREE_INVALID,
+        "this member has run with TLS, but now its %s port on %s would admit anybody without TLS; "
+        "give --certs or the flags for its certificates again. To give up TLS, delete "
+        "%.900s/" HAD_TLS_NAME,
+        is_client ? "client" : "peer", (is_client ? clients : peers)->plain_host, folder);
+}
+
 int open_ports_check(const struct serve_tls_options *tls, const struct open_side *clients,
                      const struct open_side *peers, char *error_text)
 {

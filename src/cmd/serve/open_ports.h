@@ -7,6 +7,9 @@
 
 #include "serve_tls.h"
 
+/* The presence of this file in the data folder says that the member has run with TLS. */
+#define HAD_TLS_NAME "had-tls"
+
 /* What other machines can reach of a member's ports for clients, or of those for peers. */
 struct open_side {
     const char *host;       /* a host that is not loopback, or NULL; borrowed */
@@ -20,5 +23,10 @@ void open_side_add(struct open_side *side, const char *host, bool takes_plain);
 [[nodiscard]] int open_ports_check(const struct serve_tls_options *tls,
                                    const struct open_side *clients, const struct open_side *peers,
                                    char *error_text);
+
+/* Checks a member without any certificate, whose folder has the file HAD_TLS_NAME. Errors: INVALID. */
+[[nodiscard]] int open_ports_check_after_tls(const struct open_side *clients,
+                                             const struct open_side *peers, const char *folder,
+                                             char *error_text);
 
 #endif

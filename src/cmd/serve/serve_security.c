@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "data_folder.h"
+#include "directory.h"
 #include "listen_address.h"
 #include "open_ports.h"
 
@@ -154,6 +155,9 @@ static int check_open_ports(const struct serve_options *options, char *error_tex
             known.cluster.members[known.self - 1].port != 0)
             open_side_add(&peers, known.cluster.members[known.self - 1].host, peers_take_plain);
     }
+    if (!serve_tls_is_on(&tls->clients) && !serve_tls_is_on(&tls->peers) &&
+        data_folder_has_file(options->data_dir, HAD_TLS_NAME))
+        return open_ports_check_after_tls(&clients, &peers, options->data_dir, error_text);
     return open_ports_check(tls, &clients, &peers, error_text);
 }
 
@@ -218,6 +222,19 @@ int serve_security_read(struct serve_security *security, struct serve_options *o
                                                                       options);
     options->settings.cert_auth = tls->clients.client_cert_auth; /* --certs implies it */
     return 0;
+}
+
+void serve_security_record(const struct serve_options *options)
+{
+    static const char text[] =
+        "While this file exists, the member opens no port to other machines without TLS.\n";
+    struct store_error failure = {};
+    const struct directory directory = {fs_system(), options->data_dir, &failure};
+
+    /* A full disk must not stop the start. The next start tries again. */
+    if ((serve_tls_is_on(&options->tls.clients) || serve_tls_is_on(&options->tls.peers)) &&
+        !data_folder_has_file(options->data_dir, HAD_TLS_NAME))
+        (void)directory_replace(&directory, HAD_TLS_NAME, text, strlen(text));
 }
 
 /* ---- warnings ---- */

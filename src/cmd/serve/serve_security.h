@@ -29,4 +29,7 @@ struct serve_security {
 /* Warns of flags without effect, and of client addresses that stay without TLS. */
 void serve_security_warn(const struct serve_options *options, const struct serve_flags *flags);
 
+/* Records in the data folder, which must be locked, that the member runs with TLS, if it does. */
+void serve_security_record(const struct serve_options *options);
+
 #endif
