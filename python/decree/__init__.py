@@ -30,6 +30,7 @@ from ._node import Node
 from ._objects import reads
 from ._options import TLS
 from ._registers import Registers, Version
+from ._rehearse import rehearse
 from ._replica import Replica
 from ._replicated import Replicated
 from ._simulate import Completion, Faults, Simulation, Trace, simulate
@@ -41,7 +42,7 @@ __all__ = [
     "Replicated", "reads", "Dict", "Lock", "Held", "LockLostError",
     "Node", "Machine", "Log", "Item", "Broadcast", "Receiver", "Registers", "Version", "Replica", "Future", "Hub", "TLS",
     "Ballot", "Change", "Fate", "Member", "Members", "Progress", "Recovery", "Role", "Status", "recover",
-    "simulate", "Completion", "Faults", "Simulation", "SimulationError", "Trace",
+    "simulate", "rehearse", "Completion", "Faults", "Simulation", "SimulationError", "Trace",
     "ClosedError", "CompactedError", "ConflictError", "CorruptError", "EndedError", "Error", "FullError", "IdentityError",
     "InputOutputError", "InvalidError", "LibraryError", "LockedError", "LostError", "MachineError", "MisuseError",
     "NoMemoryError", "NotFoundError", "QuorumError", "RefusedError", "Rejected", "TimedOutError", "TooLargeError",

@@ -4,37 +4,36 @@
     child:  send --> Wire ==== socket pair ==== Wire --> the parent's node
 
 A child makes its socket pair at its first call, and passes one end to the parent through `door`, a socket that it has
-inherited. No other process can reach that socket. Each frame is the number of a call, a flag and a size, then the call or
-its outcome. The flag marks a call that only reads, or an outcome that is an exception.
+inherited. No other process can reach that socket. Each frame is the number of a call and a size, then the call with its
+timeout, or its outcome.
 """
 import _queue
 import _socket
 import array
 import collections
 import contextlib
+import decimal
 import itertools
 import os
 import struct
-import sys
 import time
 import weakref
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
-from ._errors import ClosedError, Error, FullError, LostError, TimedOutError, TooLargeError
-from ._library import error_of
+from ._errors import ClosedError, Error, FullError, LostError
 from ._node import Node
-from ._session import RETRY_SECONDS, UNANSWERED, Request
+from ._objects import Objects
+from ._results import dump_outcome, load_outcome
+from ._runner import UNCHANGED, Call, Job, Runner
+from ._session import RETRY_SECONDS, UNANSWERED
+from ._state import State
 from ._threads import real, start_thread
-from ._upgrader import Job, Upgrader
-from ._upgrades import Upgrades
-from ._values import Codec
+from ._values import Codec, dump_plain, load_plain
 from ._waiting import Alarms, Deadline, Future, Outcome, check_may_block, settle
 
-T = TypeVar("T")
-
-COMMAND_BYTES_DEFAULT = 2 << 20
-HEAD = struct.Struct("=Q?Q")
+DRAIN_SECONDS = 1.0
+HEAD = struct.Struct("=QQ")
 NO_SIGNAL = getattr(_socket, "MSG_NOSIGNAL", 0)
 GONE = "the process that has opened the node has closed it, or has ended"
 
@@ -60,36 +59,13 @@ def hang_up(end: Any) -> None:
         end.shutdown(_socket.SHUT_RDWR)
 
 
-def encode_error(codec: Codec, error: BaseException) -> bytes:
-    kinds = [(kind.__module__, kind.__qualname__) for kind in type(error).__mro__]
-    try:
-        return codec.encode((kinds, error.args, vars(error)))
-    except (TypeError, ValueError):
-        return codec.encode((kinds, (str(error),), {}))
-
-
-def decode_error(codec: Codec, data: bytes) -> Exception:
-    """Rebuilds an exception from encode_error(). If this process has not loaded its class, the nearest base class is used."""
-    kinds, arguments, attributes = codec.decode(data)
-    for module, name in kinds:
-        kind: Any = sys.modules.get(module)
-        for part in name.split("."):
-            kind = getattr(kind, part, None)
-        if isinstance(kind, type) and issubclass(kind, Exception):
-            error = kind.__new__(kind, *arguments)
-            error.args = arguments
-            vars(error).update(attributes)
-            return error
-    return Error(*arguments)
-
-
 class Wire:
     """One end of a connection between a parent and a child process.
 
     Two system threads read and write its frames, so no caller and no node waits for the other process.
     """
 
-    def __init__(self, end: Any, on_frame: Callable[["Wire", int, bool, bytes], None], on_end: Callable[["Wire"], None]) -> None:
+    def __init__(self, end: Any, on_frame: Callable[["Wire", int, bytes], None], on_end: Callable[["Wire"], None]) -> None:
         self.end, self.is_open = end, True
         self._outbox: Any = _queue.SimpleQueue()
         end.setblocking(True)
@@ -102,8 +78,8 @@ class Wire:
             self._outbox.put(None)
             raise
 
-    def send(self, number: int, flag: bool, data: bytes) -> None:
-        self._outbox.put(HEAD.pack(number, flag, len(data)) + data)
+    def send(self, number: int, data: bytes) -> None:
+        self._outbox.put(HEAD.pack(number, len(data)) + data)
 
     def _write(self) -> None:
         while (frame := self._outbox.get()) is not None:
@@ -120,12 +96,12 @@ class Wire:
             data += more
         return data
 
-    def _read(self, on_frame: Callable[["Wire", int, bool, bytes], None], on_end: Callable[["Wire"], None]) -> None:
+    def _read(self, on_frame: Callable[["Wire", int, bytes], None], on_end: Callable[["Wire"], None]) -> None:
         try:
             with contextlib.suppress(OSError):
                 while True:
-                    number, flag, size = HEAD.unpack(self._receive(HEAD.size))
-                    on_frame(self, number, flag, self._receive(size))
+                    number, size = HEAD.unpack(self._receive(HEAD.size))
+                    on_frame(self, number, self._receive(size))
         finally:
             self.is_open = False
             self._outbox.put(None)
@@ -138,10 +114,9 @@ class Parent:
     It keeps no reference to the Node, so the Node closes when the program drops its own references.
     """
 
-    def __init__(self, node: Node[Upgrades]) -> None:
-        self.session, self._codec = node._session, node.machine.codec
-        self._command_bytes_max = node.value_bytes_max or COMMAND_BYTES_DEFAULT
-        self.upgrader = Upgrader(self.session, node._adapter, self._command_bytes_max)
+    def __init__(self, node: Node[State], objects: Objects) -> None:
+        self.session, self._codec = node._session, objects.codec
+        self.runner = Runner(self.session, node._adapter, objects)
         self._wires: set[Wire] = set()
         self.door, inside = _socket.socketpair()
         for end in (self.door, inside):
@@ -150,11 +125,6 @@ class Parent:
         weakref.finalize(self, self.door.close).atexit = False
         self.session.cleanups.callback(hang_up, inside)
         start_thread("decree-door", self._admit, inside)
-
-    def request(self, is_read: bool, call: bytes, convert: Callable[[Any], T], deadline: Deadline) -> Request[T]:
-        if not is_read and len(call) > self._command_bytes_max:
-            raise TooLargeError(f"{error_of(TooLargeError.code)}; the option value_bytes_max sets that")
-        return self.upgrader.request(Job(is_read, call, convert, deadline))
 
     def _admit(self, inside: Any) -> None:
         with contextlib.suppress(OSError):
@@ -170,23 +140,25 @@ class Parent:
         for wire in self._wires.copy():
             hang_up(wire.end)
 
-    def _serve(self, wire: Wire, number: int, is_read: bool, call: bytes) -> None:
+    def _serve(self, wire: Wire, number: int, data: bytes) -> None:
         def answer(future: Any) -> None:
             error = future.exception()
-            wire.send(number, error is not None, future.result() if error is None else encode_error(codec, error))
+            wire.send(number, dump_outcome(self._codec, future.result() if error is None else None, error))
 
-        codec = self._codec
+        future: Future[Any] = Future()
+        future.add_done_callback(answer)
+        call, timeout = load_plain(data)
         try:
-            self.session.submit(self.request(is_read, call, codec.encode, Deadline(None))).add_done_callback(answer)
+            self.runner.accept(Job(Call(*call), Deadline(timeout), future))
         except Error as error:
-            wire.send(number, True, encode_error(codec, error))
+            future.set_exception(error)
 
 
 class Child:
     def __init__(self, door: Any, codec: Codec) -> None:
         self._codec = codec
         self._numbers = itertools.count()
-        self.pending: dict[int, tuple[Callable[[Any], Any], Outcome[Any] | Future[Any]]] = {}
+        self._pending: dict[int, Any] = {}  # the waiter of each call
         own, other = _socket.socketpair()
         try:
             door.sendmsg([b"."], [(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, array.array("i", [other.fileno()]))], NO_SIGNAL)
@@ -197,76 +169,68 @@ class Child:
             other.close()
         self.wire = Wire(own, self._complete, self._lose)
 
-    def send(self, is_read: bool, call: bytes, convert: Callable[[Any], T], waiter: Outcome[T] | Future[T]) -> int:
+    def accept(self, job: Job) -> None:
         number = next(self._numbers)
-        self.pending[number] = convert, waiter
-        if not self.wire.is_open and self.pending.pop(number, None) is not None:
+        self._pending[number] = job.waiter
+        if not self.wire.is_open and self._pending.pop(number, None) is not None:
             raise ClosedError(GONE)
-        self.wire.send(number, is_read, call)
-        return number
+        self.wire.send(number, dump_plain((tuple(job.call), job.deadline.left())))
 
-    def _complete(self, _wire: Wire, number: int, is_error: bool, data: bytes) -> None:
-        if (pending := self.pending.pop(number, None)) is None:
-            return
-        convert, waiter = pending
-        try:
-            if is_error:
-                raise decode_error(self._codec, data)
-            result = convert(self._codec.decode(data))
-        except Exception as error:
-            settle(waiter, None, error)
-        else:
-            settle(waiter, result, None)
+    def _complete(self, _wire: Wire, number: int, data: bytes) -> None:
+        if (waiter := self._pending.pop(number, None)) is not None:
+            try:
+                outcome = load_outcome(self._codec, data)
+            except Exception as error:
+                outcome = None, error
+            settle(waiter, *outcome)
 
     def _lose(self, wire: Wire) -> None:
-        for number in self.pending.copy():
-            self._complete(wire, number, True, encode_error(self._codec, LostError(f"{GONE}; the call may have taken effect")))
+        for number in self._pending.copy():
+            self._complete(wire, number, dump_outcome(self._codec, None, LostError(f"{GONE}; the call may have taken effect")))
 
 
 class Caller:
     """Sends calls to the node of a Replicated: directly in the node's process, and through a socket in a forked child."""
 
-    def __init__(self, node: Node[Upgrades]) -> None:
-        self.node, self.codec = node, node.machine.codec
-        self._parent = Parent(node)
-        self.upgrader = self._parent.upgrader
+    def __init__(self, node: Node[State], objects: Objects, call_bytes_max: int) -> None:
+        self.node, self.codec, self.methods, self.call_bytes_max = node, objects.codec, objects.methods, call_bytes_max
+        self.context = decimal.getcontext().copy()
+        self._parent = Parent(node, objects)
+        self.runner = self._parent.runner
         self._children: dict[int, Child] = {}  # The keys of these dicts are process ids.
         self._locks: dict[int, Any] = {}
-        self._alarms: dict[int, Alarms] = collections.defaultdict(lambda: Alarms(UNANSWERED))
+        self._alarms: dict[int, Alarms] = collections.defaultdict(Alarms)
 
-    def _child(self) -> Child | None:
+    def _taker(self) -> Runner | Child:
         if (pid := os.getpid()) == self._parent.session.pid:
-            return None
+            return self.runner
         with self._locks.setdefault(pid, real.allocate_lock()):
             if pid not in self._children or not self._children[pid].wire.is_open:
                 self._children = {pid: Child(self._parent.door, self.codec)}
             return self._children[pid]
 
-    def submit(self, is_read: bool, call: bytes, convert: Callable[[Any], T], deadline: Deadline) -> Future[T]:
-        if (child := self._child()) is None:
-            future = self._parent.session.submit(self._parent.request(is_read, call, convert, deadline))
-        else:
-            future = Future()
-            child.send(is_read, call, convert, future)
-        self._alarms[os.getpid()].add(future, deadline)
+    def close(self) -> None:
+        """Gives the calls that are under way a moment to finish."""
+        if not self.node.closed:
+            check_may_block()
+            deadline = Deadline(DRAIN_SECONDS)
+            while self.runner.is_busy and deadline.left() > 0:
+                time.sleep(RETRY_SECONDS)
+        self.node.close()
+
+    def submit(self, call: Call, deadline: Deadline) -> Future[Any]:
+        future: Future[Any] = Future()
+        self._taker().accept(Job(call, deadline, future))
+        self._alarms[os.getpid()].add(future, deadline, UNCHANGED if call.target == "wait" else UNANSWERED)
         return future
 
-    def perform(self, is_read: bool, call: bytes, convert: Callable[[Any], T], deadline: Deadline) -> T:
-        if (child := self._child()) is None:
-            try:
-                return self._parent.session.perform(self._parent.request(is_read, call, convert, deadline), deadline)
-            except TimedOutError as error:
-                if (obstacle := self.upgrader.obstacle()) is None:
-                    raise
-                raise TimedOutError(f"{error}. Also, {obstacle}") from None
+    def perform(self, call: Call, deadline: Deadline) -> Any:
         check_may_block()
         while True:
-            outcome: Outcome[T] = Outcome()
-            number = child.send(is_read, call, convert, outcome)
+            outcome: Outcome[Any] = Outcome()
             try:
-                return outcome.wait(deadline, UNANSWERED)
+                self._taker().accept(Job(call, deadline, outcome))
+                return outcome.wait(deadline, UNCHANGED if call.target == "wait" else UNANSWERED)
             except FullError:
                 deadline.check("too many requests are under way, and this one was not sent")
                 time.sleep(RETRY_SECONDS)
-            finally:
-                child.pending.pop(number, None)

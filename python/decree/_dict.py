@@ -1,13 +1,21 @@
 # SPDX-License-Identifier: MIT
 """A replicated dict."""
-import dataclasses
-from collections.abc import Callable, Iterator, MutableMapping
-from typing import Any
+import decimal
+import functools
+from collections.abc import Generator, Iterable, Iterator, Mapping, MutableMapping
+from typing import Any, TypeVar, cast, overload
 
 from ._convert import wrong_type
-from ._objects import text_of
-from ._replicated import Replicated
-from ._waiting import Future
+from ._replicated import Replicated, View
+from ._runner import Call
+from ._state import MISSING, from_stored, to_stored
+from ._values import SCALARS
+from ._waiting import Deadline, Future, settle
+
+K = TypeVar("K")
+V = TypeVar("V")
+T = TypeVar("T")
+Steps = Generator[Call, Any, T]  # yields calls, receives their results, and returns the result of a method
 
 NO_DEFAULT: Any = object()
 
@@ -15,7 +23,7 @@ NO_DEFAULT: Any = object()
 def check_key(key: object) -> None:
     """Refuses a key that is not a str, bytes, an int or a tuple of these.
 
-    Keys are compared by their encoded bytes, and equal values such as 1, 1.0 and True have different bytes.
+    Other keys could be equal at one member, and differ at another that has other code.
     """
     if type(key) is tuple:
         for part in key:
@@ -24,7 +32,7 @@ def check_key(key: object) -> None:
         raise wrong_type("a key", "a str, bytes, an int or a tuple of them", key)
 
 
-class Dict(MutableMapping[Any, Any]):
+class Dict(View, MutableMapping[K, V]):
     """The dict with this name in the cluster of a Replicated. It is empty at first.
 
     Each method is one atomic, linearizable step. Values are copies, so `d[k].append(x)` changes nothing, and `d[k] += 1`
@@ -34,105 +42,153 @@ class Dict(MutableMapping[Any, Any]):
 
     MISSING: Any = object()  # In compare_and_set(), this means that the key has no value.
 
-    def __init__(self, cluster: Replicated, name: str = "") -> None:
+    def __init__(self, cluster: Replicated[Any], name: str = "") -> None:
         if not isinstance(cluster, Replicated) or type(name) is not str:
             raise TypeError("a Dict takes a decree.Replicated, and a name as str")
-        self._route, self._name = cluster._route, name
+        self._route, self._topic = cluster._route, ("dict", name)
 
-    def _view(self, **changes: Any) -> "Dict":
-        view = object.__new__(Dict)
-        view._route, view._name = dataclasses.replace(self._route, **changes), self._name
-        return view
+    def _stored(self, value: object) -> Any:
+        return MISSING if value is self.MISSING else to_stored(self._route.caller.codec, value)
 
-    def _text(self, value: object) -> str | None:
-        return None if value is self.MISSING else text_of(self._route.caller.codec.encode(value))
+    def _value(self, stored: Any) -> Any:
+        return self.MISSING if stored == MISSING else from_stored(self._route.caller.codec, stored)
 
-    def _key(self, key: object) -> str | None:
+    def _call(self, verb: str, *arguments: object, subject: str = "") -> Call:
+        name = self._topic[1]
+        return self._route.call("state", verb, (name, *arguments), verb in ("get", "copy", "count"), f"{subject or verb} {name}")
+
+    def _perform(self, steps: Steps[T]) -> T:
+        result, deadline = None, Deadline(self._route.timeout)
+        while True:
+            try:
+                call = steps.send(result)
+            except StopIteration as end:
+                return cast(T, end.value)
+            result = self._route.caller.perform(call, deadline)
+
+    def _submit(self, steps: Steps[T]) -> Future[T]:
+        def go_on(done: Any) -> None:
+            try:
+                caller.submit(steps.send(done.result()), deadline).add_done_callback(go_on)
+            except StopIteration as end:
+                settle(future, end.value, None)
+            except Exception as error:
+                settle(future, None, error)
+
+        future: Future[T] = Future()
+        caller, deadline = self._route.caller, Deadline(self._route.timeout)
+        caller.submit(next(steps), deadline).add_done_callback(go_on)
+        return future
+
+    def _lookup(self, verb: str, key: object, default: object, *more: object) -> Steps[Any]:
         check_key(key)
-        return self._text(key)
+        if (stored := (yield self._call(verb, key, *more))) == MISSING and default is NO_DEFAULT:
+            raise KeyError(key)
+        return default if stored == MISSING else self._value(stored)
 
-    def _value(self, text: str) -> Any:
-        return self._route.caller.codec.decode(text.encode(errors="surrogatepass"))
+    def _update(self, items: dict[Any, Any]) -> Call:
+        if not {str, int, bytes}.issuperset(map(type, items)):
+            check_key(tuple(items))
+        if not SCALARS.issuperset(map(type, items.values())):
+            items = dict(zip(items, map(functools.partial(to_stored, self._route.caller.codec), items.values())))
+        return self._call("update", items)
 
-    def _or(self, key: object, default: object) -> Callable[[str | None], Any]:
-        def convert(text: str | None) -> Any:
-            if text is None and default is NO_DEFAULT:
-                raise KeyError(key)
-            return default if text is None else self._value(text)
+    def _add(self, key: object, amount: Any) -> Steps[Any]:
+        """The cluster adds numbers. Other sums are made here, and count if the value is still the same."""
+        check_key(key)
+        context = self._route.caller.context
+        counts, stored = yield self._call("add", key, self._stored(amount), context.prec, context.rounding)
+        while not counts:
+            with decimal.localcontext(context):
+                total = (0 if stored == MISSING else self._value(stored)) + amount
+            counts, stored = yield self._call("replace", key, stored, self._stored(total), subject="add")
+        return self._value(stored)
 
-        return convert
+    def _compare_and_set(self, key: object, expected: object, value: object) -> Steps[bool]:
+        """Equal values can have different bytes. Then this tries again with the bytes that the key has."""
+        check_key(key)
+        stored, new = self._stored(expected), self._stored(value)
+        expected = self._value(stored)
+        while True:
+            counts, stored = yield self._call("replace", key, stored, new)
+            if counts or self._value(stored) != expected:
+                return bool(counts)
 
-    def _perform(self, method: str, *arguments: object) -> Any:
-        return self._route.perform("dicts", method, self._name, *arguments)
+    def __getitem__(self, key: K) -> V:
+        return cast(V, self._perform(self._lookup("get", key, NO_DEFAULT)))
 
-    def _submit(self, method: str, *arguments: object, convert: Callable[[Any], Any] = lambda result: result) -> Future[Any]:
-        return self._route.submit("dicts", method, self._name, *arguments, convert=convert)
+    def __setitem__(self, key: K, value: V) -> None:
+        self._route.send(self._update({key: value}))
 
-    def __getitem__(self, key: Any) -> Any:
-        return self._or(key, NO_DEFAULT)(self._perform("get", self._key(key)))
-
-    def __setitem__(self, key: Any, value: Any) -> None:
-        self.update([(key, value)])
-
-    def __delitem__(self, key: Any) -> None:
+    def __delitem__(self, key: K) -> None:
         self.pop(key)
 
-    def __iter__(self) -> Iterator[Any]:
-        return map(self._value, self._perform("items", False))
+    def __iter__(self) -> Iterator[K]:
+        return iter(self._route.send(self._call("copy")))
 
     def __len__(self) -> int:
-        return int(self._perform("count"))
+        return int(self._route.send(self._call("count")))
 
     def __repr__(self) -> str:
-        return f"<decree.Dict {self._name!r}>"
+        return f"<decree.Dict {self._topic[1]!r}>"
 
-    def keys(self) -> Any:
+    def keys(self) -> list[K]:  # type: ignore[override]
         return list(iter(self))
 
-    def items(self) -> Any:
-        return [(self._value(key), self._value(value)) for key, value in self._perform("items", True)]
+    def items(self) -> list[tuple[K, V]]:  # type: ignore[override]
+        return list(self.copy().items())
 
-    def values(self) -> Any:
-        return [value for _, value in self.items()]
+    def values(self) -> list[V]:  # type: ignore[override]
+        return list(self.copy().values())
 
-    def copy(self) -> dict[Any, Any]:
-        return dict(self.items())
+    def copy(self) -> dict[K, V]:
+        table: dict[K, V] = self._route.send(self._call("copy"))
+        return table if SCALARS.issuperset(map(type, table.values())) else dict(zip(table, map(self._value, table.values())))
 
-    def pop(self, key: Any, default: Any = NO_DEFAULT) -> Any:
-        return self._or(key, default)(self._perform("swap", self._key(key), None))
+    @overload
+    def pop(self, key: K, /) -> V:
+        ...
 
-    def popitem(self) -> tuple[Any, Any]:
-        key, value = self._perform("popitem")
-        return self._value(key), self._value(value)
+    @overload
+    def pop(self, key: K, default: V | T, /) -> V | T:
+        ...
 
-    def setdefault(self, key: Any, default: Any = None) -> Any:
-        return self._value(self._perform("setdefault", self._key(key), self._text(default)))
+    def pop(self, key: K, default: Any = NO_DEFAULT) -> Any:
+        return self._perform(self._lookup("pop", key, default))
 
-    def update(self, other: Any = (), /, **more: Any) -> None:
-        self._perform("update", [(self._key(key), self._text(value)) for key, value in dict(other, **more).items()])
+    def popitem(self) -> tuple[K, V]:
+        if (item := self._route.send(self._call("popitem"))) == MISSING:
+            raise KeyError("the dict is empty")
+        return item[0], self._value(item[1])
+
+    def setdefault(self, key: K, default: V = cast(Any, None)) -> V:
+        return cast(V, self._perform(self._lookup("setdefault", key, NO_DEFAULT, self._stored(default))))
+
+    def update(self, other: Mapping[K, V] | Iterable[tuple[K, V]] = (), /, **more: V) -> None:  # type: ignore[override]
+        self._route.send(self._update(dict(cast(Any, other), **more)))
 
     def clear(self) -> None:
-        self._perform("clear")
+        self._route.send(self._call("clear"))
 
-    def add(self, key: Any, amount: Any = 1) -> Any:
+    def add(self, key: K, amount: V | int = 1) -> V:
         """Adds to the value, which is 0 if it is missing, and returns the sum."""
-        return self._perform("add", self._key(key), amount)
+        return cast(V, self._perform(self._add(key, amount)))
 
-    def compare_and_set(self, key: Any, expected: Any, value: Any) -> bool:
+    def compare_and_set(self, key: K, expected: V, value: V) -> bool:
         """Sets the value only if the present one equals `expected`. As either argument, Dict.MISSING means no value."""
-        return bool(self._perform("compare_and_set", self._key(key), self._text(expected), self._text(value)))
+        return self._perform(self._compare_and_set(key, expected, value))
 
-    def get_async(self, key: Any, default: Any = None) -> Future[Any]:
-        return self._submit("get", self._key(key), convert=self._or(key, default))
+    def get_async(self, key: K, default: V | None = None) -> Future[V | None]:
+        return self._submit(self._lookup("get", key, default))
 
-    def set_async(self, key: Any, value: Any) -> Future[None]:
-        return self._submit("update", [(self._key(key), self._text(value))])
+    def set_async(self, key: K, value: V) -> Future[None]:
+        return cast(Future[None], self._route.send(self._update({key: value}), False))
 
-    def pop_async(self, key: Any, default: Any = NO_DEFAULT) -> Future[Any]:
-        return self._submit("swap", self._key(key), None, convert=self._or(key, default))
+    def pop_async(self, key: K, default: V = NO_DEFAULT) -> Future[V]:
+        return self._submit(self._lookup("pop", key, default))
 
-    def add_async(self, key: Any, amount: Any = 1) -> Future[Any]:
-        return self._submit("add", self._key(key), amount)
+    def add_async(self, key: K, amount: V | int = 1) -> Future[V]:
+        return self._submit(self._add(key, amount))
 
-    def compare_and_set_async(self, key: Any, expected: Any, value: Any) -> Future[bool]:
-        return self._submit("compare_and_set", self._key(key), self._text(expected), self._text(value))
+    def compare_and_set_async(self, key: K, expected: V, value: V) -> Future[bool]:
+        return self._submit(self._compare_and_set(key, expected, value))

@@ -105,7 +105,7 @@ class InputOutputError(Error, OSError):
 
 
 class VersionError(Error):
-    """The data directory has a format that this node cannot read."""
+    """The data have a format that this node cannot read, or a state that its class cannot load."""
 
     code = -12
 
@@ -141,15 +141,6 @@ class RefusedError(Error):
     """The change of members is impossible or unsafe. Nothing has changed."""
 
     code = -17
-
-
-class Unknown(Exception):
-    """The bytes are well-formed, but need a class, method or field that this program lacks."""
-
-    def __init__(self, text: str, needed: str = "", unlisted: str = "") -> None:
-        super().__init__(text)
-        self.needed = needed  # what is missing, in words that blame no other member
-        self.unlisted = unlisted  # the name of the class, if the option types lacks it
 
 
 class Fate(enum.Enum):

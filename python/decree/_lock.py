@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""A lock for a whole cluster, which survives the death of its holder. The class Locks in _objects.py says why it is safe."""
+"""A lock for a whole cluster, which survives the death of its holder. _state.py says why it is safe."""
 import contextlib
-import dataclasses
 import math
 import os
 import threading
@@ -9,14 +8,14 @@ import time
 from typing import Any, TypeVar
 
 from ._convert import to_seconds
-from ._dict import Dict
 from ._errors import ClosedError, Error, InvalidError, LockLostError, MachineError, MisuseError, TimedOutError
-from ._replicated import Replicated
+from ._replicated import Replicated, View
+from ._runner import Call
 from ._waiting import Deadline, Latch
 
-V = TypeVar("V", Replicated, Dict)
+V = TypeVar("V", bound=View)
 
-POLL_SECONDS = 0.02
+LEAVE_SECONDS = 1.0  # An exception that leaves a `with` waits this long for the release.
 RENEWALS_PER_TTL = 3
 
 
@@ -36,7 +35,6 @@ class Held:
         threading.Thread(target=self._renew, name="decree-lock", daemon=True).start()
 
     def _renew(self) -> None:
-        route = dataclasses.replace(self._lock._route, timeout=self._lock.ttl)
         while True:
             with contextlib.suppress(TimedOutError):
                 self._released.wait(Deadline(self._lock.ttl / RENEWALS_PER_TTL))
@@ -45,7 +43,7 @@ class Held:
                 return
             sent_at = time.monotonic()
             try:
-                if not route.perform("locks", "renew", self._lock.name, self._owner):
+                if not self._lock._send("renew", self._owner, timeout=self._lock.ttl):
                     return
                 self._valid_until = sent_at + self._lock.ttl
             except (ClosedError, MachineError):
@@ -79,12 +77,12 @@ class Held:
     def release(self) -> None:
         """Frees the lock. Raises LockLostError if it was lost before. After any other error, it expires by its ttl."""
         if self._begin_release():
-            self._check_release(self._lock._route.perform("locks", "release", self._lock.name, self._owner))
+            self._check_release(self._lock._send("release", self._owner))
 
     async def release_async(self) -> None:
         """Works as release(), for asyncio."""
         if self._begin_release():
-            self._check_release(await self._lock._route.submit("locks", "release", self._lock.name, self._owner))
+            self._check_release(await self._lock._send("release", self._owner, waits=False))
 
 
 class Lock:
@@ -94,7 +92,7 @@ class Lock:
     processes may share one Lock. It is not reentrant, and waiters get it in no particular order.
     """
 
-    def __init__(self, cluster: Replicated, name: str = "", *, ttl: float = 10) -> None:
+    def __init__(self, cluster: Replicated[Any], name: str = "", *, ttl: float = 10) -> None:
         if not isinstance(cluster, Replicated) or type(name) is not str:
             raise TypeError("a Lock takes a decree.Replicated, and a name as str")
         self._route, self.name, self.ttl = cluster._route, name, to_seconds("ttl", ttl)
@@ -103,10 +101,16 @@ class Lock:
         self._entered: dict[object, Held] = {}  # the Held of each `with` or `async with`, by thread or task
         self._acquired: dict[object, Held] = {}  # the Held of each acquire(), by thread
 
+    def _send(self, verb: str, *arguments: object, waits: bool = True, timeout: float | None = None) -> Any:
+        call, caller = Call("state", verb, (self.name, *arguments), verb == "watch", fence=self._route.fence), self._route.caller
+        if verb == "lock":
+            call = call._replace(target="wait", is_read=True, is_stale=True)
+        return (caller.perform if waits else caller.submit)(call, Deadline(self._route.timeout if timeout is None else timeout))
+
     def _give_up(self, owner: str) -> None:
         """Releases the lock after an attempt to take it whose outcome is unknown. If this fails too, the lock expires."""
         with contextlib.suppress(Error):
-            self._route.submit("locks", "release", self.name, owner)
+            self._send("release", owner, waits=False)
 
     def acquire(self, timeout: float | None = None) -> Held | None:
         """Waits for the lock. Returns None if another holder has it for timeout seconds; 0 tries once.
@@ -115,10 +119,10 @@ class Lock:
         """
         deadline, owner = Deadline(timeout), os.urandom(16).hex()
         while True:
-            renewal, left = self._route.perform("locks", "watch", self.name)
+            renewal, left = self._send("watch")
             sent_at = time.monotonic()
             try:
-                if left <= 0 and (token := self._route.perform("locks", "take", self.name, owner, self.ttl, renewal)):
+                if left <= 0 and (token := self._send("take", owner, self.ttl, renewal)):
                     held = self._acquired[os.getpid(), threading.get_ident()] = Held(self, owner, token, sent_at)
                     return held
             except BaseException:
@@ -126,7 +130,8 @@ class Lock:
                 raise
             if deadline.left() == 0:
                 return None
-            time.sleep(min(POLL_SECONDS, deadline.left()))
+            with contextlib.suppress(TimedOutError):
+                self._send("lock", renewal, timeout=min(left, deadline.left()))
 
     def release(self) -> None:
         """Works as Held.release(), for what this thread has acquired."""
@@ -136,23 +141,22 @@ class Lock:
 
     def locked(self) -> bool:
         """True if any thread of any member holds the lock, and its ttl is not over."""
-        return bool(self._route.perform("locks", "watch", self.name)[1] > 0)
+        return bool(self._send("watch")[1] > 0)
 
     async def acquire_async(self) -> Held:
         """Waits for the lock in asyncio. Limit the wait with asyncio.timeout()."""
-        import asyncio  # asyncio is imported only here, because its import takes longer than that of this whole package.
-
         owner = os.urandom(16).hex()
         while True:
-            renewal, left = await self._route.submit("locks", "watch", self.name)
+            renewal, left = await self._send("watch", waits=False)
             sent_at = time.monotonic()
             try:
-                if left <= 0 and (token := await self._route.submit("locks", "take", self.name, owner, self.ttl, renewal)):
+                if left <= 0 and (token := await self._send("take", owner, self.ttl, renewal, waits=False)):
                     return Held(self, owner, token, sent_at)
             except BaseException:
                 self._give_up(owner)
                 raise
-            await asyncio.sleep(POLL_SECONDS)
+            with contextlib.suppress(TimedOutError):
+                await self._send("lock", renewal, waits=False, timeout=left)
 
     def _newcomer(self, user: object) -> object:
         if (os.getpid(), user) in self._entered:
@@ -165,16 +169,26 @@ class Lock:
         assert held is not None
         return self._entered.setdefault(user, held)
 
-    def __exit__(self, *exception: Any) -> None:
-        if (held := self._entered.pop((os.getpid(), threading.get_ident()), None)) is not None:
+    def __exit__(self, kind: object, *exception: object) -> None:
+        """An exception that is under way wins over one of the release. The lock then expires by its ttl."""
+        held = self._entered.pop((os.getpid(), threading.get_ident()), None)
+        if held is not None and kind is None:
             held.release()
+        elif held is not None and held._begin_release():
+            with contextlib.suppress(Error):
+                self._send("release", held._owner, timeout=LEAVE_SECONDS)
 
     async def __aenter__(self) -> Held:
-        import asyncio
+        import asyncio  # asyncio is imported only here, because its import takes longer than that of this whole package.
 
         return self._entered.setdefault(self._newcomer(asyncio.current_task()), await self.acquire_async())
 
-    async def __aexit__(self, *exception: Any) -> None:
+    async def __aexit__(self, kind: object, *exception: object) -> None:
         import asyncio
 
-        await self._entered.pop((os.getpid(), asyncio.current_task())).release_async()
+        held = self._entered.pop((os.getpid(), asyncio.current_task()))
+        if kind is None:
+            await held.release_async()
+        elif held._begin_release():
+            with contextlib.suppress(Error):
+                await self._send("release", held._owner, waits=False, timeout=LEAVE_SECONDS)

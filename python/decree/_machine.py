@@ -28,7 +28,7 @@ claims: dict[int, object] = {}
 
 
 class NotSaved(Exception):
-    """The state cannot be saved or hashed now, but is sound, so the node continues and tries again later.
+    """The state cannot be saved now, but is sound, so the node continues and tries again later.
 
     Only the code behind Replicated raises this. Any other exception from a machine's save() stops the node.
     """
@@ -82,7 +82,6 @@ class Adapter:
             raise TypeError(f"the machine must be an object, not a class; write {machine.__name__}()")
         self.machine = machine
         self._callbacks = callbacks
-        self._after_apply = getattr(machine, "decree_applied", None)  # Only the machine of a Replicated has this hook.
         self._is_changed = False
         self._coming_version: int | None = None  # the machine version of the state that is being loaded
         self._result: object = None
@@ -125,7 +124,7 @@ class Adapter:
         self._callbacks.attach(struct, "deliver", on_message)
         self._attach_state(struct)
 
-    def _apply(self, _context: int, slot: int, command: int, size: int) -> None:
+    def _apply(self, _context: int, _slot: int, command: int, size: int) -> None:
         self._result = self._rejection = None
         if self._callbacks.failure is None:
             self._is_changed, data = True, ctypes.string_at(command, size)
@@ -133,8 +132,6 @@ class Adapter:
                 self._result = self.machine.apply(data)
             except Rejected as rejection:
                 self._rejection = rejection
-            if self._after_apply is not None:
-                self._after_apply(slot, data)
 
     def finish_proposal(self, code: int, _slot: int, _result: int) -> Any:
         """Returns the result of the last apply, or raises its Rejected. That is the proposal's own result, because the C
@@ -220,10 +217,7 @@ class Adapter:
 
     def wrap_digest(self, prototype: Any, digest: Callable[[Any], object]) -> Any:
         def on_digest(_context: int) -> int:
-            try:
-                return 0 if self._callbacks.failure is not None else digest_number(digest(self.machine)) | 1
-            except NotSaved:
-                return 0
+            return 0 if self._callbacks.failure is not None else digest_number(digest(self.machine)) | 1
 
         check_function("digest", digest, 1)
         return self._callbacks.wrap(prototype, on_digest, 0)

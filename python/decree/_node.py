@@ -50,8 +50,6 @@ class Node(Replica, Generic[M_co]):
         if self.digest is not None:
             session.extras.digest = self._adapter.wrap_digest(type(session.extras.digest), self.digest)
             session.extras.digest_version = to_integer("digest_version", self.digest_version, highest=U32_MAX)
-        session.holds_line = getattr(self.machine, "decree_holds_line", session.holds_line)
-        session.on_end = getattr(self.machine, "decree_ended", session.on_end)
         session.claim = self._adapter.claim()
         self._open(options)
 

@@ -1,51 +1,37 @@
 # SPDX-License-Identifier: MIT
-"""The machine behind Replicated: the program's object, its dicts and its locks.
+"""Runs the methods of the program's object, and turns the object into an image and back.
 
-A call is the value (target, method, arguments, keywords, fence) of _values.py. target is "object", "dicts" or "locks".
-fence is None, or the name and token of a lock that must still be held. The saved state is the value (1, attributes of the
-object, names of its first attributes, (last token or renewal, {name of a lock: (owner, token, renewal, ttl)})), a line feed,
-and the JSON {name of a dict: {encoded key: encoded value}}. The object itself is the value with the number 0. Commit 6e11e43a
-is the first that writes both.
-
-The names of the first attributes are followed by one text for each class, which earlier releases ignore: "class:NAME", or
-"class:" for the object, and then its fields (_fields.py), with spaces between them. Commit 110d6cb7 first writes them.
+An image is the pickle (_values.py) of (names, state, carried). names are the attributes that the writer's class begins with.
+state is the dict of attributes, or what __getstate__ returns. carried has those that __getstate__ leaves out although a call
+has changed them, because nothing else would bring their values back.
 """
 import collections
 import contextlib
-import dis
+import copy
 import enum
 import functools
 import gc
 import inspect
 import itertools
-import json
-import logging
-import re
-import time
+import pickletools
+import sys
 import types
-from collections.abc import Callable, Collection
-from copy import deepcopy
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Any, TypeVar
 
-from ._code import Program, survey_program
-from ._effects import CONTAINERS, VALUES_MAX, ReadGuard, Snapshot, cached_properties, has_own_state, reachable
-from ._errors import LockLostError, MisuseError, Rejected, Unknown
-from ._fields import Changes, fields_of, is_positional
-from ._machine import NotSaved
-from ._values import BUILT_IN, Codec, Digester, all_attributes, attributes_of, replace_attributes
-from ._waiting import Budget
+from ._errors import MisuseError, VersionError
+from ._values import (BUILT_IN, SCALARS, Codec, Writer, all_attributes, cached_properties, has_own, renamed, set_attributes,
+                      state_of)
 
 F = TypeVar("F", bound=Callable[..., Any])
+T = TypeVar("T")
 
-STATE_VERSION = 1
-TABLES = json.JSONEncoder(ensure_ascii=False)
-DEFAULTDICT = b'["defaultdict"'
-REPORT_SECONDS = 10.0  # While the state cannot be saved or compared, an error is logged at this interval.
 CONTAINER_METHODS = ("__bool__", "__contains__", "__delitem__", "__getitem__", "__iter__", "__len__", "__setitem__")
+CONTAINERS = (dict, list, set, collections.deque, bytearray)
 
 
 def reads(method: F) -> F:
-    """Marks a method that changes nothing. Only the caller's member runs it, linearizably and without a write to disk."""
+    """Marks a method that changes nothing. It is linearizable, and needs no write to disk."""
     setattr(method, "decree_reads", True)
     return method
 
@@ -89,425 +75,268 @@ def methods_of(target: object) -> dict[str, Callable[..., Any]]:
     return methods
 
 
-def returns_value(method: object) -> bool:
-    """Returns False for a function that can return only None. It is called for its effect."""
-    return not inspect.isfunction(method) or any(
-        step.opname.startswith(("RETURN_", "YIELD_")) and ((step.argrepr or before.argrepr) != "None"
-                                                           or step.is_jump_target and not step.argrepr)
-        for before, step in itertools.pairwise(dis.get_instructions(method)))
+def variables_of(owner: object) -> dict[str, Any]:
+    """Returns the data in a class or a module."""
+    return {name: each for name, each in vars(owner).copy().items()
+            if name[-2:] != "__" and name != "_abc_impl" and not callable(each) and not hasattr(type(each), "__get__")}
 
 
-def text_of(data: bytes) -> str:
-    return data.decode(errors="surrogatepass")
+def literals_in(image: bytes) -> set[str]:
+    """Ignores order and sharing, which a load may change."""
+    return {repr(value) for code, value, _ in pickletools.genops(image) if "GET" not in code.name and code.name != "FRAME"}
 
 
-def words_of(state: bytes) -> list[bytes]:
-    """Ignores the order in a state, because __getstate__ may list the items of a set."""
-    return sorted(re.findall(rb'[^\[\],]+', re.sub(rb'"ref",\d+', b"", state)))
+class Noting(dict[str, Any]):
+    """The saved attributes for __setstate__. It notes those that are asked for by name."""
 
+    def __init__(self, attributes: dict[str, Any]) -> None:
+        super().__init__(attributes)
+        self.asked: set[object] = set()
 
-def without_cached(owner: Any, attributes: dict[str, Any]) -> dict[str, Any]:
-    """Leaves out each cached_property. If __init__ has filled one, its value fits only the first state."""
-    return {name: value for name, value in attributes.items() if name not in cached_properties(owner.__class__)}
+    def __getitem__(self, name: str) -> Any:
+        self.asked.add(name)
+        return super().__getitem__(name)
 
-
-def has_types(parts: Any, *kinds: type) -> bool:
-    return type(parts) is tuple and tuple(map(type, parts)) == kinds
-
-
-def is_table(table: Any, is_value: Callable[[Any], bool] = lambda value: True) -> bool:
-    return type(table) is dict and (not table or all(type(key) is str and is_value(value) for key, value in table.items()))
-
-
-class Dicts:
-    """The replicated state of all Dicts. Keys and values stay encoded, which makes a save quick. None means a missing key."""
-
-    def __init__(self, codec: Codec) -> None:
-        self._codec = codec
-        self.tables: dict[str, dict[str, str]] = {}
-
-    def _value(self, text: str | None) -> tuple[Any, ...]:
-        return () if text is None else (self._codec.decode(text.encode(errors="surrogatepass")),)
-
-    @reads
-    def get(self, name: str, key: str) -> str | None:
-        return self.tables.get(name, {}).get(key)
-
-    @reads
-    def items(self, name: str, with_values: bool) -> list[Any]:
-        table = self.tables.get(name, {})
-        return list(table.items() if with_values else table)
-
-    @reads
-    def count(self, name: str) -> int:
-        return len(self.tables.get(name, {}))
-
-    def swap(self, name: str, key: str, value: str | None) -> str | None:
-        before = self.get(name, key)
-        if value is not None:
-            self.tables.setdefault(str(name), {})[str(key)] = str(value)
-        elif before is not None:
-            del self.tables[name][key]
-            if not self.tables[name]:
-                del self.tables[name]
-        return before
-
-    def update(self, name: str, items: list[tuple[str, str]]) -> None:
-        for key, value in items:
-            self.swap(name, key, value)
-
-    def compare_and_set(self, name: str, key: str, expected: str | None, value: str | None) -> bool:
-        present = self.get(name, key)
-        if present != expected and self._value(present) != self._value(expected):
-            return False
-        self.swap(name, key, value)
-        return True
-
-    def setdefault(self, name: str, key: str, value: str) -> str | None:
-        self.compare_and_set(name, key, None, value)
-        return self.get(name, key)
-
-    def add(self, name: str, key: str, amount: Any) -> Any:
-        total = (self._value(self.get(name, key)) or (0,))[0] + amount
-        self.swap(name, key, text_of(self._codec.encode(total)))
-        return total
-
-    def popitem(self, name: str) -> tuple[str, str | None]:
-        if name not in self.tables:
-            raise KeyError("the dict is empty")
-        key = next(reversed(self.tables[name]))
-        return key, self.swap(name, key, None)
-
-    def clear(self, name: str) -> None:
-        self.tables.pop(name, None)
-
-
-class Locks:
-    """The replicated state of all Locks.
-
-    No command's result depends on a clock. Each member measures for itself how long a holder has been silent, from the time at
-    which it has applied the last renewal. The holder counts from the earlier time at which it has sent that renewal, so it
-    regards the lock as expired before anybody else does.
-    """
-
-    def __init__(self) -> None:
-        self.last = 0  # the last number that was given to a token or a renewal
-        self.holders: dict[str, tuple[str, int, int, float]] = {}  # by the lock's name: owner, token, renewal, ttl
-        self.heard: dict[str, float] = {}  # when this member applied each lock's last renewal; not replicated
-
-    def _hold(self, name: str, owner: str, token: int | None, ttl: float) -> int:
-        self.holders[str(name)] = str(owner), token or self.last + 1, self.last + 1, float(ttl)
-        self.last += 1
-        self.heard[name] = time.monotonic()
-        return token or self.last
-
-    @reads
-    def watch(self, name: str) -> tuple[int, float]:
-        """Returns the number of the lock's last renewal, and the seconds until another owner may take over."""
-        if name not in self.holders:
-            return 0, 0
-        _, _, renewal, ttl = self.holders[name]
-        return renewal, self.heard.setdefault(name, time.monotonic()) + ttl - time.monotonic()
-
-    def take(self, name: str, owner: str, ttl: float, expired: int) -> int | None:
-        return None if name in self.holders and self.holders[name][2] != expired else self._hold(name, owner, None, ttl)
-
-    def renew(self, name: str, owner: str) -> bool:
-        holder = self.holders.get(name)
-        return holder is not None and holder[0] == owner and self._hold(name, owner, holder[1], holder[3]) > 0
-
-    def release(self, name: str, owner: str) -> bool:
-        if name not in self.holders or self.holders[name][0] != owner:
-            return False
-        del self.holders[name]
-        self.heard.pop(name, None)
-        return True
+    def get(self, name: str, default: Any = None) -> Any:
+        return self[name] if name in self else default
 
 
 class Objects:
-    values_max = VALUES_MAX
-    time_share = 0.005  # for the search for changes outside the state
+    """Only one thread uses it at a time."""
 
-    def __init__(self, target: object, codec: Codec, logger: logging.Logger, program: Program | None = None) -> None:
+    def __init__(self, target: object, codec: Codec) -> None:
         if isinstance(target, type):
             raise TypeError(f"the target must be an object, not a class; write {target.__name__}()")
         if isinstance(target, tuple(BUILT_IN.values())) and not hasattr(target, "__setstate__"):
             raise TypeError(f"only attributes are saved, so the contents of a {type(target).__name__} would be lost; "
                             "keep them in an attribute of a plain class, or use decree.Dict")
-        self.target, self.codec, self._logger = target, codec, logger
-        self._dicts, self._locks = Dicts(codec), Locks()
-        self.methods = {"object": methods_of(target), "dicts": methods_of(self._dicts), "locks": methods_of(self._locks)}
-        self._first = codec.encode(attributes_of(target), target, is_state=True)
-        self._first_names = list(first) if is_table(first := attributes_of(target)) else []
-        self._program = program or survey_program(type(target), [])
-        listed = {name: kind for name, kind in codec.kinds.items() if name not in BUILT_IN and not issubclass(kind, enum.Enum)}
-        self._listed, self._classes = set(listed.values()), {**listed, "class:": type(target)}
-        self._fields = {name: fields_of(kind) for name, kind in self._classes.items()}
-        if not hasattr(target, "__setstate__"):
-            self._fields["class:"] += [name for name in self._first_names if name not in self._fields["class:"]]
-        self.changes = Changes({})  # what the last load has found
-        self._nests_defaultdicts = self._program.nests_defaultdicts
-        self._count_defaultdicts(self._first)
-        self._guard: ReadGuard | None = None
-        self._first_values = reachable(target, {*CONTAINERS, *self._listed})
-        self._first_attributes = self._copies(without_cached(target, all_attributes(target)))
-        self._is_fresh = True  # No method has run, and no state was loaded.
-        self._budget = Budget(self.time_share)
-        self._reported: set[str] = set()
-        self._reports_at = 0.0
+        self.target, self.codec, self.methods = target, codec, methods_of(target)
+        kind = type(target)
+        self._classes = [base for base in dict.fromkeys(base for each in (kind, *codec.listed) for base in each.__mro__)
+                         if base.__module__.partition(".")[0] not in sys.stdlib_module_names and not issubclass(base, enum.Enum)]
+        self._modules = {base.__module__: sys.modules[base.__module__] for base in self._classes
+                         if base.__module__ in sys.modules}
+        self._name_constants()
+        self._caches = [each for owner in (*self._classes, *self._modules.values()) for value in list(vars(owner).values())
+                        for each in [value.fget if type(value) is property else value.__func__
+                                     if type(value) in (staticmethod, classmethod) else value]
+                        if hasattr(type(each), "cache_clear") and each.__module__ in self._modules]
+        self._first = self._copies({name: each for name, each in all_attributes(target).items()
+                                    if name not in cached_properties(kind)})
+        self._first_bytes = {name: codec.try_dump(each, target) for name, each in self._first.items()}
+        self.defaults = [name for base in kind.__mro__ if base in self._classes for name in variables_of(base) if name.islower()]
+        first = state_of(target)
+        self._names = [name for name in first if name in self._first] if type(first) is dict else []
+        self._names += [name for name in self.defaults if name not in self._names]
+        self._may_convert = any(has_own(each, "__setstate__") for each in (kind, *codec.listed))
+        self._carried: list[str] = []
+        self._growing: list[tuple[Any, dict[Any, Any], int]] = []
+        self._present: bytes | None = None  # the object's own bytes without what is carried, if they are known
+        self._image: bytes | None = None  # the image that the object equals, if any
+        self.first_image = self.image()
+        self._image = None  # A load must come first, because __init__ may share values with the class.
 
-    def _count_defaultdicts(self, state: bytes) -> None:
-        attributes = {id(each) for each in all_attributes(self.target).values() if type(each) is collections.defaultdict}
-        self._nests_defaultdicts |= state.count(DEFAULTDICT) > len(attributes)
+    def reset(self) -> None:
+        self.open(self.first_image)
+        self._image = self._present = None
 
-    def _report(self, text: str) -> None:
-        if time.monotonic() >= self._reports_at:
-            self._reports_at = time.monotonic() + REPORT_SECONDS
-            self._logger.error("%s", text)
-
-    def _report_unsaved(self, error: Exception) -> None:
-        self._report("the state cannot be saved, so the journal grows, the class cannot change, and nothing notices if members "
-                     f"differ: {error}")
-
-    def report_once(self, text: str) -> None:
-        if text not in self._reported:
-            self._reported.add(text)
-            self._logger.warning("%s", text)
-
-    def _snapshot(self) -> Snapshot:
-        """Copies what the methods can reach outside the state. A first value that came from there is a part of the state."""
-        classes = {kind for kind in self._program.classes if not issubclass(kind, enum.Enum) and not cached_properties(kind)}
-        return Snapshot(self._program.unsaved, classes, self.values_max, self._first_values)
+    def _name_constants(self) -> None:
+        """Finds the objects of listed classes in the classes and their modules, so that `is` still holds after a load."""
+        found = [(f"{owner.__name__}.{name}" if isinstance(owner, type) else name, value)
+                 for owner in (*self._classes, *self._modules.values()) for name, value in variables_of(owner).items()]
+        items = [(f"{name}[{key!a}]", each) for name, value in found if type(value) in (dict, list, tuple)
+                 for key, each in list(value.items() if type(value) is dict else enumerate(value))
+                 if type(each) in self.codec.makers]
+        for name, value in items + found:
+            if type(value) in self.codec.makers and not isinstance(value, (enum.Enum, tuple)):
+                self.codec.name_constant(name, value)
 
     def _copies(self, attributes: dict[str, Any]) -> dict[str, Any]:
         """Copies collections and the program's objects deeply. Other values, such as locks and constants, stay themselves."""
-        kinds = {*CONTAINERS, *self._program.classes}
-        kept = [each for each in gc.get_referents(*reachable(attributes, kinds).values())
-                if type(each) not in kinds and not isinstance(each, (Collection, types.SimpleNamespace))]
-        kept += [each for each in self._program.unsaved().values() if type(each) not in CONTAINERS]
-        copies, memo = dict(attributes), {id(each): each for each in (self.target, *kept)}
+        kept = {id(each): each for module in self._modules.values() for each in variables_of(module).values()
+                if not isinstance(each, CONTAINERS)} | {id(self.target): self.target}
+        waiting, seen = list(attributes.values()), set()
+        for each in waiting:
+            if type(each) not in SCALARS and id(each) not in kept and id(each) not in seen:
+                seen.add(id(each))
+                if type(each) in (*CONTAINERS, tuple) or (type(each).__module__ in self._modules and not callable(each)):
+                    waiting += gc.get_referents(each)
+                elif not isinstance(each, (Collection, types.SimpleNamespace)):
+                    kept[id(each)] = each
+        copies = dict(attributes)
         for name, value in attributes.items():
             with contextlib.suppress(Exception):
-                copies[name] = deepcopy(value, memo)
+                copies[name] = copy.deepcopy(value, kept)
         return copies
 
-    def _watched(self, method: str, function: Callable[..., Any], *arguments: object) -> Any:
-        """Runs code of the program, and reports what it changes outside the state. That may be harmless, as metrics are."""
-        self._is_fresh = False
-        if not self._budget.has_room():
-            return function(*arguments)
-        before, outcome = self._budget.spend(self._snapshot), function(*arguments)
-        for name in self._budget.spend(before.changed):
-            self.report_once(f"{method} has changed {name}, which is not saved, so a restart loses that change; keep the value "
-                             "in an attribute of self, and set it in __init__")
-        return outcome
+    # ---- images ----
 
-    def _parse(self, call: bytes) -> tuple[str, str, tuple[Any, ...], dict[str, Any]]:
+    def _write(self, carried: dict[str, Any]) -> bytes:
+        writer = Writer(self.codec, self.target)
+        image = writer.write((self._names, state_of(self.target), carried))
+        if not carried:
+            owners = [*writer.growing, *[self.target] * bool(cached_properties(type(self.target)))]
+            self._growing = [(each, table := each if isinstance(each, dict) else vars(each), len(table)) for each in owners]
+        self._present = None if carried else image
+        return image
+
+    def image(self) -> bytes:
+        attributes = all_attributes(self.target)
+        self._image = self._write({name: attributes[name] for name in self._carried})
+        return self._image
+
+    def open(self, image: bytes) -> None:
+        """Gives the object this state, unless it has it. Raises VersionError if the class does not fit."""
+        if image == self._image:
+            return
         try:
-            target, name, arguments, keywords, fence = self.codec.decode_call(call)
-            if target not in self.methods or not is_public(name) or type(arguments) is not tuple or not is_table(keywords):
-                raise ValueError("it names no public method")
-            if fence is not None and not (has_types(fence, str, int) and fence[1].bit_length() <= 64):
-                raise ValueError("its lock is malformed")
-        except (ValueError, TypeError) as error:
-            raise Rejected(f"the command is no call of a replicated object: {error}") from None
-        if fence is not None and self._locks.holders.get(fence[0], (0, 0))[1] != fence[1]:
-            raise LockLostError(f"token {fence[1]} no longer holds the lock {fence[0]!r}, so the call has changed nothing")
-        return target, name, arguments, keywords
-
-    def _run(self, target: str, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Any:
-        result = self.methods[target][name](*arguments, **keywords)
-        # Copy an iterator into a list, because it would otherwise show the effects of later commands.
-        return list(result) if name == "__iter__" else result
-
-    def apply(self, call: bytes) -> tuple[Any, Exception | None]:
-        """Runs a call, and returns its result and its exception.
-
-        Raises Unknown if this program lacks the method, because skipping the call would let the members' states differ.
-        """
-        try:
-            target, name, arguments, keywords = self._parse(call)
-        except LockLostError as error:
-            return None, error
-        if name not in self.methods[target]:
-            raise Unknown(f"another member has called the method {name}, which this program lacks; upgrade it")
-        if target != "object":
-            return self._outcome(target, name, arguments, keywords)
-        self._guard = None
-        self._nests_defaultdicts |= DEFAULTDICT in call
-        outcome: tuple[Any, Any] = self._watched(name, self._outcome, target, name, arguments, keywords)
-        return outcome
-
-    def _outcome(self, target: str, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> tuple[Any, Any]:
-        try:
-            return self._run(target, name, arguments, keywords), None
-        except MemoryError as error:
-            raise MemoryError(f"in {name}. Each start runs this call again, so provide more memory; or let the method refuse it "
-                              f'with another exception, and pass code="{self._program.code}" to Replicated') from error
-        except Unknown:
-            raise
+            self.restore(*self.codec.load(image, self.target))
+            if self._may_convert and (once := self.image()) != image:
+                self.restore(*self.codec.load(once, self.target))
+                if (twice := self.image()) != once:
+                    if literals_in(twice) != literals_in(once):
+                        raise VersionError("__setstate__ would change the state again at each load. Give a converted attribute "
+                                           "a new name, and convert only a state that has the old name")
+                    self._may_convert = False  # The comparison is slow, and has found the class sound.
         except Exception as error:
-            # A TypeError may mean that the caller has another version of the method, with other parameters. In that case
-            # bind() raises, and the error does not become the call's result.
-            if isinstance(error, TypeError):
-                inspect.signature(self.methods[target][name]).bind(*arguments, **keywords)
-            return None, error
+            self._image = None
+            raise unfit(error) from error
+        self._image = image
 
-    def _new_guard(self) -> ReadGuard:
-        return ReadGuard(self.target, self._listed, self.values_max, self._nests_defaultdicts)
-
-    def _saved_form(self, names: list[str]) -> bytes | None:
-        if not isinstance(saved := attributes_of(self.target), dict):
-            return None
-        return self.codec.outline({name: saved[name] for name in names if name in saved}, self.target)
-
-    def read(self, name: str, function: Callable[[], Any]) -> Any:
-        """Runs code of the program that must leave the state as it is, and takes back its changes.
-
-        The code has only filled a cache if a second run has the same outcome, and changes nothing more.
-        """
-        def outcome() -> tuple[Any, BaseException | None]:
-            try:
-                return function(), None
-            except BaseException as error:
-                return None, error
-
-        guard = self._guard = self._guard or self._new_guard()
-        result, raised = self._watched(name, outcome)
-        if changed := guard.changed():
-            self._guard, filled, after = None, self._new_guard(), self._saved_form(changed)
-            try:
-                copy = self.codec.encode(result)  # The result may be the cache itself.
-                again, raised_again = outcome()
-                is_cache = not filled.changed() and self.codec.encode(again) == copy and type(raised_again) is type(raised)
-            except (TypeError, ValueError):
-                copy, is_cache = b"", False
-            text = (f"{name} has changed {type(self.target).__name__}.{changed[0]}, but a read runs at only one member; make it "
-                    "a method without @decree.reads, or leave a cache out in __getstate__")
-            is_undone = guard.undo()
-            is_equal = is_undone and after is not None and after == self._saved_form(changed)
-            if is_equal and has_own_state(self.target):  # __getstate__ saves a blank in place of a cache, which may stay.
-                return function()
-            if not (is_equal and copy):
-                if not (is_undone and is_cache and returns_value(inspect.getattr_static(self.target, name, None))):
-                    raise MisuseError(text) from raised
-                self.report_once(f"{text}. Until then, each such change is taken back")
-            result = self.codec.decode(copy)
-        if raised is not None:
-            raise raised
-        return result
-
-    def query(self, call: bytes) -> Any:
-        def run() -> Any:
-            if name in self.methods[target]:
-                return self._run(target, name, arguments, keywords)
-            if callable(value := getattr(self.target, name)) and type(value) not in self.codec.names:
-                raise TypeError(f"{name} has not run, because a {type(value).__name__} cannot be replicated; "
-                                "call it from a plain method")
-            return value
-
-        target, name, arguments, keywords = self._parse(call)
-        return run() if target != "object" or name in getattr(self.target, "__dict__", ()) else self.read(name, run)
-
-    def _tables(self) -> bytes:
-        return TABLES.encode(self._dicts.tables).encode(errors="surrogatepass") if self._dicts.tables else b"{}"
-
-    def contents(self) -> bytes | None:
-        """Returns bytes that are equal for equal states, or None if this state has no such bytes."""
-        try:
-            state = Digester.attributes(attributes_of(self.target)), self._locks.last, self._locks.holders
-            head = self.codec.canonical(state, self.target)
-        except (TypeError, ValueError) as error:
-            self._report_unsaved(error)
-            return None
-        if head is None:
-            self._report("nothing notices if members differ, because a set has objects with equal attributes; use a list")
-        return head and head + self._tables()
-
-    def save(self) -> bytes:
-        names = self._first_names + [" ".join([name, *fields]) for name, fields in sorted(self._fields.items())]
-        try:
-            state = STATE_VERSION, attributes_of(self.target), names, (self._locks.last, self._locks.holders)
-            head = self.codec.encode(state, self.target, is_state=True)
-        except (TypeError, ValueError) as error:
-            self._report_unsaved(error)
-            raise NotSaved from None
-        return head + b"\n" + self._tables()
-
-    def _parse_state(self, state: bytes) -> tuple[Any, ...]:
-        head, _, rest = state.partition(b"\n")
-        try:
-            names = [each for part in json.loads(text_of(head))[3:4] for each in part[1:] if type(each) is str]
-            fields = {name: rest for name, *rest in (each.split(" ") for each in names if each.startswith("class:"))}
-            saved = {"class:": names} | fields  # Earlier releases name only the first attributes.
-            self.changes = Changes({kind: (saved[name], self._fields[name]) for name, kind in self._classes.items()
-                                    if saved.get(name, self._fields[name]) != self._fields[name] and saved[name]})
-            version, *parts = self.codec.decode(head, self.target, changes=self.changes)
-            if type(version) is int and version > STATE_VERSION:
-                raise Unknown("the saved state is of a later release of decree")
-            attributes, known, (last, holders) = parts
-            tables = json.loads(text_of(rest))
-            if not (has_types((version, known, last), int, list, int) and version == STATE_VERSION
-                    and (hasattr(self.target, "__setstate__") or is_table(attributes))
-                    and is_table(holders, lambda holder: has_types(holder, str, int, int, float))
-                    and is_table(tables, lambda table: is_table(table, lambda text: type(text) is str))):
-                raise ValueError("a part is malformed")
-        except (ValueError, TypeError, KeyError, RecursionError) as error:
-            raise ValueError(f"the saved state is not that of a decree.Replicated: {error}") from None
-        self.changes.unnamed = [kind.__name__ for name, kind in self._classes.items()
-                                if name not in saved and is_positional(kind) and name.encode() in state]
-        # The values of a Dict stay encoded, so they can have classes that this program does not list.
-        self._fields |= {name: each for name, each in fields.items() if name not in self._classes}
-        if marks := [f'["{self.codec.names[kind]}",' for kind in self.changes.fields if kind in self._listed]:
-            for table in tables.values():
-                for key, text in table.items():
-                    if any(mark in text for mark in marks):
-                        value = self.codec.decode(text.encode(errors="surrogatepass"), changes=self.changes)
-                        table[key] = text_of(self.codec.encode(value))
-        return attributes, known, last, holders, tables
-
-    def load(self, state: bytes) -> None:
-        """Replaces the state with a saved one. An attribute that the saving program did not know yet gets its initial value."""
-        has_caches, changes = self._load(state), self.changes
-        if (changes.converted or has_caches) and self.contents() is not None:
-            self._load(converted := self.save())
-            if self.changes.converted and words_of(self.save()) != words_of(converted):
-                raise Unknown(f"{min(self.changes.converted)}.__setstate__ would change the state again at each load. Give a "
-                              "converted attribute a new name, and convert only a state that has the old name")
-        self.changes = changes
-        for name in sorted(changes.unused):
-            self.report_once(f"the saved state has {name}, which this program does not set; check that its value is converted "
-                             "or no longer needed")
-
-    def _caches(self) -> list[Any]:
-        return self._program.caches
-
-    def _load(self, state: bytes) -> bool:
-        """Returns True if the state has attributes that this program does not save."""
-        locks, earlier = self._locks, self._locks.holders
-        attributes, known, locks.last, locks.holders, self._dicts.tables = self._parse_state(state)
-        locks.heard = {name: locks.heard[name] if earlier.get(name) == holder else time.monotonic()
-                       for name, holder in locks.holders.items()}
-        if not self._is_fresh or all_attributes(self.target).keys() != self._first_attributes.keys():
-            replace_attributes(self.target, self._copies(self._first_attributes))
-        for each in (*self._caches(), *self._first_attributes.values()):
+    def restore(self, names: list[str], state: Any, carried: dict[str, Any]) -> None:
+        """Replaces the state. An attribute that a method has deleted stays away, and a new one gets its first value."""
+        target, saved = self.target, dict(state) if type(state) is dict else {}
+        has_setter = has_own(type(target), "__setstate__")
+        self._image = self._present = None
+        fresh = self._copies({name: each for name, each in self._first.items() if has_setter or name not in saved})
+        self._delete(all_attributes(target))
+        for each in (*self._caches, *fresh.values()):
             if hasattr(type(each), "cache_clear"):
                 each.cache_clear()
-        self._guard, self._is_fresh, has_setter = None, False, hasattr(self.target, "__setstate__")
+        lost = [name for name in names if name in saved and name not in self._names and name not in self._first]
+        gained = [name for name in self._names if name not in names]
         if has_setter:
-            self._set_by_setter(attributes, known)
+            set_attributes(target, fresh)
+            lost = self._convert(state, fresh, lost, gained)
         else:
-            first, old = without_cached(self.target, self.codec.decode(self._first, self.target)), attributes_of(self.target)
-            attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}
-            self.codec.set_state(self.target, attributes, self.changes, old)
-        self._count_defaultdicts(state)
-        return not has_setter and not attributes.keys() <= attributes_of(self.target).keys()
+            set_attributes(target, state | fresh)
+        if lost and gained:
+            raise renamed(type(target), lost, gained)
+        now = all_attributes(target)
+        absent = [name for name in fresh if name not in saved and now.get(name, fresh[name]) is fresh[name]]
+        set_attributes(target, {name: fresh[name] for name in absent})
+        self._delete(name for name in absent if name in names and name in self._names and type(state) is dict)
+        self._carried = [name for name in carried if not has_setter or name not in now or name in absent
+                         and self.codec.try_dump(now[name], target) == self._first_bytes[name]]
+        set_attributes(target, {name: carried[name] for name in self._carried})
 
-    def _set_by_setter(self, state: Any, known: list[str]) -> None:
-        """Calls __setstate__. An attribute that a method has deleted stays away, and a new one keeps its first value."""
-        fresh, saved_fields = all_attributes(self.target), self.changes.fields.get(type(self.target), (self._first_names,))[0]
-        absent = [name for name in self._first_names if name in fresh and type(state) is dict and name not in state]
-        self.codec.set_state(self.target, state, self.changes)
-        now = all_attributes(self.target)
-        new = {name: fresh[name] for name in absent if name not in now and name not in known and name not in saved_fields}
-        replace_attributes(self.target, new, [name for name in absent if name in known and now.get(name, self) is fresh[name]])
+    def _delete(self, names: Iterable[str]) -> None:
+        for name in names:
+            object.__delattr__(self.target, name)
+
+    def _convert(self, state: Any, fresh: dict[str, Any], lost: list[str], gained: list[str]) -> list[str]:
+        """Calls __setstate__. Returns the lost attributes that it has ignored."""
+        target: Any = self.target
+        target.__setstate__(given := Noting(state) if type(state) is dict else state)
+        if given is state:
+            return []
+        now, kind = all_attributes(target), type(target).__name__
+        taken = given.asked | (state.keys() - given.keys())
+        unset = [name for name in fresh if now.get(name) is fresh[name] and name in self._names]
+        for name in unset:
+            if name in state and name not in taken and self.codec.try_dump(state[name], target) != self._first_bytes[name]:
+                raise VersionError(f"{kind}.__setstate__ does not restore {name}; set it there, or remove it from the saved dict")
+        forgotten = [name for name in gained if name in unset and name not in given]
+        for name in now if lost and forgotten else ():
+            if name not in state and name not in fresh and name not in self._names:
+                raise VersionError(f"{kind}.__setstate__ sets {name}, but not {', '.join(forgotten)}. Correct the name, or set "
+                                   "it in __init__ too")
+        is_moved = any(now.get(name) is not fresh.get(name) for name in gained)
+        return [name for name in lost if name not in taken and (name in now or not is_moved)]
+
+    # ---- calls ----
+
+    def run(self, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Any:
+        if name in self.methods:
+            result = self.methods[name](*arguments, **keywords)
+            return list(result) if name == "__iter__" else result
+        if callable(value := getattr(self.target, name)) and type(value) not in self.codec.names:
+            raise TypeError(f"{name} has not run, because a {type(value).__name__} cannot be replicated; "
+                            "call it from a plain method")
+        return value
+
+    def _contents(self, value: object) -> object:
+        if type(value) in SCALARS:
+            return None
+        if type(value) is itertools.count:
+            return repr(value)
+        return self.codec.try_dump(value) or (len(value) if isinstance(value, CONTAINERS) else None)
+
+    @contextlib.contextmanager
+    def _same_classes(self, name: str) -> Iterator[None]:
+        """Refuses a change of a class attribute, and takes it back."""
+        before = [(kind, {key: (each, self._contents(each)) for key, each in variables_of(kind).items()})
+                  for kind in self._classes]
+        yield
+        changed = []
+        for kind, earlier in before:
+            for key in (now := variables_of(kind)).keys() - earlier.keys():
+                changed.append(f"{kind.__name__}.{key}")
+                delattr(kind, key)
+            for key, (value, contents) in earlier.items():
+                if now.get(key, self) is not value or self._contents(value) != contents:
+                    changed.append(f"{kind.__name__}.{key}")
+                    is_spoilt = isinstance(contents, bytes) and self._contents(value) != contents
+                    setattr(kind, key, self.codec.load(contents) if is_spoilt and isinstance(contents, bytes) else value)
+        if changed:
+            raise MisuseError(f"{name} has changed {changed[0]}, which is no part of the state, so the call is taken back; keep "
+                              "the value in an attribute of self, and set it in __init__")
+
+    def _left_out(self) -> dict[str, bytes | None]:
+        """Returns the bytes of each attribute that __getstate__ leaves out, or replaces by a blank."""
+        kind = type(self.target)
+        if not has_own(kind, "__getstate__") or type(state := state_of(self.target)) is not dict:
+            return {}
+        return {name: self.codec.try_dump(each, self.target) for name, each in all_attributes(self.target).items()
+                if name not in cached_properties(kind)
+                and (name not in state or (state[name] is not each and not has_own(kind, "__setstate__")))}
+
+    def write(self, image: bytes, name: str, calls: Callable[[], T]) -> tuple[T, bytes]:
+        """Runs calls on a state, and returns the next state too. Raises an exception if their effect cannot be replicated."""
+        self.open(image)
+        before, self._image = self._left_out(), None
+        with self._same_classes(name):
+            result = calls()
+        self._carried = [key for key, data in self._left_out().items() if data not in (None, self._first_bytes.get(key))
+                         and (key in self._carried or data != before.get(key))]
+        try:
+            return result, self.image()
+        except (TypeError, ValueError) as error:
+            raise type(error)(f"{name} is taken back, because the state cannot be saved after it: {error}") from None
+
+    def read(self, image: bytes, name: str, queries: Callable[[], T]) -> T:
+        """Runs queries on a state. Raises MisuseError if they change it."""
+        self.open(image)
+        before, self._image = self._present or self._write({}), None
+        with self._same_classes(name):
+            result = queries()
+        for owner, table, size in self._growing:
+            for key in list(itertools.islice(reversed(table), max(0, len(table) - size))):
+                if self._is_blank(table[key], owner) if owner is table else key in cached_properties(owner.__class__):
+                    del table[key]
+        with contextlib.suppress(TypeError, ValueError):
+            if self._write({}) == before:
+                self._image = image
+                return result
+        raise MisuseError(f"{name} has changed the state of {type(self.target).__name__}, but is a read, so it is taken back; "
+                          "make it a method without @decree.reads, or leave a cache out in __getstate__")
+
+    def _is_blank(self, value: Any, table: Any) -> bool:
+        """Returns True for what a lookup adds to a defaultdict. A new object may have an id or a time of its own."""
+        kind = table.default_factory
+        return type(value) is kind and (kind in self.codec.makers or value == kind())
+
+
+def unfit(error: Exception) -> VersionError:
+    reason = str(error) if isinstance(error, VersionError) else repr(error)
+    return VersionError(f"this program cannot load the state, which other code has saved: {reason}. Nothing is lost")

@@ -90,8 +90,7 @@ def attach_events(struct: _abi.decree_node_options, session: Session, on_members
     def on_line(_context: int, level: int, line: bytes) -> None:
         if line.startswith(b"stopping "):
             session.callbacks.leave_thread()
-        if not session.holds_line(line):
-            session.logger.log(LEVELS[level], "%s", decode(line))
+        session.logger.log(LEVELS[level], "%s", decode(line))
 
     def on_changed(_context: int, members: Any) -> None:
         if on_members is not None:

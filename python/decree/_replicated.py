@@ -3,33 +3,37 @@
 import contextlib
 import dataclasses
 import functools
-import glob
 import inspect
 import logging
 import os
-import re
-import secrets
-import zlib
 from collections.abc import Callable, Iterable
-from typing import Any, NoReturn
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar, cast, overload
 
-from ._calls import Caller
-from ._code import survey_program
-from ._errors import Error, InvalidError, LockedError, MachineError, TimedOutError, VersionError
+from ._calls import DRAIN_SECONDS, Caller
+from ._convert import Cluster, Path, to_optional, to_path, wrong_type
+from ._errors import Error, LockedError, TimedOutError, TooLargeError
+from ._hub import Hub
 from ._library import call_explained, library
+from ._members import Members
 from ._node import Node
 from ._objects import CONTAINER_METHODS, Objects
+from ._options import TLS, VALUE_BYTES_MAX
+from ._runner import Call
 from ._session import RETRY_SECONDS, Session
+from ._state import VERSION, Fence, State
 from ._threads import pause
-from ._upgrades import CODE, VERSIONS, Upgrades
-from ._values import Codec
+from ._values import SCALARS, Codec, dump_plain
 from ._waiting import Deadline, Future
-from ._witness import KIND, Witness
 
+T = TypeVar("T")
+R = TypeVar("R")
+P = ParamSpec("P")
+V = TypeVar("V", bound="View")
+
+CALL_BYTES_DEFAULT = 2 << 20
 # A member that is alone in its cluster checks its state at the start, with a read that has this timeout. That read takes long
 # only if the disk is full.
 CHECK_SECONDS = 10
-DRAIN_SECONDS = 1.0
 SAVE_MS = 10_000
 
 
@@ -39,34 +43,35 @@ class Nothing:
 
 @dataclasses.dataclass(frozen=True)
 class Route:
-    """Encodes calls and sends them to the node. A Route holds the timeout of these calls, and the lock that guards them if
-    any."""
+    """Makes calls, with the settings of one view."""
 
     caller: Caller
     timeout: float | None
-    fence: tuple[str, int] | None = None
+    fence: Fence | None = None
+    request_id: str | None = None
+    is_stale: bool = False
 
-    def perform(self, target: str, name: str, *arguments: object, keywords: dict[str, object] | None = None,
-                convert: Callable[[Any], Any] = lambda result: result, waits: bool = True) -> Any:
-        caller = self.caller
-        method = caller.node.machine.methods[target].get(name)
-        is_read = method is None or hasattr(getattr(method, "__func__", method), "decree_reads")
-        call = caller.codec.encode_call(target, name, arguments, keywords or {}, self.fence)
-        send: Any = caller.perform if waits else caller.submit
-        return send(is_read, call, convert, Deadline(self.timeout))
+    def call(self, target: str, name: str, arguments: Any, is_read: bool, subject: str = "") -> Call:
+        """A request id counts only for one subject, which is a method, or a method of one dict."""
+        if not is_read and len(arguments if type(arguments) is bytes else dump_plain(arguments)) > self.caller.call_bytes_max:
+            raise TooLargeError(f"the call has more than {self.caller.call_bytes_max} bytes; the option value_bytes_max sets that")
+        request_id = None if self.request_id is None else repr((subject, self.request_id))
+        return Call(target, name, arguments, is_read, self.is_stale, self.fence, request_id)
 
-    def submit(self, *arguments: Any, **options: Any) -> Future[Any]:
-        future: Future[Any] = self.perform(*arguments, **options, waits=False)
-        return future
+    def send(self, call: Call, waits: bool = True) -> Any:
+        return (self.caller.perform if waits else self.caller.submit)(call, Deadline(self.timeout))
 
 
 def stand_in(route: Route, name: str, method: Any, waits: bool) -> Callable[..., Any]:
     @functools.wraps(method)
     def call(*arguments: object, **keywords: object) -> Any:
         check_arguments(function, len(arguments) + (function is not method), *keywords)
-        return route.perform("object", name, *arguments, keywords=keywords, waits=waits)
+        is_plain = not keywords and SCALARS.issuperset(map(type, arguments))
+        encoded = arguments if is_plain else route.caller.codec.dump((arguments, keywords))
+        return route.send(route.call("object", name, encoded, is_read, name), waits)
 
     function = getattr(method, "__func__", method)
+    is_read = hasattr(function, "decree_reads")
     return call
 
 
@@ -91,111 +96,173 @@ def container_class(base: type, names: tuple[str, ...]) -> type:
     return type(base.__name__, (base,), body | {"__module__": base.__module__})
 
 
-def save_before_close(session: Session, machine: Upgrades) -> None:
-    """Makes the node save its state. The next start then replays no call, so the class may change in between."""
+def save_before_close(session: Session, state: State) -> None:
+    """Lets the last requests finish, and makes the node save its state, so that the next start is quick."""
     if session.ended is not None:
         return
     deadline = Deadline(DRAIN_SECONDS)
     while session.has_requests and deadline.left() > 0:
         pause(RETRY_SECONDS)
-    if machine.has_unsaved_calls:
-        try:
+    if state.work > 0:
+        with contextlib.suppress(Error):  # The journal has all changes too.
             call_explained(library().decree_node_save_wait, session.node, SAVE_MS)
-        except Error as error:
-            session.logger.warning("the state was not saved, so the next start may need the same class: %s", error)
 
 
-def open_node(machine: Upgrades, compares: bool, options: dict[str, Any]) -> Node[Upgrades]:
-    # With a version of its own, a member checks its replays, but compares with no peer.
-    version = KIND if compares else zlib.crc32(ascii(options.get("name")).encode()) ^ 1
-    witness = machine.witness
-    is_missing = bool(witness.path) and not os.path.exists(witness.path)
-    # Without that file, a used folder accepts whatever its replay gives. So it opens with a version that no note has.
-    accepts = is_missing and bool(glob.glob("*", root_dir=os.path.dirname(witness.path)))
+def open_node(state: State, options: dict[str, Any]) -> Node[State]:
+    """A cluster of an earlier release switches to this version of the machine when all its members have it."""
+    folder = None if options.get("data_dir") is None else to_path("data_dir", options["data_dir"])
+    is_founder = not (options.get("join") or options.get("join_as") or folder and os.path.isdir(folder) and os.listdir(folder))
+    options.setdefault("ids_by_name", options.get("hub") is None)
     try:
-        node = Node(machine, digest=Upgrades.digest, digest_version=secrets.randbits(32) if accepts else version,
-                    versions=VERSIONS, **options)
-    except VersionError as error:
-        raise VersionError(str(error).replace("raise the version of the digest", witness.remedy)) from None
+        return Node(state, versions=range(VERSION if is_founder else 1, VERSION + 1), switches_by_itself=True,
+                    value_bytes_max=VALUE_BYTES_MAX, **options)
     except LockedError as error:
         raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
                           "for gunicorn, use --preload") from None
-    node._session.cleanups.callback(witness.close)
-    if accepts:
-        node.compare_states(Upgrades.digest, version=version)
-    if is_missing:
-        witness.create()
-    return node
 
 
-class Replicated:
+class View:
+    """What Replicated and Dict have in common. A view stands for the same data, and has other settings."""
+
+    _route: Route
+    _topic = "object", ""
+
+    def _view(self: V, **changes: Any) -> V:
+        view = object.__new__(type(self))
+        vars(view).update(_route=dataclasses.replace(self._route, **changes), _topic=self._topic)
+        return view
+
+    def with_timeout(self: V, timeout: float | None) -> V:
+        """Returns a view with another timeout: account.with_timeout(2).deposit(5)."""
+        return self._view(timeout=timeout)
+
+    def with_stale_reads(self: V) -> V:
+        """Returns a view whose reads need no quorum. They see the last state that this member knows, which may be old."""
+        return self._view(is_stale=True)
+
+    def with_request_id(self: V, request_id: str) -> V:
+        """Returns a view on which each method takes effect only once. A repeated call, at any member, gets the first outcome.
+
+        The cluster remembers the last 100,000 such calls, or as many as have 32 MiB of results.
+        """
+        if type(request_id) is not str or len(request_id) > 200:
+            raise wrong_type("request_id", "a str of at most 200 characters", request_id)
+        return self._view(request_id=request_id)
+
+    def wait_for_change(self, seen: int | None = None) -> int:
+        """Returns a number that stands for the present contents, as soon as it differs from `seen`. Raises TimedOutError.
+
+        seen = x.wait_for_change() returns at once. Then read, and pass `seen` to wait for the next change.
+        """
+        return int(self._route.send(self._route.call("wait", self._topic[0], (self._topic[1], seen), True)))
+
+    def wait_for_change_async(self, seen: int | None = None) -> Future[int]:
+        """Works as wait_for_change(), without blocking."""
+        return cast(Future[int], self._route.send(self._route.call("wait", self._topic[0], (self._topic[1], seen), True), False))
+
+
+class Replicated(View, Generic[T]):
     """Opens a member of a cluster whose state is an object, and takes the place of that object.
 
-    A call of a public method runs at all members, in the same order, and the caller receives its result or exception. So
-    methods must be deterministic. Those marked @decree.reads, and attributes, are read at this member, linearizably.
-    Each method NAME also has NAME_async, which returns a Future. Arguments, results and the saved attributes are copies,
-    of plain values and of the classes in types. __len__, __getitem__ and the other methods of a container count as public.
+    A call of a public method runs at this member, and its change of the state reaches all members before the caller receives
+    the result or exception. If another member's change comes first, the method runs again on the new state. Methods marked
+    @decree.reads, and attributes, are linearizable reads. Each method NAME also has NAME_async, which returns a Future.
+    Arguments, results and attributes are copies, of plain values and of the classes in types. __len__, __getitem__ and the
+    other methods of a container count as public. Type checkers follow `typed` and call_async().
 
     target   a new object; without it, the cluster has only what Dict and Lock put there
     types    further classes of values: dataclasses, plain classes, named tuples, enums
     timeout  of each call, in seconds; None waits for ever
-    code     replaces the fingerprint by which the package notices that the class has changed
-    compare_states   False lets members go on whose states differ
     options  those of Replica, such as name, cluster and data_dir
 
-    The class may change between two starts, and the members may differ in it for a while. No call runs again under other
-    code. If a member cannot get the state otherwise, it raises VersionError with the remedy.
+    The class may change between two starts, and the members may differ in it. One that cannot load the state raises VersionError.
 
     Any thread may call it, and so may a forked child, whose calls go through this process. A method of the object hides
-    node, close or with_timeout; `with` always closes.
+    one of this class; `with` always closes.
     """
 
-    _route: Route
+    if TYPE_CHECKING:
+        @overload
+        def __init__(self: "Replicated[Nothing]", /, *, types: Iterable[type] = ..., timeout: float | None = ...,
+                     name: str | None = ..., cluster: Cluster | None = ..., data_dir: Path | None = ..., cluster_token: str = ...,
+                     network: str = ..., hub: Hub | None = ..., tls: TLS | None = ..., join: bool = ...,
+                     join_as: int | None = ..., on_members: Callable[[Members], object] | None = ...,
+                     on_leader: Callable[[int | None, bool], object] | None = ..., lead: str = ..., listen: str | None = ...,
+                     ids_by_name: bool = ..., prepare_quorum: int | None = ..., vote_quorum: int | None = ...,
+                     heartbeat: float = ..., election_timeout: float = ..., value_bytes_max: int | None = ...,
+                     journal_bytes: int | None = ..., without_registers: bool = ..., register_versions: int | None = ...,
+                     logger: logging.Logger | None = ...) -> None:
+            ...
 
-    def __init__(self, target: object = None, /, *, types: Iterable[type] = (), timeout: float | None = 30,
-                 code: str | None = None, compare_states: bool = True, **options: Any) -> None:
-        if code is not None and not re.fullmatch(CODE, code):
-            raise InvalidError(f"code must have 1 to 64 letters, digits, dots, dashes and underscores, not {code!r}")
+        @overload
+        def __init__(self, target: T, /, *, types: Iterable[type] = ..., timeout: float | None = ...,
+                     name: str | None = ..., cluster: Cluster | None = ..., data_dir: Path | None = ..., cluster_token: str = ...,
+                     network: str = ..., hub: Hub | None = ..., tls: TLS | None = ..., join: bool = ...,
+                     join_as: int | None = ..., on_members: Callable[[Members], object] | None = ...,
+                     on_leader: Callable[[int | None, bool], object] | None = ..., lead: str = ..., listen: str | None = ...,
+                     ids_by_name: bool = ..., prepare_quorum: int | None = ..., vote_quorum: int | None = ...,
+                     heartbeat: float = ..., election_timeout: float = ..., value_bytes_max: int | None = ...,
+                     journal_bytes: int | None = ..., without_registers: bool = ..., register_versions: int | None = ...,
+                     logger: logging.Logger | None = ...) -> None:
+            ...
+
+        def __init__(self, *target: Any, **options: Any) -> None:
+            ...
+    else:
+        def __init__(self, target=None, /, *, types=(), timeout=30, code=None, compare_states=None, **options):
+            self._open(Nothing() if target is None else target, types, timeout, options)  # The other two have no effect.
+
+        def __getattr__(self, name):  # Type checkers must not see this, or they would accept any name.
+            return self._attribute(name)
+
+    def _open(self, target: object, types: Iterable[type], timeout: float | None, options: dict[str, Any]) -> None:
         Deadline(timeout)
-        types = tuple(types)
-        logger = options.get("logger") or logging.getLogger("decree")
-        target, codec = Nothing() if target is None else target, Codec(types)
-        program = survey_program(type(target), types)
-        codec.name_constants(program.constants)
-        program = dataclasses.replace(program, code=code, earlier_code=code) if code else program
-        witness = Witness(options.get("data_dir"), bool(compare_states))
-        machine = Upgrades(Objects(target, codec, logger, program), program, witness, logger)
-        options.setdefault("ids_by_name", options.get("hub") is None)
-        try:
-            with contextlib.ExitStack() as on_error:
-                node = on_error.enter_context(open_node(machine, compare_states, options))
-                caller = Caller(node)
-                if node.data_dir is not None:
-                    node._session.before_close = functools.partial(save_before_close, node._session, machine)
-                    if len(node.members()) == 1:
-                        with contextlib.suppress(TimedOutError):
-                            node.read(caller.upgrader.check_alone, timeout=CHECK_SECONDS)
-                on_error.pop_all()
-        except MachineError as error:
-            raise error.__cause__ if isinstance(error.__cause__, VersionError) else error
-        self._bind(Route(caller, timeout))
-
-    def _bind(self, route: Route) -> None:
-        methods = route.caller.node.machine.methods["object"]
-        vars(self).update({f"{name}_async": stand_in(route, name, method, False) for name, method in methods.items()})
-        vars(self).update({name: stand_in(route, name, method, True) for name, method in methods.items()}, _route=route)
-        if names := tuple(name for name in CONTAINER_METHODS if name in methods):
+        call_bytes_max = to_optional("value_bytes_max", options.pop("value_bytes_max", None), VALUE_BYTES_MAX)
+        objects, state = Objects(target, Codec(types)), State(target)
+        with contextlib.ExitStack() as on_error:
+            node = on_error.enter_context(open_node(state, options))
+            caller = Caller(node, objects, call_bytes_max or CALL_BYTES_DEFAULT)
+            if node.data_dir is not None:
+                node._session.before_close = functools.partial(save_before_close, node._session, state)
+                if len(node.members()) == 1:
+                    with contextlib.suppress(TimedOutError):
+                        caller.perform(Call("object", "__doc__", (), True), Deadline(CHECK_SECONDS))
+            on_error.pop_all()
+        vars(self)["_route"] = Route(caller, timeout)
+        if names := tuple(name for name in CONTAINER_METHODS if name in objects.methods):
             base: type = type(self)
             object.__setattr__(self, "__class__", container_class(base, names))
+        self._hide_own()
 
-    def _view(self, **changes: Any) -> "Replicated":
-        view = object.__new__(Replicated)
-        view._bind(dataclasses.replace(self._route, **changes))
+    def _hide_own(self) -> None:
+        vars(self).update({name: self._method(name) for name in self._route.caller.methods if hasattr(type(self), name)})
+
+    def _view(self, **changes: Any) -> "Replicated[T]":
+        view = super()._view(**changes)
+        view._hide_own()
         return view
 
-    def with_timeout(self, timeout: float | None) -> "Replicated":
-        """Returns a stand-in for the same object with another timeout: account.with_timeout(2).deposit(5)."""
-        return self._view(timeout=timeout)
+    def _method(self, name: str, waits: bool = True) -> Callable[..., Any]:
+        return stand_in(self._route, name, self._route.caller.methods[name], waits)
+
+    def _attribute(self, name: str) -> Any:
+        plain = name.removesuffix("_async")
+        if name != "_route" and (name in (methods := self._route.caller.methods) or plain in methods):
+            return vars(self).setdefault(name, self._method(name) if name in methods else self._method(plain, False))
+        if name.startswith("_"):
+            raise AttributeError(f"{name} is not public, so it is not available through Replicated")
+        return self._route.send(self._route.call("object", name, (), True))
+
+    @property
+    def typed(self) -> T:
+        """This very object, which type checkers take for one of your class: account.typed.deposit(5)."""
+        return cast(T, self)
+
+    def call_async(self, method: Callable[Concatenate[T, P], R], /, *arguments: P.args, **keywords: P.kwargs) -> Future[R]:
+        """Works as NAME_async, in a form that type checkers follow: await account.call_async(Account.deposit, 5)."""
+        if (name := getattr(method, "__name__", "")) not in self._route.caller.methods:
+            raise wrong_type("method", "a public method of the replicated class", method)
+        return cast(Future[R], self._attribute(f"{name}_async")(*arguments, **keywords))
 
     @functools.cached_property
     def node(self) -> Node[Any]:
@@ -204,17 +271,12 @@ class Replicated:
 
     def close(self) -> None:
         """Closes the member. In a forked child it does nothing."""
-        self._route.caller.node.close()
-
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith("_"):
-            raise AttributeError(f"{name} is not public, so it is not available through Replicated")
-        return self._route.perform("object", name)
+        self._route.caller.close()
 
     def __setattr__(self, name: str, value: object) -> NoReturn:
         raise AttributeError(f"only methods can change a replicated object; write one that sets {name}")
 
-    def __enter__(self) -> "Replicated":
+    def __enter__(self) -> "Replicated[T]":
         return self
 
     def __exit__(self, *exception: object) -> None:

@@ -80,8 +80,6 @@ class Session:
         self.claim: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
         # The keeper thread calls this before it closes a node whose machine has not failed.
         self.before_close: Callable[[], None] = lambda: None
-        self.holds_line: Callable[[bytes], bool] = lambda line: False  # keeps a line of the library from the logger
-        self.on_end: Callable[[EndedError], None] = lambda error: None  # A node may end before its open has returned.
         self.cleanups = contextlib.ExitStack()  # These run after the node has closed.
         self.failure: BaseException | None = None
         self.ended: EndedError | None = None
@@ -131,7 +129,6 @@ class Session:
 
     def end(self, error: EndedError) -> None:
         """Records that the node has ended by itself, and stops it."""
-        self.on_end(error)
         self.ended = error
         self._add_errno()
         self.stop()

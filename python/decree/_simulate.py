@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: MIT
 """Tests a machine in a simulated cluster, under faults."""
 import ctypes
-import decimal
 import enum
+import functools
 import itertools
-import logging
-import math
 import threading
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, fields, replace
@@ -14,19 +12,18 @@ from typing import Any, TypeVar
 
 from . import _abi
 from ._callbacks import Callbacks, describe
-from ._code import survey_program
 from ._convert import U32_MAX, to_bytes, to_integer, to_optional, wrong_type
-from ._errors import ConflictError, LibraryError, MisuseError, Rejected, SimulationError, TooLargeError
+from ._errors import ConflictError, LibraryError, Rejected, SimulationError, TooLargeError
 from ._library import decode, error_of, library
-from ._machine import FAILED, Adapter, NotSaved, check_function, digest_number
+from ._machine import FAILED, Adapter, check_function, digest_number
 from ._objects import Objects
-from ._values import Codec, all_attributes
+from ._results import outcome_of
+from ._values import Codec
 from ._waiting import Outcome, check_may_block
 
 M = TypeVar("M")
 
 SIZE_BYTES = 8
-REPEATS = 20  # A call that has the same outcome this often counts as deterministic.
 ARGUMENT_COUNTS = {"machine": 0, "command": 2, "digest": 1, "check": 1, "query": 2, "done": 1, "begin": 1, "end": 1}
 
 
@@ -203,64 +200,41 @@ class Simulator:
         self._functions["done"](Completion(outcome.client, outcome.node, command, result, error))
 
 
-class SimulatedObjects(Objects):
-    """Compares each call and query with the same one at a new object, which has loaded the state."""
+class SimulatedObjects:
+    """As in a real cluster, a call runs at one machine, and the others take its effect. The state is the number of calls so far,
+    and the image."""
 
-    values_max, time_share = 10_000, math.inf
-    new: Callable[[], "SimulatedObjects"]
-    expected: dict[object, object]  # All machines of a run share what each call has given in each state.
-    first_caches: list[Any]  # the caches that __init__ has used
-    compares_states: bool  # False if the program has a digest of its own
-    # All machines share this dict. The key True exists once any call has returned. The key False has the last exception of a
-    # call.
-    outcomes: dict[bool, Exception | None]
+    def __init__(self, objects: Objects, effects: dict[object, Any], outcomes: dict[bool, Exception | None]) -> None:
+        self.objects, self._effects, self._outcomes = objects, effects, outcomes
+        self._count, self._image = 0, effects.setdefault("first", objects.first_image)
 
-    def _caches(self) -> list[Any]:
-        # All machines share the caches. If each new one cleared them all, no stale entry would live long enough to be found.
-        return self.first_caches if self._is_fresh else super()._caches()
+    def apply(self, call: bytes) -> Any:
+        objects, key = self.objects, (self._count, self._image, call)
+        if key not in self._effects:
+            name, arguments = objects.codec.load(call)
+            run = functools.partial(outcome_of, objects, name, objects.codec.dump((arguments, {})))
+            is_read = hasattr(objects.methods[name], "decree_reads")
+            self._effects[key] = ((objects.read(self._image, name, run), self._image) if is_read
+                                  else objects.write(self._image, name, run))
+        (result, error), self._image = self._effects[key]
+        self._count += 1
+        self._outcomes[error is None] = error
+        objects.open(self._image)
+        return result, error
 
-    def compared(self, name: str, key: object, run: Callable[["SimulatedObjects"], Any]) -> Any:
-        def effect(objects: Objects, result: object, error: object) -> object:
-            return self.codec.outline(result, objects.target), type(error), self.compares_states and objects.contents()
+    def query(self, function: Callable[[Any], object]) -> object:
+        return self.objects.read(self._image, "a query", lambda: function(self.objects.target))
 
-        def after_load() -> object:
-            (twin := self.new()).load(saved)
-            return effect(twin, *run(twin))
-
-        saved, outcome = self.save(), run(self)
-        if (key := (hash(saved), key)) not in self.expected:
-            self.expected[key] = after_load()
-        if effect(self, *outcome) == (expected := self.expected[key]):
-            return outcome
-        caches = [f"the cache of {getattr(each, '__name__', each)}" for each in self._program.caches]
-        if any(after_load() != expected for _ in range(REPEATS)):
-            raise MisuseError(f"{name} is not deterministic; pass times and random numbers as arguments"
-                              + "".join(f", and change no value from {each}" for each in caches))
-        unsaved = [each for each in all_attributes(self.target) if f'"{each}"'.encode() not in saved] + caches
-        raise MisuseError(f"{name} has another outcome after a save and a load, so it depends on something that is not saved: "
-                          + ", ".join([*unsaved, "a cache, the order of a set, the identity of a value, or __setstate__"]))
-
-    def _perform(self, call: bytes) -> Any:
-        parts = _, name, _, _ = self._parse(call)
-        is_read = hasattr(self.methods["object"].get(name), "decree_reads")
-        with decimal.localcontext(self._program.context):
-            return self.read(name, lambda: self._outcome(*parts)) if is_read else super().apply(call)
-
-    def apply(self, call: bytes) -> tuple[Any, Exception | None]:
-        result, error = self.compared(self._parse(call)[1], call, lambda objects: objects._perform(call))
-        self.outcomes[error is None] = error
-        return self.codec.copy(result), error
-
-    def report_once(self, text: str) -> None:
-        raise MisuseError(text)
+    def target(self) -> object:
+        self.objects.open(self._image)
+        return self.objects.target
 
     def save(self) -> bytes:
-        """Saves the state, and fails the test if that is impossible. A real member would continue instead, with a growing
-        journal."""
-        try:
-            return super().save()
-        except NotSaved as error:
-            raise TypeError(f"the state cannot be saved: {error.__context__}") from None
+        return b"%d %s" % (self._count, self._image)
+
+    def load(self, state: bytes) -> None:
+        count, _, self._image = state.partition(b" ")
+        self._count = int(count)
 
 
 def is_for_replicated(make: Callable[[], object]) -> bool:
@@ -273,44 +247,35 @@ def is_for_replicated(make: Callable[[], object]) -> bool:
 def for_objects(functions: dict[str, Any], types: tuple[type, ...], outcomes: dict[bool, Exception | None]) -> dict[str, Any]:
     """Adapts the user's functions, which work on the object of a Replicated, to the machine that wraps this object."""
     def machine() -> SimulatedObjects:
-        uses = [(each, each.cache_info()) for each in program.caches if hasattr(each, "cache_info")]
-        objects = SimulatedObjects(functions["machine"](), codec, logging.getLogger("decree"), program)
-        objects.first_caches = [each for each, before in uses if each.cache_info() != before]
-        objects.outcomes, objects.expected = outcomes, expected
-        objects.new, objects.compares_states = machine, "digest" not in functions
-        return objects
+        return SimulatedObjects(Objects(functions["machine"](), Codec(types)), effects, outcomes)
 
     def command(random: Random, client: int) -> bytes:
         call = functions["command"](random, client)
         if type(call) is not tuple or not call or type(call[0]) is not str or call[0] not in methods:
             raise TypeError(f"command must return a tuple of the name of a public method and its arguments, not {call!r}")
-        return codec.encode(("object", call[0], call[1:], {}, None))
+        return codec.dump((call[0], call[1:]))
 
     def done(completion: Completion) -> None:
         if completion.command is not None:
-            _, name, arguments, _, _ = codec.decode(completion.command)
+            name, arguments = codec.load(completion.command)
             result, error = completion.result or (None, completion.error)
             completion = replace(completion, command=(name, *arguments), result=result, error=error)
         functions["done"](completion)
 
     def begin(seed: int) -> None:
-        expected.clear()
+        effects.clear()
         if "begin" in functions:
             functions["begin"](seed)
 
-    def on_target(function: Callable[[Any], object]) -> Callable[[Objects], object]:
-        return lambda objects: function(objects.target)
+    def on_target(function: Callable[[Any], object]) -> Callable[[SimulatedObjects], object]:
+        return lambda simulated: function(simulated.target())
 
     def query(random: Random, client: int) -> Callable[[SimulatedObjects], object]:
-        function = functions["query"](random, client)
-        return lambda objects: objects.compared(
-            "a query", object(), lambda each: (each.read("a query", lambda: function(each.target)), None))[0]
+        return functools.partial(SimulatedObjects.query, function=functions["query"](random, client))
 
-    expected: dict[object, object] = {}
-    codec, program = Codec(types), survey_program(type(functions["machine"]()), types)
-    codec.name_constants(program.constants)
-    methods = machine().methods["object"]
-    adapted: dict[str, Any] = {"digest": Objects.contents, "machine": machine, "command": command, "done": done, "begin": begin}
+    effects: dict[object, Any] = {}
+    codec, methods = Codec(types), machine().objects.methods
+    adapted: dict[str, Any] = {"machine": machine, "command": command, "done": done, "begin": begin}
     adapted |= {name: on_target(functions[name]) for name in ("digest", "check", "end") if name in functions}
     if "query" in functions:
         adapted["query"] = query
@@ -329,8 +294,8 @@ def simulate(machine: Callable[[], M], command: Callable[[Random, int], Any], *,
 
     Raises SimulationError if two machines differ after the same commands, or if one of your functions raises an exception.
     With the class of a Replicated, it also does so if every call has raised one, if a read changes the state, if a method
-    changes a variable that is not saved, or if it has another outcome after a load. To see that, calls and queries run twice.
-    All machines share this process and its clock, so a use of hash(), of the order of a set, or of a deadline may pass.
+    changes an attribute of its class, or if the state cannot be saved or loaded.
+    All machines share this process and its clock, so a machine's use of hash(), of a set's order, or of a deadline may pass.
 
     machine()               makes a new machine, or a new object for Replicated; usually its class
     command(random, client) returns a client's next command, chosen with random. For an object of Replicated, that is a

@@ -8,7 +8,7 @@ import os
 import socket
 import threading
 import time
-from collections.abc import Callable, Generator
+from collections.abc import Generator
 from typing import Any, Generic, TypeVar
 
 from ._convert import U32_MAX, to_seconds
@@ -58,21 +58,6 @@ class Deadline:
 
     def error(self, state: str) -> TimedOutError:
         return TimedOutError(f"timed out after {self.timeout:g} s: {state}")
-
-
-class Budget:
-    """Limits a check to a share of the time. A short burst may use the share of the next second."""
-
-    def __init__(self, share: float) -> None:
-        self._share, self._paid_at = share, 0.0
-
-    def has_room(self) -> bool:
-        return self._paid_at <= time.monotonic() + 1
-
-    def spend(self, check: Callable[[], T]) -> T:
-        began, result = time.thread_time(), check()
-        self._paid_at = max(self._paid_at, time.monotonic()) + (time.thread_time() - began) / self._share
-        return result
 
 
 class Latch:
@@ -188,12 +173,12 @@ class Future(concurrent.futures.Future[T]):
 class Alarms:
     """Ends futures at their deadlines. Its thread runs only while a future waits."""
 
-    def __init__(self, state: str) -> None:
-        self._state, self._running = state, real.allocate_lock()
-        self._deadlines: dict[Future[Any], Deadline] = {}
+    def __init__(self) -> None:
+        self._running = real.allocate_lock()
+        self._deadlines: dict[Future[Any], tuple[Deadline, str]] = {}
 
-    def add(self, future: Future[Any], deadline: Deadline) -> None:
-        self._deadlines[future] = deadline
+    def add(self, future: Future[Any], deadline: Deadline, state: str) -> None:
+        self._deadlines[future] = deadline, state
         if self._running.acquire(False):
             try:
                 start_thread("decree-alarms", self._run)
@@ -203,11 +188,11 @@ class Alarms:
     def _run(self) -> None:
         while True:
             pause(ALARM_SECONDS)
-            for future, deadline in self._deadlines.copy().items():
+            for future, (deadline, state) in self._deadlines.copy().items():
                 if future.done():
                     del self._deadlines[future]
                 elif deadline.left() == 0:
-                    settle(future, None, deadline.error(self._state))
+                    settle(future, None, deadline.error(state))
             self._running.release()
             if not self._deadlines or not self._running.acquire(False):
                 return

@@ -1,0 +1,346 @@
+# SPDX-License-Identifier: MIT
+"""Carries out the calls of a Replicated at one member.
+
+Calls of dicts and locks go to the node as they are. Methods run on a thread of their own: it runs all that wait on the latest
+state, and proposes the change of the state's bytes. Their results are delivered if that change counts. If another member's came
+first, they run again, and the other members wait for this one.
+"""
+import _queue
+import collections
+import contextlib
+import dataclasses
+import decimal
+import functools
+import os
+import threading
+import time
+from typing import Any, NamedTuple
+
+from ._delta import delta_of
+from ._earlier import first_state
+from ._errors import ClosedError, Error, FullError, LockLostError, LostError, TooLargeError, VersionError
+from ._library import check, library
+from ._machine import Adapter
+from ._objects import Objects
+from ._options import VALUE_BYTES_MAX
+from ._results import dump_outcome, load_outcome, outcome_of
+from ._session import RETRY_SECONDS, UNANSWERED, Diverted, Request, Session, timed_request
+from ._state import VERSION, Fence, State
+from ._threads import pause, start_thread
+from ._values import dump_plain
+from ._waiting import Deadline, Future, callback_threads, settle
+
+JOBS_MAX = 1 << 16
+BATCH_MAX = 4096
+PIECE_BYTES = 1 << 20
+WORK_MAX = 4 << 30  # A member saves its state before a start would have to copy more bytes than this.
+PATIENCE_SECONDS = 0.05  # The others wait this long for a member that has lost a race, and twice as long as it has tried.
+STALE_SECONDS = 0.05  # A stale read waits this long for a change that is under way, which spares it a load.
+MIX_SECONDS = 10.0
+LOOK_SECONDS = 0.02
+UNCHANGED = "no change was seen"
+MIXED = ("the call has changed nothing, because the cluster still has the data of decree 0.6.0 or earlier. It converts them when "
+         "all members run with this release of the package; upgrade and start the others, or remove them")
+
+
+class Call(NamedTuple):
+    """Has only plain values."""
+
+    target: str  # "object", "state" for the methods of State, or "wait"
+    name: str
+    arguments: Any  # for the object: a tuple of scalars, or the bytes of (arguments, keywords)
+    is_read: bool
+    is_stale: bool = False
+    fence: Fence | None = None
+    request_id: str | None = None
+
+    @property
+    def fences(self) -> list[Fence]:
+        return [] if self.fence is None else [self.fence]
+
+
+@dataclasses.dataclass(eq=False)
+class Job:
+    call: Call
+    deadline: Deadline
+    waiter: Any  # an Outcome or a Future
+
+
+class Flight(NamedTuple):
+    future: Future[Any]
+    jobs: list[Job]
+    outcomes: list[Any]
+    sent_at: float
+
+
+class Runner:
+    def __init__(self, session: Session, adapter: Adapter, objects: Objects) -> None:
+        self._session, self._adapter, self._objects = session, adapter, objects
+        self._state: State = adapter.machine
+        self._bell: Any = _queue.SimpleQueue()
+        self._arrived: collections.deque[Job] = collections.deque()
+        self._watchers: dict[Job, None] = {}
+        self._is_closed = False
+        # Only the runner's thread uses these.
+        self._calls: list[Job] = []
+        self._reads: list[Job] = []
+        self._flight: Flight | None = None
+        self._tried = 0.0  # the seconds that the waiting calls have spent on lost races
+        self._state.on_change = self._on_change
+        session.cleanups.callback(self._close)
+        start_thread("decree-runner", self._run, decimal.getcontext().copy())
+
+    @property
+    def is_busy(self) -> bool:
+        return bool(self._arrived or self._calls or self._flight)
+
+    def accept(self, job: Job) -> None:
+        """Any thread may call this. Raises FullError or ClosedError if the job is not taken."""
+        call, node = job.call, self._session.node
+        if self._session.is_stopping:
+            raise self._session.refusal()
+        if self._state.head[0] == 0 or (call.target == "object" and (call.is_stale or not call.is_read)):
+            if len(self._arrived) + len(self._calls) + len(self._reads) >= JOBS_MAX:
+                raise FullError("too many calls are under way; wait for earlier ones, then call again")
+            self._queue(job)
+        elif call.target == "wait" and call.is_stale:
+            self._watch(job)
+        elif call.is_read and call.is_stale:
+            settle(job.waiter, self._finish_read(job, 0), None)
+        elif call.is_read:
+            self._send(Request(library().decree_node_read, (node,), functools.partial(self._finish_read, job)), job.waiter)
+        else:
+            self._send(self._proposal(call.name, call.arguments, call.fences, call.request_id), job.waiter)
+
+    def _send(self, request: Request[Any], waiter: Any) -> None:
+        if not self._session.resubmit(request, waiter):
+            raise FullError("too many requests are under way; wait for earlier ones, then send this one again")
+
+    def _proposal(self, *parts: object) -> Request[Any]:
+        command = dump_plain(parts)
+        return Request(library().decree_node_propose, (self._session.node, command, len(command)), self._finish_proposal)
+
+    def _finish_proposal(self, *arguments: int) -> Any:
+        if isinstance(result := self._adapter.finish_proposal(*arguments), LockLostError):
+            raise result
+        return result
+
+    def _finish_read(self, job: Job, code: int, *_: int) -> Any:
+        check(code)
+        if job.call.target != "state":
+            raise Diverted(lambda _: (self._queue if job.call.target == "object" else self._watch)(job))
+        self._state.check_fences(job.call.fences)
+        return getattr(self._state, job.call.name)(*job.call.arguments)
+
+    def _queue(self, job: Job) -> None:
+        self._arrived.append(job)
+        self._bell.put(None)
+        if self._is_closed:
+            self._fail(self._take(), self._session.refusal())
+
+    def _take(self) -> list[Job]:
+        jobs = []
+        with contextlib.suppress(IndexError):
+            while True:
+                jobs.append(self._arrived.popleft())
+        return jobs
+
+    def _fail(self, jobs: list[Job], error: BaseException) -> None:
+        for job in jobs:
+            settle(job.waiter, None, error)
+
+    def _close(self) -> None:
+        self._is_closed = True
+        self._bell.put(None)
+        self._wake_watchers()
+
+    # ---- waiting for a change ----
+
+    def _watch(self, job: Job) -> None:
+        self._watchers[job] = None
+        self._wake_watchers()
+
+    def _wake_watchers(self) -> None:
+        for job in self._watchers.copy():
+            stamp = self._state.stamp(job.call.name, job.call.arguments[0])
+            has_changed = stamp != job.call.arguments[1]
+            if (has_changed or self._is_closed or job.deadline.left() == 0) and self._watchers.pop(job, self) is None:
+                error = self._session.refusal() if self._is_closed else job.deadline.error(UNCHANGED)
+                settle(job.waiter, stamp, None if has_changed else error)
+
+    def _on_change(self) -> None:
+        if self._watchers:
+            self._wake_watchers()
+        if self._calls:
+            self._bell.put(None)
+        if self._state.work > WORK_MAX:
+            self._state.work = 1
+            with contextlib.suppress(Error):
+                self._session.submit(timed_request(library().decree_node_save, self._session.node, 60_000, timeout=60))
+
+    # ---- the thread ----
+
+    def _run(self, context: decimal.Context) -> None:
+        decimal.setcontext(context)
+        callback_threads.add(thread := threading.get_native_id())
+        self._begin()
+        while not self._is_closed:
+            self._sleep(self._turn())
+        self._land()
+        self._fail(self._calls + self._reads + self._take(), self._session.refusal())
+        callback_threads.discard(thread)
+
+    def _sleep(self, seconds: float | None) -> None:
+        with contextlib.suppress(_queue.Empty):
+            self._bell.get(timeout=seconds)
+        while not self._bell.empty():
+            self._bell.get()
+
+    def _perform(self, request: Request[Any]) -> Any:
+        """Works as Session.perform(), but also where gevent has replaced the ways to wait."""
+        done: Any = _queue.SimpleQueue()
+        self._submit(request).add_done_callback(done.put)
+        return done.get().result()
+
+    def _submit(self, request: Request[Any]) -> Future[Any]:
+        while True:
+            with contextlib.suppress(FullError):
+                return self._session.submit(request)
+            pause(RETRY_SECONDS)
+
+    def _begin(self) -> None:
+        """Waits until the cluster has a first state, and offers one. Jobs wait until then."""
+        state, mixed, failure = self._state, None, None
+        while state.head[0] == 0 and not self._is_closed:
+            with contextlib.suppress(Error):
+                if mixed is None:
+                    self._perform(Request(library().decree_node_read, (self._session.node,), lambda code, *_: check(code)))
+                    mixed = Deadline(MIX_SECONDS)
+                if state.version == VERSION and failure is None and (earlier := state.earlier):
+                    try:
+                        data, draft = first_state(self._objects, earlier), os.urandom(16)
+                    except VersionError as error:
+                        failure = error
+                        continue
+                    for index, at in enumerate(starts := range(0, len(data), PIECE_BYTES)):
+                        self._perform(self._proposal("piece", (draft, index, len(starts), data[at:at + PIECE_BYTES]), [], None))
+                elif failure is not None or (state.version < VERSION and mixed.left() == 0):
+                    self._fail(self._take(), VersionError(str(failure or MIXED)))
+            if state.head[0] == 0:
+                self._sleep(LOOK_SECONDS)
+        for job in self._take():
+            while job.deadline.left() > 0 and not self._is_taken(job):
+                pause(RETRY_SECONDS)
+
+    def _is_taken(self, job: Job) -> bool:
+        try:
+            self.accept(job)
+        except FullError:
+            return False
+        except Error as error:
+            self._fail([job], error)
+        return True
+
+    def _turn(self) -> float | None:
+        """Does what is due, and returns the seconds until more may be."""
+        self._land()
+        while self._arrived:
+            if (job := self._arrived[0]).call.is_read:
+                self._reads.append(job)
+            else:
+                self._calls.append(job)
+            self._arrived.popleft()
+        if self._reads:
+            if self._flight is not None and (left := self._flight.sent_at + STALE_SECONDS - time.monotonic()) > 0:
+                return left
+            reads, self._reads = self._reads, []
+            self._read(self._open_jobs(reads))
+        while self._calls and self._flight is None:
+            is_next = next(iter(self._state.losers.copy()), self._session.id) == self._session.id
+            if not is_next and (left := self._state.turn_ends() - time.monotonic()) > 0:
+                return left
+            self._draft()
+        if self._calls and self._calls[0].deadline.left() == 0:
+            self._calls = self._open_jobs(self._calls)
+        return None
+
+    def _open_jobs(self, jobs: list[Job]) -> list[Job]:
+        """Ends the jobs that need not run, and returns the others."""
+        left, now = [], time.monotonic()
+        for job in jobs:
+            try:
+                if (result := self._state.results.get(job.call.request_id or "")) is not None and not job.call.is_read:
+                    settle(job.waiter, *load_outcome(self._objects.codec, result))
+                elif job.deadline.at <= now:
+                    raise job.deadline.error(UNANSWERED)
+                else:
+                    self._state.check_fences(job.call.fences)
+                    left.append(job)
+            except Exception as error:
+                self._fail([job], error)
+        return left
+
+    def _outcomes(self, jobs: list[Job]) -> list[Any]:
+        return [outcome_of(self._objects, job.call.name, job.call.arguments) for job in jobs]
+
+    def _read(self, jobs: list[Job]) -> None:
+        objects, image = self._objects, self._state.head[1]
+        try:
+            objects.open(image)
+            if all(name == "__doc__" or name in getattr(objects.target, "__dict__", ()) and not hasattr(type(objects.target), name)
+                   for name in {job.call.name for job in jobs}):
+                outcomes = self._outcomes(jobs)  # No code of the program runs.
+            else:
+                outcomes = objects.read(image, jobs[0].call.name, lambda: self._outcomes(jobs))
+        except BaseException as error:
+            if len(jobs) <= 1:
+                return self._fail(jobs, error)
+            self._read(jobs[:len(jobs) // 2])
+            return self._read(jobs[len(jobs) // 2:])
+        for job, outcome in zip(jobs, outcomes):
+            settle(job.waiter, *outcome)
+
+    def _draft(self) -> None:
+        """Proposes the effect of the first waiting calls, or ends one that cannot be replicated."""
+        (revision, image), began, ids = self._state.head, time.monotonic(), set()
+        jobs = self._open_jobs(self._calls[:BATCH_MAX])
+        self._calls[:BATCH_MAX] = jobs
+        for index, job in enumerate(jobs):  # A repetition waits for the result of its first call.
+            if job.call.request_id in ids:
+                jobs = jobs[:index]
+                break
+            ids |= {job.call.request_id} - {None}
+        while jobs:
+            try:
+                outcomes, after = self._objects.write(image, jobs[0].call.name, lambda: self._outcomes(jobs))
+                results = {job.call.request_id: dump_outcome(self._objects.codec, *outcome)
+                           for job, outcome in zip(jobs, outcomes) if job.call.request_id is not None}
+                delta = delta_of(image, after) if results or after != image else None
+                patience = PATIENCE_SECONDS + 2 * (self._tried + time.monotonic() - began)
+                request = self._proposal("change", (self._session.id, patience, revision, delta, results),
+                                         list({job.call.fence for job in jobs} - {None}), None)
+                if request.arguments[2] > VALUE_BYTES_MAX:  # type: ignore[operator]
+                    raise TooLargeError("the call is taken back, because it changes more than 40 MiB of the state")
+                self._flight = Flight(self._submit(request), jobs, outcomes, time.monotonic())
+                self._flight.future.add_done_callback(self._bell.put)
+                self._tried += time.monotonic() - began
+                break
+            except BaseException as error:
+                if len(jobs) == 1 or isinstance(error, (ClosedError, VersionError)):
+                    self._fail(jobs, error)
+                    break
+                jobs = jobs[:len(jobs) // 2]
+        del self._calls[:len(jobs)]
+
+    def _land(self) -> None:
+        if (flight := self._flight) is None or not (flight.future.done() or self._is_closed):
+            return
+        error = flight.future.exception() if flight.future.done() else LostError("the node has closed")
+        if isinstance(error, LockLostError) or (error is None and not flight.future.result()):
+            self._calls[:0] = flight.jobs
+            self._tried += min(time.monotonic() - flight.sent_at, 1)
+        else:
+            self._tried = 0
+            for job, outcome in zip(flight.jobs, flight.outcomes):
+                settle(job.waiter, *(outcome if error is None else (None, error)))
+        self._flight = None

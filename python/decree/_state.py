@@ -1,0 +1,236 @@
+# SPDX-License-Identifier: MIT
+"""The machine behind Replicated: the bytes of its object, its dicts and its locks. It runs no code of the program.
+
+A command is a plain pickle (_values.py) of (verb, arguments, fences, request id or None). The verbs are the methods in
+State.VERBS. A fence is the name and the token of a lock that must still be held. A saved state is a plain pickle of
+(revision, image, tables, stamps, last, holders, results); __init__ describes them. Both belong to version 3 of the machine.
+Before that version, commands and states are only kept, for _earlier.py.
+"""
+import collections
+import decimal
+import time
+from collections.abc import Callable
+from typing import Any
+
+from ._delta import Delta, patched
+from ._errors import LockLostError, Rejected
+from ._machine import NotSaved
+from ._values import SCALARS, Codec, dump_plain, load_plain
+
+VERSION = 3
+RESULTS_MAX, RESULT_BYTES_MAX = 100_000, 32 << 20
+MISSING = ()  # the stored form of no value
+Fence = tuple[str, int]
+
+
+def to_stored(codec: Codec, value: Any) -> Any:
+    """Returns the form in which a table keeps a value: a scalar is itself, a Decimal is (text,), and all else is bytes."""
+    return value if type(value) in SCALARS else (str(value),) if type(value) is decimal.Decimal else codec.dump(value)
+
+
+def from_stored(codec: Codec, stored: Any) -> Any:
+    return codec.load(stored) if type(stored) is bytes else decimal.Decimal(stored[0]) if type(stored) is tuple else stored
+
+
+class State:
+    VERBS = {"piece", "change", "update", "pop", "popitem", "setdefault", "clear", "replace", "add", "take", "renew", "release"}
+    version = 1  # The node sets this.
+
+    def __init__(self, target: object = None) -> None:
+        self.decree_target = target  # Adapter.claim() reserves this object for one node.
+        self.head = 0, b""  # the object's revision, which is 0 until a first state has come, and its image (_objects.py)
+        self.tables: dict[str, dict[Any, Any]] = {}
+        self.stamps: dict[str, int] = {}  # the number of each table's last change
+        self.last = 0  # the last number that was given to a stamp, a token or a renewal
+        self.holders: dict[str, tuple[str, int, int, float]] = {}  # by the lock's name: owner, token, renewal, ttl
+        self.results: collections.OrderedDict[str, bytes] = collections.OrderedDict()  # by request id, the oldest first
+        self._result_bytes = 0
+        # The rest is not replicated.
+        self.earlier: list[bytes] = [b""]  # a state of an earlier version, and the commands after it
+        self.work = 0  # the bytes that a start would have to copy, since the last save
+        # The members that have lost a race, in order: how long each asks the others to wait, and since when it is next.
+        self.losers: dict[int, float] = {}
+        self.turn_began = 0.0
+        self.on_change: Callable[[], None] = lambda: None
+        self._heard: dict[str, float] = {}  # when this member applied each lock's last renewal
+        self._pieces: dict[bytes, list[bytes]] = collections.defaultdict(list)
+
+    def apply(self, command: bytes) -> Any:
+        if self.version < VERSION:
+            self.earlier.append(command)
+            return None
+        self.work += len(command)
+        try:
+            verb, arguments, fences, request_id = load_plain(command)
+            if verb not in self.VERBS or (self.head[0] == 0 and verb != "piece"):
+                raise ValueError("its verb is unknown")
+            if request_id in self.results:
+                return load_plain(self.results[request_id])
+            self.check_fences(fences)
+            result = getattr(self, verb)(*arguments)
+        except LockLostError as error:
+            return error
+        except MemoryError:
+            raise
+        except Exception as error:
+            raise Rejected(f"the command does not fit a replicated object: {error!r}") from None
+        if request_id is not None and (verb not in ("replace", "add") or result[0]):
+            self._remember(request_id, dump_plain(result))
+        self.on_change()
+        return result
+
+    def check_fences(self, fences: list[Fence]) -> None:
+        for name, token in fences:
+            if self.holders.get(name, (0, 0))[1] != token:
+                raise LockLostError(f"token {token} no longer holds the lock {name!r}, so the call has changed nothing")
+
+    def _remember(self, request_id: str, result: bytes) -> None:
+        self.results[request_id] = result
+        self._result_bytes += len(result)
+        while len(self.results) > RESULTS_MAX or (self._result_bytes > RESULT_BYTES_MAX and len(self.results) > 1):
+            self._result_bytes -= len(self.results.popitem(last=False)[1])
+
+    def stamp(self, kind: str, name: str) -> int:
+        """Returns a number that is another one after each change of the object, of a dict, or of a lock."""
+        if kind == "object":
+            return self.head[0]
+        return self.stamps.get(name, 0) if kind == "dict" else self.holders.get(name, (0, 0, 0))[2]
+
+    def save(self) -> bytes:
+        if self.head[0] == 0:
+            raise NotSaved
+        self.work = 0
+        return dump_plain((*self.head, self.tables, self.stamps, self.last, self.holders, dict(self.results)))
+
+    def load(self, state: bytes) -> None:
+        if self.version < VERSION:
+            self.earlier = [state]
+            return
+        revision, image, self.tables, self.stamps, self.last, holders, results = load_plain(state)
+        self._heard = {name: self._heard[name] if self.holders.get(name) == holder else time.monotonic()
+                       for name, holder in holders.items()}
+        self.holders, self.results = holders, collections.OrderedDict(results)
+        self._result_bytes = sum(map(len, results.values()))
+        self.head, self.earlier = (revision, image), []
+        self._pieces.clear()
+        self.on_change()
+
+    # ---- the object ----
+
+    def piece(self, draft: bytes, index: int, count: int, data: bytes) -> None:
+        """Takes a part of a first saved state. The first one that is complete counts."""
+        if self.head[0] == 0 and index == len(self._pieces[draft]):
+            self._pieces[draft].append(data)
+            if index == count - 1:
+                self.load(b"".join(self._pieces[draft]))
+
+    def change(self, member: int, patience: float, revision: int, delta: Delta | None, results: dict[str, bytes]) -> bool:
+        """Takes the effect of calls that have run on this revision, unless another change has come first."""
+        is_next = next(iter(self.losers), member) == member
+        if not (counts := revision == self.head[0]):
+            self.losers[member] = float(patience)
+        elif delta is not None:
+            image = patched(self.head[1], delta)
+            for request_id, result in results.items():
+                self._remember(request_id, result)
+            self.head, self.work = (revision + 1, image), self.work + len(image)
+        if counts:
+            if not is_next and time.monotonic() > self.turn_ends():
+                del self.losers[next(iter(self.losers))]
+                is_next = True
+            self.losers.pop(member, None)
+        if is_next:
+            self.turn_began = time.monotonic()
+        return counts
+
+    def turn_ends(self) -> float:
+        return self.turn_began + next(iter(self.losers.copy().values()), 0)
+
+    # ---- dicts; their values have the form of to_stored() ----
+
+    def get(self, name: str, key: object) -> Any:
+        return self.tables.get(name, {}).get(key, MISSING)
+
+    def copy(self, name: str) -> dict[Any, Any]:
+        return self.tables.get(name, {}).copy()
+
+    def count(self, name: str) -> int:
+        return len(self.tables.get(name, {}))
+
+    def update(self, name: str, items: dict[Any, Any]) -> None:
+        self.tables.setdefault(name, {}).update(items)
+        self.stamps[name] = self.last = self.last + 1
+        if not self.tables[name]:
+            self.clear(name)
+
+    def clear(self, name: str) -> None:
+        self.tables.pop(name, None)
+        self.stamps.pop(name, None)
+
+    def pop(self, name: str, key: object) -> Any:
+        if (stored := self.tables.get(name, {}).pop(key, MISSING)) != MISSING:
+            self.update(name, {})
+        return stored
+
+    def popitem(self, name: str) -> tuple[Any, ...]:
+        if name not in self.tables:
+            return MISSING
+        item = self.tables[name].popitem()
+        self.update(name, {})
+        return item
+
+    def setdefault(self, name: str, key: object, value: object) -> Any:
+        return self.replace(name, key, MISSING, value)[1]
+
+    def replace(self, name: str, key: object, expected: object, value: object) -> tuple[bool, Any]:
+        """Returns whether the key had the expected value, and what it has now."""
+        if (present := self.get(name, key)) != expected and repr(present) != repr(expected):  # NaN does not equal itself.
+            return False, present
+        self.pop(name, key) if value == MISSING else self.update(name, {key: value})
+        return True, value
+
+    def add(self, name: str, key: object, amount: Any, precision: int, rounding: str) -> tuple[bool, Any]:
+        """Works as replace(). It adds only numbers, and leaves other sums to the caller."""
+        present = self.get(name, key)
+        terms = [0 if present == MISSING else present, amount]
+        try:
+            if {int, float}.issuperset(map(type, terms)):
+                return self.replace(name, key, present, terms[0] + terms[1])
+            if {int, tuple}.issuperset(map(type, terms)):
+                context = decimal.Context(precision, rounding, -999999, 999999, 1, 0, [], [decimal.InvalidOperation])
+                total = context.add(*(decimal.Decimal(each if type(each) is int else each[0]) for each in terms))
+                return self.replace(name, key, present, (context.to_sci_string(total),))
+        except ArithmeticError:
+            pass
+        return False, present
+
+    # ---- locks ----
+    # No command's result depends on a clock. Each member measures for itself how long a holder has been silent, from the time at
+    # which it has applied the last renewal. The holder counts from the earlier time at which it has sent that renewal, so it
+    # regards the lock as expired before anybody else does.
+
+    def _hold(self, name: str, owner: str, token: int | None, ttl: float) -> int:
+        self._heard[name] = time.monotonic()
+        self.holders[name] = owner, token or self.last + 1, self.last + 1, float(ttl)
+        self.last += 1
+        return token or self.last
+
+    def watch(self, name: str) -> tuple[int, float]:
+        """Returns the number of the lock's last renewal, and the seconds until another owner may take over."""
+        if (holder := self.holders.get(name)) is None:
+            return 0, 0
+        return holder[2], self._heard.get(name, time.monotonic()) + holder[3] - time.monotonic()
+
+    def take(self, name: str, owner: str, ttl: float, expired: int) -> int | None:
+        return None if name in self.holders and self.holders[name][2] != expired else self._hold(name, owner, None, ttl)
+
+    def renew(self, name: str, owner: str) -> bool:
+        holder = self.holders.get(name)
+        return holder is not None and holder[0] == owner and self._hold(name, owner, holder[1], holder[3]) > 0
+
+    def release(self, name: str, owner: str) -> bool:
+        if name not in self.holders or self.holders[name][0] != owner:
+            return False
+        del self.holders[name]
+        self._heard.pop(name, None)
+        return True
