@@ -37,8 +37,8 @@ from typing import Any
 
 from ._errors import LockLostError, VersionError
 from ._objects import Objects, unfit
-from ._state import MISSING, VERSION, State, from_stored, to_stored
-from ._values import BUILT_IN, Reader, dump_plain, fields_of, has_own, set_state
+from ._state import MISSING, State, from_stored, to_stored
+from ._values import BUILT_IN, Reader, fields_of, has_own, set_state
 
 ANNOUNCED = re.compile(rb'\["tuple","object","decree_upgrade",\["tuple",\d{1,10},"([\w.-]{1,64})",(\d+)\],\["dict"\],null\]')
 SAVED_CODE = re.compile(rb'\{"decree: code": \{"": "([\w.-]{1,64})"(?:, "upgraded": "")?\}(?:, )?')  # of release 0.4.0
@@ -78,7 +78,7 @@ class TreeReader(Reader):
         if issubclass(kind, tuple):
             return self.maker(name, fields[:len(tree) - 1])(*parts)
         if kind is collections.deque:
-            value = kind(maxlen=next(parts))
+            value: Any = kind(maxlen=next(parts))
         elif kind is collections.defaultdict:
             value = kind(next(parts) and self.kind(tree[1]))
         else:
@@ -102,6 +102,7 @@ class Replay:
         self._objects = objects
         self._code, self._mode, self._revision = None, "calls", 0
         self._pieces: dict[str, list[Any]] = {}
+        self._fields: dict[str, tuple[str, ...]] = {}
         self._image = state
         self._calls: list[bytes] = []  # those that count since the image
         if state.startswith(WITH_PROGRESS):
@@ -113,7 +114,8 @@ class Replay:
     def follow(self, command: bytes) -> None:
         if announced := ANNOUNCED.fullmatch(command):
             if self._mode != "calls" or announced[1].decode() != self._code or announced[2] != b"0" or self._revision == 0:
-                self._mode, self._revision, self._pieces = "shared" if self._mode == "shared" else "frozen", self._revision + 1, {}
+                self._mode = "shared" if self._mode == "shared" else "frozen"
+                self._revision, self._pieces = self._revision + 1, {}
         elif command.startswith(b"\xff"):
             head, _, data = command[1:].partition(b"\n")
             self._step(data, *parse(head))
@@ -121,7 +123,7 @@ class Replay:
             self._calls.append(command)
 
     def _step(self, data: bytes, verb: str, member: int, revision: int, code: str, draft: int, index: int, keep: Any) -> None:
-        earlier = self._pieces.pop(str(member), []) if index > 0 else [draft]
+        earlier: list[Any] = self._pieces.pop(str(member), []) if index > 0 else [draft]
         is_expected = self._mode != "calls" or self._code is None
         if not is_expected or revision != self._revision or earlier[:1] != [draft] or len(earlier) != index + 1:
             return
@@ -155,33 +157,26 @@ class Replay:
         names = parse(head)[3][1:]
         self._fields = {name: tuple(rest) for name, *rest in (each.split(" ") for each in names if each.startswith("class:"))}
         _, attributes, _, locks = self._value(parse(head), objects.target)
-        objects.restore([each for each in names if not each.startswith("class:")] + objects.defaults, attributes, {})
-        state.load(dump_plain((1, b"", {}, {}, *locks, {})))
-        state.tables = {name: {self._key(key): self._stored(text) for key, text in table.items()}
-                        for name, table in parse(tables).items()}
+        objects.restore([each for each in names if not each.startswith("class:")], None, attributes, {})
+        state.last, state.holders = locks
+        for name, table in parse(tables).items():
+            state.update(name, {self._key(key): self._stored(text) for key, text in table.items()})
 
     def _call_dict(self, state: State, verb: str, name: str, *arguments: Any) -> None:
-        def put(key: object, stored: object) -> None:
-            state.tables.get(name, {}).pop(key, None) if stored == MISSING else state.tables.setdefault(name, {}).update({key: stored})
-
-        def value_of(stored: object) -> tuple[Any, ...]:
-            return () if stored == MISSING else (from_stored(self._objects.codec, stored),)
-
-        key = self._key(arguments[0]) if arguments and verb != "update" else None
-        if verb == "update":
+        if verb in ("clear", "popitem"):
+            getattr(state, verb)(name)
+        elif verb == "update":
             for text, value in arguments[0]:
-                put(self._key(text), self._stored(value))
-        elif verb == "add":
-            with contextlib.suppress(TypeError, ValueError, ArithmeticError):
-                put(key, to_stored(self._objects.codec, (value_of(state.get(name, key)) or (0,))[0] + arguments[1]))
-        elif verb == "clear":
-            state.clear(name)
-        elif verb == "popitem":
-            put(next(reversed(state.tables.get(name, {})), None), MISSING)
+                self._call_dict(state, "swap", name, text, value)
         else:
-            expected, present = self._stored(arguments[1]) if verb == "compare_and_set" else MISSING, state.get(name, key)
-            if verb == "swap" or repr(present) == repr(expected) or value_of(present) == value_of(expected):
-                put(key, self._stored(arguments[-1]))
+            codec, present = self._objects.codec, state.get(name, key := self._key(arguments[0]))
+            expected = self._stored(arguments[1]) if verb == "compare_and_set" else MISSING
+            old, wanted = (() if each == MISSING else (from_stored(codec, each),) for each in (present, expected))
+            if verb == "add":
+                with contextlib.suppress(TypeError, ValueError, ArithmeticError):
+                    state.replace(name, key, present, to_stored(codec, (old or (0,))[0] + arguments[1]))
+            else:
+                state.replace(name, key, present if verb == "swap" or old == wanted else expected, self._stored(arguments[-1]))
 
     def _call(self, state: State, call: bytes) -> None:
         target, name, arguments, keywords, fence = self._value(parse(call))
@@ -189,7 +184,7 @@ class Replay:
         if target == "dicts":
             self._call_dict(state, name, *arguments)
         elif target == "locks":
-            {"take": state.take, "renew": state.renew, "release": state.release}[name](*arguments)  # type: ignore[operator]
+            getattr(state, name)(*arguments)
         elif name not in self._objects.methods:
             raise VersionError(f"the journal has a call of {name}, which the class lacks. Upgrade the package first, and the "
                                "class afterwards")
@@ -202,14 +197,11 @@ class Replay:
                 pass
 
     def saved_state(self) -> bytes:
-        state, self._fields = State(), {}
-        state.version = VERSION
+        state = State()
         self._open(state) if self._image else self._objects.reset()
         for call in self._calls:
             with contextlib.suppress(LockLostError):
                 self._call(state, call)
-        for name in list(state.tables):  # Only now, because stamps and tokens share their numbers.
-            state.update(name, {})
         state.head = 1, self._objects.image()
         return state.save()
 

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Runs the methods of the program's object, and turns the object into an image and back.
 
-An image is the pickle (_values.py) of (names, state, carried). names are the attributes that the writer's class begins with.
+An image is the pickle (_values.py) of (names, defaults, state, carried). names are the saved attributes of a new object of the
+writer, and defaults are the lower-case attributes of its class.
 state is the dict of attributes, or what __getstate__ returns. carried has those that __getstate__ leaves out although a call
 has changed them, because nothing else would bring their values back.
 """
@@ -124,10 +125,9 @@ class Objects:
         self._first = self._copies({name: each for name, each in all_attributes(target).items()
                                     if name not in cached_properties(kind)})
         self._first_bytes = {name: codec.try_dump(each, target) for name, each in self._first.items()}
-        self.defaults = [name for base in kind.__mro__ if base in self._classes for name in variables_of(base) if name.islower()]
+        self._defaults = [name for base in kind.__mro__ if base in self._classes for name in variables_of(base) if name.islower()]
         first = state_of(target)
         self._names = [name for name in first if name in self._first] if type(first) is dict else []
-        self._names += [name for name in self.defaults if name not in self._names]
         self._may_convert = any(has_own(each, "__setstate__") for each in (kind, *codec.listed))
         self._carried: list[str] = []
         self._growing: list[tuple[Any, dict[Any, Any], int]] = []
@@ -153,8 +153,8 @@ class Objects:
 
     def _copies(self, attributes: dict[str, Any]) -> dict[str, Any]:
         """Copies collections and the program's objects deeply. Other values, such as locks and constants, stay themselves."""
-        kept = {id(each): each for module in self._modules.values() for each in variables_of(module).values()
-                if not isinstance(each, CONTAINERS)} | {id(self.target): self.target}
+        kept = {id(each): each for module in self._modules.values() if attributes for each in variables_of(module).values()
+                if not issubclass(type(each), CONTAINERS)} | {id(self.target): self.target}
         waiting, seen = list(attributes.values()), set()
         for each in waiting:
             if type(each) not in SCALARS and id(each) not in kept and id(each) not in seen:
@@ -173,7 +173,7 @@ class Objects:
 
     def _write(self, carried: dict[str, Any]) -> bytes:
         writer = Writer(self.codec, self.target)
-        image = writer.write((self._names, state_of(self.target), carried))
+        image = writer.write((self._names, self._defaults, state_of(self.target), carried))
         if not carried:
             owners = [*writer.growing, *[self.target] * bool(cached_properties(type(self.target)))]
             self._growing = [(each, table := each if isinstance(each, dict) else vars(each), len(table)) for each in owners]
@@ -203,7 +203,7 @@ class Objects:
             raise unfit(error) from error
         self._image = image
 
-    def restore(self, names: list[str], state: Any, carried: dict[str, Any]) -> None:
+    def restore(self, names: list[str], defaults: list[str] | None, state: Any, carried: dict[str, Any]) -> None:
         """Replaces the state. An attribute that a method has deleted stays away, and a new one gets its first value."""
         target, saved = self.target, dict(state) if type(state) is dict else {}
         has_setter = has_own(type(target), "__setstate__")
@@ -213,8 +213,9 @@ class Objects:
         for each in (*self._caches, *fresh.values()):
             if hasattr(type(each), "cache_clear"):
                 each.cache_clear()
-        lost = [name for name in names if name in saved and name not in self._names and name not in self._first]
-        gained = [name for name in self._names if name not in names]
+        theirs, own = names + (self._defaults if defaults is None else defaults), self._names + self._defaults
+        lost = [name for name in theirs if name in saved and name not in own and name not in self._first]
+        gained = [name for name in own if name not in theirs]
         if has_setter:
             set_attributes(target, fresh)
             lost = self._convert(state, fresh, lost, gained)
@@ -248,7 +249,7 @@ class Objects:
                 raise VersionError(f"{kind}.__setstate__ does not restore {name}; set it there, or remove it from the saved dict")
         forgotten = [name for name in gained if name in unset and name not in given]
         for name in now if lost and forgotten else ():
-            if name not in state and name not in fresh and name not in self._names:
+            if name not in state and name not in fresh and name not in self._defaults:
                 raise VersionError(f"{kind}.__setstate__ sets {name}, but not {', '.join(forgotten)}. Correct the name, or set "
                                    "it in __init__ too")
         is_moved = any(now.get(name) is not fresh.get(name) for name in gained)
@@ -276,18 +277,19 @@ class Objects:
     def _same_classes(self, name: str) -> Iterator[None]:
         """Refuses a change of a class attribute, and takes it back."""
         before = [(kind, {key: (each, self._contents(each)) for key, each in variables_of(kind).items()})
-                  for kind in self._classes]
-        yield
+                  for kind in self._classes if not issubclass(kind, tuple)]
         changed = []
-        for kind, earlier in before:
-            for key in (now := variables_of(kind)).keys() - earlier.keys():
-                changed.append(f"{kind.__name__}.{key}")
-                delattr(kind, key)
-            for key, (value, contents) in earlier.items():
-                if now.get(key, self) is not value or self._contents(value) != contents:
+        try:
+            yield
+        finally:
+            for kind, earlier in before:
+                for key in (now := variables_of(kind)).keys() - earlier.keys():
                     changed.append(f"{kind.__name__}.{key}")
-                    is_spoilt = isinstance(contents, bytes) and self._contents(value) != contents
-                    setattr(kind, key, self.codec.load(contents) if is_spoilt and isinstance(contents, bytes) else value)
+                    delattr(kind, key)
+                for key, (value, data) in earlier.items():
+                    if (is_spoilt := self._contents(value) != data) or now.get(key, self) is not value:
+                        changed.append(f"{kind.__name__}.{key}")
+                        setattr(kind, key, self.codec.load(data) if is_spoilt and isinstance(data, bytes) else value)
         if changed:
             raise MisuseError(f"{name} has changed {changed[0]}, which is no part of the state, so the call is taken back; keep "
                               "the value in an attribute of self, and set it in __init__")
@@ -322,7 +324,8 @@ class Objects:
             result = queries()
         for owner, table, size in self._growing:
             for key in list(itertools.islice(reversed(table), max(0, len(table) - size))):
-                if self._is_blank(table[key], owner) if owner is table else key in cached_properties(owner.__class__):
+                make = getattr(owner, "default_factory") if owner is table else None
+                if self._is_blank(table[key], make(), make()) if make else key in cached_properties(owner.__class__):
                     del table[key]
         with contextlib.suppress(TypeError, ValueError):
             if self._write({}) == before:
@@ -331,10 +334,14 @@ class Objects:
         raise MisuseError(f"{name} has changed the state of {type(self.target).__name__}, but is a read, so it is taken back; "
                           "make it a method without @decree.reads, or leave a cache out in __getstate__")
 
-    def _is_blank(self, value: Any, table: Any) -> bool:
-        """Returns True for what a lookup adds to a defaultdict. A new object may have an id or a time of its own."""
-        kind = table.default_factory
-        return type(value) is kind and (kind in self.codec.makers or value == kind())
+    def _is_blank(self, value: Any, new: Any, twin: Any) -> bool:
+        """Returns True if lookups alone can have made this of a new value. A part in which its twin differs is free."""
+        if type(value) is type(new) is collections.defaultdict and (make := value.default_factory) and not new:
+            return all(self._is_blank(each, make(), make()) for each in value.values())
+        if type(value) is type(new) and type(new) in self.codec.with_dict:
+            return all(name in cached_properties(value.__class__) or name in vars(new)
+                       and self._is_blank(each, vars(new)[name], vars(twin).get(name)) for name, each in vars(value).items())
+        return (data := self.codec.try_dump(new)) == self.codec.try_dump(value) or data != self.codec.try_dump(twin)
 
 
 def unfit(error: Exception) -> VersionError:

@@ -54,7 +54,7 @@ class Route:
     def call(self, target: str, name: str, arguments: Any, is_read: bool, subject: str = "") -> Call:
         """A request id counts only for one subject, which is a method, or a method of one dict."""
         if not is_read and len(arguments if type(arguments) is bytes else dump_plain(arguments)) > self.caller.call_bytes_max:
-            raise TooLargeError(f"the call has more than {self.caller.call_bytes_max} bytes; the option value_bytes_max sets that")
+            raise TooLargeError(f"the call exceeds {self.caller.call_bytes_max} bytes; the option value_bytes_max sets that")
         request_id = None if self.request_id is None else repr((subject, self.request_id))
         return Call(target, name, arguments, is_read, self.is_stale, self.fence, request_id)
 

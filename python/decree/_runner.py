@@ -73,14 +73,23 @@ class Flight(NamedTuple):
     sent_at: float
 
 
+def drained(jobs: collections.deque[Job]) -> list[Job]:
+    taken = []
+    with contextlib.suppress(IndexError):
+        while True:
+            taken.append(jobs.popleft())
+    return taken
+
+
 class Runner:
     def __init__(self, session: Session, adapter: Adapter, objects: Objects) -> None:
         self._session, self._adapter, self._objects = session, adapter, objects
         self._state: State = adapter.machine
         self._bell: Any = _queue.SimpleQueue()
         self._arrived: collections.deque[Job] = collections.deque()
+        self._early: collections.deque[Job] = collections.deque()  # These have come before the cluster's first state.
         self._watchers: dict[Job, None] = {}
-        self._is_closed = False
+        self._is_closed = self._has_ended = False
         # Only the runner's thread uses these.
         self._calls: list[Job] = []
         self._reads: list[Job] = []
@@ -92,17 +101,17 @@ class Runner:
 
     @property
     def is_busy(self) -> bool:
-        return bool(self._arrived or self._calls or self._flight)
+        return bool(self._early or self._arrived or self._calls or self._flight)
 
     def accept(self, job: Job) -> None:
         """Any thread may call this. Raises FullError or ClosedError if the job is not taken."""
         call, node = job.call, self._session.node
         if self._session.is_stopping:
             raise self._session.refusal()
-        if self._state.head[0] == 0 or (call.target == "object" and (call.is_stale or not call.is_read)):
-            if len(self._arrived) + len(self._calls) + len(self._reads) >= JOBS_MAX:
+        if (is_early := self._state.head[0] == 0) or (call.target == "object" and (call.is_stale or not call.is_read)):
+            if len(self._early) + len(self._arrived) + len(self._calls) + len(self._reads) >= JOBS_MAX:
                 raise FullError("too many calls are under way; wait for earlier ones, then call again")
-            self._queue(job)
+            self._queue(job, is_early)
         elif call.target == "wait" and call.is_stale:
             self._watch(job)
         elif call.is_read and call.is_stale:
@@ -128,22 +137,15 @@ class Runner:
     def _finish_read(self, job: Job, code: int, *_: int) -> Any:
         check(code)
         if job.call.target != "state":
-            raise Diverted(lambda _: (self._queue if job.call.target == "object" else self._watch)(job))
+            raise Diverted(lambda _: self._queue(job) if job.call.target == "object" else self._watch(job))
         self._state.check_fences(job.call.fences)
         return getattr(self._state, job.call.name)(*job.call.arguments)
 
-    def _queue(self, job: Job) -> None:
-        self._arrived.append(job)
+    def _queue(self, job: Job, is_early: bool = False) -> None:
+        (jobs := self._early if is_early else self._arrived).append(job)
         self._bell.put(None)
-        if self._is_closed:
-            self._fail(self._take(), self._session.refusal())
-
-    def _take(self) -> list[Job]:
-        jobs = []
-        with contextlib.suppress(IndexError):
-            while True:
-                jobs.append(self._arrived.popleft())
-        return jobs
+        if self._has_ended:
+            self._fail(drained(jobs), self._session.refusal())
 
     def _fail(self, jobs: list[Job], error: BaseException) -> None:
         for job in jobs:
@@ -187,7 +189,8 @@ class Runner:
         while not self._is_closed:
             self._sleep(self._turn())
         self._land()
-        self._fail(self._calls + self._reads + self._take(), self._session.refusal())
+        self._has_ended = True
+        self._fail(self._calls + self._reads + drained(self._early) + drained(self._arrived), self._session.refusal())
         callback_threads.discard(thread)
 
     def _sleep(self, seconds: float | None) -> None:
@@ -224,31 +227,25 @@ class Runner:
                         continue
                     for index, at in enumerate(starts := range(0, len(data), PIECE_BYTES)):
                         self._perform(self._proposal("piece", (draft, index, len(starts), data[at:at + PIECE_BYTES]), [], None))
+                elif failure is None and not self._early:
+                    mixed = Deadline(MIX_SECONDS)
                 elif failure is not None or (state.version < VERSION and mixed.left() == 0):
-                    self._fail(self._take(), VersionError(str(failure or MIXED)))
+                    self._fail(drained(self._early), VersionError(str(failure or MIXED)))
             if state.head[0] == 0:
                 self._sleep(LOOK_SECONDS)
-        for job in self._take():
-            while job.deadline.left() > 0 and not self._is_taken(job):
-                pause(RETRY_SECONDS)
-
-    def _is_taken(self, job: Job) -> bool:
-        try:
-            self.accept(job)
-        except FullError:
-            return False
-        except Error as error:
-            self._fail([job], error)
-        return True
 
     def _turn(self) -> float | None:
         """Does what is due, and returns the seconds until more may be."""
         self._land()
+        while self._early:
+            try:
+                if (job := self._early[0]).deadline.left() > 0:
+                    self.accept(job)
+            except Error as error:
+                self._fail([job], error)
+            self._early.popleft()
         while self._arrived:
-            if (job := self._arrived[0]).call.is_read:
-                self._reads.append(job)
-            else:
-                self._calls.append(job)
+            (self._reads if self._arrived[0].call.is_read else self._calls).append(self._arrived[0])
             self._arrived.popleft()
         if self._reads:
             if self._flight is not None and (left := self._flight.sent_at + STALE_SECONDS - time.monotonic()) > 0:
@@ -287,7 +284,8 @@ class Runner:
         objects, image = self._objects, self._state.head[1]
         try:
             objects.open(image)
-            if all(name == "__doc__" or name in getattr(objects.target, "__dict__", ()) and not hasattr(type(objects.target), name)
+            attributes = getattr(objects.target, "__dict__", ())
+            if all(name == "__doc__" or name in attributes and not hasattr(type(objects.target), name)
                    for name in {job.call.name for job in jobs}):
                 outcomes = self._outcomes(jobs)  # No code of the program runs.
             else:

@@ -3,8 +3,8 @@
 
 A command is a plain pickle (_values.py) of (verb, arguments, fences, request id or None). The verbs are the methods in
 State.VERBS. A fence is the name and the token of a lock that must still be held. A saved state is a plain pickle of
-(revision, image, tables, stamps, last, holders, results); __init__ describes them. Both belong to version 3 of the machine.
-Before that version, commands and states are only kept, for _earlier.py.
+(revision, image, tables, stamps, changes, last, holders, results); __init__ describes them. Both belong to version 3 of the
+machine. Before that version, commands and states are only kept, for _earlier.py.
 """
 import collections
 import decimal
@@ -20,6 +20,7 @@ from ._values import SCALARS, Codec, dump_plain, load_plain
 VERSION = 3
 RESULTS_MAX, RESULT_BYTES_MAX = 100_000, 32 << 20
 MISSING = ()  # the stored form of no value
+TRAPS: Any = [decimal.InvalidOperation, decimal.Overflow]
 Fence = tuple[str, int]
 
 
@@ -41,7 +42,8 @@ class State:
         self.head = 0, b""  # the object's revision, which is 0 until a first state has come, and its image (_objects.py)
         self.tables: dict[str, dict[Any, Any]] = {}
         self.stamps: dict[str, int] = {}  # the number of each table's last change
-        self.last = 0  # the last number that was given to a stamp, a token or a renewal
+        self.changes = 0  # the number of changes of all tables
+        self.last = 0  # the last number that was given to a token or a renewal
         self.holders: dict[str, tuple[str, int, int, float]] = {}  # by the lock's name: owner, token, renewal, ttl
         self.results: collections.OrderedDict[str, bytes] = collections.OrderedDict()  # by request id, the oldest first
         self._result_bytes = 0
@@ -100,13 +102,13 @@ class State:
         if self.head[0] == 0:
             raise NotSaved
         self.work = 0
-        return dump_plain((*self.head, self.tables, self.stamps, self.last, self.holders, dict(self.results)))
+        return dump_plain((*self.head, self.tables, self.stamps, self.changes, self.last, self.holders, dict(self.results)))
 
     def load(self, state: bytes) -> None:
         if self.version < VERSION:
             self.earlier = [state]
             return
-        revision, image, self.tables, self.stamps, self.last, holders, results = load_plain(state)
+        revision, image, self.tables, self.stamps, self.changes, self.last, holders, results = load_plain(state)
         self._heard = {name: self._heard[name] if self.holders.get(name) == holder else time.monotonic()
                        for name, holder in holders.items()}
         self.holders, self.results = holders, collections.OrderedDict(results)
@@ -159,7 +161,7 @@ class State:
 
     def update(self, name: str, items: dict[Any, Any]) -> None:
         self.tables.setdefault(name, {}).update(items)
-        self.stamps[name] = self.last = self.last + 1
+        self.stamps[name] = self.changes = self.changes + 1
         if not self.tables[name]:
             self.clear(name)
 
@@ -184,7 +186,7 @@ class State:
 
     def replace(self, name: str, key: object, expected: object, value: object) -> tuple[bool, Any]:
         """Returns whether the key had the expected value, and what it has now."""
-        if (present := self.get(name, key)) != expected and repr(present) != repr(expected):  # NaN does not equal itself.
+        if (present := self.get(name, key)) != expected and (present == present or expected == expected):  # NaN equals NaN here.
             return False, present
         self.pop(name, key) if value == MISSING else self.update(name, {key: value})
         return True, value
@@ -197,7 +199,7 @@ class State:
             if {int, float}.issuperset(map(type, terms)):
                 return self.replace(name, key, present, terms[0] + terms[1])
             if {int, tuple}.issuperset(map(type, terms)):
-                context = decimal.Context(precision, rounding, -999999, 999999, 1, 0, [], [decimal.InvalidOperation])
+                context = decimal.Context(precision, rounding, -999999, 999999, 1, 0, [], TRAPS)
                 total = context.add(*(decimal.Decimal(each if type(each) is int else each[0]) for each in terms))
                 return self.replace(name, key, present, (context.to_sci_string(total),))
         except ArithmeticError:

@@ -21,6 +21,7 @@ import datetime
 import decimal
 import enum
 import functools
+import gc
 import io
 import operator
 import pickle
@@ -37,6 +38,7 @@ BUILT_IN: dict[str, Any] = {kind.__name__: kind for kind in (
     bool, int, float, str, bytes, bytearray, list, tuple, set, frozenset, dict, collections.OrderedDict, collections.Counter,
     collections.defaultdict, collections.deque, decimal.Decimal, uuid.UUID, datetime.date, datetime.time, datetime.datetime,
     datetime.timedelta, datetime.timezone)}
+LEAVES = bytes, decimal.Decimal, uuid.UUID, datetime.date, datetime.timedelta, enum.Enum  # These are in no cycle.
 GET_STATE = getattr(object, "__getstate__")
 
 
@@ -81,8 +83,9 @@ def fields_of(kind: Any) -> tuple[str, ...]:
 
 
 def renamed(kind: type, lost: Iterable[str], gained: Iterable[str]) -> VersionError:
-    return VersionError(f"the state has {kind.__name__}.{', '.join(lost)}, which the class lacks, while it has "
-                        f"{', '.join(gained) or 'no place for that'}. Keep the old name too, or convert the state in __setstate__")
+    return VersionError(f"the state has {', '.join(f'{kind.__name__}.{name}' for name in lost)}, which the class lacks, while "
+                        f"it has {', '.join(gained) or 'no place for that'}. Keep the old name too, or convert the state in "
+                        "__setstate__")
 
 
 def adopt(value: Any, saved: tuple[str, ...]) -> None:
@@ -98,9 +101,11 @@ def adopt(value: Any, saved: tuple[str, ...]) -> None:
                                else field.default_factory()})
 
 
-@functools.lru_cache(1024)
-def cached_properties(kind: type) -> set[str]:
+def find_cached_properties(kind: type) -> set[str]:
     return {name for base in kind.__mro__ for name, each in vars(base).items() if isinstance(each, functools.cached_property)}
+
+
+cached_properties: Callable[[type], set[str]] = functools.lru_cache(1024)(find_cached_properties)
 
 
 def can_be_listed(kind: Any) -> bool:
@@ -165,6 +170,7 @@ class Codec:
                           and not has_own(kind, "__getstate__") and not has_own(kind, "__setstate__")}
         self.simple = {kind: self.makers[kind] for kind in self.with_dict
                        if not cached_properties(kind) and getattr(kind, "__hash__") in (None, object.__hash__)}
+        self.leaves = SCALARS | {kind for kind in self.names if issubclass(kind, LEAVES)}
         self.constants: dict[str, tuple[object, bytes]] = {}  # each constant and its bytes at the start, by name
         self.constant_names: dict[int, str] = {}
 
@@ -174,10 +180,12 @@ class Codec:
             self.simple.pop(type(value), None)
 
     def constant_for(self, name: str, copy: object) -> object:
-        """If objects of the class are compared by their contents, the saved contents win over those of the constant."""
+        """The saved contents win, unless the name is in upper case and objects of the class are compared by identity."""
         constant, first = self.constants.get(name, (None, b""))
-        fits = type(constant) is type(copy) and self.try_dump(constant) == first
-        return constant if fits and (type(copy).__eq__ is object.__eq__ or constant == copy) else copy
+        if type(constant) is not type(copy) or self.try_dump(constant) != first:
+            return copy
+        is_symbol = type(copy).__eq__ is object.__eq__ and name.partition("[")[0].rpartition(".")[2].isupper()
+        return constant if is_symbol or constant == copy or self.try_dump(copy) == first else copy
 
     def dump(self, value: object) -> bytes:
         """Raises TypeError or ValueError."""
@@ -215,10 +223,19 @@ class Writer(pickle.Pickler):
             raise ValueError(f"a value cannot be replicated: {error}. Link long chains of objects by keys") from None
         try:
             if self._may_not_load:
-                self._codec.load(self._file.getvalue(), self._owner)
+                self._check_keys(self._codec.load(self._file.getvalue(), self._owner))
         except Exception as error:
             raise ValueError(f"a value cannot be replicated, because its copy fails: {error!r}") from None
         return self._file.getvalue()
+
+    def _check_keys(self, copy: object) -> None:
+        waiting, seen = [copy], {id(self._owner)}
+        for each in waiting:
+            if type(each) in self._codec.names and id(each) not in seen:
+                seen.add(id(each))
+                waiting += gc.get_referents(each)
+                if isinstance(each, (set, frozenset, dict)) and not all(key in each for key in each):
+                    raise ValueError("a set or dict would not find its keys, because their hash changes")
 
     def reducer_override(self, value: Any) -> Any:
         if (maker := self._simple.get(kind := type(value))) is not None:
@@ -229,6 +246,8 @@ class Writer(pickle.Pickler):
             return self._reduce_listed(value, kind)
         if kind is collections.defaultdict:
             self.growing.append(value)
+        if kind is collections.Counter:  # Its own way fails for a cycle.
+            return kind, (), vars(value) or None, None, iter(value.items())
         if kind in self._codec.names or value is named:
             return NotImplemented
         if kind is Named:
@@ -259,7 +278,7 @@ class Writer(pickle.Pickler):
         state = value.__dict__ if kind in codec.with_dict else state_of(value)
         # An object can be in a set that it refers to. Its hash is then needed before it has its attributes.
         if kind.__hash__ not in (None, object.__hash__) and not self._may_not_load:
-            self._may_not_load = type(state) is not dict or not SCALARS.issuperset(map(type, state.values()))
+            self._may_not_load = type(state) is not dict or not codec.leaves.issuperset(map(type, state.values()))
         return (codec.makers[kind], (), state) + (() if kind in codec.with_dict else (None, None, SET_STATE))
 
 
@@ -315,7 +334,9 @@ class Reader(PlainReader):
         fields = fields_of(kind := self.kind(name))
         if issubclass(kind, tuple):
             return by_name if saved != fields else lambda *items: tuple.__new__(kind, items)
-        return changed if fields and saved != fields else functools.partial(object.__new__, kind)
+        if fields and saved != fields:
+            return changed
+        return functools.partial(object.__new__, kind)
 
     def finish(self, result: Any) -> Any:
         for value, saved in self._changed:

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: MIT
 """library_scenes.py -- the scenes of programs that embed the library, from release 0.3.0 on. scenes.py explains their parts."""
-import ast
 import os
 import pathlib
 import shutil
@@ -113,14 +112,11 @@ class Replicated(Talk):
     """A replicated Python class with values of all types, a dict and a held lock. Each of these occurs both in a saved state
     and in later calls."""
 
-    starts = 0
-
-    def start(self, folder, **variables):
-        self.starts += 1
+    def start(self, folder):
         self.open(sys.executable, "-X", "utf8", os.path.join(HERE, "shelf.py"), os.path.join(folder, "n1"),
                   *["exact"] * (self.release >= (0, 4)),
                   PYTHONPATH=os.path.join(os.environ["DECREE_SOURCE"], "python"), PYTHONDONTWRITEBYTECODE="1",
-                  DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so"), **variables)
+                  DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so"))
 
     def write(self, folder):
         self.start(folder)
@@ -132,18 +128,13 @@ class Replicated(Talk):
         return values
 
     def check_files(self, folder, values):
-        if kind := {(0, 4): b"\x01\x00yp", (0, 6): b"\x03\x00yp"}.get(self.release[:2]):
-            assert (folder / "n1/python.witness").read_bytes()[:4] == kind
-        if self.release >= (0, 4):
+        if (0, 4) <= self.release < (0, 7):
             for pattern in "*.checkpoint", "*.journal":
                 assert any(b"class:decree.offset" in path.read_bytes() for path in folder.rglob(pattern))
 
     def check(self, values):
         assert self.ask("check -").split() == values["names"]
-        warnings = [each.split()[0] for each in ast.literal_eval(self.ask("warnings -"))]
-        # The digests of releases before 0.6.0 are ignored, so the first start cannot check its replay.
-        allowed = {"replay_unchecked"} if self.release < (0, 6) and self.starts == 1 else set()
-        assert self.release < (0, 4) or set(warnings) <= allowed
+        assert self.ask("warnings -") == "[]"
 
     def add(self, values):
         values["names"].append(f"today{len(values['names'])}")
@@ -254,26 +245,17 @@ class Digests:
 
 
 class Witnessed(Replicated):
-    """The digest in the file python.witness, from release 0.6.0 on. It must still keep a changed method out."""
-
-    def start(self, folder, **variables):
-        super().start(folder, SHELF_CODE="same", **variables)
+    """A folder without a saved state. Release 0.6.0 has noted a digest in it, which later ones ignore."""
 
     def write(self, folder):
         self.start(folder)
         self.ask("add called")
         values = {"names": self.ask("check -").split(), "token": 0}
-        noted = (pathlib.Path(folder) / "n1/python.witness").read_bytes
-        before = noted()
-        wait_until(lambda: self.ask("fill 1") and noted() != before, TIMEOUT, "a later call has a note")
         self.kill()
         return values
 
     def check_files(self, folder, values):
-        shutil.copytree(folder / "n1", folder / "changed/n1")
-        self.start(folder / "changed", stderr=subprocess.PIPE, SHELF_CHANGED="1")
-        assert "another state than before" in self.process.communicate(timeout=TIMEOUT)[1] and self.process.returncode == 1
-        shutil.rmtree(folder / "changed")
+        assert self.release >= (0, 7) or (folder / "n1/python.witness").stat().st_size > 0
 
 
 SCENES = {"groups": Groups, "disk": Disk, "replicated": Replicated, "switched_disk": SwitchedDisk,

@@ -8,7 +8,6 @@
     warnings -    prints the warnings that the package has logged
 
 With "exact", the samples include values that only release 0.4.0 and later ones keep exactly.
-The variable SHELF_CODE replaces the fingerprint of the class, and SHELF_CHANGED changes a method.
 
 The releases' data have these classes, methods and samples, so none of them may change.
 """
@@ -18,7 +17,6 @@ import datetime
 import decimal
 import enum
 import logging.handlers
-import os
 import sys
 import uuid
 
@@ -83,7 +81,8 @@ def lock(shelf, name):
 
 
 def fill(shelf, count):
-    return shelf.fill("x" * int(count))
+    decree.Dict(shelf, "filling")[0] = "x" * int(count)
+    return shelf.fill("")
 
 
 def warnings(*_):
@@ -93,11 +92,8 @@ def warnings(*_):
 def main(folder, exact=None):
     if exact:
         SAMPLES.extend(EXACT_SAMPLES)
-    if "SHELF_CHANGED" in os.environ:
-        Shelf.fill = lambda self, filling: self.names.append(filling)
     logging.basicConfig(handlers=[logging.StreamHandler(), LOGGED])
-    with decree.Replicated(Shelf(), types=[Book, Color, Place], data_dir=folder, journal_bytes=1 << 20,
-                           code=os.environ.get("SHELF_CODE")) as shelf:
+    with decree.Replicated(Shelf(), types=[Book, Color, Place], data_dir=folder, journal_bytes=1 << 20) as shelf:
         for line in sys.stdin:
             verb, word = line.split()
             print({"add": add, "check": check, "lock": lock, "fill": fill, "warnings": warnings}[verb](shelf, word), flush=True)

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
 """diary.py OPTIONS -- a member for this package and that of release 0.6.0. Each line of the input is an expression."""
 import collections
+import contextlib
 import datetime
 import json
 import os
-import pathlib
 import sys
 import zoneinfo
 
@@ -18,8 +18,6 @@ VALUES = [NOON, Place(1, 2), collections.defaultdict(int, c=1, b=0, a=2), -float
 
 
 class Diary:
-    HOME: object = pathlib.PurePath("/a/b")
-
     def __init__(self):
         self.entries = []
 
@@ -27,12 +25,19 @@ class Diary:
         self.entries.append(value)
 
     def book(self):
-        self.entries.append(10 - FEE - int(os.environ.get("DIARY_UNSEEN_FEE", 0)))
+        self.entries.append(10 - FEE)
 
 
-def close_unsaved():
-    diary.node._session.before_close = lambda: None
-    diary.close()
+def use_dict():
+    table = decree.Dict(diary)
+    table.update({"a": 1, (1, b"k"): [Place(1, 2)], "gone": 0, "last": 0})
+    table.popitem(), table.pop("gone"), table.add("a", 2), table.add((1, b"k"), [3]), table.setdefault("a", 9)
+    table.setdefault("b", {"x": 1, "y": 2}), table.compare_and_set("b", {"y": 2, "x": 1}, 5), table.compare_and_set("a", 0, 7)
+    decree.Dict(diary, "other").update(a=1), decree.Dict(diary, "other").clear()
+    with decree.Lock(diary) as held:
+        held.guard(table).add("a")
+    with contextlib.suppress(decree.LockLostError):
+        held.guard(table).add("a")
 
 
 if __name__ == "__main__":

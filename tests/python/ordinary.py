@@ -28,12 +28,11 @@ import uuid
 
 import decree
 
-SOUND = []  # These follow the rules.
-SUSPECT = {}  # These work, but the simulator fails with the given words.
-UNSOUND = {}
+SOUND = []  # These behave like a plain object.
+REFUSED = {}  # A call of these raises an exception with the given words.
 
 PLANS = {0: {"quota": 1, "tags": ["free"]}, 1: {"quota": 100, "tags": []}}
-SQUARES, SEEN, LIMITS = {}, [], {"used": 0}
+SQUARES = {}
 UNSET = object()
 
 
@@ -42,9 +41,9 @@ def sound(kind):
     return kind
 
 
-def fails(words, table=UNSOUND):
+def fails(words):
     def enter(kind):
-        table[kind] = words
+        REFUSED[kind] = words
         return kind
     return enter
 
@@ -435,9 +434,9 @@ class Tags(Table):
         return sorted(self.table.get(key, ()))
 
 
-# ---- harmless slips ----
+# ---- slips ----
 
-@fails("has changed LazyPattern.pattern", SUSPECT)
+@fails("has changed LazyPattern.pattern")
 class LazyPattern(Table):
     pattern = None
 
@@ -446,7 +445,7 @@ class LazyPattern(Table):
         self.table[key] = self.pattern.findall(str(number))
 
 
-@fails("has changed Metrics.calls", SUSPECT)
+@fails("has changed Metrics.calls")
 class Metrics(Ledger):
     calls = 0
 
@@ -454,34 +453,20 @@ class Metrics(Ledger):
         Metrics.calls += 1
 
 
-@fails("has changed ordinary.SQUARES", SUSPECT)
+@sound
 class GlobalMemo(Table):
     def put(self, key, number):
         self.table[key] = SQUARES.setdefault(number, number * number)
 
 
-@fails("get has changed SavedMemo._memo", SUSPECT)
+@fails("get has changed the state of SavedMemo")
 class SavedMemo(Memo):
     __getstate__ = object.__getstate__
 
 
-# ---- bugs ----
-
-@fails("get has another outcome after a save and a load.*_index")
+@sound
 class LostIndex(Indexed):
     pass
-
-
-@fails("get has another outcome after a save and a load.*_memo")
-class StaleMemo(Memo):
-    def _changed(self):
-        pass
-
-
-@fails("get has another outcome after a save and a load.*the cache of _sum")
-class StaleLru(LruMethod):
-    def _changed(self):
-        pass
 
 
 @fails("get has changed CacheInTheClass.sums")
@@ -492,19 +477,6 @@ class CacheInTheClass(Ledger):
         return self.sums.setdefault(key, super()._sum(key))
 
 
-@fails("get has another outcome after a save and a load.*identity")
-class Identity(ConstantTable):
-    @decree.reads
-    def get(self, key):
-        return [each is PLANS[0] or each is PLANS[1] for each in self.table.get(key, ())]
-
-
-@fails("put has changed ordinary.LIMITS")
-class ChangedConstant(Table):
-    def put(self, key, number):
-        self.table.setdefault(key, LIMITS)["used"] += 1
-
-
 @fails("put has changed IdsInTheClass.ids")
 class IdsInTheClass(Table):
     ids = itertools.count()
@@ -513,38 +485,17 @@ class IdsInTheClass(Table):
         self.table[key] = next(self.ids)
 
 
-@fails("put has changed ordinary.SEEN")
-class GlobalState(Table):
-    def put(self, key, number):
-        SEEN.append(key)
-        return len(SEEN)
-
-
-@functools.cache
-def blank():
-    return []
-
-
-@fails("the cache of blank")
-class ChangedCachedValue(Table):
-    def put(self, key, number):
-        blank().append(number)
-        return len(blank())
-
-
-@fails("put is not deterministic")
+@sound
 class Clock(Table):
     def put(self, key, number):
-        self.table[key] = time.time_ns()
+        self.table[key] = time.time_ns(), uuid.uuid4(), random.random(), {key, str(number)}.pop(), number
+
+    @decree.reads
+    def get(self, key):
+        return self.table.get(key, [None])[-1]
 
 
-@fails("put is not deterministic")
-class RandomResult(Table):
-    def put(self, key, number):
-        return uuid.uuid4()
-
-
-@fails("get has changed TakingRead.rows")
+@fails("get has changed the state of TakingRead")
 class TakingRead(Ledger):
     @decree.reads
     def get(self, key):
@@ -567,7 +518,7 @@ def outcome(expression, x):
 def serve(name, release, folder, clusters):
     """The name "plain" serves objects that are not replicated."""
     with contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(len(SOUND)) as pool:
-        members = {kind.__name__: type(kind.__name__, (kind,), {"RELEASE": release})() for kind in (*SOUND, *SUSPECT)}
+        members = {kind.__name__: type(kind.__name__, (kind,), {"RELEASE": release})() for kind in SOUND}
         for kind, cluster in json.loads(clusters).items() if name != "plain" else ():
             members[kind] = stack.enter_context(decree.Replicated(
                 members[kind], types=TYPES, name=name, cluster=cluster, data_dir=f"{folder}/{kind}-{name}", timeout=120,

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_earlier.py -- members with the package of release 0.6.0 share a cluster with members that have this one."""
+"""test_earlier.py -- a cluster with the package of release 0.6.0 is upgraded to this one."""
 import json
 import os
 import subprocess
@@ -70,33 +70,40 @@ def members(released, tmp_path):
         opened.kill(name)
 
 
-def test_an_upgrade_of_the_package_and_the_way_back(members):
+def test_calls_are_replayed_one_last_time(members):
     members.start(NAMES, is_released=True)
-    members.do("a", "diary.note(VALUES)")
-    for is_released in False, True:
+    members.do("a", "diary.note(VALUES) or diary.node.save()")
+    members.do("b", "diary.book() or use_dict()")
+    table = members.ask("c", "decree.Dict(diary).copy(), len(decree.Dict(diary, 'other'))")
+    assert table == "({'a': 4, (1, b'k'): [Place(row=1, column=2), 3], 'b': 5}, 0)"
+    for fee, entries in ("0", [10, 10]), ("1", [10, 10, 9]):
         for name in NAMES:
-            members.start(name, is_released)
-            members.do(name, "diary.book() or diary.node.save()")
-            members.expect("repr(diary.entries[0]) == repr(VALUES)", "True")
-    members.expect("diary.entries[1:]", str([10] * 6))
-    assert not any("first values" in members.log(name) for name in NAMES)
-
-
-def test_the_class_changes_together_with_the_package(members):
-    members.start(NAMES, is_released=True)
-    members.do("a", "diary.note(VALUES)")
-    members.start("a", DIARY_FEE="1")
-    for name in "aba":
-        members.do(name, "diary.book()")
-    members.expect("diary.entries[1:]", "[9, 10, 9]")
-
-
-def test_the_notes_of_the_release_are_checked(members):
-    members.cluster = {"a": members.cluster["a"]}
+            members.kill(name)
+        members.start(NAMES, DIARY_FEE=fee)
+        members.do("c", "diary.book()")
+        members.expect("repr(diary.entries[0]) == repr(VALUES), diary.entries[1:]", str((True, entries)))
+        members.expect("decree.Dict(diary).copy(), len(decree.Dict(diary, 'other'))", table)
     members.start("a", is_released=True)
-    members.do("a", "diary.note([VALUES, VALUES]) or diary.book() or close_unsaved()")
-    members.start("a", DIARY_UNSEEN_FEE="1")
-    assert members.processes["a"].wait(WAIT) == 1 and "another state" in members.log("a")
+    assert members.processes["a"].wait(WAIT) == 1 and "VersionError" in members.log("a")
+
+
+def test_a_journal_with_a_change_of_the_class(members):
+    members.start(NAMES, is_released=True)
+    members.do("a", "diary.book()")
+    for name in NAMES:
+        members.start(name, is_released=True, DIARY_FEE="1")
+        members.do(name, "diary.book()")
+        members.do("c", "diary.book()")
+    members.start(NAMES, DIARY_FEE="1")
+    members.expect("diary.entries", "[10, 9, 10, 9, 10, 9, 9]")
+
+
+def test_a_mix_is_refused_until_the_last_member_is_upgraded(members):
+    members.start(NAMES, is_released=True)
+    for name in NAMES:
+        members.do(name, "diary.book()")
     members.start("a")
-    members.expect("diary.entries[1:]", "[10]")
-    assert "unchecked" not in members.log("a")
+    assert "VersionError: the call has changed nothing, because the cluster still has" in members.ask("a", "diary.book()")
+    members.do("b", "diary.book()")
+    members.start("bc")
+    members.expect("diary.entries", str([10] * 4))

@@ -12,7 +12,7 @@ import ordinary
 from bed import NAMES
 from decree._objects import Objects
 from decree._values import Codec
-from ordinary import SOUND, SUSPECT, TYPES, UNSOUND
+from ordinary import REFUSED, SOUND, TYPES
 from ports import free_ports
 
 
@@ -29,28 +29,22 @@ def test_the_simulator_passes(kind):
     simulate(kind)
 
 
-@pytest.mark.parametrize("kind", SUSPECT | UNSOUND)
+@pytest.mark.parametrize("kind", REFUSED)
 def test_the_simulator_names_the_cause(kind):
-    with pytest.raises(decree.SimulationError, match=(SUSPECT | UNSOUND)[kind]):
+    with pytest.raises(decree.SimulationError, match=REFUSED[kind]):
         simulate(kind)
 
 
 @pytest.mark.parametrize("kind", SOUND)
-def test_a_load_cannot_be_told_from_a_replay(kind):
-    def call(name, *arguments):
-        return codec.encode(("object", name, arguments, {}, None))
-
-    codec = Codec(TYPES)
-    codec.name_constants({"NOBODY": ordinary.NOBODY})
-    replayed, loaded = (Objects(kind(), codec, None) for _ in range(2))
-    for number, key in enumerate("xyzxxzy"):
-        replayed.apply(call("put", key, number))
-        loaded.query(call("get", key))
-        loaded.apply(call("put", key, number)) if number % 3 == 2 else loaded.load(replayed.save())
-        assert loaded.query(call("get", key)) == replayed.query(call("get", key))
-        assert loaded.contents() == replayed.contents() is not None
-    (restarted := Objects(kind(), codec, None)).load(replayed.save())
-    assert restarted.query(call("get", "x")) == replayed.query(call("get", "x"))
+def test_members_that_take_turns_behave_like_a_plain_object(kind):
+    plain, members = kind(), [Objects(kind(), Codec(TYPES)) for _ in range(2)]
+    image = members[0].first_image
+    for number, key in enumerate("xyzxxzyxy"):
+        member = members[number % 3 == 2]
+        outcome, image = member.write(image, "put", lambda: ordinary.outcome(f"x.put({key!r}, {number})", member.target))
+        assert outcome == ordinary.outcome(f"x.put({key!r}, {number})", plain)
+        for each in (*members, Objects(kind(), Codec(TYPES))):
+            assert each.read(image, "get", lambda: repr(each.target.get(key))) == repr(plain.get(key))
 
 
 def test_a_new_attribute_outlasts_a_setstate_that_replaces_all():
@@ -62,19 +56,17 @@ def test_a_new_attribute_outlasts_a_setstate_that_replaces_all():
         def __setstate__(self, saved):
             self.__dict__ = saved
 
-    earlier, later = (Objects(kind(), Codec(), None) for kind in (ordinary.Ledger, Later))
-    earlier.target.put("x", 1)
-    later.load(earlier.save())
-    assert vars(later.target) == {"rows": [("x", 1)], "fee": 3}
+    later = decree.rehearse(ordinary.Ledger(), Later(), [("put", "x", 1)], rollback=False)
+    assert vars(later) == {"rows": [("x", 1)] * 2, "fee": 3}
 
 
 def test_a_new_cached_property_is_computed_from_the_saved_state():
     class Later(ordinary.ReadsAtOnce, ordinary.CachedProperty):
         pass
 
-    earlier, later = (Objects(kind(), Codec(), None) for kind in (ordinary.Ledger, Later))
+    earlier, later = (Objects(kind(), Codec()) for kind in (ordinary.Ledger, Later))
     earlier.target.put("x", 5)
-    later.load(earlier.save())
+    later.open(earlier.image())
     assert later.target.get("x") == 5
 
 
@@ -97,17 +89,14 @@ def test_kills_loads_and_an_upgrade(tmp_path):
             assert other == first
         return first.values()
 
-    def work(is_settled=True):
+    def work():
         for name in sorted(processes.keys() - {"plain"}):
             agree(processes, "[x.get(key) for key in 'xyz']")
             agree(["plain", name], f"x.put({next(keys)!r}, {next(numbers)})")
         agree(processes, "[x.get(key) for key in 'xyz']")
-        if is_settled:
-            digests = agree(processes.keys() - {"plain"}, "x.node.read(lambda machine: machine.digest())")
-            assert [digest for digest in digests if not digest.startswith("b")] == []
 
-    ports = iter(free_ports(len(NAMES) * (len(SOUND) + len(SUSPECT))))
-    clusters = {kind.__name__: {name: f"127.0.0.1:{next(ports)}" for name in NAMES} for kind in (*SOUND, *SUSPECT)}
+    ports = iter(free_ports(len(NAMES) * len(SOUND)))
+    clusters = {kind.__name__: {name: f"127.0.0.1:{next(ports)}" for name in NAMES} for kind in SOUND}
     processes, keys, numbers = {}, itertools.cycle("xyzx"), itertools.count()
     try:
         for name in "plain", *NAMES:
@@ -125,7 +114,7 @@ def test_kills_loads_and_an_upgrade(tmp_path):
         for name in NAMES:
             stop(name)
             start(name, release="2")
-            work(is_settled=name == "c")
+            work()
     finally:
         for name in list(processes):
             stop(name)

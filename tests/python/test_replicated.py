@@ -3,16 +3,11 @@
 import asyncio
 import collections
 import concurrent.futures
-import contextlib
 import dataclasses
 import datetime
-import decimal
 import enum
-import itertools
-import logging
 import os
 import pickle
-import re
 import subprocess
 import sys
 import threading
@@ -21,8 +16,7 @@ import pytest
 
 import decree
 from bed import FORKS_WITH_THREADS, NAMES, QUICK, WAIT, run_python
-from decree._objects import Objects
-from decree._values import Codec, Unknown
+from decree._values import Codec, dump_plain
 from ports import free_ports
 
 Colour = enum.Enum("Colour", "RED GREEN")
@@ -54,9 +48,9 @@ def test_values_come_back_equal():
     value = [None, True, -2**70, 1.5, "\ud83d\ude00", b"\xff", bytearray(b"x"), (1, {2}), {(1, 2): frozenset("ab")},
              collections.deque([1], 2), collections.defaultdict(list, a=[1]), collections.Counter("aab"),
              datetime.datetime(2020, 1, 2), datetime.timedelta(1), Order("tea", Colour.RED)]
-    assert repr(codec.decode(codec.encode(value))[9:]) == repr(value[9:]) and codec.decode(codec.encode(value)) == value
+    assert repr(codec.copy(value)[9:]) == repr(value[9:]) and codec.copy(value) == value
     with pytest.raises(TypeError, match="option types"):
-        Codec().encode(value)
+        Codec().dump(value)
 
 
 def test_an_object_on_three_members(on_hub, tmp_path):
@@ -81,7 +75,7 @@ def test_an_object_on_three_members(on_hub, tmp_path):
     assert not table.compare_and_set("k", table.MISSING, 0) and table.compare_and_set("k", {"y": 2, "x": 1}, 5)
     assert (table.add("k", 2), table.setdefault(1, b""), table.pop(1), dict(table)) == (7, b"", b"", {"k": 7})
     while a.node.metrics()["checkpoints"] == 0:
-        a.place(1, padding=" " * 300_000)
+        table["padding"] = " " * 300_000
     a.close()
     a = open_shop("a")
     assert asyncio.run(use(a)) == (len(b.orders), 7)
@@ -177,61 +171,20 @@ def test_no_command_names_other_code(tmp_path):
             return os.mkdir, (str(tmp_path / "run"),)
 
     shop = decree.Replicated(Shop())
-    for command in (pickle.dumps(Trap()), b"[" * 100_000, Codec().encode(("object", "__init__", (), {}, None)), b'["eval","1"]'):
+    assert shop.count() == 0
+    for command in (pickle.dumps(Trap()), b"[" * 100_000, dump_plain(("__init__", (), [], None)), dump_plain(("update", 1, 2, 3)),
+                    dump_plain(("change", (1, 1, 1, [("a", "b")], {}), [], None))):
         with pytest.raises(decree.Rejected):
             shop.node.propose(command)
-    assert shop.count() == 0 and not (tmp_path / "run").exists()
-    with pytest.raises(decree.MachineError, match="upgrade"):
-        shop.node.propose(Codec().encode(("object", "newer", (), {}, None)))
+    assert shop.place(1) == [1]
+    assert shop.node.propose(dump_plain(("update", ("", {"k": pickle.dumps(Trap())}), [], None))) is None
+    with pytest.raises(pickle.UnpicklingError):
+        decree.Dict(shop)["k"]
+    assert shop.node.propose(dump_plain(("change", (1, 1, 2, [pickle.dumps(Trap())], {}), [], None)))
+    with pytest.raises(decree.VersionError, match="mkdir"):
+        shop.count()
+    assert not (tmp_path / "run").exists()
     shop.close()
-
-
-def damaged(data):
-    """Yields damaged variants of encoded data: with one value replaced, or cut short."""
-    pieces = [b"null", b"-1", b"1e999", b'""', b"{}", b"[]", b'["ref",0]', b'["ref",-1]', b'["Decimal","sNaN"]', b'["dict",1,2]',
-              b'["int","0x' + b"f" * 5000 + b'"]', b'["tuple"]', b'["bytearray",99999999999]', b"[" * 5000, b"\xff"]
-    places = re.finditer(rb'"[^"]*"|\d+|\[[^][]*\]', data)
-    for place, piece in itertools.product(places, pieces):
-        yield data[:place.start()] + piece + data[place.end():]
-    yield from (data[:size] for size in range(0, len(data), 7))
-
-
-def test_hostile_bytes_are_refused():
-    def new_objects():
-        return Objects(Shop(), Codec([Order, Colour]), logging.getLogger("test"))
-
-    objects = new_objects()
-    calls = [objects.codec.encode(call) for call in (
-        ("locks", "take", ("l", "me", 1.5, 0), {}, None), ("dicts", "swap", ("d", "1", "2"), {}, ("l", 1)),
-        ("object", "place", (Order("tea", Colour.RED),), {"padding": 1}, ("l", 1)))]
-    assert [objects.apply(call)[1] for call in calls] == [None] * 3
-    state = objects.save()
-    assert state == (b'["tuple",1,["dict","orders",["list",["class:Order",["list","tea",["class:Colour",1,"RED"]]]],'
-                     b'"same_orders",["ref",2]],["list","orders","same_orders","class: orders same_orders",'
-                     b'"class:Order item colour"],["tuple",1,["dict","l",["tuple","me",1,1,1.5]]]]'
-                     b'\n{"d": {"1": "2"}}')
-    for data in damaged(state):
-        other = new_objects()
-        try:
-            other.load(data)
-        except (ValueError, Unknown):
-            assert other.save() == new_objects().save()
-        else:
-            assert other.apply(calls[0])[1] is None and other.save()
-    for data in damaged(calls[2]):
-        with contextlib.suppress(decree.Rejected, Unknown):
-            objects.apply(data)
-    for keywords, fence in (({1: 2}, None), ({}, ("l", decimal.Decimal("sNaN"))), ({}, ("l", 1 << 20_000))):
-        with pytest.raises(decree.Rejected):
-            objects.apply(objects.codec.encode(("object", "count", (), keywords, fence)))
-
-
-def test_a_newer_class_stops_the_member():
-    """A call that needs a newer class must stop the member. If it only refused the call, its state would differ from that of
-    the upgraded members."""
-    newer = enum.Enum("Colour", "RED GREEN BLUE")
-    with pytest.raises(Unknown, match="another version of the class Colour"):
-        Objects(Shop(), Codec([Colour]), None).apply(Codec([newer]).encode(("object", "place", (newer.BLUE,), {}, None)))
 
 
 def test_what_a_load_would_lose_is_refused():
@@ -249,7 +202,7 @@ def test_what_a_load_would_lose_is_refused():
     with pytest.raises(TypeError, match="contents of a Stack"):
         decree.Replicated(Stack())
     with pytest.raises(ValueError, match="its copy fails"):
-        Codec([Town]).encode(Town())
+        Codec([Town]).dump(Town())
 
 
 def test_a_silent_holder_is_fenced_off(monkeypatch):

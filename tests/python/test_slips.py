@@ -4,18 +4,15 @@ import collections
 import dataclasses
 import functools
 import itertools
-import re
 
 import pytest
 
 import decree
 from bed import NAMES
-from decree._objects import Objects
-from decree._values import Codec
 
 
 def simulate(kind, *call, **options):
-    decree.simulate(kind, lambda random, client: call, seeds=1, nodes=3, requests=10, **options)
+    decree.simulate(kind, lambda random, client: call, seeds=1, nodes=3, requests=10, **{"types": [Desk], **options})
 
 
 class Desk:
@@ -30,17 +27,23 @@ class Desk:
 class Office:
     def __init__(self):
         self.desks, self.visits, self.recent = [], 0, collections.OrderedDict(a=1, b=1)
+        self.floors = collections.defaultdict(Desk)
 
     def grow(self, count):
         self.desks += [Desk() for _ in range(count)]
 
     @decree.reads
     def waiting(self, name):
+        assert self.floors[name].size == len(self.floors[name].queues[name]) == 0
         return self.desks[-1].queues[name], self.desks[-1].size
 
     @decree.reads
     def push(self):
         self.desks[0].queues["mail"].append(1)
+
+    @decree.reads
+    def push_new(self):
+        self.floors["new"].queues["mail"].append(1)
 
     @decree.reads
     def visit(self):
@@ -59,11 +62,11 @@ def test_a_read_leaves_no_default_behind():
             assert vars(office.desks[-1]) == {"queues": {}}
 
 
-@pytest.mark.parametrize("method, name", [("push", "desks"), ("visit", "visits"), ("use", "recent")])
-def test_a_read_that_writes_is_refused(method, name):
+@pytest.mark.parametrize("method", ["push", "push_new", "visit", "use"])
+def test_a_read_that_writes_is_refused(method):
     with decree.Replicated(Office(), types=[Desk]) as office:
-        office.grow(1)
-        with pytest.raises(decree.MisuseError, match=f"{method} has changed Office.{name},"):
+        office.grow(1000)
+        with pytest.raises(decree.MisuseError, match=f"{method} has changed the state of Office"):
             getattr(office, method)()
         assert (office.desks[0].queues, office.visits, list(office.recent)) == ({}, 0, ["a", "b"])
 
@@ -115,46 +118,59 @@ class Prices:
         return dict(vars(self))
 
 
-def test_a_read_may_fill_a_cache_which_is_not_kept(caplog):
+def test_a_read_may_not_fill_a_saved_cache():
     with decree.Replicated(Prices()) as shop:
-        for price, expected in (4, (4, 4, [4], 0)), (2, (6, 3, [2, 4], 1)):
-            shop.add(price)
-            before = shop.attributes()
-            assert (shop.total, shop.mean, shop.ranking, shop.count(2)) == expected
-            for method in shop.claim, shop.ticket, shop.leave:
-                with pytest.raises(decree.MisuseError):
-                    method()
-            assert shop.attributes() == before
-    assert caplog.text.count("total has changed Prices._total") == 1
+        shop.add(4)
+        before = shop.attributes()
+        for read in lambda: shop.total, lambda: shop.mean, lambda: shop.ranking, lambda: shop.count(2), shop.claim, shop.ticket:
+            with pytest.raises(decree.MisuseError):
+                read()
+        with pytest.raises(SystemExit):
+            shop.leave()
+        assert shop.attributes() == before
+
+
+def test_only_the_guilty_call_of_a_batch_fails():
+    class Mixed(Prices):
+        def keep(self, price):
+            self.prices.append(price if price % 10 else lambda: 0)
+
+        @decree.reads
+        def size(self):
+            return len(self.prices)
+
+    with decree.Replicated(Mixed()) as shop:
+        errors = [future.exception() for future in [shop.keep_async(price) for price in range(50)]]
+        assert [type(error) for error in errors] == ([TypeError] + [type(None)] * 9) * 5
+        reads = [shop.size_async() if number % 10 else shop.ticket_async() for number in range(50)]
+        assert [type(each.exception()) if each.exception() else each.result() for each in reads] == (
+            [decree.MisuseError] + [45] * 9) * 5
 
 
 def test_the_simulator_finds_a_read_that_writes():
-    with pytest.raises(decree.SimulationError, match="Office.visits"):
+    with pytest.raises(decree.SimulationError, match="state of Office"):
         simulate(Office, "visit")
-    with pytest.raises(decree.SimulationError, match="Office.visits"):
+    with pytest.raises(decree.SimulationError, match="state of Office"):
         simulate(Office, "grow", 0, query=lambda random, client: Office.visit)
 
 
 @pytest.mark.parametrize("statement, name", [
     ("Bank.total += 1", "Bank.total"), ("type(self).fresh = 1", "Bank.fresh"), ("self.books['a'].append(1)", "Base.books"),
-    ("next(self.ids)", "Bank.ids"), ("global last; last = 1", "last"), ("SEEN.add(1)", "SEEN"), ("Entry()", "Entry.count"),
-    ("notes.append(1)", "a default argument of Bank.book")])
-def test_a_call_that_changes_what_is_not_saved(statement, name, caplog):
-    def new_class():
-        names = {"__name__": "__main__", "itertools": itertools, "SEEN": set()}
-        exec("class Entry:\n count = 0\n def __init__(self): Entry.count += 1\nclass Base:\n books = {'a': []}\n"
-             f"class Bank(Base):\n total, ids = 0, itertools.count()\n def book(self, notes=[]): {statement}", names)
-        return names["Bank"]
-
-    words = f"book has changed {name}, which is not saved"
-    with decree.Replicated(new_class()()) as bank:
-        bank.book()
-    assert words in caplog.text
+    ("next(self.ids)", "Bank.ids"), ("Entry()", "Entry.count")])
+def test_a_call_that_changes_its_class_is_taken_back(statement, name):
+    names = {"__name__": "__main__", "itertools": itertools}
+    exec("class Entry:\n count = 0\n def __init__(self): Entry.count += 1\nclass Base:\n books = {'a': []}\n"
+         f"class Bank(Base):\n total, ids = 0, itertools.count()\n def book(self): self.total = 1; {statement}", names)
+    words = f"book has changed {name}, which is no part of the state"
+    with decree.Replicated(names["Bank"](), types=[names["Entry"]]) as bank:
+        with pytest.raises(decree.MisuseError, match=words):
+            bank.book()
+        assert (bank.total, bank.books, hasattr(bank, "fresh")) == (0, {"a": []}, False)
     with pytest.raises(decree.SimulationError, match=words):
-        simulate(new_class(), "book")
+        simulate(names["Bank"], "book", types=[names["Entry"]])
 
 
-def test_what_is_saved_or_left_out_on_purpose_may_change(caplog):
+def test_what_is_saved_or_left_out_on_purpose_may_change():
     class Shelf:
         count, FIRST = 0, []
 
@@ -174,7 +190,27 @@ def test_what_is_saved_or_left_out_on_purpose_may_change(caplog):
 
     with decree.Replicated(Shelf()) as shelf:
         shelf.add()
-        assert shelf.size() == 1 and "has changed" not in caplog.text
+        assert shelf.size() == 1
+
+
+@pytest.mark.parametrize("has_setter", [False, True])
+def test_a_total_that_is_left_out_survives_but_a_name_stays_local(has_setter, on_hub):
+    class Book:
+        def __init__(self, name):
+            self.amounts, self._total, self.name = [], 0, name
+
+        def __getstate__(self):
+            return {"amounts": self.amounts}
+
+        def book(self, amount):
+            self.amounts.append(amount)
+            self._total += amount
+            return self._total, self.name
+
+    if has_setter:
+        Book.__setstate__ = lambda self, saved: vars(self).update(saved)
+    a, b, c = (decree.Replicated(Book(name), name=name, **on_hub) for name in NAMES)
+    assert [a.book(100), b.book(0), c.book(-100), a.book(1)] == [(100, "a"), (100, "b"), (0, "c"), (1, "a")]
 
 
 class Box:
@@ -182,24 +218,19 @@ class Box:
         self.value = value
 
 
-def plain_class(name, fields):
-    names = {"__name__": "__main__"}
-    exec(f"class {name}:\n def __init__(self, {', '.join(fields)}): " + "; ".join(f"self.{f} = {f}" for f in fields), names)
-    return names[name]
-
-
 @pytest.mark.parametrize("in_dict", [False, True])
-@pytest.mark.parametrize("make", [collections.namedtuple, plain_class, dataclasses.make_dataclass,
+@pytest.mark.parametrize("make", [collections.namedtuple, dataclasses.make_dataclass,
                                   functools.partial(dataclasses.make_dataclass, frozen=True, slots=True)])
 def test_fields_go_by_name(make, in_dict, tmp_path):
     def start(fields):
-        return decree.Replicated(Box(), types=[make("Account", fields)], data_dir=tmp_path, code="-".join(fields))
+        return decree.Replicated(Box(), types=[make("Account", fields)], data_dir=tmp_path)
 
     first = make("Account", ["balance", "limit"])
     with decree.Replicated(Box(), types=[first], data_dir=tmp_path) as box:
         decree.Dict(box).update(k=first(100, 5000)) if in_dict else box.put(first(100, 5000))
     with pytest.raises(decree.VersionError, match="Account.balance"):
-        start(["money", "limit"])
+        with start(["money", "limit"]) as box:
+            decree.Dict(box)["k"]
     for fields in ["limit", "balance"], ["balance", "limit"]:
         with start(fields) as box:
             decree.Dict(box).add("starts")
@@ -241,13 +272,13 @@ class Counted(Euros):
         self.count = 0
 
 
-def test_an_attribute_that_nobody_takes(tmp_path, caplog):
+def test_an_attribute_that_nobody_takes(tmp_path):
     with decree.Replicated(Counted(), data_dir=tmp_path) as account:
         account.book(100)
     with pytest.raises(decree.VersionError, match="Renamed.euros.*cents.*__setstate__"):
         decree.Replicated(Renamed(), data_dir=tmp_path)
     with decree.Replicated(Euros(), data_dir=tmp_path) as account:
-        assert account.book(0) == 100 and caplog.text.count("Euros.count") == 1
+        assert account.book(0) == 100
     with decree.Replicated(Cents(), data_dir=tmp_path) as account:
         assert account.book(0) == 100
     with pytest.raises(decree.VersionError, match="Euros.cents"):
@@ -255,46 +286,41 @@ def test_an_attribute_that_nobody_takes(tmp_path, caplog):
 
 
 @pytest.mark.parametrize("kind", [Cents, Both])
-def test_a_conversion_waits_for_the_last_member(kind, on_hub, tmp_path):
+def test_the_old_class_refuses_a_converted_state(kind, on_hub, tmp_path):
     def start(name, kind):
         return decree.Replicated(kind(), name=name, data_dir=tmp_path / name, **on_hub)
 
-    members = {name: start(name, Euros) for name in NAMES}
-    total = members["c"].book(100)
-    for name in NAMES:
-        members[name].close()
-        members[name] = start(name, kind)
-        assert members[name].cents == 100 * total
-        if name != "c":
-            with pytest.raises(decree.VersionError, match="converts the state"):
-                members[name].book(10)
-        total += 10
-        assert members["c"].book(10) == total
-    assert members["a"].book(0) == 130
+    a, b, c = (start(name, Euros) for name in NAMES)
+    assert (a.book(100), c.euros) == (100, 100)
+    a.close()
+    a = start("a", kind)
+    assert (a.cents, b.book(10), a.book(10)) == (10_000, 110, 120)
+    with pytest.raises(decree.VersionError, match="Euros.cents"):
+        b.book(10)
+    assert decree.Dict(b).add("visits") == 1
+    b.close()
+    assert start("b", kind).book(10) == 130
 
 
-def test_the_remedy_after_a_memory_error_works(tmp_path):
-    def start(error, **options):
-        class Greedy(Euros):
-            def grow(self):
-                raise error
+def test_a_list_moves_from_the_class_to_the_object():
+    class Shared(Euros):
+        items = []
 
-        return decree.Replicated(Greedy(), data_dir=tmp_path, **options)
+    class Own(Euros):
+        def __init__(self):
+            self.items = []
 
-    with start(MemoryError) as account, pytest.raises(decree.MachineError, match="code=") as first:
-        account.book(100)
-        account.grow()
-    with pytest.raises(decree.VersionError, match="MemoryError"):
-        start(ValueError)
-    with start(ValueError, code=re.search('code="(.*?)"', str(first.value))[1]) as account:
-        assert account.book(0) == 100
+    assert decree.rehearse(Shared(), Own(), [("book", 5)]).items == []
 
 
-def test_a_load_through_setstate_keeps_nothing_of_the_replaced_state():
-    objects = Objects(Cents(), Codec(), None)
-    saved, objects.target.later = objects.save(), 1
-    objects.load(saved)
-    assert vars(objects.target) == {"cents": 0}
+def test_a_rehearsal():
+    assert decree.rehearse(Euros(), Counted(), [("book", 5)]).euros == 20
+    assert decree.rehearse(Euros(), Cents(), [("book", 5)], rollback=False).cents == 1000
+    for new, rollback, words in (Cents, True, "Euros.cents"), (Renamed, False, "Renamed.euros"), (Repeating, False, "each load"):
+        with pytest.raises(decree.VersionError, match=words):
+            decree.rehearse(Euros(), new(), [("book", 5)], rollback=rollback)
+    with pytest.raises(decree.VersionError, match="Desk"):
+        decree.rehearse(Office(), Euros(), [("grow", 1)], types=[], old_types=[Desk])
 
 
 def test_a_default_for_a_new_attribute_is_no_conversion(on_hub, tmp_path):
@@ -349,14 +375,14 @@ class MisspeltAttribute(Renamed):
 @pytest.mark.parametrize("kind, words", [(Repeating, "at each load"), (Forgetful, "does not restore euros"),
                                          (Misspelt, "Misspelt.euros"), (MisspeltKey, "sets cnets.*not cents"),
                                          (MisspeltAttribute, "sets cnets.*not cents")])
-def test_a_faulty_conversion_is_refused(kind, words, tmp_path, caplog):
+def test_a_faulty_conversion_is_refused(kind, words, tmp_path):
     with decree.Replicated(Euros(), data_dir=tmp_path) as account:
         account.book(100)
     with pytest.raises(decree.VersionError, match=words) as caught:
         decree.Replicated(kind(), data_dir=tmp_path)
     assert "enum members" not in str(caught.value)
     with decree.Replicated(Cents(), data_dir=tmp_path) as account:
-        assert account.book(0) == 100 and "does not set" not in caplog.text
+        assert account.book(0) == 100
 
 
 def test_a_new_field_needs_a_default(tmp_path):
@@ -364,7 +390,7 @@ def test_a_new_field_needs_a_default(tmp_path):
     with decree.Replicated(Box(), types=[old], data_dir=tmp_path) as box:
         box.put(old(1))
     with pytest.raises(decree.VersionError, match="Entry.rank.*default"):
-        decree.Replicated(Box(), types=[new], data_dir=tmp_path, code="new")
+        decree.Replicated(Box(), types=[new], data_dir=tmp_path)
 
 
 class Queues:
@@ -382,31 +408,10 @@ class Queues:
         return functools.reduce(lambda value, key: value[key], keys, self.queues)
 
 
-class Nesting(Queues):
-    def nest(self):
-        self.fill(collections.defaultdict(int))
-
-
-def test_a_read_does_not_walk_the_values_of_a_defaultdict(monkeypatch):
-    monkeypatch.setattr("decree._effects.reachable", None)
+def test_a_defaultdict_deep_in_the_state():
     with decree.Replicated(Queues()) as member:
-        member.clear()
-        member.fill(0)
-        assert member.at("mail") == [] and len(member.queues) == 500
-
-
-@pytest.mark.parametrize("loads", [False, True])
-@pytest.mark.parametrize("kind, call", [(Nesting, ["nest"]), (Queues, ["fill", collections.defaultdict(int)])])
-def test_a_defaultdict_deep_in_the_state_is_found_before_any_digest(kind, call, loads):
-    def encoded(name, *arguments):
-        return Codec().encode(("object", name, arguments, {}, None))
-
-    objects = Objects(kind(), Codec(), None)
-    objects.apply(encoded(*call))
-    if loads:
-        saved, objects = objects.save(), Objects(Queues(), Codec(), None)
-        objects.load(saved)
-    assert objects.query(encoded("at", 250, 0, "mail")) == 0 and objects.target.queues[250] == [{}]
+        member.fill(collections.defaultdict(int))
+        assert member.at(250, 0, "mail") == 0 and member.queues[250] == [{}]
 
 
 class Refusal(Exception):
@@ -425,20 +430,8 @@ class Rows:
         raise Refusal(self.rows)
 
     @decree.reads
-    def preview(self, number):
-        before = list(self.rows)
-        self.rows.append(number)
-        after, self.rows = self.rows, before
-        return after
-
-    @decree.reads
     def refuse(self):
         raise Refusal(self.rows)
-
-    @decree.reads
-    def toggle(self):
-        self.is_odd = not self.is_odd
-        return 1
 
 
 def test_an_exception_shares_nothing_with_the_state():
@@ -447,33 +440,3 @@ def test_an_exception_shares_nothing_with_the_state():
             error.rows.clear()
             error.args[1].clear()
             assert member.rows == [1, 2] and type(error.unlisted) is Box
-
-
-def test_a_read_may_put_back_an_equal_value(caplog):
-    with decree.Replicated(Rows()) as member:
-        assert member.preview(4) == [1, 4] and "has changed" not in caplog.text
-        member.add_async(2).exception()
-        assert member.rows == member.same == [1, 2]
-
-
-def test_a_read_whose_second_run_reverts_the_first_is_refused():
-    class Chosen(Rows):
-        def __getstate__(self):
-            return dict(vars(self))
-
-    with decree.Replicated(Chosen()) as member:
-        with pytest.raises(decree.MisuseError, match="is_odd"):
-            member.toggle()
-        assert member.is_odd is False
-
-
-def test_a_cache_that_earlier_code_has_saved_is_emptied():
-    class Advised(Prices):
-        def __getstate__(self):
-            return {"prices": self.prices}
-
-    earlier, later = (Objects(kind(), Codec(), None) for kind in (Prices, Advised))
-    earlier.target.add(5)
-    assert earlier.target.total == 5
-    later.load(earlier.save())
-    assert (later.target.prices, later.target._total) == ([5], None)

@@ -1,15 +1,10 @@
 # SPDX-License-Identifier: MIT
-"""test_upgrades.py -- the class of a Replicated changes, or its members differ."""
+"""test_upgrades.py -- a class changes while its members write and are killed; the versions of a machine."""
 import concurrent.futures
-import enum
 import itertools
 import json
-import logging
-import logging.handlers
 import os
-import queue
 import random
-import re
 import subprocess
 import sys
 
@@ -18,75 +13,7 @@ import pytest
 import decree
 from bank import new_account
 from bed import NAMES, QUICK, WAIT
-from decree._code import survey_program
 from ports import free_ports
-
-SOURCE = '''
-import dataclasses, enum, functools
-LIMIT = 5
-FEES = {"a": 1}
-UNUSED = 1
-
-def helper(amount, factor=2):
-    return amount * factor
-
-class Kind(enum.Enum):
-    PLAIN = 1
-
-    def is_free(self):
-        return self in FREE
-
-FREE = {Kind.PLAIN, 'a', 'b'}
-
-@dataclasses.dataclass
-class Entry:
-    size: int = 0
-
-class Base:
-    _rate = 3
-
-    @property
-    def rate(self):
-        return self._rate + 0
-
-class Account(Base):
-    def book(self, amount):
-        """Books."""
-        return min(helper(amount), LIMIT) + FEES["a"], Kind.PLAIN, f"{amount:>3}"
-
-    @functools.singledispatchmethod
-    def add(self, what):
-        pass
-
-    @add.register
-    def _(self, what: str):
-        return "text"
-
-    @add.register
-    def _(self, what: int):
-        return "number"
-'''
-
-
-def test_only_what_can_change_a_call_counts(tmp_path):
-    def code_of(source, later=None):
-        path = tmp_path / f"{next(numbers)}.py"
-        path.write_text(source)
-        names = {"__name__": "__main__"}
-        exec(compile(source, str(path), "exec"), names)
-        path.write_text(later or source)
-        return survey_program(names["Account"], [names["Entry"]]).code
-
-    numbers = itertools.count()
-    first = code_of(SOURCE)
-    for old, new in [("Books.", "Other\nwords."), ("LIMIT = 5", "\n\n# a comment\nLIMIT = (5)"), ("UNUSED = 1", "UNUSED = 2"),
-                     ("book(self, amount)", "book(self,\n amount: int) -> tuple"), ("class Base:", "class Base:\n    'Text.'")]:
-        assert old in SOURCE and code_of(SOURCE.replace(old, new)) == first, new
-    for old, new in [("min(", "max("), ("LIMIT = 5", "LIMIT = 6"), ('"a": 1', '"a": 2'), ("* factor", "+ factor"), ("=2", "=3"),
-                     ("PLAIN = 1", "PLAIN = 2"), ("int = 0", "int = 1"), ("_rate = 3", "_rate = 4"), ("+ 0", "+ 1"), (">3", ">4"),
-                     ("'b'}", "'c'}"), ('"text"', '"word"'), ("what: str", "what: bytes")]:
-        assert old in SOURCE and code_of(SOURCE.replace(old, new)) != first, new
-    assert code_of(SOURCE.replace("min(", "max("), later=SOURCE) != first  # The source file has changed after the import.
 
 
 class Process:
@@ -120,41 +47,9 @@ def test_all_members_stop_and_change(tmp_path):
             assert b.book() == balance
 
 
-def test_after_a_kill_other_code_is_refused_with_its_remedies(tmp_path):
-    def book_and_die():
-        member = Process(0, data_dir=tmp_path)
-        assert member.ask("book").isdigit()
-        member.end(kills=True)
-
-    book_and_die()
-    with pytest.raises(decree.VersionError, match="Start the earlier program") as caught:
-        decree.Replicated(new_account(1), data_dir=tmp_path)
-    decree.Replicated(new_account(0), data_dir=tmp_path).close()
-    with decree.Replicated(new_account(1), data_dir=tmp_path) as account:
-        assert account.balance == 10
-    with decree.Replicated(new_account(0), data_dir=tmp_path) as account:
-        account.book()
-        account.node._session.before_close = lambda: None
-    code = re.search('code="(.*?)"', str(caught.value))[1]
-    # With `code`, the user has claimed that the class is unchanged, which is wrong.
-    with pytest.raises(decree.VersionError, match="another state.*compare_states=False"):
-        decree.Replicated(new_account(1), data_dir=tmp_path, code=code)
-    for compares, balance in (False, 28), (True, 37):
-        with decree.Replicated(new_account(1), data_dir=tmp_path, code=code, compare_states=compares) as account:
-            assert account.book() == balance
-
-
-def test_a_state_that_the_new_code_cannot_load_is_refused(tmp_path):
-    colour = enum.Enum("Colour", "RED")
-    with decree.Replicated(new_account(0), types=[colour], data_dir=tmp_path) as account:
-        account.book(colour.RED)
-    with pytest.raises(decree.VersionError, match="Colour"):
-        decree.Replicated(new_account(0), data_dir=tmp_path)
-
-
 @pytest.mark.thorough
 def test_a_rolling_upgrade_and_back_under_load(on_hub, tmp_path):
-    """The state needs several pieces, and all members take calls at the same time."""
+    """All members take calls at the same time."""
     def start(name, fee):
         fees[name] = fee
         members[name] = decree.Replicated(new_account(fee), name=name, data_dir=tmp_path / name, value_bytes_max=2000, **on_hub)
@@ -179,41 +74,6 @@ def test_a_rolling_upgrade_and_back_under_load(on_hub, tmp_path):
             assert len(set(itertools.chain(*pool.map(work, NAMES)))) == 9
         total += sum(3 * (10 - each) for each in fees.values())
         assert {(each.balance, decree.Dict(each)["visits"]) for each in members.values()} == {(10 + total, 3 * rounds)}
-        assert members[name].node.machine.takes_calls == (name == "c")
-
-
-@pytest.mark.parametrize("steps", [[("a", 1), ("b", 1), ("c", 1)], [("a", 1), ("a", 0)]], ids=["upgrade", "rollback"])
-def test_a_member_warns_only_while_a_peer_has_other_code(on_hub, tmp_path, caplog, steps):
-    def start(name, fee):
-        return decree.Replicated(new_account(fee), name=name, data_dir=tmp_path / name, logger=logging.getLogger(name), **on_hub)
-
-    members = {name: start(name, 0) for name in NAMES}
-    for name, fee in steps:
-        for member in members.values():
-            member.book()
-        members[name].close()
-        caplog.clear()
-        members[name] = start(name, fee)
-        members[name].book()
-        has_warned = any(logger == name and "the class has the code" in text for logger, _, text in caplog.record_tuples)
-        assert has_warned == ((name, fee) != steps[-1]), name
-
-
-def test_a_member_that_has_warned_reports_the_end_of_the_upgrade(on_hub, tmp_path):
-    def start(name, fee):
-        return decree.Replicated(new_account(fee), name=name, data_dir=tmp_path / name, logger=loggers[name], **on_hub)
-
-    loggers, records = {name: logging.Logger(name, logging.WARNING) for name in NAMES}, queue.SimpleQueue()
-    members = {name: start(name, 0) for name in NAMES}
-    for name in NAMES:
-        for member in members.values():
-            member.book()
-        members[name].close()
-        if name == "c":
-            loggers["a"].addHandler(logging.handlers.QueueHandler(records))
-        members[name] = start(name, 1)
-    messages = iter(lambda: records.get(timeout=WAIT).getMessage(), None)
-    assert f"the code {members['c'].node.machine.code} is in force, and calls run at full speed again" in messages
 
 
 @pytest.mark.thorough
@@ -238,13 +98,10 @@ def test_upgrades_under_kills(tmp_path):
             start(name, fee)
             book(name)
         book("b")
-        # Kill all members, so that no saved state has the last call.
-        for fee, answer in (1, "VersionError"), (0, str(balance)):
-            for name in NAMES:
-                members[name].end(kills=True)
-            for name in NAMES:
-                start(name, fee if name == "a" else 1)
-            assert [member.ask("balance") for member in reversed(members.values())][-1] == answer
+        for name in NAMES:  # No saved state has the last call.
+            members[name].end(kills=True)
+        for name in NAMES:
+            start(name, 1)
         assert [member.ask("balance") for member in members.values()] == [str(balance)] * 3
     finally:
         for member in members.values():
@@ -292,16 +149,22 @@ class Stamps:
         self.stamps.append(value)
 
 
-def test_other_first_values_are_noticed_and_not_used(on_hub, tmp_path, caplog):
+def test_the_first_values_are_those_of_one_member(on_hub):
     members = [decree.Replicated(Stamps(name), name=name, **on_hub) for name in NAMES]
-    assert len({tuple(each.stamps) for each in members}) == 1 and caplog.text.count("other first values") == 2
+    assert len({tuple(each.stamps) for each in members}) == 1
 
 
-def test_states_are_compared_by_default(on_hub):
-    a, b, c = (decree.Replicated(Stamps(0), name=name, **on_hub) for name in NAMES)
-    assert c.stamps == [0]
-    c.node.read(lambda machine: machine.target.stamp("only here"))
-    a.stamp(1)
-    with pytest.raises(decree.EndedError) as caught:
-        c.node.wait_closed(WAIT)
-    assert caught.value.fate == decree.Fate.DIVERGED and a.stamps == b.stamps
+def test_a_large_first_state_and_a_member_that_joins(on_hub, tmp_path):
+    a, b, c = (decree.Replicated(Stamps(name * 2_500_000), name=name, data_dir=tmp_path / name, **on_hub) for name in NAMES)
+    b.stamp(1)
+    added = a.node.change(decree.Change.add("d"))
+    d = decree.Replicated(Stamps(0), name="d", data_dir=tmp_path / "d", join_as=added, **on_hub)
+    d.stamp(2)
+    assert d.stamps == c.stamps and c.stamps[1:] == [1, 2]
+
+
+def test_a_member_saves_before_a_start_would_be_slow(tmp_path, monkeypatch):
+    monkeypatch.setattr("decree._runner.WORK_MAX", 1 << 20)
+    with decree.Replicated(Stamps("x" * 100_000), data_dir=tmp_path) as member:
+        saves = member.node.metrics()["checkpoints"]
+        assert any(member.stamp(0) or member.node.metrics()["checkpoints"] > saves + 2 for _ in range(5000))

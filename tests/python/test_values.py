@@ -14,7 +14,8 @@ import zoneinfo
 import pytest
 
 import decree
-from decree._values import Codec
+from decree._delta import delta_of, patched
+from decree._values import Codec, Writer, dump_plain
 
 Rights = enum.IntFlag("Rights", "READ WRITE")
 Pair = collections.namedtuple("Pair", "left right")
@@ -112,9 +113,8 @@ def behaviour(value, seen):
 def test_generated_values_behave_like_their_copies():
     for seed in range(600):
         value = new_value(random.Random(seed), 3, [])
-        copy = CODEC.decode(CODEC.encode(value, is_state=True))
+        copy = CODEC.copy(value)
         assert behaviour(copy, {}) == behaviour(value, {}), seed
-        assert CODEC.canonical(copy) == CODEC.canonical(value), seed
 
 
 def changed(value, **attributes):
@@ -123,52 +123,43 @@ def changed(value, **attributes):
 
 
 def test_what_would_come_back_otherwise_is_refused():
-    plain, twin, keyed = Plain(), Plain(), Keyed()
-    twin.__dict__ = vars(plain)
+    keyed = Keyed()
     keyed.name = "a"
     keyed.near = {keyed}
-    refused = [dt.datetime(2026, 1, 1, tzinfo=OwnZone()), changed(collections.OrderedDict(), a=1), changed(Noted(1, 2), a=1),
-               {float("nan"), float("nan")}, {(1, decimal.Decimal("NaN")): 1}, {}.keys(), [plain, vars(plain)], [plain, twin],
-               keyed, *(type("Sub", (kind,), {})() for kind in (int, str, float, list, dict, set)), 1j, range(3),
-               *map(zoneinfo.ZoneInfo.no_cache, NAMED_ZONES)]
+    refused = [dt.datetime(2026, 1, 1, tzinfo=OwnZone()), changed(Noted(1, 2), a=1), {}.keys(), keyed, 1j, range(3), len,
+               *(type("Sub", (kind,), {})() for kind in (int, str, float, list, dict, set)), collections.defaultdict(lambda: 0),
+               functools.reduce(lambda inner, _: [inner], range(100_000), [])]
     for value in refused:
         with pytest.raises((TypeError, ValueError), match="be replicated"):
-            CODEC.encode(value, is_state=True)
+            Writer(CODEC, owner=Plain()).write(value)
 
 
-def test_equal_sets_of_objects_have_equal_bytes():
-    def new_set(numbers):
-        return {changed(Plain(), number=number) for number in numbers}
-
-    assert CODEC.canonical(new_set(range(50))) == CODEC.canonical(new_set(reversed(range(50)))) is not None
-    assert CODEC.canonical(new_set([1, 1])) is None
-
-
-def test_only_harmless_differences_are_not_compared():
-    tables = {"a": 1, "b": 2}, {"b": 2, "a": 1}, {"a": 1, "b": 2, "c": 0}
-    assert len({CODEC.canonical(collections.defaultdict(int, table)) for table in tables}) == 3
-    assert CODEC.canonical([Frozen(1)] * 2) == CODEC.canonical([Frozen(1), Frozen(1)])
+def test_a_delta_gives_the_new_bytes():
+    for seed in range(300):
+        draw = random.Random(seed)
+        old = new = bytes(draw.choices(b"ab" if seed % 2 else range(256), k=draw.choice([0, 5, 40, 3000])))
+        for _ in range(draw.randrange(5)):
+            at, start = draw.randrange(len(new) + 1), draw.randrange(len(old) + 1)
+            new = new[:at] + draw.choice([draw.randbytes(9), old[start:start + 500], b""]) + new[at + draw.randrange(99):]
+        assert patched(old, delta_of(old, new)) == new, seed
 
 
-def test_the_digest_sees_contents_but_not_identity():
-    def ring(*numbers):
-        nodes = [[number] for number in numbers]
-        for node, following in zip(nodes, nodes[1:] + nodes):
-            node.append(following)
-        return nodes[0]
-
-    makers = [list, dict, lambda: ["list"], lambda: [[]], lambda: ["['list']"], lambda: [1], lambda: [True], lambda: [1.0],
-              lambda: ring(1), lambda: ring(1, 2), lambda: ring(2, 1), lambda: [1, [1]], lambda: {Frozen(1), Frozen(2)},
-              lambda: functools.reduce(lambda shared, _: [shared, shared], range(80), [])]
-    digests = [CODEC.canonical([make()] * 2) for make in makers]
-    assert digests == [CODEC.canonical([make(), make()]) for make in makers] and len(set(digests)) == len(makers)
+def test_a_small_change_has_a_small_delta():
+    rows = {f"k{number}": changed(Plain(), number=number, note="") for number in range(5000)}
+    for change in (lambda: changed(rows["k2500"], note="sold"), lambda: rows.pop("k0"), lambda: rows.update(new=Plain())):
+        old, _, new = CODEC.dump(rows), change(), CODEC.dump(rows)
+        assert len(dump_plain(delta_of(old, new))) < 1000 < len(new) / 100
 
 
-def test_a_dense_graph_of_sets_has_a_digest():
-    people = [changed(Plain(), name=name) for name in range(20)]
-    for each in people:
-        each.friends = set(people)
-    assert CODEC.canonical(people) == CODEC.canonical(CODEC.decode(CODEC.encode(people))) is not None
+def test_the_bytes_of_a_value_stay_readable():
+    """These bytes are stored in users' folders."""
+    data = bytes.fromhex(
+        "80059500010000000000005d94288c0e6465637265652e5f76616c756573948c056e616d65649493948c036e6577948c0a636c6173733a50616972"
+        "948c046c656674948c057269676874948694879452944b016803288c04656e756d948c0c636c6173733a526967687473944b028c05575249544594"
+        "4b007494529486945294680368048c0c636c6173733a46726f7a656e948c04706172749485948794529429529468038c0373657494859452946817"
+        "7d94681368038c0474797065948c04646174659486945294430407e401029485945294738652306803681c8c056465717565948694529429529468"
+        "03681c8c07446563696d616c94869452948c04312e3530948594529461652e")
+    assert CODEC.load(data) == [Pair(1, Rights.WRITE), Frozen(dt.date(2020, 1, 2)), collections.deque([decimal.Decimal("1.50")])]
 
 
 class Decorator:
@@ -221,10 +212,3 @@ def test_descriptors_work_or_are_refused():
         with pytest.raises(TypeError, match="once has not run"):
             odd.once()
         assert (odd.total, odd.double) == (31, 62)
-
-
-@pytest.mark.parametrize("arguments", [(), (1, -2.5, None, True, 'a"\\'), (1 << 70,), ("é\ud800",), ('],["dict"],null]',), ([],)])
-def test_the_quick_forms_of_a_call_equal_the_general_one(arguments):
-    codec, call = Codec(), ("object", "put", arguments, {}, None)
-    assert codec.encode_call(*call) == codec.encode(call)
-    assert repr(codec.decode_call(codec.encode(call))) == repr(call)
