@@ -88,8 +88,14 @@ def with_pysyncobj(load: str, size: int, folder: str) -> None:
         return future
 
     peer, table = importlib.import_module("pysyncobj"), importlib.import_module("pysyncobj.batteries").ReplDict()
-    seats = type("Seats", (peer.SyncObjConsumer,), {"fill": peer.replicated(Seats.fill), "buy": peer.replicated(Seats.buy)})()
-    settings = peer.SyncObjConf(journalFile=f"{folder}/journal", fullDumpFile=f"{folder}/dump", bindAddress="127.0.0.1:0")
+
+    class PeerSeats(peer.SyncObjConsumer):  # type: ignore[misc,name-defined]
+        fill = peer.replicated(Seats.fill)
+        buy = peer.replicated(Seats.buy)
+
+    seats = PeerSeats()
+    # Its journal stays in memory, because release 0.3.11 fails to write a large command to the file.
+    settings = peer.SyncObjConf(fullDumpFile=f"{folder}/dump", bindAddress="127.0.0.1:0")
     node = peer.SyncObj("127.0.0.1:1", [], settings, consumers=[seats, table])
     seats.fill(size if load == "records" else 0, sync=True)
     if load == "table":

@@ -26,7 +26,7 @@ def python(bench: Bench) -> None:
     if importlib.util.find_spec("pysyncobj"):
         systems["PySyncObj"] = "pysyncobj", *systems["decree"][1:]
     else:
-        bench.listener.step("PySyncObj is left out; apt install python3-pysyncobj")
+        bench.listener.step("PySyncObj is left out; scripts/install-deps bench installs it")
     for load, size in ("records", 10), ("records", 5000), ("table", 1000), ("table", bench.options.keys):
         bench.compare(f"Python, {load} of {size:,}",
                       {name: partial(turn, bench, *system, load, size) for name, system in systems.items()})

@@ -9,7 +9,11 @@ import decree
 def new_account(fee):
     class Account:
         def __init__(self):
-            self.balance = 0
+            self.balance = self.calls = 0
+
+        def count(self):
+            self.calls += 1
+            return self.calls
 
         def book(self, padding=""):
             self.balance += 10 - fee
@@ -23,6 +27,9 @@ if __name__ == "__main__":
     with decree.Replicated(new_account(int(sys.argv[1])), **json.loads(sys.argv[2])) as account:
         for line in sys.stdin:
             try:
-                print(account.book() if line == "book\n" else account.balance, flush=True)
+                if line.startswith("count"):  # The whole line is the request's id.
+                    print(account.with_request_id(line).count(), flush=True)
+                else:
+                    print(account.book() if line == "book\n" else account.balance, flush=True)
             except decree.Error as error:
                 print(type(error).__name__, flush=True)

@@ -8,7 +8,6 @@ import decimal
 import os
 import re
 import subprocess
-import sys
 import threading
 import time
 
@@ -172,7 +171,7 @@ class Account:
     def book(self, amount: int) -> int:
         return amount
 async def use() -> int:
-    with decree.Replicated(Account(), data_dir="a", OPTIONS) as account, decree.Replicated(OPTIONS) as cluster:
+    with decree.Replicated(Account(), OPTIONS) as account, decree.Replicated(OPTIONS) as cluster:
         table: decree.Dict[str, int] = decree.Dict(cluster)
         account.typed.bok(1)  # wrong
         account.bok(1)  # wrong
@@ -195,7 +194,7 @@ async def use() -> int:
 def test_mypy_finds_planted_mistakes(tmp_path):
     program = TYPED.replace("OPTIONS", ", ".join(f"{each.name}={each.default!r}" for each in dataclasses.fields(Options)))
     (tmp_path / "use.py").write_text(program)
-    done = subprocess.run([os.environ.get("MYPY", "mypy"), "--strict", "--python-executable", sys.executable, "use.py"],
+    done = subprocess.run([os.environ.get("MYPY", "mypy"), "--strict", "--follow-imports=silent", "use.py"],
                           cwd=tmp_path, capture_output=True, text=True,
                           env={**os.environ, "MYPYPATH": os.path.join(SOURCE, "python"), "PYTHONPATH": ""})
     found = {(name, int(line)) for name, line in re.findall(r"(\S+):(\d+): error", done.stdout)}

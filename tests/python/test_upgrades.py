@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: MIT
 """test_upgrades.py -- a class changes while its members write and are killed; the versions of a machine."""
 import concurrent.futures
+import contextlib
 import itertools
 import json
 import os
 import random
 import subprocess
 import sys
+import threading
 
 import pytest
 
@@ -107,6 +109,46 @@ def test_upgrades_under_kills(tmp_path):
         for member in members.values():
             member.process.kill()
             member.process.wait()
+
+
+@pytest.mark.thorough
+def test_all_members_write_during_kills_and_deploys(tmp_path):
+    """Each call is repeated with its id until it is answered. So each must have counted exactly once."""
+    def start(name, fee):
+        members[name] = Process(fee, name=name, cluster=cluster, data_dir=tmp_path / name, **QUICK)
+
+    def write(name):
+        results = []
+        while not done.is_set():
+            with contextlib.suppress(OSError, ValueError):  # The member is down.
+                if (answer := members[name].ask(f"count {name}{len(results)}")).isdigit():
+                    results.append(int(answer))
+                    answered[name].release()
+        return results
+
+    cluster = {name: f"127.0.0.1:{port}" for name, port in zip(NAMES, free_ports(3))}
+    members, done, answered = {}, threading.Event(), {name: threading.Semaphore(0) for name in NAMES}
+    for name in NAMES:
+        start(name, 0)
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        writers = [pool.submit(write, name) for name in NAMES]
+        try:
+            for fee, name in itertools.product([1, 0], NAMES):
+                while answered[name].acquire(False):
+                    pass
+                assert all(answered[name].acquire(timeout=WAIT) for _ in range(20))
+                members[name].process.kill()
+                members[name].process.wait()
+                start(name, fee)
+            done.set()
+            results = [writer.result(WAIT) for writer in writers]
+            results += [[int(members[name].ask(f"count {name}{len(each)}"))] for name, each in zip(NAMES, results)]
+        finally:
+            done.set()
+            for member in members.values():
+                member.process.kill()
+                member.process.wait()
+    assert sorted(itertools.chain(*results)) == list(range(1, sum(map(len, results)) + 1))
 
 
 class Bank:
