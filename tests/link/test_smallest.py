@@ -50,7 +50,8 @@ def test_the_tutorial_runs(smallest, tmp_path):
     assert [run("./first", "solo", "solo", input="\n") for _ in range(2)] == ["1\n", "2\n"]
     run("cc", "-o", "counter", "main.c", "counter.c", *smallest)
     with started("./counter", "n2"):
-        assert run("./counter", "n1", input="5\n-2\n") == "sum 5\nsum 3\n"
+        with started("./counter", "n3"):
+            assert run("./counter", "n1", input="5\n-2\n") == "sum 5\nsum 3\n"
         assert run("./counter", "n3", input="?\n") == "sum 3\n"
 
 
@@ -91,7 +92,7 @@ def test_options_and_data_that_need_a_missing_part_are_refused_by_name(smallest)
 
 
 def test_it_has_the_functions_of_a_node_and_no_others(folder):
-    others = r"decree_(log|broadcast|synod|groups?|sim|hub|transport|registers?)_|decree_storage_check|decree_node_open(_v[23])?$"
+    others = r"decree_(log|broadcast|synod|groups?|sim|hub|transport|registers?)_|decree_storage_check"
     wanted = {name for name in exported(BUILD / "libdecree.so") if not re.match(others, name)}
     assert {name for name in exported(folder / "libdecree.a") if not name.startswith("libdecree_")} == wanted
 

@@ -10,7 +10,11 @@ import { freeAddresses, Member } from "../support/cluster";
 const ALL = JSON.stringify({ key: "AA==", range_end: "AA==" });
 
 /** Returns the status and text of the answer, or "blocked" if the browser keeps it from the page. */
-function ask(page: Page, url: string, init: RequestInit = {}): Promise<string> {
+function ask(
+  page: Page,
+  url: string,
+  init: Pick<RequestInit, "method" | "mode"> & { body?: string } = {},
+): Promise<string> {
   return page.evaluate(
     ([url, init]) =>
       fetch(url, init).then(
