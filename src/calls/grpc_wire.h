@@ -131,6 +131,11 @@ void grpc_deadline_arm_for_client(struct grpc_call *call);
 bool grpc_stream_admit(struct grpc_call *call);
 void grpc_stream_half_close(struct grpc_call *call);
 
+/* Call this before sending a message; it returns false if the call is over. If the answer may
+ * have become invalid since the call began, it first lets grpc_options.on_invalidation() decide whether to
+ * fail the call. */
+bool grpc_may_send(struct grpc_call *call);
+
 /* ---- grpc_memory.c ---- */
 
 /* Gives a message to the handler of an open stream. Returns 0 or FULL. */
