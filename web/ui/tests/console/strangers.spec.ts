@@ -13,7 +13,7 @@ const ALL = JSON.stringify({ key: "AA==", range_end: "AA==" });
 function ask(
   page: Page,
   url: string,
-  init: Pick<RequestInit, "method" | "mode"> & { body?: string } = {},
+  init: Pick<RequestInit, "method" | "mode" | "referrer"> & { body?: string; headers?: Record<string, string> } = {},
 ): Promise<string> {
   return page.evaluate(
     ([url, init]) =>
