@@ -186,7 +186,7 @@ class ServeTest(unittest.TestCase):
 
         def refusal(cwd, *flags):
             done = subprocess.run([DECREE, "serve", "--listen=127.0.0.1:0", f"--cluster=n1=127.0.0.1:{free_ports(1)[0]}", *flags],
-                                  cwd=os.path.join(self.folder, cwd), capture_output=True, text=True, timeout=TIMEOUT, check=False)
+                                  cwd=os.path.join(self.folder, cwd), capture_output=True, text=True, timeout=TIMEOUT)
             self.assertEqual(done.returncode, 64)
             self.assertFalse(os.path.exists(os.path.join(self.folder, cwd, "decree.data")))
             return done.stderr
