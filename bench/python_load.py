@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 """python_load.py PACKAGE SYSTEM LOAD SIZE FOLDER -- prints names, and the CPU time of the whole process in microseconds.
 
-SYSTEM is decree, which is taken from the folder PACKAGE, or pysyncobj. The load "records" has dataclasses in an object, and "table"
-has numbers in a replicated dict. The cluster has one member; only decree's deploy has two, in one process.
+SYSTEM is decree, which is taken from the folder PACKAGE, or pysyncobj. The load "records" has dataclasses in an object, and
+"table" has numbers in a replicated dict. The cluster has one member; only decree's deploy has two, in one process.
 """
 import concurrent.futures
 import dataclasses

@@ -124,7 +124,8 @@ def test_the_class_of_a_replicated():
                     seeds=2, **SMALL)
     assert {type(each.error) for each in done if each.command} >= {type(None), ValueError} and type(ends[0]) is Account
     assert all(each.result >= 0 and (each.command or ["book"])[0] == "book" for each in done if each.error is None)
-    for call, words in [(("stamp",), "DECREE_SIM_SEED"), (("keep",), "range cannot be replicated"),
+    decree.simulate(Account, lambda random, client: ("stamp",), seeds=1, **SMALL)  # A method need not be deterministic.
+    for call, words in [(("keep",), "range cannot be replicated"),
                         (b"book", "must return a tuple"), (("book", "text"), "every call has raised.*TypeError")]:
         with pytest.raises(decree.SimulationError, match=words):
             decree.simulate(Account, lambda random, client: call, seeds=1, **SMALL)
