@@ -4,7 +4,8 @@
 A command is a plain pickle (_values.py) of (verb, arguments, fences, request id or None). The verbs are the methods in
 State.VERBS. A fence is the name and the token of a lock that must still be held. A saved state is a plain pickle of
 (revision, image, tables, stamps, changes, last, holders, results); __init__ describes them. Both belong to version 3 of the
-machine. Before that version, commands and states are only kept, for _earlier.py.
+machine, which commit 99770cec is the first to write. Before that version, commands and states are only kept,
+for _earlier.py.
 """
 import collections
 import decimal

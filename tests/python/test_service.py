@@ -9,7 +9,6 @@ import os
 import re
 import subprocess
 import threading
-import time
 
 import pytest
 
@@ -22,8 +21,9 @@ class Tickets:
     def __init__(self):
         self.count = 0
 
-    def take(self, seconds=0):
-        time.sleep(seconds)  # work
+    def take(self, work=0):
+        for _ in range(work):
+            pass
         self.count += 1
         return self.count
 
@@ -53,7 +53,7 @@ def test_a_slow_call_gets_its_turn(members):
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         floods = [pool.submit(flood, each) for each in members[:2]]
         try:
-            assert len({members[2].take(0.1) for _ in range(3)}) == 3
+            assert len({members[2].take(2_000_000) for _ in range(3)}) == 3
         finally:
             done.set()
     assert [each.result() for each in floods] == [None, None]
