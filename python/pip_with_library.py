@@ -27,7 +27,7 @@ def compiler_name() -> list[str]:
 
 
 def compiler() -> list[str]:
-    return [*compiler_name(), "-std=c23", "-O2", "-fPIC", "-w", *shlex.split(os.environ.get("CFLAGS", ""))]
+    return [*compiler_name(), "-std=gnu23", "-O2", "-fPIC", "-w", *shlex.split(os.environ.get("CFLAGS", ""))]
 
 
 def compiles(text: str) -> bool:

@@ -53,9 +53,10 @@ class Dict(View, MutableMapping[K, V]):
     def _value(self, stored: Any) -> Any:
         return self.MISSING if stored == MISSING else from_stored(self._route.caller.codec, stored)
 
-    def _call(self, verb: str, *arguments: object, subject: str = "") -> Call:
+    def _call(self, verb: str, *arguments: object, subject: str = "", continues: bool = False) -> Call:
         name = self._topic[1]
-        return self._route.call("state", verb, (name, *arguments), verb in ("get", "copy", "count"), f"{subject or verb} {name}")
+        is_read = verb in ("get", "copy", "count")
+        return self._route.call("state", verb, (name, *arguments), is_read, f"{subject or verb} {name}", continues)
 
     def _perform(self, steps: Steps[T]) -> T:
         result, deadline = None, Deadline(self._route.timeout)
@@ -101,7 +102,7 @@ class Dict(View, MutableMapping[K, V]):
         while not counts:
             with decimal.localcontext(context):
                 total = (0 if stored == MISSING else self._value(stored)) + amount
-            counts, stored = yield self._call("replace", key, stored, self._stored(total), subject="add")
+            counts, stored = yield self._call("replace", key, stored, self._stored(total), subject="add", continues=True)
         return self._value(stored)
 
     def _compare_and_set(self, key: object, expected: object, value: object) -> Steps[bool]:
@@ -109,10 +110,10 @@ class Dict(View, MutableMapping[K, V]):
         check_key(key)
         stored, new = self._stored(expected), self._stored(value)
         expected = self._value(stored)
-        while True:
-            counts, stored = yield self._call("replace", key, stored, new)
-            if counts or self._value(stored) != expected:
-                return bool(counts)
+        counts, stored = yield self._call("replace", key, stored, new)
+        while not counts and self._value(stored) == expected:
+            counts, stored = yield self._call("replace", key, stored, new, continues=True)
+        return bool(counts)
 
     def __getitem__(self, key: K) -> V:
         return cast(V, self._perform(self._lookup("get", key, NO_DEFAULT)))

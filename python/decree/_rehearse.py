@@ -4,6 +4,7 @@ import functools
 from collections.abc import Iterable
 from typing import Any, TypeVar
 
+from ._errors import VersionError
 from ._objects import Objects
 from ._results import outcome_of
 from ._values import Codec
@@ -32,7 +33,13 @@ def rehearse(old: object, new: T, calls: Iterable[tuple[Any, ...]], *, types: It
             if name not in before.methods | after.methods:
                 raise TypeError(f"neither class has the public method {name}")
             for objects in members:
-                objects.open(image)
+                try:
+                    objects.open(image)
+                except VersionError as refusal:
+                    if objects is not before:
+                        raise
+                    raise VersionError("the new class loads the old state, but not the reverse, so a rollback would fail. Give "
+                                       f"rollback=False to accept that. The old class says: {refusal}") from None
                 if name in objects.methods:
                     run = functools.partial(outcome_of, objects, name, arguments_codec.dump((arguments, {})))
                     (_, error), image = objects.write(image, name, run)

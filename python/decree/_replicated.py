@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec
 
 from ._calls import DRAIN_SECONDS, Caller
 from ._convert import Cluster, Path, to_optional, to_path, wrong_type
-from ._errors import Error, LockedError, TimedOutError, TooLargeError
+from ._errors import Error, LockedError, MisuseError, TimedOutError, TooLargeError
 from ._hub import Hub
 from ._library import call_explained, library
 from ._members import Members
@@ -22,7 +22,7 @@ from ._runner import Call
 from ._session import RETRY_SECONDS, Session
 from ._state import VERSION, Fence, State
 from ._threads import pause
-from ._values import SCALARS, Codec, dump_plain
+from ._values import SCALARS, Codec, dump_plain, load_plain
 from ._waiting import Deadline, Future
 
 T = TypeVar("T")
@@ -50,9 +50,16 @@ class Route:
     fence: Fence | None = None
     request_id: str | None = None
     is_stale: bool = False
+    first_arguments: dict[str, bytes] = dataclasses.field(default_factory=dict, compare=False)  # of the request id, by subject
 
-    def call(self, target: str, name: str, arguments: Any, is_read: bool, subject: str = "") -> Call:
-        """A request id counts only for one subject, which is a method, or a method of one dict."""
+    def call(self, target: str, name: str, arguments: Any, is_read: bool, subject: str = "", continues: bool = False) -> Call:
+        """A request id counts only for one subject, which is a method, or a method of one dict. Such a method may continue
+        with further calls."""
+        if self.request_id is not None and not is_read and not continues:
+            first = self.first_arguments.setdefault(subject, encoded := dump_plain(arguments))
+            if first != encoded and load_plain(first) != arguments:
+                raise MisuseError(f"{subject.split()[0]} has had other arguments under the request id {self.request_id!r}, "
+                                  "so this call would be taken for its repetition; give each call its own id")
         if not is_read and len(arguments if type(arguments) is bytes else dump_plain(arguments)) > self.caller.call_bytes_max:
             raise TooLargeError(f"the call exceeds {self.caller.call_bytes_max} bytes; the option value_bytes_max sets that")
         request_id = None if self.request_id is None else repr((subject, self.request_id))
@@ -143,11 +150,12 @@ class View:
     def with_request_id(self: V, request_id: str) -> V:
         """Returns a view on which each method takes effect only once. A repeated call, at any member, gets the first outcome.
 
+        The view raises MisuseError if it gets the same method with other arguments.
         The cluster remembers the last 100,000 such calls, or as many as have 32 MiB of results.
         """
         if type(request_id) is not str or len(request_id) > 200:
             raise wrong_type("request_id", "a str of at most 200 characters", request_id)
-        return self._view(request_id=request_id)
+        return self._view(request_id=request_id, first_arguments={})
 
     def wait_for_change(self, seen: int | None = None) -> int:
         """Returns a number that stands for the present contents, as soon as it differs from `seen`. Raises TimedOutError.

@@ -113,6 +113,16 @@ def test_a_repeated_call_takes_effect_once(members, on_hub, tmp_path):
     assert [each.with_request_id(name).take() for each in (b, a) for name in ("second", "first")] == [3, 1, 3, 1]
 
 
+def test_a_request_id_is_refused_for_another_call():
+    with decree.Replicated(Tickets()) as member:
+        table, once = decree.Dict(member).with_request_id("move"), member.with_request_id("move")
+        assert [table.add("alice", -10), table.add("alice", -10), once.take(1), once.take(1)] == [-10, -10, 1, 1]
+        for call in lambda: table.add("bob", 10), lambda: once.with_timeout(WAIT).take(2):
+            with pytest.raises(decree.MisuseError, match="its own id"):
+                call()
+        assert table.with_request_id("other").add("bob", 10) == 10
+
+
 def test_only_the_last_results_are_kept(monkeypatch):
     monkeypatch.setattr("decree._state.RESULTS_MAX", 2)
     with decree.Replicated(Tickets()) as member:

@@ -316,7 +316,8 @@ def test_a_list_moves_from_the_class_to_the_object():
 def test_a_rehearsal():
     assert decree.rehearse(Euros(), Counted(), [("book", 5)]).euros == 20
     assert decree.rehearse(Euros(), Cents(), [("book", 5)], rollback=False).cents == 1000
-    for new, rollback, words in (Cents, True, "Euros.cents"), (Renamed, False, "Renamed.euros"), (Repeating, False, "each load"):
+    for new, rollback, words in ((Cents, True, "rollback=False.*Euros.cents"), (Renamed, False, "Renamed.euros"),
+                                 (Repeating, False, "each load")):
         with pytest.raises(decree.VersionError, match=words):
             decree.rehearse(Euros(), new(), [("book", 5)], rollback=rollback)
     with pytest.raises(decree.VersionError, match="Desk"):
