@@ -12,11 +12,13 @@
 
 bool array_grow(void *items, size_t *room, size_t count, size_t room_min, size_t item_bytes)
 {
-    uint64_t larger = max_u64(max_u64(count, room_min), saturated_product(*room, 2));
-    size_t bytes;
+    size_t larger, bytes;
     void *memory;
 
     assert(count > *room);
+    if (ckd_mul(&larger, *room, 2))
+        return false;
+    larger = (size_t)max_u64(max_u64(count, room_min), larger);
     if (ckd_mul(&bytes, larger, item_bytes))
         return false;
     memcpy(&memory, items, sizeof(memory));
@@ -24,7 +26,7 @@ bool array_grow(void *items, size_t *room, size_t count, size_t room_min, size_t
     if (memory == NULL)
         return false;
     memcpy(items, &memory, sizeof(memory));
-    *room = (size_t)larger;
+    *room = larger;
     return true;
 }
 

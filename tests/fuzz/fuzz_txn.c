@@ -214,7 +214,7 @@ void fuzz_make_seeds(void)
         "put \"old city\" \"Paris, France\"\n\nget city\n\n",
         "# a comment\r\nc('a') != 1 # another\r\nlease(`a`) < 0x1f\r\nval(\"\\x00\\u00e9\") = x\r\n\n\n\n",
         "\nput k \"\\n\\101\\U0001f600\" --lease=1f --prev-kv\nput k --ignore-value --ignore-lease\n"
-        "put -- -k -1\n\ndel a z --prev-kv=false\ndel '' --from-key\n\n",
+        "put -- -k -1\n\ndel a z --range --prev-kv=false\ndel --all\n\n",
         "\xef\xbb\xbf\nget a --prefix --limit 0x10 --order DESCEND --sort-by=MODIFY --rev=1_0\n"
         "get a -p --consistency s --keys-only\nget \xe2\x80\x9c\xc3\xa9 --count-only\n\n\n"};
 

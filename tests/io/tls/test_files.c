@@ -54,7 +54,10 @@ static void test_styles_of_pem_with_key_and_certificate_in_one_file(void **state
                         styles[i].width);
         trial->server_settings.cert_file = trial->server_settings.key_file = save(trial, "both",
                                                                                   both);
-        assert_true(trial_open_and_connect(trial));
+        if (styles[i].width == 1)
+            assert_true(trial_open_and_connect(trial));
+        else
+            assert_contains(trial_refusal(trial), "is UTF-16 or UTF-32: save it as UTF-8");
     }
 }
 
