@@ -2,7 +2,7 @@
 // The versions of a key, newest first.
 //
 // Only a watch from the first revision finds deletions, and it never reports that it has found all. So the watch stays
-// open, and the list grows with its findings.
+// open, and the list grows with its findings. For the same reason, the page never says that the list is complete.
 
 import { signal } from "@preact/signals";
 import { useMemo, useState } from "preact/hooks";
@@ -59,6 +59,7 @@ export function History({ name, present }: { name: Bytes; present: Reading }) {
   );
   const { list = [], end } = versions.data ?? {};
   const isCompacted = end === "compacted" || (end === "absent" && deletions.compacted);
+  const mayGrow = searches && !deletions.error && (end === "absent" || list.some(({ until }) => until === undefined));
   return (
     <div class="card keys-stack">
       <div class="keys-bar">
@@ -77,8 +78,8 @@ export function History({ name, present }: { name: Bytes; present: Reading }) {
           <Row key={String(version.changed)} name={name} version={version} present={present} />
         ))}
       </ol>
+      {mayGrow && <p class="muted">{say("history.growing")}</p>}
       {isCompacted && <p class="muted">{say("history.compacted")}</p>}
-      {end === "absent" && searches && !isCompacted && <p class="muted">{say("history.first")}</p>}
       {end === "absent" && <Problem text={deletions.error && say("history.incomplete")} />}
       {end === "absent" && !searches && (
         <button type="button" onClick={() => setSearches(true)}>

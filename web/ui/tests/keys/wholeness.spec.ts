@@ -88,3 +88,19 @@ test("a granted right ends a denial, a logout the place, and a missing member is
   await expect(choices.first()).toHaveText("All members");
   await expect(note).toHaveCount(0);
 });
+
+test("a history does not look complete while the search for deletions is under way", async ({ page, startCluster }) => {
+  const cluster = await startCluster(1);
+  const member = cluster.member(1);
+  await put(member, "town", "old");
+  await cluster.decree("del", "town");
+  await put(member, "town", "new");
+  const search = Promise.withResolvers<void>();
+  await page.route("**/v3/watch", (route) => search.promise.then(() => route.continue()));
+  await page.goto(`${member.consoleUrl}#/keys?key=town`);
+  const history = rows(page, "History").locator(".bytes, i");
+  await expect(history).toHaveText(["new"]);
+  await expect(page.locator('[aria-label="History"] ~ p')).toHaveText([/this list may still grow/]);
+  search.resolve();
+  await expect(history).toHaveText(["new", "deleted", "old"]);
+});
