@@ -40,6 +40,8 @@ export interface Visit {
   exercise: string;
   /** The index of the reader's choice in each question, by "SCENE.STEP". */
   picks: Readonly<Record<string, number>>;
+  /** The steps that a remote has solved, by "SCENE.STEP". They do not count as the reader's own. */
+  shown?: readonly string[];
   /** The state in which the reader has left each scene. */
   scenes: Readonly<Record<number, Resume>>;
 }

@@ -2,13 +2,12 @@
 // Single keys for the commonest controls. They work wherever the focus is, except in a field for text.
 
 import type { Player } from "./player";
+import { pressRemote, remoteDirection } from "./remote";
 import { isHelpOpen, isPresenting } from "./view";
 
 const CONTROLS = "a, button, input, select, summary, [role=button], [role=tabpanel]";
 /** A control with the focus may need these keys itself. */
 const SHARED_KEYS = [" ", "ArrowLeft", "ArrowRight"];
-/** The remote controls of projectors send these keys, or the arrows. */
-const REMOTE_KEYS: Partial<Record<string, string>> = { PageUp: "ArrowLeft", PageDown: "ArrowRight" };
 
 const press = (selector: string) => document.querySelector<HTMLElement>(selector)?.click();
 
@@ -58,21 +57,21 @@ function isForControl(key: string, target: Element, clicked: Element | null): bo
   return target.matches(key === " " ? CONTROLS : "[type=range], [role=tab], [role=button]");
 }
 
-/** Returns true if the key is that of a remote. A page that is longer than its window keeps its keys for scrolling. */
-function isFromRemote(key: string): boolean {
-  if (isPresenting.peek()) return key in REMOTE_KEYS || Object.values(REMOTE_KEYS).includes(key);
-  return key in REMOTE_KEYS && document.documentElement.scrollHeight <= innerHeight + 1;
-}
-
 /** Installs the shortcuts, and returns the function that removes them. */
 export function listenToKeys(player: Player): () => void {
   let clicked: Element | null = null;
   function onKey(event: KeyboardEvent): void {
-    const isRemote = isFromRemote(event.key);
-    const key = (isRemote && REMOTE_KEYS[event.key]) || event.key;
+    const { key } = event;
     // Some keyboards make brackets with AltGr, which counts as Ctrl and Alt.
     const isChord = (event.ctrlKey || event.metaKey || event.altKey) && !event.getModifierState("AltGraph");
-    if (isChord || isHelpOpen.peek() || (!isRemote && isForControl(key, event.target as Element, clicked))) return;
+    if (isChord || isHelpOpen.peek()) return;
+    const direction = remoteDirection(key);
+    if (direction) {
+      event.preventDefault();
+      event.stopPropagation();
+      pressRemote(player, direction);
+    }
+    if (direction || isForControl(key, event.target as Element, clicked)) return;
     const node = /^\d$/.test(key) && player.now.peek()?.nodes[Number(key) - 1];
     if (node) {
       player.select({ kind: "node", id: node.id });

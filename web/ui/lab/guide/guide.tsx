@@ -4,6 +4,7 @@
 import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { linkToHash } from "../app/link";
 import type { Player } from "../app/player";
+import { type Direction, onRemote } from "../app/remote";
 import { lessons } from "../lessons";
 import type { Exercise, Scene } from "../lessons/exercise";
 import { puzzles } from "../puzzles";
@@ -23,10 +24,16 @@ const CONTEXT_PIXELS = 80;
 
 const countSteps = (scenes: Scene[]) => scenes.reduce((sum, scene) => sum + scene.steps.length, 0);
 
-function Ending({ exercise }: { exercise: Exercise }) {
+const kindOf = (exercise: Exercise) => (lessons.includes(exercise) ? "lesson" : "puzzle");
+const hashOf = (exercise: Exercise | undefined) => (exercise ? `#${kindOf(exercise)}=${exercise.id}` : "#/");
+
+function nextAfter(exercise: Exercise): Exercise | undefined {
   const all = [...lessons, ...puzzles];
-  const next = all[all.indexOf(exercise) + 1];
-  const kindOf = (each: Exercise) => (lessons.includes(each) ? "lesson" : "puzzle");
+  return all[all.indexOf(exercise) + 1];
+}
+
+function Ending({ exercise }: { exercise: Exercise }) {
+  const next = nextAfter(exercise);
   const open = firstOpenStep(exercise);
   if (open) {
     const link = linkToHash({
@@ -50,7 +57,7 @@ function Ending({ exercise }: { exercise: Exercise }) {
     <div class="guide-ending">
       <strong>{t(`completed.${kindOf(exercise)}`)}</strong>
       {next && (
-        <a class="guide-next" href={`#${kindOf(next)}=${next.id}`}>
+        <a class="guide-next" href={hashOf(next)}>
           {t(`next.${kindOf(next)}`, { title: next.title() })}
         </a>
       )}
@@ -92,6 +99,16 @@ function useAttention(tour: Tour) {
   return root;
 }
 
+/** Gives the presses of a remote to this function, while the guide is on the page. */
+function useRemote(press: (direction: Direction) => unknown): void {
+  useLayoutEffect(() => {
+    onRemote.value = press;
+    return () => {
+      onRemote.value = undefined;
+    };
+  }, [press]);
+}
+
 function Page({ exercise, player, tour }: Props & { tour: Tour }) {
   const root = useAttention(tour);
   const scene = exercise.scenes.indexOf(tour.scene);
@@ -109,12 +126,18 @@ function Page({ exercise, player, tour }: Props & { tour: Tour }) {
     };
   }, [player, line]);
 
-  const turn = async (direction: 1 | -1) => {
+  const turn = async (direction: Direction) => {
     const isTurned = direction > 0 ? tour.turnPage() : tour.turnBack();
     if (!isTurned && !(await player.turnScene(direction))) return;
     root.current?.querySelector("h2")?.focus({ preventScroll: true });
     root.current?.querySelector("h1")?.scrollIntoView({ block: "nearest" });
   };
+  useRemote(async (direction) => {
+    if (direction < 0) return number > 1 && (!isTask(step) || tour.isAtStart()) ? turn(-1) : player.stepBack();
+    if (await tour.advance()) return;
+    if (number < count) return turn(1);
+    location.hash = hashOf(nextAfter(exercise));
+  });
   return (
     <div class="guide" ref={root}>
       <h1 tabIndex={-1}>{exercise.title()}</h1>

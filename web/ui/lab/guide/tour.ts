@@ -4,6 +4,7 @@
 import { batch, computed, effect, type ReadonlySignal, signal } from "@preact/signals";
 import { words } from "../../shared/words";
 import english from "../../words/en/guide.json" with { type: "json" };
+import { isMoving } from "../app/pace";
 import type { Mark, Player } from "../app/player";
 import type { Hand, Question, Scene, Task } from "../lessons/exercise";
 import type { Run } from "../run/recording";
@@ -41,13 +42,14 @@ export class Tour {
   readonly isDone = computed(() =>
     isTask(this.step.value) ? this.index.value < this.open.value : this.picked.value?.isRight === true,
   );
-  /** The indexes of the steps that the reader has done. A task that came done in a link is not among them. */
+  /** The indexes of the steps that the reader has done. Those that a link or a remote has solved are left out. */
   readonly achieved = computed(() =>
     [...this.scene.steps.entries()]
       .filter(([index, step]) =>
         isTask(step) ? index >= this.firstOwn.value && index < this.open.value : this.pickAt(index)?.isRight,
       )
-      .map(([index]) => index),
+      .map(([index]) => index)
+      .filter((index) => !this.isShown(index)),
   );
   readonly deadEnd: ReadonlySignal<string | undefined> = computed(() => {
     const at = this.time();
@@ -146,6 +148,60 @@ export class Tour {
     if (await this.player.perform(solveFrom(index), this.taskStart())) return;
     if (this.player.run.peek() !== this.run) return;
     if (await this.player.perform(solveFrom(0), this.player.floor.peek())) this.reached.value = index;
+  }
+
+  /** Takes the step forward for a remote: answers a question, or plays a task. Returns false if the step is over. */
+  async advance(): Promise<boolean> {
+    const index = this.index.value;
+    const step = this.step.value;
+    if (this.isDone.value)
+      return isTask(step) && this.time() < this.referee.timeAfter(index) && (await this.stepPicture());
+    if (isTask(step)) {
+      await this.advanceTask(index);
+    } else {
+      this.markShown(index);
+      for (const choice of step.choices) if (choice.isRight) this.pick(choice);
+    }
+    return true;
+  }
+
+  /** Returns true if the picture is at the start of the step, or earlier. */
+  isAtStart(): boolean {
+    return this.time() <= this.referee.timeAfter(this.index.value - 1) + 1;
+  }
+
+  /**
+   * The reader's own moves are followed one change of the picture at a time. If they lead no further, the solution
+   * plays, and the next call goes to its end.
+   */
+  private async advanceTask(index: number): Promise<void> {
+    const isSolvedAhead = this.referee.verdict(this.run.horizon).open > index;
+    const hasActed = this.run.script.actions.length > this.taskStart().kept;
+    const isUnderWay = hasActed && !this.deadEnd.value && this.run.moment(this.time()).flights.some(isMoving);
+    if (!this.isShown(index) && (isSolvedAhead || isUnderWay) && (await this.stepPicture())) return;
+    if (isSolvedAhead) {
+      await this.player.seek(this.referee.timeAfter(index) + 1);
+    } else {
+      this.markShown(index);
+      await this.showMe();
+    }
+  }
+
+  /** Goes to the next change of the picture. Returns false if there is none. */
+  private async stepPicture(): Promise<boolean> {
+    const before = this.time();
+    await this.player.step();
+    return this.time() !== before;
+  }
+
+  private isShown(index: number): boolean {
+    return this.player.visit.value.shown?.includes(this.stepName(index)) ?? false;
+  }
+
+  private markShown(index: number): void {
+    if (this.isShown(index)) return;
+    const visit = this.player.visit.value;
+    this.player.visit.value = { ...visit, shown: [...(visit.shown ?? []), this.stepName(index)] };
   }
 
   /**
