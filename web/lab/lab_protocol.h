@@ -72,4 +72,7 @@ bool lab_holds(const struct lab *lab, uint64_t topic);
 /* Returns true if the lab has performed an action. */
 bool lab_has_acted(const struct lab *lab);
 
+/* Returns true if the lab's checker has seen two values in one instance. */
+bool lab_has_conflict(const struct lab *lab);
+
 #endif

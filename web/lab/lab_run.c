@@ -156,6 +156,11 @@ bool lab_has_acted(const struct lab *lab)
     return lab->pass.has_acted;
 }
 
+bool lab_has_conflict(const struct lab *lab)
+{
+    return lab->pass.checker.has_conflict;
+}
+
 static void pass_open(struct lab *lab)
 {
     assert(lab->pass.cluster == NULL);

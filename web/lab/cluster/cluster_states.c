@@ -130,7 +130,7 @@ static void states_down(const struct lab_cluster *cluster, const struct sim_node
 }
 
 /* Updates the node's stamp, a few numbers that change whenever its state may have changed. One
- * of them is the core's `turn`, which grows with each input. Returns false if the stamp is the
+ * of them is the core's `turn`, which grows when the engine takes its output. Returns false if the stamp is the
  * same as before, so that the node need not be reported again. */
 static bool states_renew_stamp(struct lab_cluster *cluster, const struct sim_node *node)
 {
@@ -172,6 +172,14 @@ void cluster_report_node(struct lab_cluster *cluster, const struct sim_node *nod
 {
     if (states_renew_stamp(cluster, node))
         states_report(cluster, node);
+}
+
+/* Reports the nodes whatever their stamps say. A core decides as soon as it gets an input, but its
+ * stamp changes only later, and a run may end in between. */
+void cluster_report_all_nodes(struct lab_cluster *cluster)
+{
+    for (unsigned id = 1; id <= cluster->run.cluster.node_count; id++)
+        states_report(cluster, &cluster->run.cluster.nodes[id]);
 }
 
 /* Reports the latest members that any node has applied, if they have changed. */

@@ -135,6 +135,8 @@ static void cluster_observe(void *context)
         cluster_records_observe(cluster, node);
         cluster_chosen_observe(cluster, node);
     }
+    if (lab_has_conflict(cluster->lab))
+        cluster_report_all_nodes(cluster);
     cluster_report_verdict(cluster);
 }
 

@@ -154,6 +154,7 @@ void cluster_describe(void *context, unsigned from, unsigned to, const uint8_t *
 /* ---- cluster_states.c ---- */
 
 void cluster_report_node(struct lab_cluster *cluster, const struct sim_node *node);
+void cluster_report_all_nodes(struct lab_cluster *cluster);
 void cluster_report_members(struct lab_cluster *cluster);
 void cluster_on_trace(void *context, struct sim_node *node, const struct decree_trace *trace);
 

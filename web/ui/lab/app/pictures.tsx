@@ -81,7 +81,7 @@ export function LiveRoles({ player, run }: ViewProps) {
 
 export function LiveInvariant({ player, run }: ViewProps) {
   const now = stillMoment(player);
-  return now && <Invariant moment={now} {...hidden(player)} protocol={run.script.setup.protocol} />;
+  return now && <Invariant recording={run} moment={now} {...hidden(player)} protocol={run.script.setup.protocol} />;
 }
 
 export function LiveNarration({ player, run }: ViewProps) {

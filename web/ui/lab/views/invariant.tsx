@@ -3,16 +3,17 @@
 
 import { useMemo } from "preact/hooks";
 import type { Violation, Vote } from "../run/events";
-import type { Moment } from "../run/recording";
+import type { Moment, Recording } from "../run/recording";
 import { inInstance, nodeNames, type Protocol, valueText, voteText } from "./format";
 import { say } from "./say";
 import { stakeText } from "./stake";
-import { choiceOf, harmOf } from "./violation";
+import { choiceOf, firstBeliever, harmOf } from "./violation";
 import "./views.css";
 
 const CHOSEN_SHOWN = 3;
 
 interface InvariantProps {
+  recording: Recording;
   moment: Moment;
   protocol: Protocol;
   hidesPromises?: boolean;
@@ -29,14 +30,20 @@ export function Report({ violation: { checker, text } }: { violation: Violation 
   );
 }
 
-function Shout({ moment, protocol, violation }: InvariantProps & { violation: Violation }) {
+function Shout({ recording, moment, protocol, violation }: InvariantProps & { violation: Violation }) {
   const { conflict } = violation;
   const harm = harmOf(moment, violation);
+  const belief = (vote: Vote) => {
+    const { node } = firstBeliever(recording, moment, vote);
+    return node
+      ? say("shout.believer", { vote: voteText(vote), node })
+      : say("shout.believed", { vote: voteText(vote) });
+  };
   const evidence = (vote: Vote) => {
     const chosen = choiceOf(moment, vote);
     const told = chosen
       ? say("shout.votes", { vote: voteText(chosen), voters: nodeNames(chosen.voters) })
-      : say("shout.believed", { vote: voteText(vote) });
+      : belief(vote);
     return inInstance(told, vote, protocol);
   };
   return (

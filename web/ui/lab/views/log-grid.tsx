@@ -47,9 +47,17 @@ function Entry({
   );
 }
 
-function Cell({ cell: { state, vote, isApplied }, looks }: { cell: LogCell; looks: Looks }) {
+function Cell({
+  cell: { state, vote, isApplied },
+  isHarmed,
+  looks,
+}: {
+  cell: LogCell;
+  isHarmed: boolean;
+  looks: Looks;
+}) {
   return (
-    <td class={isApplied ? "is-applied" : undefined} data-state={state}>
+    <td class={`${isApplied ? "is-applied" : ""} ${isHarmed ? "is-harmed" : ""}`} data-state={state}>
       {vote && state !== "empty" ? (
         <Entry vote={vote} state={state} looks={looks} />
       ) : (
@@ -59,7 +67,13 @@ function Cell({ cell: { state, vote, isApplied }, looks }: { cell: LogCell; look
   );
 }
 
-function Row({ row: { node, cells, behind }, looks }: { row: LogTable["rows"][number]; looks: Looks }) {
+interface RowProps {
+  row: LogTable["rows"][number];
+  harmedColumn: number;
+  looks: Looks;
+}
+
+function Row({ row: { node, cells, behind }, harmedColumn, looks }: RowProps) {
   const condition = node.member === "outside" ? say("brief.outside") : conditions(node)[0];
   // A lag of one slot is not shown, because every follower has it until it hears of the decision.
   const lag = behind > 1 && say("log.behind", { count: behind });
@@ -69,9 +83,18 @@ function Row({ row: { node, cells, behind }, looks }: { row: LogTable["rows"][nu
         {nodeName(node.id)} <small>{condition || (isLeader(node) && say("brief.leads")) || lag}</small>
       </th>
       {cells.map((cell, index) => (
-        <Cell key={index} cell={cell} looks={looks} />
+        <Cell key={index} cell={cell} isHarmed={index === harmedColumn} looks={looks} />
       ))}
     </tr>
+  );
+}
+
+function Head({ slot, isHarmed }: { slot: number; isHarmed: boolean }) {
+  return (
+    <th scope="col" class={isHarmed ? "is-harmed" : undefined}>
+      {slot}
+      {isHarmed && <span class="unseen"> {say("log.harmed")}</span>}
+    </th>
   );
 }
 
@@ -121,7 +144,7 @@ export function LogGrid({ moment, protocol }: { moment: Moment; protocol: Protoc
   );
   const count = clamp(Math.floor((width / font - NAMES_WIDTH) / SLOT_WIDTH), SLOTS_MIN, SLOTS_MAX);
   const [end, setEnd] = useState<number>();
-  const { slots, chosen, lastEnd, rows } = logTable(moment, count, end);
+  const { slots, chosen, harmed, lastEnd, rows } = logTable(moment, count, end);
   const shownEnd = slots.at(-1) ?? count;
   const wheeled = useRef(0);
 
@@ -148,15 +171,13 @@ export function LogGrid({ moment, protocol }: { moment: Moment; protocol: Protoc
           <tr>
             <th scope="col">{say(`log.${unit}`)}</th>
             {slots.map((slot) => (
-              <th key={slot} scope="col">
-                {slot}
-              </th>
+              <Head key={slot} slot={slot} isHarmed={slot === harmed} />
             ))}
           </tr>
         </thead>
         <tbody>
           {rows.map((row) => (
-            <Row key={row.node.id} row={row} looks={looks} />
+            <Row key={row.node.id} row={row} harmedColumn={slots.indexOf(harmed ?? 0)} looks={looks} />
           ))}
         </tbody>
         <tfoot>

@@ -4,6 +4,7 @@
 import type { Instance, NodeState, Vote } from "../run/events";
 import type { Moment } from "../run/recording";
 import { isSameValue, type Protocol } from "./format";
+import { suspects } from "./violation";
 
 /** A node reports its votes in this many slots: LAB_VOTES_MAX in web/lab/lab_events.h. */
 export const SLOTS_MAX = 8;
@@ -24,6 +25,8 @@ export interface LogTable {
   slots: number[];
   /** The values that are chosen in each slot. Only broken code chooses two. */
   chosen: Vote[][];
+  /** The slot that a violation is about. */
+  harmed?: number;
   /** The highest slot at which the table can end. */
   lastEnd: number;
   /** `behind` counts the slots that another node has carried out, and this one has not. */
@@ -64,15 +67,16 @@ function cellOf(node: NodeState, slot: number, chosen: readonly Vote[], moment: 
 
 /**
  * Returns the table of `count` slots up to `end`. By default it ends with a free slot, or with several if the log is still
- * short. After a conflict, it shows the slot of that conflict.
+ * short. After a violation, it shows the slot of that violation.
  */
 export function logTable(moment: Moment, count: number, end?: number): LogTable {
   const choices = moment.chosen.filter((each) => isShownInstance(moment, each));
   const lastChosen = choices.reduce((highest, { slot }) => Math.max(highest, slot), 0);
   const last = Math.max(lastChosen, ...moment.nodes.map(({ acceptor }) => acceptor.votes.at(-1)?.slot ?? 0));
   const lastEnd = Math.max(count, last + 1);
-  const conflict = moment.violation?.conflict?.find((each) => isShownInstance(moment, each));
-  const wantedEnd = end ?? (conflict ? conflict.slot + count - 2 : lastEnd);
+  const harmed =
+    moment.violation && suspects(moment, moment.violation).find((each) => isShownInstance(moment, each))?.slot;
+  const wantedEnd = end ?? (harmed ? harmed + count - 2 : lastEnd);
   const first = Math.max(1, Math.min(wantedEnd, lastEnd) + 1 - count);
   const slots = Array.from({ length: count }, (_, index) => first + index);
   const chosen = slots.map((slot) => choices.filter((each) => each.slot === slot));
@@ -82,5 +86,5 @@ export function logTable(moment: Moment, count: number, end?: number): LogTable 
     cells: slots.map((slot, index) => cellOf(node, slot, chosen[index] ?? [], moment)),
     behind: node.replica && node.member !== "outside" ? furthest - node.replica.slotOut : 0,
   }));
-  return { slots, chosen, lastEnd, rows };
+  return { slots, chosen, harmed, lastEnd, rows };
 }

@@ -34,10 +34,18 @@ export function harmOf(moment: Moment, { checker, conflict }: Violation): Harm {
 }
 
 /** Returns the values that a violation is about: the two of a conflict, or the first that is decided without a quorum. */
-function suspects(moment: Moment, violation: Violation): readonly Vote[] {
+export function suspects(moment: Moment, violation: Violation): readonly Vote[] {
   if (harmOf(moment, violation) !== "unvoted") return violation.conflict ?? [];
   const decided = moment.nodes.flatMap(({ acceptor }) => acceptor.votes.filter((vote) => vote.decided));
   return decided.filter((vote) => !choiceOf(moment, vote)).slice(0, 1);
+}
+
+/** Returns the first node that takes this value as decided, and the time. `moment` is that of the violation. */
+export function firstBeliever(recording: Recording, moment: Moment, vote: Vote): { at: Time; node?: string } {
+  const state = recording
+    .span(0, moment.at, false)
+    .states.find(({ acceptor }) => acceptor.votes.some((each) => each.decided && isAlike(each, vote)));
+  return { at: state?.at ?? moment.at, node: state && nodeName(state.id) };
 }
 
 /** Returns the events in which those values were chosen or decided. `moment` is that of the violation. */
@@ -50,10 +58,7 @@ export function harmEvents(recording: Recording, moment: Moment, violation: Viol
       const parts = { instance, vote: voteText(choice), voters: nodeNames(choice.voters) };
       return { at: choice.at, text: say("conflict.chosen", parts) };
     }
-    const believer = recording
-      .span(0, moment.at, false)
-      .states.find(({ acceptor }) => acceptor.votes.some((each) => each.decided && isAlike(each, vote)));
-    const node = believer ? nodeName(believer.id) : say("conflict.someNode");
-    return { at: believer?.at ?? moment.at, text: say("conflict.decided", { instance, vote: voteText(vote), node }) };
+    const { at, node = say("conflict.someNode") } = firstBeliever(recording, moment, vote);
+    return { at, text: say("conflict.decided", { instance, vote: voteText(vote), node }) };
   });
 }

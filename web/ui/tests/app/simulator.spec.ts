@@ -65,7 +65,7 @@ test("a student breaks a rule, reads what goes wrong, and shares the moment @tho
   const events = panel.locator(".harm-list button");
   await expect(events).toHaveText([/ms n\d.* for slot \d+/, /ms n\d.* for slot \d+/]);
   const slot = /slot (\d+)/.exec(await events.first().innerText())?.[1];
-  await expect(page.locator(".log-grid thead").getByText(String(slot), { exact: true })).toBeVisible();
+  await expect(page.locator(".log-grid thead").getByText(`${slot} went wrong`)).toBeVisible();
   await expectAccessible(page);
 
   const [link, time] = [page.url(), await slider.inputValue()];
