@@ -607,7 +607,8 @@ static enum deferred_state enable_await(struct auth_task *task, const struct ros
     (void)snprintf(
         text, sizeof(text),
         "decree: authentication %s the member %s is away or behind, and gives its data to anybody "
-        "until it learns of the change; bring it back, or run `decree member remove %" PRIx64 "`",
+        "until it learns of the change; bring it back, or run `decree member remove %" PRIx64
+        "` and delete its data directory, which would still serve its keys to anybody",
         state, shown_text(absent->contact.name).text, absent->public_id);
     return auth_task_fail_as(task, outcome, GRPC_FAILED_PRECONDITION, text);
 }
