@@ -33,7 +33,9 @@ def test_a_majority_without_its_folders_begins_no_store(make_cluster):
 
     cluster.start(first)
     for node in others:
-        assert node.wait() != 0 and "another data directory" in node.text_of_log()
+        assert node.wait() != 0
+        refusal = node.text_of_log().splitlines()[-1]
+        assert re.search("another data directory.* not mounted.*member replace.*decree recover", refusal)
         shutil.rmtree(node.data, ignore_errors=True)
         os.rename(node.data + ".unmounted", node.data)
     cluster.start(*others)

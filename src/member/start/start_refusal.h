@@ -141,9 +141,11 @@
     X(REMOVED_EARLIER, DECREE_IDENTITY, "member {name} has already been bootstrapped, and the member has been " \
       "permanently removed from the cluster; to bring it back, run `{add}` against the running members, and " \
       "start it again") \
-    X(EMPTIED, DECREE_IDENTITY, "member {name} has already been bootstrapped with another data directory: this " \
-      "one was emptied, or the running cluster is another one of the same names. Without its data the member " \
-      "must not vote. Run `{replace} {name}` against the running members, and {again}; if no majority is left, " \
+    X(EMPTIED, DECREE_IDENTITY, "member {name} has already been bootstrapped with another data directory. Most " \
+      "likely its disk is not mounted, or the path is wrong: correct that, and start again. Otherwise it was " \
+      "emptied, or the running cluster is another one of the same names. Without its data the member must not " \
+      "vote. Only if the data is gone for good, run `{replace} {name}` against the running members, and {again}; " \
+      "if no majority is left, " \
       "run `{recover}` on a member that has its data") \
     /* The reasons why a running member stops. EMPTIED, above, is one too. */ \
     X(REMOVED, DECREE_OK, "the member has been permanently removed from the cluster; the data directory of " \
