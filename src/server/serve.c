@@ -123,6 +123,19 @@ static void member_notice_auth(struct member *member)
     serve_warn_of_plain_auth(member->options);
 }
 
+static void member_notice_reset(struct member *member)
+{
+    const struct serve_options *options = member->options;
+
+    if (options->settings.root_password_file == NULL || member->has_reset_root ||
+        member->front == NULL ||
+        etcd_services(etcd_front_services(member->front))->auth->root_hash != NULL)
+        return;
+    member->has_reset_root = true;
+    if (options->on_root_reset != NULL)
+        options->on_root_reset(options->data_dir);
+}
+
 /* Stops the member and deletes its slab files, if a peer's state only fits on the disk without them
  * (shortage.h). The next start finds them missing, and fetches that state. */
 static void member_give_up_store(struct member *member)
@@ -168,6 +181,7 @@ static void after_node_turn(void *context)
     if (member->options->founding != NULL)
         member->options->founding->after_turn(member->options->founding->context, member->host);
     member_notice_auth(member);
+    member_notice_reset(member);
     member_give_up_store(member);
     member_end_after_loss(member);
     serve_follow_limit(member);
@@ -657,10 +671,10 @@ static const char *restart_reason(const struct member *member, int error)
 /* Drops --reset-root-password once the password has been proposed. A restart within this process
  * must not repeat the reset, because the password's file may be gone by then, or root may have a
  * newer password. */
-static void forget_used_password(const struct member *member, struct settings *settings)
+static void forget_used_password(struct member *member, struct settings *settings)
 {
-    if (member->front != NULL &&
-        etcd_services(etcd_front_services(member->front))->auth->root_hash == NULL)
+    member_notice_reset(member);
+    if (member->has_reset_root)
         settings->root_password_file = NULL;
 }
 

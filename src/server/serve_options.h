@@ -84,6 +84,8 @@ struct serve_options { /* borrowed until serve_run() returns */
     const char *journal_dir; /* NULL: the journal is in data_dir */
     /* Is called when a start has accepted the journal. It may be NULL. */
     void (*on_journal_open)(const struct serve_options *options);
+    /* Is called when the member has proposed the password of --reset-root-password. It may be NULL. */
+    void (*on_root_reset)(const char *data_dir);
     /* The ids that the new cluster is to have. This applies only to a first start. If it is NULL,
      * the ids are derived from the token. */
     const struct serve_founding *founding;

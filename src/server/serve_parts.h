@@ -52,7 +52,7 @@ struct member {
     uint16_t ports[SERVE_ADDRESSES_MAX]; /* the ports for clients */
     uint16_t log_port;
     bool stopping, has_signal;
-    bool has_seen_auth;
+    bool has_seen_auth, has_reset_root;
     bool owes_ready; /* The start is over, but systemd has not been told. */
     uint64_t report_at_ms;
     struct listen_watch *listen_watches;

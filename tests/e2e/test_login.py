@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_login.py -- tokens at members that lag, restart or are restored; floods of logins; a lost password."""
+import os
+import re
 import signal
 import subprocess
 
@@ -96,3 +98,40 @@ def test_a_lost_password_and_a_rotated_audit_log(make_cluster, tmp_path):
     assert node.terminate() == 0
     assert [(line["event"], line["caller"]) for line in audit_lines(audit)] == [("role_add", "root")]
     assert_nowhere(tmp_path, PASSWORD, root.token)
+
+
+def test_a_reset_of_the_password_is_not_repeated_by_mistake(make_cluster, tmp_path):
+    cluster, file = make_cluster(3, CHEAP).started(), tmp_path / "password"
+    node, *others = cluster.nodes
+    reset = [*CHEAP, "--reset-root-password", str(file)]
+    file.write_text("temporary\n")
+    serving(node).enable()
+
+    def start(flags):
+        node.kill()
+        node.start(cluster.spec, flags)
+
+    def accepts(password):
+        wait_until(lambda: Caller(node.endpoint).attempt("Auth/Authenticate", name="root", password=password) == OK, 60, password)
+
+    for member in cluster.nodes:
+        member.kill()
+    start(reset)  # Without a quorum this start resets nothing, so the next one may.
+    wait_until(lambda: node.text_of_log().count("ready name=") == 2, 60, "it runs")
+    node.kill()
+    cluster.start(*others)
+    start(reset)
+    for way_on in "without the flag", "once more":
+        accepts("temporary")
+        Caller(node.endpoint).login("root", "temporary").call("Auth/UserChangePassword", name="root", password=PASSWORD)
+        for _ in range(2):
+            start(reset)
+            assert node.wait() == 78
+        advice = re.search(r"--reset-root-password is still set .* delete (\S+) first", node.text_of_log().splitlines()[-1])
+        if way_on == "once more":
+            os.remove(advice[1])
+        else:
+            start(CHEAP)
+            accepts(PASSWORD)
+        start(reset)
+    accepts("temporary")

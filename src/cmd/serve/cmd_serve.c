@@ -106,6 +106,7 @@ static int serve_folder_run(struct serve_settings *settings, bool is_forced,
     options->journal_dir = options->fs != NULL ? layout->journal : NULL;
     options->needed_files = needed;
     options->on_journal_open = record_in_folder;
+    options->on_root_reset = forced_start_record_reset;
     if (error == 0 && layout->wal_dir != NULL && options->fs == NULL)
         log_info(
             options->logger, "flag_without_effect",
@@ -318,6 +319,8 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
 
     if (error == 0 && options->settings.force_new_cluster)
         error = forced_start_check(options->data_dir, sentence);
+    if (error == 0 && options->settings.root_password_file != NULL)
+        error = forced_start_check_reset(options->data_dir, sentence);
     if (error != 0)
         return error;
     if (!setting_has_own(flags, SETTING(cluster)) && options->replicas.count == 0)

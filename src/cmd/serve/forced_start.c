@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* forced_start.c -- refuses --force-new-cluster where it can only be a slip; see forced_start.h. */
+/* forced_start.c -- refuses flags that are left over from the last start; see forced_start.h. */
 #include "forced_start.h"
 
 #include <stdlib.h>
@@ -9,6 +9,7 @@
 #include "start.h"
 
 #define FORCED_NAME "forced"
+#define RESET_NAME "root-reset"
 
 struct folder_cluster {
     uint64_t identity;
@@ -61,6 +62,28 @@ int forced_start_check(const char *folder, char *error_text)
         folder);
 }
 
+int forced_start_check_reset(const char *folder, char *error_text)
+{
+    if (!data_folder_has_file(folder, RESET_NAME))
+        return 0;
+    return sentence_fail(
+        error_text, DECREE_IDENTITY,
+        "--reset-root-password is still set from the last start, and would undo any later change of root's "
+        "password; remove the flag. To reset it once more, delete %.1000s/" RESET_NAME " first",
+        folder);
+}
+
+void forced_start_record_reset(const char *folder)
+{
+    static const char text[] =
+        "While this file exists, the member refuses --reset-root-password.\n";
+    struct store_error ignored = {};
+    const struct directory directory = {fs_system(), folder, &ignored};
+
+    /* A full disk must not stop the member that root needs to log in again. */
+    (void)directory_replace(&directory, RESET_NAME, text, sizeof(text) - 1);
+}
+
 /* The start is about to refuse such a folder, and must leave it as it is. */
 static bool forced_start_has_unknown_owner(const char *folder)
 {
@@ -88,5 +111,8 @@ int forced_start_record(const char *folder, bool is_forced, char *error_text)
     } else if (data_folder_has_file(folder, FORCED_NAME)) {
         error = directory_remove(&directory, FORCED_NAME);
     }
+    /* A start with --reset-root-password comes here only if this file is absent. */
+    if (error == 0 && data_folder_has_file(folder, RESET_NAME))
+        error = directory_remove(&directory, RESET_NAME);
     return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
 }

@@ -21,7 +21,7 @@ static void root_reset_on_applied(void *argument, int error, decree_slot, void *
     if (error == 0 && outcome->error == KV_OK) {
         log_warn(
             auth->logger, "root_password_reset",
-            "advice=\"remove --reset-root-password and its file; each start with them sets the password again\"");
+            "advice=\"remove --reset-root-password and its file; the next start refuses that flag\"");
         member_event_tell(auth->logger, &(struct member_event){.kind = MEMBER_ROOT_PASSWORD_RESET});
     } else {
         entry.outcome = error != 0 ? AUDIT_UNKNOWN : AUDIT_REFUSED;
