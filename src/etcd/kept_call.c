@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "kv_auth.h"
 #include "services.h"
 
 #define QUORUM_MS_DEFAULT 5000u
@@ -76,11 +77,23 @@ bool kept_call_follows_store(struct grpc_call *call)
     return true;
 }
 
+/* A member looks for a call's user only while authentication is on. One that catches up may learn
+ * during the read that it is on, and must then admit the call anew. Returns true if it does so. */
+static bool kept_call_meets_users(struct grpc_call *call)
+{
+    if (call->has_admission || call->is_own || call_method(call)->stream != NULL ||
+        !kv_auth_is_enabled(call_kv(call)))
+        return false;
+    grpc_offer_again(call);
+    return true;
+}
+
 static void kept_call_on_read(void *argument, int error, decree_slot, void *)
 {
     struct grpc_call *call = argument;
 
-    if (kept_call_resume(call, error) && !kept_call_follows_store(call))
+    if (kept_call_resume(call, error) && !kept_call_follows_store(call) &&
+        !kept_call_meets_users(call))
         call->then.read(call);
 }
 

@@ -5,8 +5,11 @@ import re
 import signal
 import subprocess
 
+import pytest
+
 from callers import BAD_TOKEN, LOGIN_FAILED, OK, PASSWORD, Caller, audit_lines, outcome
-from nodes import DECREE, STEADY
+from client_commands import Commands
+from nodes import DECREE, STEADY, free_ports
 from wait import wait_until
 
 CHEAP = ["--bcrypt-cost", "4"]
@@ -135,3 +138,29 @@ def test_a_reset_of_the_password_is_not_repeated_by_mistake(make_cluster, tmp_pa
             accepts(PASSWORD)
         start(reset)
     accepts("temporary")
+
+
+@pytest.mark.parametrize("user, status", [("root", 0), ("", 1)])
+def test_a_certificate_counts_at_a_member_that_gets_the_users_during_the_call(make_cluster, user, status):
+    cluster = make_cluster(1, STEADY).with_tls().started()
+    first, new = cluster.nodes[0], cluster.spare()
+    cluster.certify(new)
+    decree = Commands("--endpoints", first.endpoint, *cluster.tls_flags)
+    decree("user", "add", "root", "--no-password")
+    decree("auth", "enable")
+    decree("member", "add", f"n2={new.peer}", "--learner")
+    spec, (metrics, elsewhere) = f"{cluster.spec},n2={new.peer}", free_ports(2)
+    new.start(spec, ["--join", f"--listen-peer-urls=https://127.0.0.1:{elsewhere}"])  # It learns the members, but gets no data.
+    wait_until(lambda: "ready name=" in new.text_of_log(), 60, "it has joined")
+    assert new.terminate() == 0
+    first.signal(signal.SIGSTOP)
+    new.start(spec, ["--join", f"--listen-metrics-urls=http://127.0.0.1:{metrics}"])
+    wait_until(lambda: new.text_of_log().count("ready name=") == 2, 60, "it runs")
+    observer, pair = Caller(f"127.0.0.1:{metrics}"), cluster.ca.issue("caller", common_name=user, hosts=[], usage=["client"])
+    assert observer.metric("decree_auth_enabled") == 0
+    flags = ["--timeout=60s", "--endpoints", new.endpoint, "--cacert", cluster.ca.cert, "--cert", pair.cert, "--key", pair.key]
+    with subprocess.Popen([DECREE, "member", "status", "--wait", *flags], stderr=subprocess.PIPE, text=True) as command:
+        wait_until(lambda: observer.count("msg_received", "Members/Status") > 0, 60, "the call arrives")
+        first.signal(signal.SIGCONT)
+        errors = command.communicate(timeout=60)[1]
+    assert (command.returncode, "user name is empty" in errors) == (status, status != 0), errors
