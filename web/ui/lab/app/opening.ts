@@ -7,6 +7,7 @@ import { handOver } from "../lessons/hand";
 import { TIME_MAX } from "../run/limits";
 import type { Run } from "../run/recording";
 import type { Script, Time, TimedAction } from "../run/script";
+import { harmTime } from "../views/violation";
 import { HAND_TRIP, measureTrip } from "./pace";
 import { say } from "./say";
 
@@ -46,7 +47,7 @@ export async function openScript(open: Open, script: Script, wanted?: Time): Pro
   await run.reach(TIME_MAX);
   if (wanted !== undefined) return { run, floor: START, at, trip: measureTrip(run, Math.min(at, run.horizon)) };
   const { violation } = run.moment(run.horizon);
-  const found = violation?.occurred ?? violation?.at;
+  const found = violation && harmTime(violation);
   const trip = measureTrip(run, found ?? at);
   return { run, floor: START, at: found === undefined ? at : Math.max(0, found - LEAD_TRIPS * trip), trip };
 }

@@ -59,7 +59,16 @@ function pointing({ player, run }: ViewProps) {
 
 export function LiveRing(props: ViewProps) {
   const now = movingMoment(props.player);
-  return now && <ClusterRing moment={now} {...hidden(props.player)} {...pointing(props)} />;
+  return (
+    now && (
+      <ClusterRing
+        moment={now}
+        violation={props.player.violation.value}
+        {...hidden(props.player)}
+        {...pointing(props)}
+      />
+    )
+  );
 }
 
 export function LiveLog({ player, run }: ViewProps) {
@@ -81,7 +90,17 @@ export function LiveRoles({ player, run }: ViewProps) {
 
 export function LiveInvariant({ player, run }: ViewProps) {
   const now = stillMoment(player);
-  return now && <Invariant recording={run} moment={now} {...hidden(player)} protocol={run.script.setup.protocol} />;
+  return (
+    now && (
+      <Invariant
+        recording={run}
+        moment={now}
+        violation={player.violation.value}
+        {...hidden(player)}
+        protocol={run.script.setup.protocol}
+      />
+    )
+  );
 }
 
 export function LiveNarration({ player, run }: ViewProps) {

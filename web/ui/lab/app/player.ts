@@ -9,6 +9,7 @@ import { handOver } from "../lessons/hand";
 import type { Run } from "../run/recording";
 import type { Action, Script, Time } from "../run/script";
 import { stageLook } from "../views/stage-look";
+import { harmTime } from "../views/violation";
 import { type Mark, type Open, type Opening, openScene, openScript, type Resume, START } from "./opening";
 import { type Changes, Operations } from "./operations";
 import {
@@ -59,8 +60,13 @@ export class Player {
   );
   /** The state at the last event, without the motion since then, for views that are not drawn in each frame. */
   readonly lastEvent = computed(() => this.script.value && this.run.value?.moment(this.lastEventTime.value));
-  readonly isViolated = computed(() => this.now.value?.violation !== undefined);
   readonly end = signal<Time>();
+  private readonly last = computed(() => this.script.value && this.run.value?.moment(this.end.value ?? 0));
+  /** The run's violation, from the time of its harm on. A checker may find that harm only at the end of the run. */
+  readonly violation = computed(() => {
+    const found = this.now.value?.violation ?? this.last.value?.violation;
+    return found && harmTime(found) <= this.time.value ? found : undefined;
+  });
   readonly selected = signal<Target>();
   /** The open exercise and scene, which are part of the page's link. This changes together with `run`. */
   readonly place = signal<{ exercise: Exercise; scene: number }>();

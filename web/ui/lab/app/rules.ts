@@ -3,7 +3,7 @@
 
 import type { Run } from "../run/recording";
 import { MILLISECOND, type SimSetup, type Time } from "../run/script";
-import { harmOf } from "../views/violation";
+import { harmOf, harmTime } from "../views/violation";
 import type { Open } from "./opening";
 
 const PARTITIONS = "--calm --seconds 1s --partition 100ms";
@@ -38,7 +38,7 @@ export const ruleOf = (mutant: string | undefined): Rule | undefined => RULES.fi
 async function timeOfHarm(run: Run): Promise<Time | undefined> {
   await run.reach(SEARCHED_TIME);
   const last = run.moment(run.horizon);
-  return last.violation && harmOf(last, last.violation) !== "stuck" ? last.violation.at : undefined;
+  return last.violation && harmOf(last, last.violation) !== "stuck" ? harmTime(last.violation) : undefined;
 }
 
 /** Tries the seeds from `first` on. It stops early if `mayTry` returns false for the next seed. */

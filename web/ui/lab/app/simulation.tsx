@@ -9,7 +9,7 @@ import type { SimSetup } from "../run/script";
 import { timeText } from "../views/format";
 import { Report } from "../views/invariant";
 import { say as sayInView } from "../views/say";
-import { harmEvents, harmOf } from "../views/violation";
+import { harmEvents, harmOf, harmTime } from "../views/violation";
 import { FaultList } from "./faults";
 import type { ViewProps } from "./pictures";
 import { ruleOf } from "./rules";
@@ -51,7 +51,7 @@ export function Simulation({ player, run, setup }: ViewProps & { setup: SimSetup
 
 function Finding({ player, run, last, violation }: ViewProps & { last: Moment; violation: Timed<Violation> }) {
   const harm = harmOf(last, violation);
-  const at = violation.occurred ?? violation.at;
+  const at = harmTime(violation);
   const events = useMemo(() => harmEvents(run, last, violation), [run, last]);
   return (
     <section aria-labelledby="finding">

@@ -7,9 +7,11 @@ import type { Moment } from "../run/recording";
 import type { Action } from "../run/script";
 import { nodeName } from "../views/format";
 import { answerText } from "../views/story";
+import { answerStory, wrongAnswer } from "../views/wrong-answer";
 import { isMoving } from "./pace";
 import type { Player } from "./player";
 import { say } from "./say";
+import { isPresenting } from "./view";
 
 export function Status({ player }: { player: Player }) {
   const state = useComputed(() => stateOf(player)).value;
@@ -20,11 +22,12 @@ export function Status({ player }: { player: Player }) {
   }).value;
   const waiting = useComputed(() => stateOf(player) === "resting" && waitingText(player.now.value)).value;
   const error = player.error.value ?? (state === "ended" ? player.run.value?.endNotice : undefined);
+  const wrong = isPresenting.value && player.violation.value && wrongAnswer(player.violation.value);
   return (
     <p class="run-status" data-state={state}>
       {error && <strong role="alert">{error}</strong>}
       {!error && answer && state !== "violated" && <strong>{answer}</strong>}{" "}
-      {!error && <span>{waiting || say(`state.${state}`)}</span>}
+      {!error && <span>{waiting || (wrong && answerStory(wrong)) || say(`state.${state}`)}</span>}
     </p>
   );
 }
@@ -48,7 +51,7 @@ function waitingText(now: Moment | undefined): string | undefined {
 
 function stateOf(player: Player) {
   const now = player.now.value;
-  if (now?.violation) return "violated";
+  if (player.violation.value) return "violated";
   if (!now || now.at === player.end.value) return "ended";
   if (player.isRunning.value) return "running";
   if (now.at < player.floor.value.at) return "prepared";

@@ -48,7 +48,7 @@ export function Workspace({ player }: { player: Player }) {
       {/* The views remember their texts, so a new language needs new views. */}
       <Fragment key={language.value}>
         <Stage player={player} run={run} withLog={withLog} />
-        {!player.isViolated.value && (
+        {!player.violation.value && (
           <div class="card at-stake">
             <LiveInvariant player={player} run={run} />
           </div>
@@ -96,7 +96,7 @@ function Stage({ player, run, withLog }: ViewProps & { withLog: boolean }) {
       )}
       <Status player={player} />
       <div class="stage-bench">
-        {player.isViolated.value && <Alarm player={player} run={run} />}
+        {player.violation.value && <Alarm player={player} run={run} />}
         <Tools player={player} />
         <Messages player={player} />
       </div>

@@ -6,8 +6,9 @@ import { useMemo, useRef, useState } from "preact/hooks";
 import type { Point } from "../../pictures/plane";
 import { Ring } from "../../pictures/ring";
 import type { RingGroup, RingMessage, RingPlate, Target } from "../../pictures/ring-model";
+import type { Violation } from "../run/events";
 import type { Flight, Moment } from "../run/recording";
-import { instanceText, type Protocol, valueText } from "./format";
+import { instanceText, nodeName, type Protocol, valueText } from "./format";
 import { hasLog } from "./log-model";
 import { type Looks, looksOf } from "./looks";
 import { MessageTooltip } from "./message-card";
@@ -17,6 +18,7 @@ import { isShown, mayDo, type Pointing, USUAL_TRIP } from "./pointing";
 import { QuorumKey } from "./quorum-key";
 import { lastChoices, type Quorums, quorumsOf } from "./quorums";
 import { say, sayOfMessage } from "./say";
+import { answerValue, wrongAnswer } from "./wrong-answer";
 import "./views.css";
 
 /**
@@ -26,7 +28,7 @@ import "./views.css";
 const USUAL_SIZE = { width: 470, height: 300 };
 const USUAL_SIZE_WITH_LOG = { width: 390, height: 290 };
 
-type Props = Pointing & { hidesPromises?: boolean; hidesChosen?: boolean };
+type Props = Pointing & { violation?: Violation; hidesPromises?: boolean; hidesChosen?: boolean };
 
 function ringMessage(flight: Flight, { nodes }: Moment, looks: Looks): RingMessage {
   const { id, from, to, progress, kind } = flight;
@@ -50,8 +52,15 @@ function plateOf(moment: Moment, protocol: Protocol, looks: Looks): RingPlate | 
   );
 }
 
+function answerPlate(violation: Violation | undefined): RingPlate | undefined {
+  const answer = violation && wrongAnswer(violation);
+  if (!answer) return undefined;
+  const title = say("plate.answer", { node: nodeName(answer.request.node) });
+  return { title, values: [{ text: answerValue(answer) }], isAlarm: true };
+}
+
 /** Returns the parts of the ring that change only at events, not in each frame. */
-function stillParts({ moment, protocol, hidesPromises, hidesChosen }: Props) {
+function stillParts({ moment, violation, protocol, hidesPromises, hidesChosen }: Props) {
   const { members } = moment;
   const looks = looksOf(moment.actions);
   const found: Quorums = hidesChosen ? { tallies: [], shared: [] } : quorumsOf(moment);
@@ -70,7 +79,7 @@ function stillParts({ moment, protocol, hidesPromises, hidesChosen }: Props) {
       nodes: moment.nodes.map((node) => ringNode(node, members, protocol, options)),
       groups,
       shared: quorums.shared,
-      plate: plateOf(moment, protocol, looks),
+      plate: answerPlate(violation) ?? plateOf(moment, protocol, looks),
       usualSize: options.hasLog ? USUAL_SIZE_WITH_LOG : USUAL_SIZE,
     },
   };
@@ -89,6 +98,7 @@ export function ClusterRing(props: Props) {
       moment.chosen,
       moment.actions,
       moment.violation,
+      props.violation,
       protocol,
       hidesPromises,
       hidesChosen,

@@ -8,6 +8,7 @@ import { inInstance, nodeNames, type Protocol, valueText, voteText } from "./for
 import { say } from "./say";
 import { stakeText } from "./stake";
 import { choiceOf, firstBeliever, harmOf } from "./violation";
+import { answerStory, wrongAnswer } from "./wrong-answer";
 import "./views.css";
 
 const CHOSEN_SHOWN = 3;
@@ -15,6 +16,8 @@ const CHOSEN_SHOWN = 3;
 interface InvariantProps {
   recording: Recording;
   moment: Moment;
+  /** The moment itself lacks a violation that the checker finds later. */
+  violation?: Violation;
   protocol: Protocol;
   hidesPromises?: boolean;
   hidesChosen?: boolean;
@@ -33,6 +36,7 @@ export function Report({ violation: { checker, text } }: { violation: Violation 
 function Shout({ recording, moment, protocol, violation }: InvariantProps & { violation: Violation }) {
   const { conflict } = violation;
   const harm = harmOf(moment, violation);
+  const answer = wrongAnswer(violation);
   const belief = (vote: Vote) => {
     const { node } = firstBeliever(recording, moment, vote);
     return node
@@ -56,9 +60,9 @@ function Shout({ recording, moment, protocol, violation }: InvariantProps & { vi
           ))}
         </p>
       ) : (
-        <p>{say(`harm.${harm}.about`)}</p>
+        <p>{answer ? answerStory(answer) : say(`harm.${harm}.about`)}</p>
       )}
-      <p>{say("shout.end")}</p>
+      <p>{say(violation.occurred === undefined ? "shout.end" : "shout.late")}</p>
       {!conflict && <Report violation={violation} />}
     </div>
   );
@@ -88,7 +92,8 @@ function Stake({ moment, protocol, hidesPromises, hidesChosen }: InvariantProps)
 }
 
 export function Invariant(props: InvariantProps) {
-  const { nodes, members, chosen, violation } = props.moment;
+  const { violation } = props;
+  const { nodes, members, chosen } = props.moment;
   return useMemo(
     () => (violation ? <Shout {...props} violation={violation} /> : <Stake {...props} />),
     [nodes, members, chosen, violation, props.protocol, props.hidesPromises, props.hidesChosen],

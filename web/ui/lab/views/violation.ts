@@ -2,10 +2,11 @@
 // A checker's finding in plain words.
 
 import type { Violation, Vote } from "../run/events";
-import type { Moment, Recording } from "../run/recording";
+import type { Moment, Recording, Timed } from "../run/recording";
 import type { Time } from "../run/script";
 import { instanceText, isSameInstance, isSameValue, nodeName, nodeNames, voteText } from "./format";
 import { say } from "./say";
+import { answerSentence, type WrongAnswer, writeParts, wrongAnswer } from "./wrong-answer";
 
 /** The kinds of harm, with the checkers that find them. */
 const HARMS = {
@@ -21,6 +22,11 @@ const HARMS = {
 };
 
 export type Harm = keyof typeof HARMS | "chosen" | "other";
+
+interface HarmEvent {
+  at: Time;
+  text: string;
+}
 
 const isAlike = (a: Vote, b: Vote) => isSameInstance(a, b) && isSameValue(a, b);
 
@@ -48,8 +54,19 @@ export function firstBeliever(recording: Recording, moment: Moment, vote: Vote):
   return { at: state?.at ?? moment.at, node: state && nodeName(state.id) };
 }
 
-/** Returns the events in which those values were chosen or decided. `moment` is that of the violation. */
-export function harmEvents(recording: Recording, moment: Moment, violation: Violation): { at: Time; text: string }[] {
+/** The time at which the harm is done. A checker may find it later. */
+export const harmTime = ({ at, occurred }: Timed<Violation>): Time => occurred ?? at;
+
+function answerEvents(answer: WrongAnswer, at: Time): HarmEvent[] {
+  const { missed } = answer;
+  const write = missed ? [{ at: missed.returned, text: say("stale.write", writeParts(answer, missed)) }] : [];
+  return [...write, { at, text: answerSentence(answer) }];
+}
+
+/** Returns the events that have done the harm. `moment` is that of the violation. */
+export function harmEvents(recording: Recording, moment: Moment, violation: Timed<Violation>): HarmEvent[] {
+  const answer = wrongAnswer(violation);
+  if (answer) return answerEvents(answer, harmTime(violation));
   return suspects(moment, violation).map((vote) => {
     const { key, slot } = vote;
     const instance = key === undefined ? instanceText(vote, "log") : say("instance.register", { key, slot });

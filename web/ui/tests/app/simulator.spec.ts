@@ -41,12 +41,11 @@ test("each broken rule has a run that fails, which the shipped code passes @thor
     );
     await Promise.all([broken?.reach(TIME_MAX), shipped?.reach(TIME_MAX)]);
     expect(shipped?.moment(TIME_MAX).violation, rule.name).toBeUndefined();
-    const last = broken?.moment(found.at);
+    const last = broken?.moment(TIME_MAX);
     if (!broken || !last?.violation) throw new Error(`${rule.mutant} does not fail again`);
     expect(harmOf(last, last.violation), rule.name).not.toBe("other");
     const [first] = harmEvents(broken, last, last.violation);
-    if (rule.name !== "read")
-      expect(first?.text, `${rule.name} has a node and a place`).toMatch(/^n\d.* (slot|version) \d/);
+    expect(first?.text, `${rule.name} has a node and a place`).toMatch(/^n\d.* (slot |version |“k)\d/);
   }
 });
 
