@@ -261,7 +261,7 @@
     X(peers_allow_plain, SWITCH, false, .own = "peer-allow-plaintext", .variable = "DECREE_PEER_ALLOW_PLAINTEXT", \
       .group = GROUP_SECURITY, \
       .help = "Admit members without TLS or a certificate although this member has certificates, as while a cluster changes " \
-              "to TLS") \
+              "to TLS. Without TLS, `decree auth enable` needs this flag") \
     X(cert_file, TEXT, NULL, .etcd = "cert-file", .client_key = "cert-file", .word = "FILE", SETTING_GUARDS, \
       .help = "Certificate that this member shows to clients") \
     X(key_file, TEXT, NULL, .etcd = "key-file", .client_key = "key-file", .word = "FILE", SETTING_GUARDS, \

@@ -24,6 +24,7 @@
     X(holds_registers, 1u << 19)  \
     X(agrees, 1u << 20)           \
     X(is_before_oldest, 1u << 21) \
+    X(has_open_port, 1u << 24)    \
     X(recognises, 1024u)          \
     X(can_exchange, 2048u)
 

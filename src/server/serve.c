@@ -268,6 +268,7 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .has_base = member->begins_with_base,
                                           .lacks_base = member->lacks_base,
                                           .lacks_part = kv_extension == NULL,
+                                          .has_open_port = options->has_open_peer_port,
                                           .public_id = backend_cluster_id(member->token),
                                           .varies_ids = options->founding == NULL,
                                           .rank = member_rank(options->settings.lead),

@@ -65,6 +65,7 @@ struct serve_options { /* borrowed until serve_run() returns */
      * its own address in `cluster`. */
     struct serve_addresses peers;      /* at most one */
     struct serve_addresses more_peers; /* further addresses for peers */
+    bool has_open_peer_port;           /* see open_ports_admit_any_peer() */
     /* The names of further files that a restart needs if they exist, up to a NULL. May be NULL. */
     const char *const *needed_files;
     struct memory_limit memory_limit; /* see memory_limit_find() */

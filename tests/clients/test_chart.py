@@ -246,6 +246,7 @@ def test_a_lost_majority_without_tls(network):
     ("tls.certManager=true", "needs tls.enabled"), ("recoverPod=2x", "one of db-0, db-1, db-2."),
     ("recoverPod=db-3", "number of members"), ("recoverPod=db-02", "must be one of"), ("backup.keep=0", "keep"),
     ("recoverPod=db-1,restoreFile=x", "not both"), ("auth.enabled=true", "needs rootPasswordSecret"),
+    ("auth.enabled=true,rootPasswordSecret=p,networkPolicy=false", "needs tls.enabled or networkPolicy"),
     ("image.digest=1", "digest"), ("newStoreRevision=-1", "newStoreRevision"),
     ("image.repository=decree:1", "image.tag"), ("image.repository=example.com:5000/decree:v1", "image.tag"),
     (f"image.repository=decree@{DIGEST}", "image.digest"),
@@ -264,6 +265,15 @@ def test_wrong_values(values, complaint):
     "service.type=LoadBalancer,service.nodePort=32379", "service=null", "fullnameOverride=a", "backup.schedule=unused"])
 def test_unusual_values_that_work(values):
     assert objects_of(helm_template(values))
+
+
+@pytest.mark.parametrize("values, allows", [
+    ("auth.enabled=true", True), ("auth.enabled=true,networkPolicy=false,extraArgs={--peer-allow-plaintext}", True),
+    ("networkPolicy=false", False), ("auth.enabled=true,tls.enabled=true", False),
+    ("auth.enabled=true,tls.enabled=true,networkPolicy=false", False)])
+def test_only_a_guarded_peer_port_may_lack_tls(values, allows):
+    members = objects_of(helm_template(f"rootPasswordSecret=p,{values}"))["StatefulSet", "db"]
+    assert bool(re.search("(?i)peer.allow.plaintext", json.dumps(members))) == allows
 
 
 def with_schedule(schedule):

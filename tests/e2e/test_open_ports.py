@@ -64,6 +64,43 @@ def test_a_variable_keeps_a_port_open(etcd, words):
     etcd(1, *words(CLIENTS + PLAIN_PEERS), DECREE_PEER_ALLOW_PLAINTEXT="true").serves()
 
 
+@pytest.mark.parametrize("flags, way_on", [
+    (PLAIN_PEERS, "--peer-allow-plaintext"),
+    (PLAIN_PEERS, PEERS + TLS_PEERS),
+    (PLAIN_PEERS, "--listen-peer-urls=http://localhost:7001"),
+    ("--listen-peer-urls=http://127.0.0.1:7001,http://0.0.0.0:7002", "--peer-allow-plaintext"),
+    (TLS_PEERS + "--peer-auto-tls", "--peer-allow-plaintext")])
+def test_authentication_needs_a_closed_peer_port(etcd, etcdctl, words, flags, way_on):
+    clients = "--listen-client-urls=http://0.0.0.0:4001 " if "localhost" in way_on else ""
+    member = etcd(1, *words(clients + flags)).serves()
+    assert etcdctl("user", "add", "root", "--no-password").returncode == 0
+    refusal = etcdctl("auth", "enable")
+    assert refusal.returncode == 1
+    assert re.search("stays off, because the peer port of the member m1 .*--certs.*--peer-allow-plaintext", refusal.stderr)
+    assert "Status: false" in etcdctl("auth", "status").stdout
+    member.stop()
+    etcd(1, *words(f"{clients}{flags} {way_on}")).serves()
+    assert etcdctl("auth", "enable").stdout == "Authentication Enabled\n"
+
+
+def test_the_peer_port_of_each_member_counts_until_authentication_is_on(etcd, etcdctl):
+    both = ["--initial-cluster=m1=http://127.0.0.1:7001,m2=http://127.0.0.1:7002", "--bcrypt-cost=4"]
+    wide = [*both, "--listen-peer-urls=http://0.0.0.0:7002"]
+    first, second = etcd(1, *both), etcd(2, *wide)
+    first.serves(), second.serves()
+    assert etcdctl("user", "add", "root:pw").returncode == 0
+    assert "the peer port of the member m2 " in etcdctl("auth", "enable").stderr
+    second.stop()
+    second = etcd(2, *wide, DECREE_PEER_ALLOW_PLAINTEXT="true").serves()
+    added = subprocess.run([DECREE, "member", "add", "m3=127.0.0.1:7003", "--learner", "--endpoints", second.endpoint],
+                           capture_output=True, text=True, check=True)
+    assert "--peer-allow-plaintext" in added.stdout + added.stderr
+    assert etcdctl("auth", "enable").stdout == "Authentication Enabled\n"
+    second.stop()
+    etcd(2, *wide).serves()  # A cluster that has users starts, and scripts may repeat the command.
+    assert etcdctl("auth", "enable", "--user=root:pw").stdout == "Authentication Enabled\n"
+
+
 @pytest.mark.parametrize("plain, side", [("--listen-client-urls=http://0.0.0.0:4001", "client"), (PLAIN_PEERS, "peer")])
 def test_forgotten_certificates_open_no_port(etcd, words, tmp_path, plain, side):
     etcd(1, *words(plain)).serves().stop()

@@ -90,7 +90,8 @@ static void flags_keep_their_bits(void **)
                  {128, {.is_volatile = true}},
                  {1024, {.recognises = true}},
                  {262144, {.lacks_part = true}},
-                 {524288, {.holds_registers = true}}};
+                 {524288, {.holds_registers = true}},
+                 {16777216, {.has_open_port = true}}};
     const uint64_t of_0_5 = 64 + 256 + 512 + 131072,
                    of_0_6 = of_0_5 + 4194304 + 8388608; /* PROTOCOL_0_6 */
 

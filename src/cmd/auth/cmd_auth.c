@@ -130,7 +130,8 @@ static const struct client_part auth_parts[] = {
      .doc =
          "Switches authentication on for the whole cluster. The user root must exist, and gets the role root "
          "if it lacks it. Clients without a user are refused from then on, so give them their users first. "
-         "All members must be running, because one that misses the change would stay open.\v"
+         "All members must be running, because one that misses the change would stay open. "
+         "Outside loopback, their peer ports need TLS or --peer-allow-plaintext.\v"
          "Examples:\n"
          "  decree user add root\n"
          "  decree auth enable"},

@@ -80,6 +80,12 @@ int open_ports_check_after_tls(const struct open_side *clients, const struct ope
         is_client ? "client" : "peer", (is_client ? clients : peers)->plain_host, folder);
 }
 
+bool open_ports_admit_any_peer(const struct serve_tls_options *tls, const struct open_side *peers)
+{
+    return peers->host != NULL && !peers->is_allowed &&
+           (peers->plain_host != NULL || !side_demands_certificate(&tls->peers));
+}
+
 int open_ports_check(const struct serve_tls_options *tls, const struct open_side *clients,
                      const struct open_side *peers, char *error_text)
 {

@@ -19,6 +19,10 @@ struct open_side {
 
 void open_side_add(struct open_side *side, const char *host, bool takes_plain);
 
+/* Returns true if other machines can act as members without a certificate, and no flag allows that. Users
+ * would then protect nothing, so authentication does not begin. */
+bool open_ports_admit_any_peer(const struct serve_tls_options *tls, const struct open_side *peers);
+
 /* Errors: INVALID. */
 [[nodiscard]] int open_ports_check(const struct serve_tls_options *tls,
                                    const struct open_side *clients, const struct open_side *peers,

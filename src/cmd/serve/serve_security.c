@@ -130,7 +130,7 @@ static void find_spare_sides(struct serve_options *options, const struct serve_f
 
 /* Without --listen-peer-urls, the member listens on its address in the list of members, which the
  * data folder may record differently from the flags. */
-static int check_open_ports(const struct serve_options *options, char *error_text)
+static int check_open_ports(struct serve_options *options, char *error_text)
 {
     const struct serve_tls_options *tls = &options->tls;
     struct open_side clients = {.is_allowed = options->settings.clients_allow_plain};
@@ -155,6 +155,7 @@ static int check_open_ports(const struct serve_options *options, char *error_tex
             known.cluster.members[known.self - 1].port != 0)
             open_side_add(&peers, known.cluster.members[known.self - 1].host, peers_take_plain);
     }
+    options->has_open_peer_port = open_ports_admit_any_peer(tls, &peers);
     if (!serve_tls_is_on(&tls->clients) && !serve_tls_is_on(&tls->peers) &&
         data_folder_has_file(options->data_dir, HAD_TLS_NAME))
         return open_ports_check_after_tls(&clients, &peers, options->data_dir, error_text);

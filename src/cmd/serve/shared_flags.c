@@ -107,7 +107,7 @@ void shared_flags_write(const struct serve_options *options, const struct serve_
             shared_append_given(text, flags, flag);
     if (options->tls.clients_allow_plain)
         shared_append(text, " --client-allow-plaintext");
-    if (options->tls.peers_allow_plain)
+    if (options->tls.peers_allow_plain || options->settings.peers_allow_plain)
         shared_append(text, " --peer-allow-plaintext");
     shared_append_all_used(text, flags, &options->settings, true);
     if (options->settings.certs != NULL)

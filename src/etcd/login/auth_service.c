@@ -569,7 +569,8 @@ static enum deferred_state change_propose(struct auth_task *task)
 /* ---- AuthEnable ----
  *
  * A member that misses this command gives the whole store to anybody. So all members must be up to
- * date before it is proposed, and must have applied it before it counts as a success.
+ * date before it is proposed, and must have applied it before it counts as a success. An open
+ * peer port gives the store away too, so no member may have one.
  */
 
 /* The members get this long, and two heartbeats, to report a slot. */
@@ -621,14 +622,40 @@ static enum deferred_state enable_confirm(struct auth_task *task)
                              : enable_await(task, absent, AUDIT_UNKNOWN, "is on now, but");
 }
 
+static const struct roster_member *enable_find_open(const struct auth_task *task)
+{
+    struct backend *backend = task->auth->backend;
+    const struct roster *roster = backend->ops->roster(backend);
+
+    for (uint32_t i = 0; roster != nullptr && i < roster->count; i++)
+        if ((roster->members[i].flags & (ROSTER_REMOVED | ROSTER_REPLACED)) == 0 &&
+            backend->ops->progress(backend, roster->members[i].id).has_open_port)
+            return &roster->members[i];
+    return nullptr;
+}
+
+static enum deferred_state enable_refuse_open(struct auth_task *task,
+                                              const struct roster_member *open)
+{
+    char text[4 * SHOWN_BYTES];
+
+    (void)snprintf(
+        text, sizeof(text),
+        "decree: authentication stays off, because the peer port of the member %s gives all data to anybody who "
+        "reaches it; restart the members with TLS (--certs), or with --peer-allow-plaintext if a firewall guards that port",
+        shown_text(open->contact.name).text);
+    return auth_task_fail_as(task, AUDIT_REFUSED, GRPC_FAILED_PRECONDITION, text);
+}
+
 static enum deferred_state enable_begin(struct auth_task *task)
 {
-    const struct roster_member *absent = enable_find_absent(task);
+    const struct roster_member *absent = enable_find_absent(task), *open = enable_find_open(task);
 
     task->switches_on = !kv_auth_is_enabled(auth_task_kv(task));
-    return absent == nullptr || !task->switches_on
-               ? change_propose(task)
-               : enable_await(task, absent, AUDIT_REFUSED, "stays off, because");
+    if (task->switches_on && absent != nullptr)
+        return enable_await(task, absent, AUDIT_REFUSED, "stays off, because");
+    return task->switches_on && open != nullptr ? enable_refuse_open(task, open)
+                                                : change_propose(task);
 }
 
 /* ---- passwords ---- */

@@ -207,6 +207,7 @@ int host_open_engine(struct host *host, const struct host_start *start)
         .lacks_base = options->members.lacks_base,
         .lacks_part = options->members.lacks_part ||
                       (!LIBRARY_HAS_REGISTERS && !options->without_registers),
+        .has_open_port = options->members.has_open_port,
         .saves_slots = options->members.saves_slots,
         .founds_by_quorum = options->members.founds_by_quorum || options->carrier != NULL,
         .keeps_term = options->members.public_id != 0,

@@ -40,7 +40,7 @@ struct host_member_options {
     /* This flag applies only with has_base. It says that the machine starts empty this time,
      * because a checkpoint has replaced its initial state. */
     bool lacks_base;
-    bool lacks_part, founds_by_quorum; /* see engine_members.h */
+    bool lacks_part, has_open_port, founds_by_quorum; /* see engine_members.h */
     /* The ids that clients see for the cluster and the founders. With 0, they see the internal
      * ids. */
     uint64_t public_id, public_ids[DECREE_MEMBERS_MAX];

@@ -262,6 +262,7 @@ struct engine_progress engine_progress(const struct engine *engine, decree_node_
     progress.is_stalled = is_self && stall_is_on(&engine->stall);
     progress.is_founding = is_self && engine->founders.is_on;
     progress.emptied |= is_self && engine->has_lost_file;
+    progress.has_open_port |= is_self && engine->config.has_open_port;
     progress.differs = compare_has_objection(&engine->compare, member);
     progress.rank = preference_rank_of(&engine->preference, member);
     if (is_self ? core != NULL : members_list_for(engine, peers_find(&engine->peers, member))) {
@@ -451,6 +452,7 @@ static struct greeting members_describe(const struct engine *engine)
                              .holds_registers = engine->registers.core != NULL &&
                                                 registers_kept_bytes(engine->registers.core) > 0,
                              .lacks_part = engine->config.lacks_part,
+                             .has_open_port = engine->config.has_open_port,
                              .is_fresh = view->standing.fresh,
                              .is_volatile = view->is_volatile,
                              .lacks_base = view->lacks_base,

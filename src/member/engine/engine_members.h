@@ -43,6 +43,9 @@ struct engine_members_config {
     /* This build cannot take some data of a whole one: a library lacks the registers, or a server
      * the store's extension. */
     bool lacks_part;
+    /* Anybody may act as a member at this one's peer port, and its operator has not allowed that. The
+     * engine only tells the peers. */
+    bool has_open_port;
     /* If set, a cluster of one member writes no roster to the log until its members change. That
      * saves a slot, and the member has no peer to recognise. */
     bool saves_slots;

@@ -31,6 +31,11 @@
 {{- if and (.Values.auth).enabled (not .Values.rootPasswordSecret) }}
 {{- fail "auth.enabled needs rootPasswordSecret" }}
 {{- end }}
+{{- /* The members would refuse the job that switches users on, and the store would stay open unnoticed. */}}
+{{- $allowsPlain := list .Values.extraArgs .Values.extraEnv | toJson | regexMatch "(?i)peer.allow.plaintext" }}
+{{- if and (.Values.auth).enabled (not (or .Values.tls.enabled .Values.networkPolicy $allowsPlain .Values.restoreFile .Values.recoverPod)) }}
+{{- fail "auth.enabled needs tls.enabled or networkPolicy, because the peer port gives all data. If something else guards it, add --peer-allow-plaintext to extraArgs" }}
+{{- end }}
 {{- if and .Values.restoreFile .Values.recoverPod }}
 {{- fail "set restoreFile or recoverPod, not both" }}
 {{- end }}

@@ -77,6 +77,10 @@ spec:
             {{- include "decree.clientEnv" (list . (print "$(POD_NAME)." $domain)) | nindent 12 }}
             # This is a variable and not a flag, because an image of 0.3.0 would refuse the flag.
             - {name: DECREE_FOUND_ON_REQUEST, value: "true"}
+            {{- if and .Values.networkPolicy (not .Values.tls.enabled) }}
+            # The network policy guards the peer port, so `decree auth enable` may do without TLS.
+            - {name: DECREE_PEER_ALLOW_PLAINTEXT, value: "true"}
+            {{- end }}
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}
