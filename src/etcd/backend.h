@@ -70,6 +70,8 @@ struct backend {
     /* Counts how often the store was replaced by one with a later revision. Services that keep
      * revisions or leases between turns check this number for a change. */
     uint64_t store_changes;
+    /* The revisions before and after the last leap (kv.h) since the start. It counts as a change of the store. */
+    int64_t leapt_from, leapt_to;
     /* The total cost (write_cost.h) of the applied commands. `throttles` counts those commands that ask
      * the members to slow down greedy clients (write_shares.h). */
     uint64_t applied_cost, throttles;

@@ -26,7 +26,6 @@ enum stage {
     STAGE_LEASES,
     STAGE_REMAINING,
     STAGE_CLUSTER,
-    STAGE_LEAP,
     STAGE_LOG,
     STAGE_REGISTERS,
     STAGE_END,
@@ -49,7 +48,6 @@ struct etcd_writer {
     const struct extras_source *extras;
     void *opened;      /* what the extras' open() has returned, or NULL */
     uint64_t identity; /* 0 if the file does not name its cluster */
-    uint64_t leap;     /* 0 if it names none */
     bool is_measured;
     uint64_t left;
 
@@ -208,10 +206,10 @@ static void add_lease(struct etcd_writer *writer)
     }
 }
 
-static void add_number(struct etcd_writer *writer, const char *bucket, uint64_t number)
+static void add_identity(struct etcd_writer *writer)
 {
-    if (number != 0 && writer->count == 0)
-        add_chunk(writer, bucket, number, 0);
+    if (writer->identity != 0 && writer->count == 0)
+        add_chunk(writer, EXTRAS_CLUSTER_BUCKET, writer->identity, 0);
     else
         next_stage(writer);
 }
@@ -275,10 +273,7 @@ static int add_next(struct etcd_writer *writer, unsigned *work)
         add_lease(writer);
         break;
     case STAGE_CLUSTER:
-        add_number(writer, EXTRAS_CLUSTER_BUCKET, writer->identity);
-        break;
-    case STAGE_LEAP:
-        add_number(writer, EXTRAS_LEAP_BUCKET, writer->leap);
+        add_identity(writer);
         break;
     case STAGE_LOG:
         *work += CHUNK_WORK;
@@ -348,11 +343,6 @@ int etcd_writer_measure(struct etcd_writer *writer)
     for (unsigned work = 0; state == 0 && work < WORK_PER_CALL && !writer->is_measured;)
         state = add_next(writer, &work);
     return state != 0 || writer->is_measured ? state : EXTRAS_MORE;
-}
-
-void etcd_writer_name_leap(struct etcd_writer *writer, uint64_t leap)
-{
-    writer->leap = leap;
 }
 
 bool etcd_writer_is_confirmed(const struct etcd_writer *writer)

@@ -25,9 +25,6 @@ void etcd_writer_free(struct etcd_writer *writer); /* NULL is fine */
 /* Adds the identity of the cluster to the file, unless it is 0. Call this before the first pass. */
 void etcd_writer_name_cluster(struct etcd_writer *writer, uint64_t identity);
 
-/* Does the same for the revisions that a restore adds (decreeLeap in extras.h). */
-void etcd_writer_name_leap(struct etcd_writer *writer, uint64_t leap);
-
 /* Does a slice of the first pass, which computes the size of the file. Returns EXTRAS_MORE,
  * EXTRAS_WAITS, or 0 when the size is known. Errors: those of extras_source.read(). */
 [[nodiscard]] int etcd_writer_measure(struct etcd_writer *writer);

@@ -51,14 +51,6 @@ static int take_identity(struct extras_walk *walk, uint64_t identity, struct kv_
     return 0;
 }
 
-static int take_leap(struct extras_walk *walk, uint64_t leap, struct kv_bytes value)
-{
-    if (walk->count != 0 || leap == 0 || leap > (uint64_t)KV_BUMP_MAX || value.size != 0)
-        return extras_damaged(walk, "the leap of the revision makes no sense");
-    walk->reader->leap = leap;
-    return 0;
-}
-
 static int take_remaining(struct extras_walk *walk, uint64_t id, struct kv_bytes value)
 {
     if (value.size != 8 || (int64_t)big_endian_read(value.data) < 1)
@@ -87,8 +79,6 @@ static bool enters_own(void *context, struct kv_bytes bucket)
         walk->take = take_own_alarm;
     else if (is_named(bucket, EXTRAS_CLUSTER_BUCKET))
         walk->take = take_identity;
-    else if (is_named(bucket, EXTRAS_LEAP_BUCKET))
-        walk->take = take_leap;
     else if (is_named(bucket, EXTRAS_LEASES_BUCKET))
         walk->take = take_remaining;
     else

@@ -8,7 +8,6 @@
  *     bucket            key                                         value
  *     decreeAlarms      8 bytes: from 0, in the order of raising    8 bytes member; 1 byte type: 1 NOSPACE, 2 CORRUPT
  *     decreeCluster     8 bytes: the cluster's identity             empty
- *     decreeLeap        8 bytes: the revisions that a restore adds  empty
  *     decreeLeases      8 bytes: the lease's id                     8 bytes: remaining seconds, at least 1
  *     decreeLog         8 bytes: from 0, without gaps               the next bytes of the ordered log
  *     decreeRegisters   8 bytes: from 0, without gaps               the next bytes of the registers
@@ -19,18 +18,15 @@
  * decreeCluster has one entry, and is written only on request. It lets a rotation of snapshots tell
  * those of different clusters apart. A restore ignores it.
  *
- * decreeLeap has one entry. A backup writes it for a moment from which the usual leap (kv_leap()) would lead to
- * revisions that an earlier restore has used.
- *
  * Using etcd's own buckets for alarms and leases would do harm. If etcd finds remaining seconds in
  * its bucket `lease`, it from then on renews the lease only to that time. And the alarms would name
  * members that no longer exist.
  *
- * Once etcd runs on the file, decreeAlarms, decreeCluster, decreeLeap and decreeLeases go out of date, because
+ * Once etcd runs on the file, decreeAlarms, decreeCluster and decreeLeases go out of date, because
  * etcd does not update them. So they are ignored if `meta` has a "consistent_index", which etcd's restore adds.
  * decreeLog and decreeRegisters stay as decree wrote them.
  *
- * Commit 590f6b0d is the first that writes decreeCluster, f139f9e3 the first for decreeLeap, and 86f3e2fc the first for the others.
+ * Commit 590f6b0d is the first that writes decreeCluster, and 86f3e2fc the first for the others.
  */
 #ifndef DECREE_ETCD_EXTRAS_H
 #define DECREE_ETCD_EXTRAS_H
@@ -40,7 +36,6 @@
 
 #define EXTRAS_ALARMS_BUCKET "decreeAlarms"
 #define EXTRAS_CLUSTER_BUCKET "decreeCluster"
-#define EXTRAS_LEAP_BUCKET "decreeLeap"
 #define EXTRAS_LEASES_BUCKET "decreeLeases"
 #define EXTRAS_LOG_BUCKET "decreeLog"
 #define EXTRAS_REGISTERS_BUCKET "decreeRegisters"
@@ -88,7 +83,6 @@ struct extras_reader {
     bool has_run_in_etcd;
     uint64_t alarm_count;
     uint64_t identity;  /* of the cluster that was saved, or 0 if the file does not name it */
-    uint64_t leap;      /* 0 if the file names none */
     const char *reason; /* the reason for CORRUPT, unless take() has returned that error */
     uint64_t reason_at; /* the file offset of the page with that error */
 };

@@ -33,6 +33,7 @@
 #include "machines.h"
 #include "member_exchange.h"
 #include "member_extras.h"
+#include "os.h"
 #include "publisher.h"
 #include "repair_limit.h"
 #include "replica_admit.h"
@@ -264,7 +265,7 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .join_exactly = options->join_exactly,
                                           .admission = options->admission,
                                           .force_new_cluster = options->settings.force_new_cluster,
-                                          .recovery_leap = KV_BUMP_DEFAULT,
+                                          .recovery_leap = kv_leap_to_clock((uint64_t)os_wall_ms()),
                                           .has_base = member->begins_with_base,
                                           .lacks_base = member->lacks_base,
                                           .lacks_part = kv_extension == NULL,

@@ -104,7 +104,8 @@ class Load:
     @staticmethod
     def check_hashes(running, last):
         """All running nodes have the same history, not only the same last values: E#13766."""
-        for revision in (last, last * 2 // 3, last // 3):
+        first = max(0, running[0].client.hash_kv(last, timeout=20).compact_revision)  # A restore has compacted all before it.
+        for revision in (last, first + (last - first) * 2 // 3, first + (last - first) // 3):
             hashes = {node.name: node.client.hash_kv(revision, timeout=20).hash for node in running}
             assert len(set(hashes.values())) == 1, f"revision {revision} of {last}: {hashes}"
 

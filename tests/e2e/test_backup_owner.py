@@ -12,7 +12,7 @@ import pytest
 from log_nodes import LineClient
 from registers import Registers
 from test_backup import SECONDS, begin_anew, follower, histories, put, start_with_twin  # noqa: F401
-from test_snapshot import LEAP, closing, decree, has_leader, restored  # noqa: F401
+from test_snapshot import closing, decree, has_leader, restore, restored  # noqa: F401
 from wait import wait_until
 
 
@@ -27,15 +27,6 @@ def files_of(backup):
 def empty(cluster):
     cluster.nodes[0].kill()
     shutil.rmtree(cluster.nodes[0].data)
-    return cluster.started()
-
-
-def restore(cluster, source, *options):
-    for node in cluster.nodes:
-        node.kill()
-    for node in cluster.nodes:
-        shutil.rmtree(node.data)
-        decree("snapshot", "restore", source, "--name", node.name, "--cluster", cluster.spec, "--data", node.data, *options)
     return cluster.started()
 
 
@@ -129,9 +120,10 @@ def test_restored_and_recovered_clusters_continue(make_cluster, follower):  # no
     early = put(node, b"early")
     follower.reach(early)
     node.client.delete(b"early")
-    follower.reach(put(node, b"mistake"))
+    mistake = put(node, b"mistake")
+    follower.reach(mistake)
     restore(cluster, follower.export(early))
-    assert revision_of(node) == early + LEAP
+    assert revision_of(node) > mistake
     follower.reach(put(node, b"again"))
     restore(cluster, follower.export("latest"), "--bump-revision", 0)
     follower.reach(put(node, b"moved"))
@@ -202,7 +194,21 @@ def test_a_second_restore_leaps_over_the_first(make_cluster, follower):  # noqa:
     for key in b"a", b"b":
         moments.append(put(node, key))
         follower.reach(moments[-1])
-    for leaps, moment in enumerate(reversed(moments), 1):
+    last = moments[-1]
+    for moment in reversed(moments):
         restore(cluster, follower.export(moment))
-        assert revision_of(node) == moment + leaps * LEAP
-        follower.reach(put(node, b"c"))
+        assert revision_of(node) > last
+        last = put(node, b"c")
+        follower.reach(last)
+
+
+def test_a_restore_with_etcds_bump_continues(make_cluster, follower):  # noqa: F811
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+    follower.start(node.endpoint)
+    early = put(node, b"a")
+    follower.reach(early)
+    follower.reach(put(node, b"b"))
+    restore(cluster, follower.export(early), "--bump-revision", 10**9, "--mark-compacted")
+    assert revision_of(node) == early + 10**9
+    follower.reach(put(node, b"c"))

@@ -239,7 +239,6 @@ def test_a_range_that_a_role_lists_twice_has_both_rights(restore, tmp_path):
     ({"lease": [(struct.pack(">q", 5), message((1, 6), (2, 60)))]}, 78, "a lease makes no sense"),
     ({"decreeAlarms": [(bytes(8), bytes(9))]}, 78, "an alarm makes no sense"),
     ({"decreeCluster": [(bytes(8), b"")]}, 78, "the identity of the cluster makes no sense"),
-    ({"decreeLeap": [(bytes(8), b"")]}, 78, "the leap of the revision makes no sense"),
     ({"decreeLeases": [(bytes(8), bytes(8))]}, 78, "the remaining time of a lease makes no sense"),
     ({"decreeLeases": [(b"short", bytes(8))]}, 78, "a key in a bucket of decree makes no sense"),
     ({"decreeLog": [(struct.pack(">Q", 1), b"")]}, 78, "a part of the registers or of the ordered log is missing"),

@@ -231,7 +231,7 @@ def test_a_lost_disk_and_then_a_lost_majority(make_cluster, spawn, tmp_path):
     read_until(spawn(f"{recovered['start_command']} --listen {n1.endpoint}"), "ready")
     assert decree(f"get city --endpoints {n1.endpoint} --timeout 30s") == "city\nParis\n"
     after = json.loads(decree(f"get city -w json --endpoints {n1.endpoint}"))["header"]
-    assert recovered["revision"] == after["revision"] - 10**9 > 1
+    assert 1 < recovered["revision"] < 10**9 < after["revision"]
     assert after["member_id"] == before["member_id"] and after["cluster_id"] != before["cluster_id"]
     assert "the voters will be n1,n3,n2" in member(n1, recovered["grow_command"].split("decree member")[1] + " --no-wait")
 

@@ -11,6 +11,7 @@ import lzma
 import os
 import shutil
 import subprocess
+import time
 
 import pytest
 
@@ -23,13 +24,16 @@ from test_lease import granted
 from wait import wait_until
 
 VALUE = bytes(range(256)) * 4
-LEAP = 10**9
 
 
 def decree(*arguments, status=0):
     done = subprocess.run([DECREE, *map(str, arguments)], timeout=120, capture_output=True, text=True, check=False)
     assert done.returncode == status, (arguments, done.returncode, done.stdout, done.stderr)
     return done.stdout if status == 0 else done.stderr
+
+
+def clock_revision():
+    return time.time_ns() // 10**6 * 1000
 
 
 def save(node, file, *options):
@@ -258,15 +262,16 @@ def test_what_transfers_do_to_a_file(single, tmp_path):
 
 
 @pytest.mark.parametrize("way, options, leap", [
-    ("restore", [], LEAP), ("recover", [], LEAP),
+    ("restore", [], None), ("recover", [], None),
     *thorough(("restore", ["--bump-revision", "1000", "--mark-compacted"], 1000), ("recover", ["--bump-revision", "7"], 7),
-              ("recover", ["--bump-revision", "0"], 0), ("force", [], LEAP))])
+              ("recover", ["--bump-revision", "0"], 0), ("force", [], None))])
 def test_no_revision_is_used_twice(single, tmp_path, way, options, leap):
     node = single.nodes[0]
     for i in range(10):
         node.client.put(b"a", b"%d" % i)
     save(node, tmp_path / "file")
     assert node.terminate() == 0
+    begun = clock_revision()
     if way == "restore":
         shutil.rmtree(node.data)
         decree("snapshot", "restore", tmp_path / "file", "--name", "n1", "--cluster", single.spec, "--data", node.data, *options)
@@ -275,12 +280,86 @@ def test_no_revision_is_used_twice(single, tmp_path, way, options, leap):
     node.start(single.spec, ["--force-new-cluster"] * (way == "force"))
     wait_until(lambda: has_leader(node), 60, "the new cluster serves")
     now = node.client.range(b"a", timeout=20)
+    if leap is None:
+        assert begun <= now.header.revision <= clock_revision() < 2**53
+        leap = now.header.revision - 11
     assert now.header.revision == 11 + leap and now.kvs[0].value == b"9" and now.kvs[0].mod_revision == 11
     with pytest.raises(Exception, match="compacted") if leap else contextlib.nullcontext():
         node.client.range(b"a", revision=10, timeout=20)
     assert node.client.put(b"a", b"10", timeout=20).header.revision == 12 + leap
     node.kill()
     assert single.started().nodes[0].client.range(b"a", timeout=20).header.revision == 12 + leap
+
+
+def restore_folders(cluster, source, *options):
+    for node in cluster.nodes:
+        node.kill()
+    for node in cluster.nodes:
+        shutil.rmtree(node.data)
+        decree("snapshot", "restore", source, "--name", node.name, "--cluster", cluster.spec, "--data", node.data, *options)
+
+
+def restore(cluster, source, *options):
+    restore_folders(cluster, source, *options)
+    return cluster.started()
+
+
+def test_further_restores_use_no_revision_again(cluster, tmp_path):
+    node, seen = cluster.nodes[0], []
+    for name in "sun", "mon":
+        seen.append(node.client.put(b"lock", name.encode()).header.revision)
+        save(node, tmp_path / name)
+    for name in "mon", "sun", "sun", "leapt", "leapt":
+        restore(cluster, tmp_path / name)
+        seen += [each.client.put(b"lock", name.encode(), timeout=20).header.revision for each in cluster.nodes]
+        assert seen[-4] < seen[-3] == seen[-1] - 2, "the revision rises, and leaps only once"
+        assert len({each.client.hash_kv(seen[-3]).hash for each in cluster.nodes}) == 1
+        if not (tmp_path / "leapt").exists():
+            save(node, tmp_path / "leapt")
+    for each in cluster.nodes:
+        assert each.terminate() == 0
+    assert cluster.started().nodes[1].client.put(b"lock", b"restarted", timeout=20).header.revision == seen[-1] + 1
+
+
+def test_a_second_recovery_uses_no_revision_again(single):
+    node, seen = single.nodes[0], []
+    assert node.terminate() == 0
+    shutil.copytree(node.data, node.data + ".copy")
+    for _ in range(2):
+        shutil.rmtree(node.data)
+        shutil.copytree(node.data + ".copy", node.data)
+        decree("recover", "--data", node.data)
+        seen.append(single.started().nodes[0].client.put(b"a", b"1", timeout=20).header.revision)
+        node.kill()
+    assert seen[0] < seen[1]
+
+
+def test_watches_that_come_before_the_leap(make_cluster, tmp_path):
+    """With authentication on, a member opens watches while it waits for the other founders. One watch is up to date with the
+    snapshot. The other one has seen a revision that the snapshot lacks."""
+    cluster = make_cluster(3).with_tls().started()
+    node, flags = cluster.nodes[0], ["--endpoints", cluster.nodes[0].endpoint, *cluster.tls_flags]
+    last = node.client.put(b"a", b"1").header.revision
+    for words in "user add root:secret", "user grant-role root root", "auth enable", f"snapshot save {tmp_path}/file":
+        decree(*words.split(), *flags)
+    restore_folders(cluster, tmp_path / "file")
+    cluster.start(node)
+    wait_until(lambda: has_leader(node) is False, 60, "the first member answers")
+
+    def watch(revision):
+        call = node.client.channel.stream_stream("/etcdserverpb.Watch/Watch", rpc.messages.WatchRequest.SerializeToString,
+                                                 rpc.messages.WatchResponse.FromString)
+        answers = call(iter([rpc.messages.WatchRequest(create_request={"key": b"a", "start_revision": revision})]), timeout=120)
+        assert next(answers).header.revision == last
+        return answers
+    fresh, resumed = watch(0), watch(last + 2)
+    cluster.start(*cluster.nodes[1:])
+    cluster.wait_for_leader(60)
+    revision = node.client.put(b"a", b"2").header.revision
+    assert next(fresh).events[0].kv.mod_revision == revision
+    assert next(resumed).compact_revision == revision - 1
+    fresh.cancel()
+    resumed.cancel()
 
 
 def test_a_leap_always_marks_the_history_as_compacted(tmp_path):

@@ -73,7 +73,6 @@ int snapshot_extras_read(const char *path, struct kv *kv, struct snapshot_extras
                                                                   ordered_log_first(load.log),
                                            .alarms = reader.alarm_count,
                                            .identity = reader.identity,
-                                           .leap = reader.leap,
                                            .has_run_in_etcd = reader.has_run_in_etcd};
     extras_load_release(&load);
     return error;

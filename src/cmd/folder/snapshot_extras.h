@@ -17,7 +17,6 @@ struct snapshot_extras {
     struct register_totals registers;
     uint64_t log_items, alarms;
     uint64_t identity; /* of the cluster that was saved, or 0 if the file does not name it */
-    uint64_t leap;     /* for a restore, or 0 if the file names none */
     bool has_run_in_etcd;
 };
 

@@ -119,8 +119,8 @@ static const char restore_help[] =
     "                             etcd's names for these options\n"
     "\n"
     " Clients may have seen later revisions than the snapshot has, so the cluster\n"
-    " leaps over them, and marks all earlier revisions as compacted:\n"
-    "      --bump-revision=N      Add N to the revision (default 1000000000). 0 keeps\n"
+    " begins at the microseconds since 1970, and marks all before as compacted:\n"
+    "      --bump-revision=N      Add N to the snapshot's revision instead. 0 keeps\n"
     "                             revisions and history: for a move whose writers\n"
     "                             have stopped, or to look at the past\n"
     "\n"
@@ -173,7 +173,8 @@ static error_t restore_parse_option(int key, char *argument, struct argp_state *
         (void)command_line_number(argument, "--initial-memory-map-size", 0, UINT64_MAX, state);
         return 0;
     case ARGP_KEY_END:
-        if (arguments->names_compaction && arguments->marks_compacted != (arguments->bump > 0))
+        if (arguments->names_compaction &&
+            arguments->marks_compacted != (arguments->bump > 0 || !arguments->names_bump))
             argp_error(
                 state,
                 "the history is marked as compacted unless --bump-revision is 0; leave out --mark-compacted");
@@ -235,7 +236,6 @@ static void restore_arguments_parse(struct restore_arguments *arguments, int arg
 {
     *arguments = (struct restore_arguments){
         .client.access.is_unused = true,
-        .bump = KV_BUMP_DEFAULT,
         .serve = {.is_offline = true, .as_etcd = etcdctl_is_name()}};
     argc = restore_take_own(arguments, argc, argv);
     serve_arguments_parse(&arguments->serve, COMMAND, argc, argv);
@@ -250,7 +250,9 @@ static void restore_arguments_parse(struct restore_arguments *arguments, int arg
 struct restoring {
     const char *file, *to;
     int64_t bump;
-    bool names_bump, is_of_etcd;
+    bool
+        awaits_leap; /* The command line names no bump, so the cluster leaps when it begins (kv.h). */
+    bool is_of_etcd;
     bool salvages; /* The argument is the folder of a damaged member. */
     struct etcd_snapshot etcd;
     /* The next two fields are never freed, because freeing millions of keys takes seconds. */
@@ -284,7 +286,8 @@ static const char *data_dir(const struct restoring *restoring)
  * cluster's list of members; each start removes that list when it loads the base. */
 static bool is_exact_copy(const struct restoring *restoring)
 {
-    return restoring->bump == 0 && !restoring->is_of_etcd && !restoring->salvages;
+    return restoring->bump == 0 && !restoring->awaits_leap && !restoring->is_of_etcd &&
+           !restoring->salvages;
 }
 
 static int write_base(struct restoring *restoring, const struct kv *kv,
@@ -617,8 +620,6 @@ static int load_etcd(struct restoring *restoring, const struct kv_options *optio
     }
     warn_of(&restoring->etcd, kv);
     snapshot_extras_warn(&extras);
-    if (extras.leap != 0 && !restoring->names_bump)
-        restoring->bump = (int64_t)extras.leap;
     restoring->is_of_etcd = true;
     restoring->sentence[0] = '\0';
     *ret_kv = kv;
@@ -650,13 +651,16 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
             restoring->sentence, DECREE_INVALID,
             "'%.500s' has a revision or another counter above 2^61, which leaves no room to grow; restore another snapshot",
             restoring->file);
-    else if (kv_revision(kv) > REVISION_MAX - restoring->bump)
+    else if (kv_revision(kv) >
+             REVISION_MAX - (restoring->awaits_leap ? KV_BUMP_DEFAULT : restoring->bump))
         error = sentence_fail(
             restoring->sentence, DECREE_INVALID,
             "the leap would exceed the highest possible revision; give a lower --bump-revision");
     if (error == 0) {
         if (!is_exact_copy(restoring))
             kv_begin_cluster(kv, restoring->bump);
+        if (restoring->awaits_leap)
+            kv_await_leap(kv);
         /* Imitate etcd's restore here, so that the store's hashes come out the same. */
         if (restoring->bump > 0 && restoring->is_of_etcd)
             kv_build_keyless(kv, kv_revision(kv));
@@ -695,7 +699,7 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     member_memory_prepare_process(limit);
     base_file_mind_signals(true);
     error = base_file_open(&restoring->base, data_dir(restoring), limit, NULL, restoring->sentence);
-    /* Build the store without its index if possible. A leap rules that out, because it
+    /* Build the store without its index if possible. A bump rules that out, because it
      * compacts the store, and a compaction needs the index. */
     if (error == 0 && restoring->bump == 0)
         restoring->etcd.skipping_bytes = base_file_index_bytes(restoring->base);
@@ -731,7 +735,7 @@ static int restore_read_settings(struct restoring *restoring,
     restoring->file = serve->snapshot;
     restoring->to = arguments->to;
     restoring->bump = arguments->bump;
-    restoring->names_bump = arguments->names_bump;
+    restoring->awaits_leap = !arguments->names_bump;
     restoring->etcd = (struct etcd_snapshot){.path = serve->snapshot,
                                              .skips_sum = arguments->skips_sum};
     restoring->fs = fs_system();

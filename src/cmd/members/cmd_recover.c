@@ -17,6 +17,7 @@
 #include "log_member.h"
 #include "logger_stderr.h"
 #include "message_json.h"
+#include "os.h"
 #include "output_finish.h"
 #include "recovery_trial.h"
 #include "replica_marks.h"
@@ -31,7 +32,7 @@ enum { KEY_DATA = 'd', KEY_BUMP = 0x300 };
 
 struct recover {
     const char *data;
-    uint64_t bump;
+    uint64_t bump; /* the number of COMMAND_LEAP */
     bool json;
     bool is_log; /* The folder belongs to `decree log`. */
     bool has_kept_files;
@@ -46,8 +47,8 @@ struct recover {
 static const struct argp_option recover_options[] = {
     {"data", KEY_DATA, "DIR", 0, "Data directory of the stopped member", 0},
     {"bump-revision", KEY_BUMP, "N", 0,
-     "Add N to the revision, and compact all earlier ones (default 1000000000). 0 keeps revisions and history, so those of "
-     "lost writes are used again",
+     "Add N to the revision, and compact all earlier ones. By default, the revision leaps to the microseconds since 1970. 0 "
+     "keeps revisions and history, so those of lost writes are used again",
      0},
     {"json", FIELD_KEY(recover, json), NULL, 0, "Print the report as one line of JSON", 0},
     {0},
@@ -236,10 +237,10 @@ static void recover_print_losses(const struct recover *recover)
             "if they were acknowledged.\n");
     if (recover->is_log || recover->revision == 0)
         return;
-    if (recover->bump > 0)
-        printf("The revision leaps by %" PRIu64
-               ", so that none is used twice. Watches end as compacted.\n",
-               recover->bump);
+    if ((recover->bump & KV_LEAP_TO_CLOCK) != 0)
+        printf("The revision leaps, so that none is used twice. Watches end as compacted.\n");
+    else if (recover->bump > 0)
+        printf("The revision leaps by %" PRIu64 ". Watches end as compacted.\n", recover->bump);
     else
         printf(
             "Revisions may be used again, so restart clients that watch or cache keys, or hold locks.\n");
@@ -345,12 +346,13 @@ int cmd_recover(int argc, char **argv)
 {
     static const struct argp argp = {
         recover_options, recover_parse_option, "--data DIR", doc, NULL, NULL, NULL};
-    static struct recover recover = {.bump = KV_BUMP_DEFAULT};
+    static struct recover recover;
     char error_text[SENTENCE_BYTES];
     struct repair_marks marks;
     struct logger_stderr logger;
     int error;
 
+    recover.bump = kv_leap_to_clock((uint64_t)os_wall_ms());
     command_line_parse(&argp, "decree recover", argc, argv, &recover);
     error = repair_marks_read(&marks, error_text);
     if (error != 0)

@@ -20,6 +20,7 @@
 #include "kv_files.h"
 #include "kv_mend.h"
 #include "memory_budget.h"
+#include "services.h"
 #include "slab_folder.h"
 #include "snapshot.h"
 #include "time_units.h"
@@ -53,20 +54,49 @@ static int note_full(struct backend *backend, int error)
     return error;
 }
 
+static void on_leap_decided(void *backend, int, decree_slot, void *)
+{
+    kv_backend_of(backend)->is_leaping = false;
+}
+
+/* Proposes the leap of a restored store (kv.h). The request that has led here must wait for it, so the
+ * result is FULL. The publisher makes such requests until the member serves. */
+static int leap_first(struct kv_backend *backend, struct engine *engine)
+{
+    uint64_t now_ms = etcd_wall_ms(etcd_services(backend->etcd)->ports);
+    struct decree_value *value;
+
+    if (backend->is_leaping)
+        return note_full(&backend->base, DECREE_FULL);
+    value = command_value(&(struct command){
+        .op = COMMAND_LEAP, .u.leap = kv_leap_to_clock(now_ms) | KV_LEAP_IF_AWAITED});
+    backend->is_leaping = value != nullptr &&
+                          engine_propose(engine, value, on_leap_decided, backend) == 0;
+    decree_value_unref(value);
+    return backend->is_leaping ? DECREE_FULL : note_full(&backend->base, DECREE_FULL);
+}
+
 static int propose(struct backend *backend, struct decree_value *command, decree_done *done,
                    void *argument)
 {
     struct engine *engine = backend_engine(backend);
 
-    return engine == NULL ? DECREE_CLOSED
-                          : note_full(backend, engine_propose(engine, command, done, argument));
+    if (engine == NULL)
+        return DECREE_CLOSED;
+    if (kv_awaits_leap(kv_backend_of(backend)->stores.kv))
+        return leap_first(kv_backend_of(backend), engine);
+    return note_full(backend, engine_propose(engine, command, done, argument));
 }
 
 static int read_store(struct backend *backend, decree_done *done, void *argument)
 {
     struct engine *engine = backend_engine(backend);
 
-    return engine == NULL ? DECREE_CLOSED : note_full(backend, engine_read(engine, done, argument));
+    if (engine == NULL)
+        return DECREE_CLOSED;
+    if (kv_awaits_leap(kv_backend_of(backend)->stores.kv))
+        return leap_first(kv_backend_of(backend), engine);
+    return note_full(backend, engine_read(engine, done, argument));
 }
 
 static int ask_register(struct backend *backend, const struct decree_register_request *request,
@@ -328,6 +358,13 @@ static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_
     kv_losses_accept(&backend->losses, data, size, &backend->result);
 }
 
+static void note_leap(struct kv_backend *backend)
+{
+    backend->base.leapt_from = kv_leapt_from(backend->stores.kv);
+    backend->base.leapt_to = kv_revision(backend->stores.kv);
+    backend->base.store_changes++;
+}
+
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct kv_backend *backend = context;
@@ -355,6 +392,8 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
         note_skipped(backend, slot);
     if (size > 1 && data[1] == COMMAND_EXTENSION && kv_custody(backend->stores.kv)->needs_store)
         renew_store(backend);
+    if (size > 1 && data[1] == COMMAND_LEAP && backend->result.error == KV_OK)
+        note_leap(backend);
     backend_report_leases(&backend->base, data, size, &backend->result);
     return &backend->result;
 }

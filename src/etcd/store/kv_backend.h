@@ -71,6 +71,7 @@ struct kv_backend {
     uint64_t retried_ms;
     /* A command that this release does not know has been skipped. */
     bool has_skipped;
+    bool is_leaping; /* This member has proposed the leap that its store awaits (kv.h). */
     struct kv_stores stores;
     struct kv_mending mending;
     struct kv_losses losses;

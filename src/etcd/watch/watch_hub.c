@@ -600,6 +600,9 @@ static void hub_change_store(struct watch_hub *hub)
             watcher->next = next;
             watcher->next_sub = 0;
         }
+        /* A watcher that was up to date before a leap has missed nothing. */
+        if (watcher->next == hub->backend->leapt_from + 1)
+            watcher->next = hub->backend->leapt_to + 1;
         hub_place(hub, watcher);
     }
 }

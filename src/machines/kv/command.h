@@ -29,7 +29,8 @@
  *                  byte enum auth_access or 0, BYTES key, BYTES range_end; any BYTES may be empty, and an
  *                  action ignores the fields that it does not use
  *   extension      byte kind, varint attempt, 3 varints, BYTES data; see kv_extension.h
- *   leap           varint revisions; see kv_leap(). Nobody proposes it: a recovery's first configuration stands for it
+ *   leap           varint revisions to add, or a time with the flags KV_LEAP_... of kv.h. A recovery's first configuration
+ *                  stands for this command
  *
  *   CALLER     byte enum command_caller_kind, not 0; for a user: BYTES name, varint revision
  *   COMPARE    byte enum compare_target, byte enum compare_result, BYTES key, BYTES range_end, and

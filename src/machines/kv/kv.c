@@ -158,13 +158,30 @@ static void apply_member(struct kv *kv, const struct command_member *member)
     (void)kv_set_alarm(kv, &(struct command_alarm){.member = member->id, .type = ALARM_CORRUPT});
 }
 
-/* While another store copies this one revision by revision, a leap would end that copy. */
-static enum kv_error apply_leap(struct kv *kv, uint64_t revisions)
+/* A double holds all revisions below this one. */
+constexpr uint64_t CLOCK_REVISION_END = UINT64_C(1) << 53;
+
+uint64_t kv_leap_to_clock(uint64_t wall_ms)
 {
-    if (kv->custody.is_in_transit)
+    return KV_LEAP_TO_CLOCK | (wall_ms < CLOCK_REVISION_END / 1000 ? wall_ms * 1000 : 0);
+}
+
+/* While another store copies this one revision by revision, a leap would end that copy. */
+static enum kv_error apply_leap(struct kv *kv, uint64_t leap)
+{
+    uint64_t revisions = leap & ~(KV_LEAP_TO_CLOCK | KV_LEAP_IF_AWAITED);
+
+    if ((leap & KV_LEAP_IF_AWAITED) != 0 && !kv_awaits_leap(kv))
+        return KV_OUT_OF_TURN;
+    if (!kv_awaits_leap(kv) && (kv->custody.is_in_transit || kv->custody.has_other_master))
         return KV_NOT_MASTER;
     if (revisions > (uint64_t)KV_BUMP_MAX || kv->revision > 2 * KV_BUMP_MAX)
         return KV_FUTURE_REVISION;
+    if ((leap & KV_LEAP_TO_CLOCK) != 0)
+        revisions = (int64_t)revisions > kv->revision ? revisions - (uint64_t)kv->revision
+                                                      : (uint64_t)KV_BUMP_DEFAULT;
+    if (revisions > 0)
+        kv->leapt_from = kv->revision;
     kv_leap(kv, (int64_t)revisions);
     return KV_OK;
 }
@@ -226,11 +243,12 @@ static enum kv_error perform(struct kv *kv, const struct command *command,
 }
 
 /* Returns true if the command is refused while another store is the master of the data. Commands
- * about members and alarms, logins, and the extension's commands are applied in any case. */
+ * about members and alarms, logins, and the extension's commands are applied in any case, and
+ * apply_leap() decides for itself. */
 static bool needs_custody(const struct command *command)
 {
     return command->op != COMMAND_EXTENSION && command->op != COMMAND_MEMBER &&
-           command->op != COMMAND_ALARM &&
+           command->op != COMMAND_ALARM && command->op != COMMAND_LEAP &&
            (command->op != COMMAND_AUTH || command->u.auth.action != AUTH_LOGIN);
 }
 
@@ -243,6 +261,9 @@ void kv_apply(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
     if (kv->is_incomplete) {
         ret_result->error = KV_DAMAGED;
     } else if (command_decode(data, size, &command)) {
+        /* The leap may be missing from a damaged journal. The writes behind it must not be lost too. */
+        if (kv_awaits_leap(kv) && needs_custody(&command))
+            kv_leap(kv, KV_BUMP_DEFAULT);
         ret_result->error = kv_check_alarms(kv, &command);
         if (kv->custody.has_other_master && needs_custody(&command))
             ret_result->error = KV_NOT_MASTER;
@@ -352,6 +373,21 @@ void kv_leap(struct kv *kv, int64_t revisions)
     kv->revision += revisions;
     if (revisions > 0)
         (void)kv_compact(kv, kv->revision);
+}
+
+void kv_await_leap(struct kv *kv)
+{
+    kv->leapt_from = kv->revision;
+}
+
+bool kv_awaits_leap(const struct kv *kv)
+{
+    return kv->leapt_from == kv->revision;
+}
+
+int64_t kv_leapt_from(const struct kv *kv)
+{
+    return kv->leapt_from;
 }
 
 void kv_begin_cluster(struct kv *kv, int64_t bump)

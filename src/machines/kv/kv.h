@@ -425,7 +425,7 @@ bool kv_has_alarm(const struct kv *kv, enum alarm_type type);
  * are valid until the next kv_apply(). kv_hash() does not include them. */
 const struct kv_member *kv_members(const struct kv *kv, size_t *ret_count);
 
-/* A restore and a recovery leap by this many revisions, unless the operator gives another number. */
+/* A leap to the clock adds this many revisions instead, if the clock is certainly wrong. */
 #define KV_BUMP_DEFAULT INT64_C(1000000000)
 #define KV_BUMP_MAX ((int64_t)1 << 60)
 
@@ -433,6 +433,26 @@ const struct kv_member *kv_members(const struct kv *kv, size_t *ret_count);
  * has seen later revisions of the old cluster then gets COMPACTED, instead of different data under
  * a revision that it knows. */
 void kv_leap(struct kv *kv, int64_t revisions);
+
+/* A restore and a recovery LEAP TO THE CLOCK: the revision becomes the microseconds since 1970. A store makes far
+ * fewer than a million revisions a second, so that passes all revisions of all earlier clusters, also of those that
+ * the snapshot knows nothing of. Until the year 2255, a double holds such a revision exactly.
+ *
+ * Members restore at different times, so a restore only makes the store AWAIT the leap. Each member then proposes
+ * one with KV_LEAP_IF_AWAITED, and the first in the log counts. Until then, a member proposes nothing else.
+ *
+ * These are flags in the number of COMMAND_LEAP. */
+constexpr uint64_t KV_LEAP_TO_CLOCK = UINT64_C(1) << 61;
+constexpr uint64_t KV_LEAP_IF_AWAITED = UINT64_C(1) << 62;
+
+/* Returns the number of a COMMAND_LEAP to this time. */
+uint64_t kv_leap_to_clock(uint64_t wall_ms);
+
+void kv_await_leap(struct kv *kv);
+bool kv_awaits_leap(const struct kv *kv);
+
+/* Returns the revision before the last COMMAND_LEAP, or 0 if there was none. */
+int64_t kv_leapt_from(const struct kv *kv);
 
 /* Prepares a store that was loaded from a snapshot to be the first state of a new cluster. It
  * removes the members, and leaps by `bump`. */

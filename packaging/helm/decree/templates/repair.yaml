@@ -23,7 +23,7 @@ spec:
           resources: {{ toJson .Values.resources }}
           {{- if .Values.restoreFile }}
           command: [decree, $({{ $state.act }}), restore, {{ .Values.restoreFile | trimPrefix "/backups/" | print "/backups/" | quote }},
-                    --data=/var/lib/decree/data, --bump-revision=1000000000, --mark-compacted]
+                    --data=/var/lib/decree/data]
           {{- else }}
           command: [decree, $({{ $state.act }}), --data=/var/lib/decree/data]
           {{- end }}

@@ -28,9 +28,6 @@ struct building {
      * registers. These buffers have the moment's last copy of them. */
     struct byte_buffer extras[EXTRAS_STREAMS];
     size_t extras_given[EXTRAS_STREAMS];
-    /* The snapshot is a file that all members restore. Members that each read the folder must not leap by
-     * what it has, because the new cluster may reach it before the last of them. */
-    bool names_leap;
     uint8_t portion[PORTION_BYTES];
 };
 
@@ -108,20 +105,6 @@ static int build_write_bytes(struct building *building, struct etcd_writer *writ
     return snapshot_target_write(target, portion, SHA256_BYTES) == EXIT_OK ? 0 : DECREE_IO;
 }
 
-/* Returns the leap that passes the revisions of earlier restores too, or 0 if the usual one does. */
-static uint64_t build_find_leap(const struct building *building)
-{
-    const struct backup_moments *moments = &building->folder.moments;
-    int64_t highest = building->moment.revision, leaps;
-
-    for (size_t i = 0; i < moments->chain_count; i++)
-        if (moments->chains[i].last.revision > highest)
-            highest = moments->chains[i].last.revision;
-    leaps = (highest - building->moment.revision + KV_BUMP_DEFAULT / 2) / KV_BUMP_DEFAULT + 1;
-    return leaps > 1 && leaps <= KV_BUMP_MAX / KV_BUMP_DEFAULT ? (uint64_t)(leaps * KV_BUMP_DEFAULT)
-                                                               : 0;
-}
-
 static int build_write(struct building *building, struct snapshot_target *target)
 {
     const struct extras_source extras = {building, extras_open, extras_give, extras_close, NULL};
@@ -133,8 +116,6 @@ static int build_write(struct building *building, struct snapshot_target *target
     if (error != 0)
         return error;
     writer = etcd_writer_new(building->store.file.kv, &extras);
-    if (writer != NULL && building->names_leap)
-        etcd_writer_name_leap(writer, build_find_leap(building));
     sha256 = sha256_new();
     error = writer != NULL && sha256 != NULL ? build_write_bytes(building, writer, sha256, target)
                                              : DECREE_NOMEM;
@@ -231,7 +212,6 @@ int backup_export(const struct backup_arguments *arguments)
     if (status != EXIT_OK)
         return status;
     building->folder.path = arguments->folder;
-    building->names_leap = true;
     error = build_snapshot(building, arguments->to, &target);
     if (error != 0)
         status = command_fail(exit_status(error), "%s: %s\n", arguments->command,

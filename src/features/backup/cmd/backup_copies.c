@@ -52,8 +52,8 @@ static bool copies_replaces(const struct backup_moments *later,
             if (chain->last.revision >= old->last.revision)
                 return true;
         } else if (chain->first.time_ms > earlier->checked_ms && old->last.revision > 0 &&
-                   backup_leapt_from(chain->first.compacted, old->last.revision) ==
-                       old->last.revision) {
+                   backup_leapt_from(chain->leapt_from, chain->first.compacted,
+                                     old->last.revision) == old->last.revision) {
             return true;
         }
     }

@@ -695,6 +695,7 @@ static bool follower_append_extras(struct follower *follower,
     if ((frame->flags & BACKUP_FIRST) != 0 && changes->identity != 0) {
         writer_init(&writer, identity, sizeof(identity));
         write_u64(&writer, changes->identity);
+        write_u64(&writer, (uint64_t)changes->leapt_from);
         before.flags = BACKUP_STORE | BACKUP_FIRST;
         before.body = (struct kv_bytes){identity, sizeof(identity)};
         frame->flags &= ~(uint32_t)BACKUP_FIRST;

@@ -35,11 +35,14 @@ static struct backup_path heir_refusal_path(const char *folder)
 void backup_read_refusal(struct heir_search *search, const char *folder)
 {
     FILE *file = fopen(heir_refusal_path(folder).text, "re");
+    char head[2] = {};
+    bool has_head;
 
     if (file == nullptr)
         return;
-    search->has_forked = fgetc(file) == '1';
-    if (fgetc(file) != ' ' || fgets(search->refusal, sizeof(search->refusal), file) == nullptr)
+    has_head = fread(head, sizeof(head), 1, file) == 1 && head[1] == ' ';
+    search->has_forked = head[0] == '1';
+    if (!has_head || fgets(search->refusal, sizeof(search->refusal), file) == nullptr)
         (void)sentence_fail(search->refusal, 0, "the endpoints lead to another store");
     (void)fclose(file);
 }
@@ -124,8 +127,7 @@ static enum grpc_status heir_prove_revision(const struct heir_round *round,
     return heir_ask_proof(round->client, store->owner, &place);
 }
 
-/* Tries each revision that the store may descend from. A store that has leapt is compacted at a
- * revision that shows from where, if the leaps were multiples of the usual one. */
+/* Tries each revision that the store may descend from. */
 static enum grpc_status heir_prove(const struct heir_round *round,
                                    const struct history_answer *store)
 {
@@ -136,7 +138,8 @@ static enum grpc_status heir_prove(const struct heir_round *round,
     for (size_t i = moments->chain_count; code == GRPC_ABORTED && i-- > 0;) {
         struct backup_chain chain = i < moments->chain_count ? moments->chains[i]
                                                              : (struct backup_chain){};
-        int64_t last = chain.last.revision, from = backup_leapt_from(store->compacted, last);
+        int64_t last = chain.last.revision,
+                from = backup_leapt_from(store->leapt_from, store->compacted, last);
 
         if (chain.first_revision == 0)
             continue;

@@ -17,6 +17,7 @@ static bool proof_take_answer(void *context, const Decree__V1__BackupChanges *ch
         .is_proven = changes->is_proven,
         .owner = {changes->cluster_id, changes->identity},
         .former = changes->former,
+        .leapt_from = changes->leapt_from,
         .compacted = changes->compacted,
         .run = changes->run};
     return false;

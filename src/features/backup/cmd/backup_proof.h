@@ -29,7 +29,7 @@ struct history_answer {
     bool is_proven;
     struct backup_owner owner;
     uint64_t former; /* see backup.proto */
-    int64_t compacted;
+    int64_t compacted, leapt_from;
     uint64_t run; /* the run that has answered, if one was asked for */
 };
 

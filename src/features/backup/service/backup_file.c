@@ -117,12 +117,15 @@ struct backup_full backup_full_read(const struct backup_frame *frame)
     return full;
 }
 
-uint64_t backup_identity_read(const struct backup_frame *frame)
+uint64_t backup_identity_read(const struct backup_frame *frame, int64_t *ret_leapt_from)
 {
     struct reader reader;
+    uint64_t identity;
 
     reader_init(&reader, frame->body.data, frame->body.size);
-    return read_u64(&reader);
+    identity = read_u64(&reader);
+    *ret_leapt_from = (int64_t)read_u64(&reader);
+    return identity;
 }
 
 /* Reads from the file until the reader's buffer holds `size` bytes. */

@@ -29,7 +29,8 @@
  *     36  8  feed_position.digest, which is even. Commit 2aa1e8b0 is the first that writes one. Release 0.3.0 has
  *            written an odd number or 0, which proves nothing
  *     44     body: entries of the feed. With BACKUP_FULL: the snapshot's revision and size with 8 bytes each, and its SHA-256.
- *            With BACKUP_STORE: the cluster's identity in 8 bytes. With BACKUP_EXTRAS: entries of extras_feed.h
+ *            With BACKUP_STORE: the cluster's identity and kv_leapt_from(), with 8 bytes each.
+ *            With BACKUP_EXTRAS: entries of extras_feed.h
  *         8  checksum of the frame up to here, seeded with the checksum before it
  *
  * A frame is "whole" if it is completely written and has the flag BACKUP_WHOLE. Restores use a file
@@ -55,7 +56,7 @@
 
 #define BACKUP_FORMAT 2u
 #define BACKUP_HEADER_BYTES 48u
-#define BACKUP_STORE_BYTES 8u
+#define BACKUP_STORE_BYTES 16u
 #define BACKUP_MARK_BYTES 40u
 #define BACKUP_SUM_BYTES 32u
 #define BACKUP_FULL_BYTES (16u + BACKUP_SUM_BYTES)
@@ -117,7 +118,9 @@ uint64_t backup_frame_write(struct byte_buffer *out, const struct backup_frame *
 
 void backup_full_write(uint8_t body[static BACKUP_FULL_BYTES], const struct backup_full *full);
 struct backup_full backup_full_read(const struct backup_frame *frame);
-uint64_t backup_identity_read(const struct backup_frame *frame); /* of a frame with BACKUP_STORE */
+
+/* Returns the identity in a frame with BACKUP_STORE. */
+uint64_t backup_identity_read(const struct backup_frame *frame, int64_t *ret_leapt_from);
 
 /* ---- reading; the bytes may be anything ---- */
 

@@ -124,7 +124,7 @@ static bool moments_add_frame(struct backup_moments *moments, const struct backu
     if ((frame->flags & BACKUP_FIRST) != 0)
         moments->follows_extras = (frame->flags & BACKUP_STORE) != 0;
     if ((frame->flags & BACKUP_STORE) != 0)
-        chain->owner.identity = backup_identity_read(frame);
+        chain->owner.identity = backup_identity_read(frame, &chain->leapt_from);
     if ((frame->flags & BACKUP_WHOLE) == 0)
         return true;
     if (chain->first.file == 0)

@@ -80,10 +80,13 @@ static inline bool backup_owner_is(struct backup_owner a, struct backup_owner b)
                                               : a.cluster_id == b.cluster_id;
 }
 
-/* Returns the highest revision up to `last` from which the usual leaps (kv_leap()) lead to a store
- * that is compacted at `compacted`. The result is below 1 if there is none. */
-static inline int64_t backup_leapt_from(int64_t compacted, int64_t last)
+/* Returns the revision up to `last` from which a store has leapt, or a number below 1. `told` is the
+ * store's kv_leapt_from(). That is 0 after a restore with --bump-revision. The store's compacted revision
+ * then shows the answer, if the bump was a multiple of a billion, as etcd's manual advises. */
+static inline int64_t backup_leapt_from(int64_t told, int64_t compacted, int64_t last)
 {
+    if (told != 0)
+        return told <= last ? told : 0;
     if (compacted <= last)
         return 0;
     return last - (KV_BUMP_DEFAULT - (compacted - last) % KV_BUMP_DEFAULT) % KV_BUMP_DEFAULT;
@@ -91,6 +94,7 @@ static inline int64_t backup_leapt_from(int64_t compacted, int64_t last)
 
 struct backup_chain {
     struct backup_owner owner;
+    int64_t leapt_from;        /* kv_leapt_from() of the owner */
     struct backup_place first; /* the first whole frame */
     /* the oldest revision that the chain can restore; 0: it has no snapshot */
     int64_t first_revision;

@@ -196,6 +196,7 @@ static bool backup_name_cluster(struct backup_stream *stream)
     stream->message.cluster_id = backend->cluster_id;
     stream->message.identity = roster->identity;
     stream->message.former = roster->former;
+    stream->message.leapt_from = kv_leapt_from(backend->ops->kv(backend));
     return roster->identity != 0;
 }
 

@@ -213,7 +213,8 @@ static int write_own_base(struct takeover *takeover, struct base_file *file, str
             takeover->options->logger, "takeover_note",
             "node=%s reason=\"etcd had raised an alarm, so the cluster refuses puts until `decree alarm disarm`\"",
             takeover->name);
-    kv_leap(kv, takeover_leaps(takeover) ? KV_BUMP_DEFAULT : 0);
+    if (takeover_leaps(takeover))
+        kv_await_leap(kv);
     error = base_file_sum(file, own->sum, &own->base_bytes);
     if (error == 0)
         error = base_file_write(file, own->sum);
@@ -244,8 +245,7 @@ static int convert(struct takeover *takeover)
         error = sentence_explain(takeover->sentence, DECREE_NOMEM);
     if (error == 0) {
         base_file_take_store(file, kv);
-        /* A leap compacts the store, and that needs its index. */
-        snapshot.skipping_bytes = takeover_leaps(takeover) ? 0 : base_file_index_bytes(file);
+        snapshot.skipping_bytes = base_file_index_bytes(file);
         error = etcd_snapshot_read(&snapshot, kv, takeover->sentence);
     }
     if (error == 0)

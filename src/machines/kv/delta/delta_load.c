@@ -131,6 +131,7 @@ static void switch_end(struct kv *kv, struct kv *rest)
     kv->lease_stamp = rest->lease_stamp;
     kv->leases_begun = rest->leases_begun;
     kv->keyless = rest->keyless;
+    kv->leapt_from = rest->leapt_from;
     kv->revision = rest->revision;
     kv->compacted = kv->loose_until = rest->compacted;
     /* Drop the compaction notes (struct compaction_note). They rely on the sum of all records

@@ -12,6 +12,7 @@
 #define VERSION 1u
 #define VERSION_WITH_USERS 2u
 #define VERSION_WITH_KEYLESS 3u
+#define HEADER_LEAP_AT 112u
 #define HEADER_SUMMED 120u
 #define CHUNK_SUMMED 16u
 
@@ -43,6 +44,7 @@ void snapshot_header_write(const struct snapshot_header *header, uint8_t *data)
     write_u64(&writer, version != VERSION ? header->auth_revision : 0);
     write_u64(&writer, header->auth_count);
     write_u64(&writer, (uint64_t)header->keyless);
+    write_u64(&writer, (uint64_t)header->leapt_from);
     writer_init(&writer, data + HEADER_SUMMED, 8);
     write_u64(&writer, checksum(data, HEADER_SUMMED, 0));
     assert(!writer.failed);
@@ -67,6 +69,7 @@ static bool header_makes_sense(const struct snapshot_header *header, uint32_t ve
     return header->bytes % SNAPSHOT_UNIT == 0 && header->bytes > SNAPSHOT_HEADER_BYTES &&
            header->revision >= 1 && header->revision < SNAPSHOT_NUMBER_MAX &&
            header->compacted >= -1 && header->compacted <= header->revision &&
+           header->leapt_from >= 0 && header->leapt_from <= header->revision &&
            header->lease_stamp < (uint64_t)SNAPSHOT_NUMBER_MAX &&
            header->leases_begun <= header->lease_stamp;
 }
@@ -110,6 +113,8 @@ enum snapshot_error snapshot_header_read(const uint8_t *data, struct snapshot_he
     ret_header->auth_count = version == VERSION ? 0 : read_u64(&reader);
     ret_header->keyless = version == VERSION_WITH_KEYLESS ? (int64_t)read_u64(&reader) : 0;
     assert(!reader.failed);
+    reader_init(&reader, data + HEADER_LEAP_AT, 8);
+    ret_header->leapt_from = (int64_t)read_u64(&reader);
     *ret_reason = "the header contradicts itself";
     return header_makes_sense(ret_header, version) ? SNAPSHOT_OK : SNAPSHOT_DAMAGED;
 }

@@ -19,6 +19,7 @@ static const char *take_header(void *context, const struct snapshot_header *head
 
     kv_build_begin(kv, header->revision, header->compacted);
     kv_build_keyless(kv, header->keyless);
+    kv->leapt_from = header->leapt_from;
     kv->lease_stamp = header->lease_stamp;
     kv->leases_begun = header->leases_begun;
     kv->accounts.revision = header->auth_revision;

@@ -400,7 +400,8 @@ struct snapshot_writer *snapshot_writer_new(const struct kv *kv)
                                               .lease_stamp = kv->lease_stamp,
                                               .leases_begun = kv->leases_begun,
                                               .auth_revision = kv->accounts.revision,
-                                              .keyless = kv->keyless};
+                                              .keyless = kv->keyless,
+                                              .leapt_from = kv->leapt_from};
     if (!begin_to_copy_leases(writer) || !copy_small(writer) ||
         !snapshot_auth_copy(kv, &writer->auth)) {
         snapshot_writer_free(writer);
