@@ -47,6 +47,7 @@ struct backend {
     bool has_lost_file;     /* The member sends its clients away. */
     bool is_out_of_room; /* It does so too while its cluster continues without it (shortage.h). */
     const char *client_url; /* this member's first URL for clients, or NULL */
+    uint64_t restored_sum;  /* see SnapshotResponse in rpc.proto */
     uint64_t repairs;       /* how often this member has been repaired */
     /* How many promotions MemberPromote has made at this member, and how many have failed. */
     uint64_t promotions, promotions_failed;

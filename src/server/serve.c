@@ -623,6 +623,8 @@ static int init_machines(struct member *member, bool restored, char *error_text)
     if (error != 0)
         return error;
     member->begins_with_base = restored;
+    if (restored)
+        member->store.backend.base.restored_sum = snapshot_base_source(options->data_dir);
     member->lacks_base = restored && base_is_replaced(options->data_dir);
     if (restored && !member->lacks_base)
         error = member_load_base(member, error_text);

@@ -15,6 +15,7 @@
 
 #include "base_extras.h"
 #include "base_image.h"
+#include "bytes.h"
 #include "data_files.h"
 
 #define PORTION_BYTES ((size_t)256 << 10)
@@ -231,6 +232,35 @@ static int base_path(const char *data_dir, char *path, char *sentence)
                ? 0
                : sentence_fail(sentence, DECREE_INVALID,
                                "the name of the data directory is too long");
+}
+
+bool snapshot_sum_read(const char *path, uint64_t at, uint8_t ret_sum[SHA256_BYTES])
+{
+    FILE *file = fopen(path, "rbe");
+    bool is_read;
+
+    if (file == nullptr)
+        return false;
+    is_read = fseeko(file, (off_t)at, SEEK_SET) == 0 && fread(ret_sum, SHA256_BYTES, 1, file) == 1;
+    (void)fclose(file);
+    return is_read;
+}
+
+uint64_t snapshot_sum_shorten(const uint8_t sum[SHA256_BYTES])
+{
+    struct reader reader;
+
+    reader_init(&reader, sum, SHA256_BYTES);
+    return read_u64(&reader);
+}
+
+uint64_t snapshot_base_source(const char *data_dir)
+{
+    char path[PATH_BYTES];
+    uint8_t sum[SHA256_BYTES];
+
+    (void)snprintf(path, sizeof(path), "%s/" SNAPSHOT_SOURCE_NAME, data_dir);
+    return snapshot_sum_read(path, 0, sum) ? snapshot_sum_shorten(sum) : 0;
 }
 
 int snapshot_base_token(const char *token, const uint8_t *sum, char *ret_token, char *sentence)

@@ -50,6 +50,19 @@ struct snapshot_summary {
 [[nodiscard]] int snapshot_base_find(const char *data_dir, const char *token, char *ret_token,
                                      bool *ret_found, char *sentence);
 
+/* This file of a restored data directory has the SHA-256 that ends the restored snapshot, and nothing else. It proves
+ * to `decree snapshot save` that the store continues that snapshot. Only releases from 0.7.0 on write it. */
+#define SNAPSHOT_SOURCE_NAME "base.source"
+
+/* Reads the SHA-256 at this offset of a file. Returns false if it cannot. */
+bool snapshot_sum_read(const char *path, uint64_t at, uint8_t ret_sum[SHA256_BYTES]);
+
+/* Returns the first 8 bytes of a SHA-256 as a number. */
+uint64_t snapshot_sum_shorten(const uint8_t sum[SHA256_BYTES]);
+
+/* Returns the shortened sum in the directory's SNAPSHOT_SOURCE_NAME, or 0. */
+uint64_t snapshot_base_source(const char *data_dir);
+
 /* Returns true if the data directory has a base.snapshot that ends with this SHA-256. */
 bool snapshot_base_has_sum(const char *data_dir, const uint8_t *sum);
 

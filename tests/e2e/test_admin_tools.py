@@ -104,7 +104,7 @@ def saved(decree, tmp_path, monkeypatch):
 
 
 def test_links_and_pipes_are_written_through(decree, saved, tmp_path):
-    (tmp_path / "old").write_bytes(b"old")
+    (tmp_path / "old").touch()
     os.symlink("old", "link")
     decree("snapshot", "save", "link")
     assert os.path.islink("link") and (tmp_path / "old").read_bytes() == saved

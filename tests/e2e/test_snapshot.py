@@ -104,7 +104,7 @@ def test_a_lost_cluster_comes_back(cluster, tmp_path, closing):
     wait_until(all_alike, 60, "members that hold the same write the same bytes")
     data = (tmp_path / "n1").read_bytes()
     assert len(data) % 512 == 32 and hashlib.sha256(data[:-32]).digest() == data[-32:]
-    assert (tmp_path / "etcdctl").stat().st_size == len(data)
+    assert (tmp_path / "etcdctl").stat().st_size == len(data) - 4096, "it lacks the page that names the cluster"
     cluster.close()
 
     again = restored(tmp_path / "again", [tmp_path / "n1", tmp_path / "n2", tmp_path / "n3"], "--bump-revision", 0)
@@ -415,9 +415,68 @@ def test_an_emptied_store_does_not_replace_its_snapshot(make_cluster, tmp_path):
     save(real, file)
     real.client.put(b"a", b"1")
     before = save(real, file)
+    for _ in range(5):
+        assert "move that file away" in decree("snapshot", "save", file, "--endpoints", emptied.endpoint, status=74)
+        emptied.client.put(b"a", b"1")
     assert "move that file away" in decree("snapshot", "save", file, "--endpoints", emptied.endpoint, status=74)
     assert file.rename(tmp_path / "away").read_bytes() == before
     save(emptied, file)
+
+
+@pytest.mark.parametrize("options", [[], ["--rotate=file*", "--keep=2"]], ids=["plain", "rotate"])
+def test_a_job_saves_to_one_name_through_restores_and_recoveries(single, tmp_path, options):
+    node, file = single.nodes[0], tmp_path / "file"
+
+    def job():
+        node.client.put(b"a", b"1", timeout=20)
+        save(node, file, *options)
+
+    def recover(folder):
+        node.kill()
+        if folder != node.data:
+            shutil.rmtree(node.data)
+            os.rename(folder, node.data)
+        decree("recover", "--data", node.data)
+        single.started()
+
+    def is_refused():
+        before = file.read_bytes()
+        decree("snapshot", "save", file, "--endpoints", node.endpoint, *options, status=74)
+        return file.read_bytes() == before
+
+    job()
+    shutil.copy(file, tmp_path / "older")
+    for bump in [], ["--bump-revision", 0]:
+        restore(single, file, *bump)
+        decree("compact", node.client.put(b"a", b"2", timeout=20).header.revision, "--endpoints", node.endpoint)
+        assert node.terminate() == 0
+        single.started()
+        job()
+        job()
+    recover(node.data)
+    job()
+    assert node.terminate() == 0
+    shutil.copytree(node.data, node.data + ".behind")
+    single.started()
+    job()
+    recover(node.data + ".behind")
+    assert is_refused(), "the file has a write that the survivor lacks"
+    restore(single, tmp_path / "older")
+    assert is_refused(), "the file has writes that the older one lacks"
+
+
+def test_a_file_that_names_no_cluster_is_replaced_by_its_own_history(make_cluster, tmp_path):
+    own, other = (make_cluster(1).started().nodes[0] for _ in range(2))
+    file = tmp_path / "file"
+    own.client.put(b"a", b"own")
+    etcdctl(own.endpoint, "snapshot", "save", str(file))
+    for node in other, other, own:
+        node.client.put(b"a", b"later")
+    assert "names no cluster" in decree("snapshot", "save", file, "--endpoints", other.endpoint, status=74)
+    file.write_bytes(gzip.compress(save(own, file)))
+    assert "cannot be read" in decree("snapshot", "save", file, "--endpoints", other.endpoint, status=74)
+    file.write_bytes(b"")
+    save(other, file)
 
 
 def test_what_can_not_be_saved(single, tmp_path):

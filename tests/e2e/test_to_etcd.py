@@ -334,7 +334,8 @@ def test_decree_as_etcdutl(servers, tmp_path, monkeypatch):
         os.symlink(DECREE, name)
     run("./etcdctl", "--endpoints", node.endpoint, "--command-timeout=9s", "snapshot", "save", "backup")
     run(DECREE, "snapshot", "convert", "backup", "converted")
-    assert (tmp_path / "converted").read_bytes() == (tmp_path / "backup").read_bytes()
+    run(program("etcdctl"), "--endpoints", node.endpoint, "--command-timeout=9s", "snapshot", "save", "unnamed")
+    assert (tmp_path / "converted").read_bytes() == (tmp_path / "unnamed").read_bytes()
     monkeypatch.setenv("ETCDCTL_WRITE_OUT", "fields")
 
     number = hash_of(node.client)[0]
@@ -343,7 +344,7 @@ def test_decree_as_etcdutl(servers, tmp_path, monkeypatch):
         "hash": hash_of(node.client, 3)[0], "hashRevision": 3, "compactRevision": 3}
     assert "has been compacted" in run("./etcdutl", "hashkv", "--rev", "2", "backup", status=1).stderr
     assert "| HASH REVISION |" in run("./etcdutl", "--timeout", "0", "hashkv", "backup", "--write-out=table").stdout
-    assert run("./etcdutl", "snapshot", "status", "backup").stdout.split(", ")[1:] == ["4", "6", "57 kB\n"]
+    assert run("./etcdutl", "snapshot", "status", "unnamed").stdout.split(", ")[1:] == ["4", "6", "57 kB\n"]
     monkeypatch.delenv("ETCDCTL_WRITE_OUT")
     for tool in "./etcdutl", "./etcdctl":
         assert "TOTAL KEYS" in run(tool, "--write-out=table", "snapshot", "status", "backup").stdout

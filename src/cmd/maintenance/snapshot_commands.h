@@ -15,6 +15,7 @@
 struct snapshot_origin {
     uint64_t identity; /* of the cluster, or 0 if the file does not name it */
     int64_t revision;  /* 0 if the file cannot be read */
+    uint64_t sum;      /* snapshot_sum_shorten() of its SHA-256, or 0 */
     bool is_damaged;
 };
 

@@ -3,6 +3,7 @@
  * the data of a snapshot.
  *
  *     DIR/base.snapshot   the list of the store's slab files (base_image.h), and the snapshot's SHA-256
+ *     DIR/base.source     the SHA-256 that ends the restored file
  *     DIR/NUMBER.slabs    the records of that store
  *     DIR/identity, ...   an empty journal, for a new cluster that this SHA-256 identifies
  *     DIR/founders        the members of that cluster
@@ -331,9 +332,17 @@ static int stop_at_other_name(void *context, const char *name)
  * the folder of a member that has started is never taken for such leftovers. */
 static bool is_leftover(const char *name)
 {
-    static const char *const names[] = {LOCK_NAME,     IDENTITY_NAME,        IDENTITY_NAME ".new",
-                                        END_MARK_NAME, END_MARK_NAME ".new", SEGMENT_NEW_NAME,
-                                        FOUNDERS_NAME, FOUNDERS_NAME ".new", NULL};
+    static const char *const names[] = {LOCK_NAME,
+                                        IDENTITY_NAME,
+                                        IDENTITY_NAME ".new",
+                                        END_MARK_NAME,
+                                        END_MARK_NAME ".new",
+                                        SEGMENT_NEW_NAME,
+                                        FOUNDERS_NAME,
+                                        FOUNDERS_NAME ".new",
+                                        SNAPSHOT_SOURCE_NAME,
+                                        SNAPSHOT_SOURCE_NAME ".new",
+                                        NULL};
 
     for (size_t i = 0; i < EXTRAS_STREAMS; i++)
         if (strcmp(name, base_extras_names[i]) == 0)
@@ -485,6 +494,23 @@ static int make_journal(struct restoring *restoring)
     return founders_file_write(options, restoring->sentence);
 }
 
+/* Notes which file is restored. A bare database and a damaged folder have no SHA-256. */
+static int write_source(struct restoring *restoring, const struct snapshot_summary *summary)
+{
+    struct store_error failure = {};
+    uint8_t sum[SHA256_BYTES];
+    int error;
+
+    memcpy(sum, summary->sum, sizeof(sum));
+    if (restoring->salvages || (restoring->is_of_etcd &&
+                                (!restoring->etcd.has_sum ||
+                                 !snapshot_sum_read(restoring->file, restoring->etcd.sum_at, sum))))
+        return 0;
+    error = directory_replace(&(struct directory){restoring->fs, data_dir(restoring), &failure},
+                              SNAPSHOT_SOURCE_NAME, sum, sizeof(sum));
+    return error == 0 ? 0 : sentence_fail(restoring->sentence, error, "%s", failure.text);
+}
+
 static int make_data(struct restoring *restoring, const struct kv *kv,
                      const struct snapshot_summary *summary)
 {
@@ -495,6 +521,8 @@ static int make_data(struct restoring *restoring, const struct kv *kv,
         error = write_base(restoring, kv, summary);
     if (error == 0 && restoring->is_of_etcd)
         error = snapshot_extras_restore(restoring->file, data_dir(restoring), restoring->sentence);
+    if (error == 0)
+        error = write_source(restoring, summary);
     if (error == 0)
         error = base_extras_mix(data_dir(restoring), restoring->sum, restoring->sentence);
     if (error == 0 && restoring->names_cluster)

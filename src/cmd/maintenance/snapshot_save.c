@@ -22,8 +22,10 @@
 #include "command_line.h"
 #include "commands.h"
 #include "environment.h"
+#include "etcd_hash.h"
 #include "etcdctl_name.h"
 #include "exit_status.h"
+#include "file_store.h"
 #include "message_json.h"
 #include "output.h"
 #include "output_finish.h"
@@ -205,7 +207,7 @@ static const char *explain_irreplaceable(struct snapshot_origin old, struct snap
     if (old.is_damaged && old.identity == 0)
         return "it is damaged, and may be of another cluster";
     if (old.identity == 0)
-        return "it names no cluster, since --rotate has not saved it from decree";
+        return "it names no cluster, and may be of another one";
     if (later.identity == 0)
         return "it names its cluster, and the new snapshot does not";
     if (old.identity != later.identity)
@@ -324,26 +326,75 @@ static int snapshot_series_make_room(const char *file, const char *pattern,
         EX_IOERR, "decree: that disk has no old snapshot to delete. Free space, or enlarge it\n");
 }
 
-/* Checks that the new snapshot in `part` may be renamed to `file`. It fails if that would overwrite
- * a snapshot that has to stay. Outside a series, that is only one with a later revision, as when the
- * store has lost its data. */
-static int snapshot_check_name(const char *file, const char *part, bool is_in_series)
+/* ---- replacing a file ---- */
+
+/* What the server has said of its store's past; see SnapshotResponse in rpc.proto. */
+struct save_ancestry {
+    uint64_t restored_sum, former;
+    int64_t leapt_from;
+};
+
+/* Returns the hash of a snapshot's history up to `revision`, as `etcdutl hashkv` does, or -1. */
+static int64_t save_hash_history(const char *path, int64_t revision)
+{
+    static struct file_store store;
+    char unused[SENTENCE_BYTES];
+    struct etcd_hasher *hasher = nullptr;
+    int64_t hash = -1;
+
+    if (file_store_open(&store, path, path, unused) == 0 &&
+        etcd_hasher_new(store.kv, revision, &hasher) == KV_OK && hasher != nullptr) {
+        while (etcd_hasher_step(hasher)) {}
+        hash = etcd_hasher_sum(hasher);
+        etcd_hasher_free(hasher);
+    }
+    file_store_close(&store);
+    return hash;
+}
+
+/* Returns true if the snapshot `part` begins with the history of `file`. All stores begin with revision
+ * 1, so that one proves nothing. */
+static bool save_has_history(const char *file, const char *part, int64_t revision)
+{
+    int64_t hash = revision > 1 ? save_hash_history(file, revision) : -1;
+
+    return hash >= 0 && hash == save_hash_history(part, revision);
+}
+
+/* Returns NULL if it is proven that the store in `part` continues the one in `file`. Otherwise it
+ * returns a reason as explain_irreplaceable() does. */
+static const char *save_explain_unproven(const char *file, const char *part,
+                                         struct save_ancestry ancestry)
 {
     char unused[SENTENCE_BYTES];
+    struct snapshot_origin old = snapshot_read_origin(file, unused), later;
+
+    if (old.revision == 0)
+        return "it cannot be read as a snapshot, and may be of another cluster";
+    if (old.sum != 0 && old.sum == ancestry.restored_sum)
+        return nullptr;
+    if (old.identity != 0 && old.identity == ancestry.former)
+        return old.revision <= ancestry.leapt_from
+                   ? nullptr
+                   : "it may have writes that the recovery has lost";
+    later = series_read(part);
+    if (old.identity == 0 && old.revision <= later.revision &&
+        save_has_history(file, part, old.revision))
+        return nullptr;
+    return explain_irreplaceable(old, later);
+}
+
+/* Checks that the new snapshot in `part` may be renamed to `file`. */
+static int snapshot_check_name(const char *file, const char *part, bool is_in_series,
+                               struct save_ancestry ancestry)
+{
     const char *reason = KEPT_REASON;
+    struct stat found;
 
-    if (access(file, F_OK) != 0)
+    if (stat(file, &found) != 0)
         return EXIT_OK;
-    if (!is_in_series || !has_keeper(AT_FDCWD, file)) {
-        struct snapshot_origin old = snapshot_read_origin(file, unused), later;
-
-        if (old.revision == 0)
-            return EXIT_OK;
-        later = series_read(part);
-        reason = is_in_series                    ? explain_irreplaceable(old, later)
-                 : old.revision > later.revision ? LATER_REASON
-                                                 : NULL;
-    }
+    if (!is_in_series || !has_keeper(AT_FDCWD, file))
+        reason = found.st_size == 0 ? nullptr : save_explain_unproven(file, part, ancestry);
     if (reason == NULL)
         return EXIT_OK;
     return command_fail(EX_IOERR,
@@ -358,7 +409,7 @@ enum { KEY_ROTATE = 0x300, KEY_KEEP, KEY_FALLBACK, KEY_WITHOUT_QUORUM };
 
 static const struct argp_option save_options[] = {
     {"rotate", KEY_ROTATE, "PATTERN", 0,
-     "Delete old snapshots in FILE's folder whose names match, such as 'db-*'. Only those that --rotate has saved from this "
+     "Delete old snapshots in FILE's folder whose names match, such as 'db-*'. Only those that name this "
      "cluster go, and NAME stays while a file NAME.keep exists. On a full disk, the oldest make room; the newest always stays",
      1},
     {"keep", KEY_KEEP, "N", 0, "With --rotate: how many stay after a save, including FILE", 1},
@@ -373,7 +424,7 @@ static const struct argp_option save_options[] = {
 
 static const char save_doc[] =
     "Saves the store of one server to FILE. The server continues to serve clients, and the snapshot has the state "
-    "at the time of the request. A file with a later revision is not replaced. The file is called FILE.part until "
+    "at the time of the request. An existing FILE is replaced only if this store provably continues it. The file is called FILE.part until "
     "it is complete and synced. A link stays, and its target is replaced. A pipe, a character device and standard "
     "output are written through.\n"
     "\n"
@@ -398,6 +449,7 @@ struct save_arguments {
 
 struct saving {
     struct snapshot_target target;
+    struct save_ancestry ancestry;
     uint64_t size;
     struct sha256 *sha256;
     uint8_t sum[SHA256_BYTES];
@@ -465,6 +517,8 @@ static bool take_blob(void *context, const Etcdserverpb__SnapshotResponse *respo
         saving->is_unconfirmed = true;
     if (saving->is_unconfirmed && !saving->needs_no_quorum)
         return false;
+    saving->ancestry = (struct save_ancestry){response->restored_sum, response->former,
+                                              response->leapt_from};
     if (saving->sum_came)
         saving->sum_is_right = false; /* no data may follow the sum */
     else if (saving->all_came)
@@ -506,9 +560,7 @@ static int receive(struct saving *saving, const struct save_arguments *arguments
     if (status != EXIT_OK)
         return status;
     silence_ms = silence_ms > 0 ? silence_ms : SILENCE_MS;
-    status = judge(
-        saving, client,
-        client_snapshot(client, arguments->pattern != NULL, silence_ms, take_blob, saving));
+    status = judge(saving, client, client_snapshot(client, true, silence_ms, take_blob, saving));
     client_free(client);
     return status;
 }
@@ -545,7 +597,7 @@ static int save_once(struct saving *saving, const struct save_arguments *argumen
         status = receive(saving, arguments);
         if (status == EXIT_OK && saving->target.part[0] != '\0')
             status = snapshot_check_name(saving->target.path, saving->target.part,
-                                         arguments->pattern != NULL);
+                                         arguments->pattern != NULL, saving->ancestry);
         saving->holds_pipe = status == EXIT_UNAVAILABLE && saving->target.part[0] == '\0';
         if (!saving->holds_pipe)
             status = snapshot_target_close(&saving->target, status);

@@ -71,23 +71,16 @@ struct status_row {
     /* The store's own revision. `revision` is only that of the last change in the file, which is
      * lower if a compaction has removed later changes. */
     int64_t store_revision;
-    uint64_t keys, bytes, leases, alarms;
+    uint64_t keys, bytes, leases, alarms, short_sum;
     char sha256[2 * SHA256_BYTES + 1];         /* empty for a bare database */
     char version[ETCD_DATABASE_VERSION_BYTES]; /* Only files of etcd 3.6 and later have this. */
     struct snapshot_extras extras;
 };
 
-/* Copies the SHA-256 at this offset into the row. It has been checked already. */
-static void read_sum(const char *path, uint64_t at, struct status_row *row)
+static void row_take_sum(struct status_row *row, const uint8_t sum[SHA256_BYTES])
 {
-    FILE *file = fopen(path, "rbe");
-    uint8_t sum[SHA256_BYTES];
-
-    if (file == NULL)
-        return;
-    if (fseeko(file, (off_t)at, SEEK_SET) == 0 && fread(sum, sizeof(sum), 1, file) == 1)
-        short_text_hex(row->sha256, sum, sizeof(sum));
-    (void)fclose(file);
+    short_text_hex(row->sha256, sum, SHA256_BYTES);
+    row->short_sum = snapshot_sum_shorten(sum);
 }
 
 static int check_etcd(const char *path, bool skips_sum, struct status_row *ret_row, char *sentence)
@@ -95,6 +88,7 @@ static int check_etcd(const char *path, bool skips_sum, struct status_row *ret_r
     struct etcd_snapshot snapshot = {.path = path, .skips_sum = skips_sum};
     const struct etcd_database *database = &snapshot.database;
     int error = etcd_snapshot_read(&snapshot, NULL, sentence);
+    uint8_t sum[SHA256_BYTES];
 
     if (error != 0)
         return error;
@@ -107,8 +101,8 @@ static int check_etcd(const char *path, bool skips_sum, struct status_row *ret_r
                                    .leases = database->lease_count,
                                    .alarms = database->alarm_count};
     memcpy(ret_row->version, database->version, sizeof(database->version));
-    if (snapshot.has_sum)
-        read_sum(path, snapshot.sum_at, ret_row);
+    if (snapshot.has_sum && snapshot_sum_read(path, snapshot.sum_at, sum))
+        row_take_sum(ret_row, sum);
     error = snapshot_extras_read(path, NULL, &ret_row->extras, sentence);
     ret_row->alarms += ret_row->extras.alarms;
     return error;
@@ -131,7 +125,7 @@ static int check_file(const char *path, struct status_row *ret_row, char *senten
                                    .alarms = header->alarm_count};
     for (size_t i = 0; i < 4; i++)
         ret_row->hash = ret_row->hash << 8 | summary.sum[i];
-    short_text_hex(ret_row->sha256, summary.sum, SHA256_BYTES);
+    row_take_sum(ret_row, summary.sum);
     return 0;
 }
 
@@ -143,7 +137,8 @@ struct snapshot_origin snapshot_read_origin(const char *path, char *sentence)
 
     if (is_damaged && check_etcd(path, true, &row, unused) != 0)
         return (struct snapshot_origin){.is_damaged = true};
-    return (struct snapshot_origin){row.extras.identity, row.store_revision, is_damaged};
+    return (struct snapshot_origin){row.extras.identity, row.store_revision, row.short_sum,
+                                    is_damaged};
 }
 
 static void snapshot_status_print_json(const struct status_row *row, bool native)

@@ -88,8 +88,8 @@ static int serve_folder_run(struct serve_settings *settings, bool is_forced,
                             char *sentence)
 {
     static const char *const needed[] = {
-        SNAPSHOT_BASE_NAME,   BASE_LOG_NAME, REGISTER_BACKUP_NAME, FOUNDERS_NAME, JOURNAL_DIR_NAME,
-        TAKEOVER_RECORD_NAME, NULL};
+        SNAPSHOT_BASE_NAME, BASE_LOG_NAME,        REGISTER_BACKUP_NAME, FOUNDERS_NAME,
+        JOURNAL_DIR_NAME,   TAKEOVER_RECORD_NAME, SNAPSHOT_SOURCE_NAME, NULL};
     struct serve_options *options = &settings->options;
     struct folder_layout *layout = &settings->layout;
     struct etcd_file lock = {.is_open = false};

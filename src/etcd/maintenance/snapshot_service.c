@@ -160,8 +160,12 @@ static bool stream_send_blob(struct snapshot_stream *stream, uint64_t left)
     const struct roster *roster = stream->names_cluster ? backend->ops->roster(backend) : NULL;
     int error;
 
-    if (roster != NULL)
+    if (roster != NULL) {
         response.identity = roster->identity;
+        response.restored_sum = backend->restored_sum;
+        response.former = roster->former;
+        response.leapt_from = kv_leapt_from(backend->ops->kv(backend));
+    }
     response.confirmation = stream->confirmation;
     if (stream->confirmation != ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__NOT_ASKED)
         response.run = call_services(snapshot_call_of(stream))->run;
