@@ -23,9 +23,10 @@ struct command_hooks {
     /* Prints the causes of the alarms that `decree alarm list` has found. */
     void (*explain_alarms)(struct client *client);
 
-    /* Runs before `decree snapshot restore` reads *file. `to` is the value of --to, or NULL. The
-     * hook may write a snapshot in the folder `scratch`, and set *file to it. */
-    int (*find_snapshot)(const char **file, const char *to, const char *scratch, char *sentence);
+    /* Runs before `decree snapshot restore` reads *file. `to` is the value of --to, or NULL, and
+     * may_lack_auth is --without-auth. The hook may write a snapshot in the folder `scratch`, and set *file to it. */
+    int (*find_snapshot)(const char **file, const char *to, bool may_lack_auth, const char *scratch,
+                         char *sentence);
 
     /* The hooks from here on let a member start on the data directory of a stopped etcd. The
      * members that replace the servers of one etcd cluster are called its "heirs". This hook

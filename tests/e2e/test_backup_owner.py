@@ -2,6 +2,7 @@
 """test_backup_owner.py -- a backup's folder belongs to one store. Only a store that was restored or recovered from it continues
 there."""
 import contextlib
+import json
 import random
 import re
 import shutil
@@ -212,3 +213,48 @@ def test_a_restore_with_etcds_bump_continues(make_cluster, follower):  # noqa: F
     restore(cluster, follower.export(early), "--bump-revision", 10**9, "--mark-compacted")
     assert revision_of(node) == early + 10**9
     follower.reach(put(node, b"c"))
+
+
+def test_a_moment_before_authentication_needs_consent(make_cluster, follower, tmp_path):  # noqa: F811
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+    plain = ["--endpoints", node.endpoint]
+    root = [*plain, "--user", "root:secret"]
+
+    def close_store():
+        decree("user", "add", "root:secret", *plain)
+        decree("user", "grant-role", "root", "root", *plain)
+        decree("auth", "enable", *plain)
+        decree("get", "a", *plain, status=1)
+
+    def write(login):
+        revision = json.loads(decree("put", "a", "1", "-w", "json", *login))["header"]["revision"]
+        follower.reach(revision)
+        return revision
+
+    follower.start(node.endpoint)
+    early = write(plain)
+    write(plain)
+    follower.export(early)
+    follower.kill()
+    close_store()
+    follower.start(node.endpoint, "--user", "root:secret")
+    closed = write(root)
+    write(root)
+    assert "--without-auth" in follower.export(early, status=64)
+    refusal = decree("snapshot", "restore", follower.folder, "--to", early, "--data", tmp_path / "new", status=64)
+    assert "--without-auth" in refusal
+    assert not (tmp_path / "new").exists()
+    decree("backup", "export", follower.folder, tmp_path / "open", "--to", early, "--without-auth")
+    follower.export(closed)
+    follower.export("latest")
+
+    decree("auth", "disable", *root)
+    write(plain)
+    follower.export(early)
+    decree("auth", "enable", *plain)
+    write(root)
+    follower.kill()
+    restore(cluster, follower.folder, "--to", early, "--without-auth")
+    close_store()
+    assert decree("get", "a", *root).split() == ["a", "1"]

@@ -64,12 +64,19 @@ struct restore_arguments {
     /* This is the value of --to, a moment in a backup. It may be NULL. */
     const char *to;
     int64_t bump;
-    bool names_bump, names_compaction, marks_compacted, skips_sum;
+    bool names_bump, names_compaction, marks_compacted, skips_sum, may_lack_auth;
 };
 
 #define COMMAND "decree snapshot restore"
 
-enum { KEY_BUMP = 0x300, KEY_MARK_COMPACTED, KEY_SKIP_HASH_CHECK, KEY_MAP_SIZE, KEY_TO };
+enum {
+    KEY_BUMP = 0x300,
+    KEY_MARK_COMPACTED,
+    KEY_SKIP_HASH_CHECK,
+    KEY_MAP_SIZE,
+    KEY_TO,
+    KEY_WITHOUT_AUTH
+};
 
 static const struct argp_option restore_options[] = {
     {"bump-revision", KEY_BUMP, "N", 0, NULL, 0},
@@ -77,6 +84,7 @@ static const struct argp_option restore_options[] = {
     {"skip-hash-check", KEY_SKIP_HASH_CHECK, "BOOL", OPTION_ARG_OPTIONAL, NULL, 0},
     {"initial-memory-map-size", KEY_MAP_SIZE, "N", 0, NULL, 0},
     {"to", KEY_TO, "TIME|REV", 0, NULL, 0},
+    {"without-auth", KEY_WITHOUT_AUTH, NULL, 0, NULL, 0},
     {0},
 };
 
@@ -102,6 +110,8 @@ static const char restore_help[] =
     "                             such as '2026-12-26 14:03', 2026-12-26T13:03:00Z,\n"
     "                             or latest (the default). The restore prints the\n"
     "                             value to use for the other members\n"
+    "      --without-auth         Accept that authentication was off at that time,\n"
+    "                             although it is on in the newest state\n"
     "\n"
     " For the folder of a stopped member that `decree recover` refuses:\n"
     "      --accept-damaged-values\n"
@@ -157,6 +167,9 @@ static error_t restore_parse_option(int key, char *argument, struct argp_state *
         return 0;
     case KEY_TO:
         arguments->to = argument;
+        return 0;
+    case KEY_WITHOUT_AUTH:
+        arguments->may_lack_auth = true;
         return 0;
     case KEY_BUMP:
         arguments->names_bump = true;
@@ -253,7 +266,7 @@ struct restoring {
     int64_t bump;
     bool
         awaits_leap; /* The command line names no bump, so the cluster leaps when it begins (kv.h). */
-    bool is_of_etcd;
+    bool is_of_etcd, may_lack_auth;
     bool salvages; /* The argument is the folder of a damaged member. */
     struct etcd_snapshot etcd;
     /* The next two fields are never freed, because freeing millions of keys takes seconds. */
@@ -715,8 +728,8 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     find_existing_folder(data_dir(restoring), folder);
     error = mark_directory(restoring);
     if (error == 0 && !restoring->salvages && command_hooks().find_snapshot != NULL)
-        error = command_hooks().find_snapshot(&restoring->file, restoring->to, folder,
-                                              restoring->sentence);
+        error = command_hooks().find_snapshot(
+            &restoring->file, restoring->to, restoring->may_lack_auth, folder, restoring->sentence);
     else if (error == 0 && command_hooks().find_snapshot == NULL && asks_for_backup(restoring))
         error = sentence_fail(
             restoring->sentence, DECREE_INVALID,
@@ -762,6 +775,7 @@ static int restore_read_settings(struct restoring *restoring,
 
     restoring->file = serve->snapshot;
     restoring->to = arguments->to;
+    restoring->may_lack_auth = arguments->may_lack_auth;
     restoring->bump = arguments->bump;
     restoring->awaits_leap = !arguments->names_bump;
     restoring->etcd = (struct etcd_snapshot){.path = serve->snapshot,

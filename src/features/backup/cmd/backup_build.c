@@ -12,6 +12,7 @@
 #include "backup_text.h"
 #include "etcd_writer.h"
 #include "exit_status.h"
+#include "kv_auth.h"
 #include "message_json.h"
 #include "output_finish.h"
 #include "progress.h"
@@ -28,6 +29,7 @@ struct building {
      * registers. These buffers have the moment's last copy of them. */
     struct byte_buffer extras[EXTRAS_STREAMS];
     size_t extras_given[EXTRAS_STREAMS];
+    bool may_lack_auth; /* --without-auth */
     uint8_t portion[PORTION_BYTES];
 };
 
@@ -155,8 +157,18 @@ static int build_snapshot(struct building *building, const char *to, struct snap
     int error = backup_moment_find(&building->folder, to, &building->moment);
 
     if (error == 0) {
+        /* This comes first, because only one store can be open. */
+        bool needs_auth = !building->may_lack_auth && to != nullptr && strcmp(to, "latest") != 0 &&
+                          backup_store_ends_with_auth(&building->folder);
+
         error = backup_store_open(&building->store, &building->folder, &building->moment,
                                   target->path);
+        if (error == 0 && needs_auth && !kv_auth_is_enabled(building->store.file.kv))
+            error = sentence_fail(
+                building->folder.sentence, DECREE_INVALID,
+                "authentication is off at this moment, but on in the backup's newest state, so the restored store would be "
+                "open to everybody. Choose a later moment. Or give --without-auth, keep clients away from the new cluster, "
+                "add its users, and run `decree auth enable`");
         if (error == 0)
             error = build_write(building, target);
         if (error == 0)
@@ -173,7 +185,8 @@ static int build_snapshot(struct building *building, const char *to, struct snap
 
 static struct building the_building;
 
-int backup_replace_folder(const char **file, const char *to, const char *scratch, char *sentence)
+int backup_replace_folder(const char **file, const char *to, bool may_lack_auth,
+                          const char *scratch, char *sentence)
 {
     static struct snapshot_target target;
     struct building *building = &the_building;
@@ -186,6 +199,7 @@ int backup_replace_folder(const char **file, const char *to, const char *scratch
     if (error != 0)
         return error;
     building->folder.path = *file;
+    building->may_lack_auth = may_lack_auth;
     if (to == NULL && (backup_folder_list(&building->folder) != 0 || building->folder.count == 0))
         return 0; /* The folder is no backup, and the restore will report that. */
     (void)snprintf(target.path, sizeof(target.path), "%s/.decree-moment-XXXXXX", scratch);
@@ -196,8 +210,8 @@ int backup_replace_folder(const char **file, const char *to, const char *scratch
     (void)unlink(target.path);
     error = build_snapshot(building, to, &target);
     if (error == 0)
-        fprintf(stderr, "For the other members, use --to %s\n",
-                backup_moment_text(&building->moment).text);
+        fprintf(stderr, "For the other members, use --to %s%s\n",
+                backup_moment_text(&building->moment).text, may_lack_auth ? " --without-auth" : "");
     (void)snprintf(target.path, sizeof(target.path), "/dev/fd/%d", target.file);
     *file = target.path;
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", building->folder.sentence);
@@ -212,6 +226,7 @@ int backup_export(const struct backup_arguments *arguments)
     if (status != EXIT_OK)
         return status;
     building->folder.path = arguments->folder;
+    building->may_lack_auth = arguments->may_lack_auth;
     error = build_snapshot(building, arguments->to, &target);
     if (error != 0)
         status = command_fail(exit_status(error), "%s: %s\n", arguments->command,

@@ -19,7 +19,7 @@ struct backup_arguments {
      * different histories. This selects one history by the number of one of the backup's files. 0
      * allows any history. */
     uint64_t history;
-    bool wants_deletions, is_dry_run, allows_other_cluster;
+    bool wants_deletions, is_dry_run, allows_other_cluster, may_lack_auth;
 };
 
 /* These carry out the subcommands of `decree backup`, and return the exit status. */
@@ -41,7 +41,7 @@ struct backup_arguments {
  * moment, as a nameless file in the folder `scratch`. *file is set to a path that opens this
  * snapshot for as long as the process lives. Returns 0, or an error with a message in
  * `sentence`. */
-[[nodiscard]] int backup_replace_folder(const char **file, const char *to, const char *scratch,
-                                        char *sentence);
+[[nodiscard]] int backup_replace_folder(const char **file, const char *to, bool may_lack_auth,
+                                        const char *scratch, char *sentence);
 
 #endif

@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #include "backup_text.h"
+#include "kv_auth.h"
 #include "os.h"
 
 /* A command waits this long for `decree backup --follow` to write and confirm a very recent moment
@@ -303,4 +304,23 @@ int backup_store_try(struct backup_folder *folder, const struct backup_moment *m
         *ret_extras_ms = backup_store_extras_ms(&store, folder, moment);
     backup_store_close(&store);
     return error;
+}
+
+bool backup_store_ends_with_auth(struct backup_folder *folder)
+{
+    bool has_auth = false;
+    int error = DECREE_NOT_FOUND;
+
+    for (size_t i = folder->moments.base_count; error != 0 && !has_auth && i-- > 0;) {
+        struct backup_moment moment = backup_moments_last_of(&folder->moments, i);
+        struct backup_store store;
+
+        error = load_base(&store, folder, &moment, nullptr, true);
+        if (error == 0) {
+            error = backup_store_replay(&store, folder, &moment);
+            has_auth = kv_auth_is_enabled(store.file.kv);
+        }
+        backup_store_close(&store);
+    }
+    return has_auth;
 }

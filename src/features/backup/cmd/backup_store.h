@@ -55,6 +55,9 @@ void backup_store_close(struct backup_store *store);
 [[nodiscard]] int backup_store_try(struct backup_folder *folder, const struct backup_moment *moment,
                                    int64_t *ret_extras_ms);
 
+/* Returns true if authentication is on in the newest state that can still be restored. */
+bool backup_store_ends_with_auth(struct backup_folder *folder);
+
 /* Returns the time of a replayed store's registers and ordered log. It is 0 if the store has none, and
  * its member, of release 0.6.0, would not have told of any. */
 int64_t backup_store_extras_ms(const struct backup_store *store, const struct backup_folder *folder,

@@ -22,6 +22,7 @@ enum {
     KEY_DELETIONS,
     KEY_REVISION,
     KEY_DRY_RUN,
+    KEY_WITHOUT_AUTH,
     KEY_OTHER_CLUSTER
 };
 
@@ -99,6 +100,8 @@ static const struct argp_option undo_options[] = {
 static const struct argp_option export_options[] = {
     {"to", KEY_TO, "TIME|REV", 0, "The moment, as for `decree snapshot restore` (default latest)",
      1},
+    {"without-auth", KEY_WITHOUT_AUTH, 0, 0,
+     "Accept that authentication was off at that time, although it is on in the newest state", 1},
     {0},
 };
 
@@ -218,6 +221,8 @@ static error_t backup_parse_option(int key, char *argument, struct argp_state *s
         arguments->is_dry_run = true;
     else if (key == KEY_OTHER_CLUSTER)
         arguments->allows_other_cluster = true;
+    else if (key == KEY_WITHOUT_AUTH)
+        arguments->may_lack_auth = true;
     else if (key == ARGP_KEY_END && arguments->to != NULL && arguments->first_revision != 0)
         argp_error(state, "give either --revision or --to");
     else if (key == ARGP_KEY_END &&
