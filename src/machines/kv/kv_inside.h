@@ -98,8 +98,8 @@ struct kv {
      * custody.holds_history is set. */
     int64_t forgotten;
     int64_t keyless; /* the revision of the change without a key, or 0; see kv_keyless() */
-    int64_t
-        leapt_from;  /* see kv_leapt_from(); it equals `revision` while the store awaits a leap */
+    /* See kv_leapt_from(). It equals `revision` while the store awaits a leap. */
+    int64_t leapt_from;
     int64_t trimmed; /* Compaction has removed the records before this revision from the index. */
     /* Up to this revision, the store may lack the tombstone between two puts of a key. That happens
      * only if already compacted records came from a file or a peer, or if kv_give_up_damage() has

@@ -8,7 +8,7 @@
  *     00000000.end         the end mark, see below. Releases before 0.4.0 neither write nor read it
  *
  * The tables give offset and size. Numbers are little-endian, and a checksum is XXH3 with 64 bits.
- * Commit dacae7b4 is the first that writes version 1. Commit f139f9e3 is the first that writes version 2, which adds
+ * Commit dacae7b4 is the first that writes version 1. Commit 26208fd3 is the first that writes version 2, which adds
  * BACKUP_STORE and BACKUP_EXTRAS.
  *
  * HEADER

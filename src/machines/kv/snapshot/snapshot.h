@@ -30,7 +30,8 @@
  *     88  8  the auth revision: at least 2 in version 2, and at least 1 in version 3; version 1: zero
  *     96  8  number of auth entries; version 1: zero
  *    104  8  version 3: the revision of the keyless change; else zero
- *    112  8  kv_leapt_from(), or the revision if the store awaits a leap. Releases before 0.7.0 write zero, and ignore it
+ *    112  8  kv_leapt_from(), or the revision if the store awaits a leap. Commit 26208fd3 is the first
+ *            that writes it; earlier ones write zero, and ignore it
  *    120  8  checksum of bytes 0 to 119; seed 0
  *     Bytes 0 to 11 are the same in all versions. Commit 258a547 is the first that reads version 2, and
  *     commit 34131389 the first that reads version 3.
