@@ -30,7 +30,7 @@ def test_registers_need_their_key_and_no_leader(make_cluster):
     for node in cluster.nodes:
         if node.endpoint != root.endpoint:
             node.kill()
-    assert root.attempt("Maintenance/Snapshot") == OK
+    assert root.attempt("Maintenance/Snapshot", wants_confirmation=True) == OK
 
 
 def test_a_member_that_has_missed_the_switch_is_not_open(make_cluster):
