@@ -313,7 +313,8 @@ def test_clients_of_etcd_prevent_the_cut_over(sides):
     second = post("lock", name="bG9jaw==", lease=2)
     wait_until(lambda: sides.client.range(b"lock/", b"lock0").count == 2, 60, "the second contender waits")
     sides.migrate("--from", sides.url, "--cut-over", "--ignore-clients")
-    sides.assert_equal()
+    theirs = sides.etcd_client.hash_kv(0)  # Behind it, the contender's repeated call writes its key again.
+    assert sides.client.hash_kv(theirs.header.revision).hash == theirs.hash
     assert second.poll() is None
     post("unlock", key=key).communicate()
     assert json.loads(second.communicate()[0])["key"] == "bG9jay8y"
