@@ -67,7 +67,8 @@ static const struct {
      "dbSizeInUse=9 isLearner=10 storageVersion=11 dbSizeQuota=12 downgradeInfo=13 "
      "journalSize=1001 checkpointSize=1002"},
     {&etcdserverpb__snapshot_response__descriptor,
-     "header=1 remaining_bytes=2 blob=3 version=4 identity=1001 confirmation=1002 run=1003"},
+     "header=1 remaining_bytes=2 blob=3 version=4 identity=1001 confirmation=1002 run=1003 "
+     "restored_sum=1004 former=1005 leapt_from=1006"},
     {&etcdserverpb__hash_kvresponse__descriptor,
      "header=1 hash=2 compact_revision=3 hash_revision=4"},
     {&etcdserverpb__auth_user_add_request__descriptor,
