@@ -402,17 +402,28 @@ static int run_fail(struct journal_jobs *jobs, struct job *job)
 
 /* ---- the writer's other files ---- */
 
-static int run_members(struct journal_jobs *jobs, struct job *job)
+static int write_members(struct journal_jobs *jobs, struct job *job)
 {
     int result;
 
-    assert(job->u.members.after <= disk_journal_synced_lsn(jobs->disk));
     if (job->u.members.members.binding && !identity_has(&jobs->disk->identity, IDENTITY_MEMBERS))
         jobs_unwatch(jobs, IDENTITY_NAME);
     jobs_unwatch(jobs, MEMBERS_NAME);
     result = members_file_write(jobs->disk, &job->u.members.members, &job->error);
     jobs_watch_small(jobs, IDENTITY_NAME, 0);
     jobs_watch_small(jobs, MEMBERS_NAME, result == 0 ? 0 : FILE_OPTIONAL);
+    return result;
+}
+
+static int run_members(struct journal_jobs *jobs, struct job *job)
+{
+    int result;
+
+    assert(job->u.members.after <= disk_journal_synced_lsn(jobs->disk));
+    result = write_members(jobs, job);
+    /* The watch cannot renew a file that was deleted before it could read it. */
+    if (result == 0 && file_watch_misses(jobs->options.watch, jobs->place.directory, MEMBERS_NAME))
+        result = write_members(jobs, job);
     if (result != 0 && !jobs->members_fail && !job->error.fatal)
         log_failure(jobs, "members_not_stored", job);
     jobs->members_fail = result != 0;

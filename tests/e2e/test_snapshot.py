@@ -394,6 +394,7 @@ def test_as_etcd_calls_it(single, tmp_path, closing):
     assert again.started().nodes[0].client.range(b"a", timeout=20).count == 1
 
 
+@pytest.mark.direct  # A proxy may pass no call to such a member.
 def test_a_member_without_a_quorum_is_saved_only_on_request(cluster, tmp_path):
     survivor, file = cluster.nodes[1], tmp_path / "file"
     before = save(survivor, file)
