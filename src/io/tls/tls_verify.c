@@ -2,6 +2,8 @@
 /* tls_verify.c -- see tls_verify.h. */
 #include "tls_verify.h"
 
+#include <time.h>
+
 #include <openssl/core_names.h>
 #include <openssl/x509v3.h>
 
@@ -14,12 +16,12 @@ enum { CA_BY_EXTENSION = 1, CA_OF_VERSION_1 = 3 };
 static X509 *verify_find_signer(X509_STORE_CTX *store, X509 *certificate, bool may_be_expired)
 {
     STACK_OF(X509) *named = X509_STORE_CTX_get1_certs(store, X509_get_issuer_name(certificate));
+    int64_t now = time(nullptr);
     X509 *found = nullptr;
 
     for (int i = 0; found == nullptr && i < sk_X509_num(named); i++) {
         X509 *ca = sk_X509_value(named, i);
-        bool is_current = X509_cmp_current_time(X509_get0_notBefore(ca)) < 0 &&
-                          X509_cmp_current_time(X509_get0_notAfter(ca)) > 0;
+        bool is_current = tls_certificate_start(ca) <= now && now <= tls_certificate_end(ca);
 
         if ((is_current || may_be_expired) && tls_certificate_is_signed_by(certificate, ca))
             found = sk_X509_delete(named, i);
@@ -28,10 +30,17 @@ static X509 *verify_find_signer(X509_STORE_CTX *store, X509 *certificate, bool m
     return found;
 }
 
+#if OPENSSL_VERSION_MAJOR >= 4
+#define CONST_FROM_4 const
+#else
+#define CONST_FROM_4
+#endif
+
 /* OpenSSL would try only one CA of a name, and a rotation has two. */
-static int verify_get_issuer(X509 **ret_issuer, X509_STORE_CTX *store, X509 *certificate)
+static int verify_get_issuer(X509 **ret_issuer, X509_STORE_CTX *store,
+                             CONST_FROM_4 X509 *certificate)
 {
-    *ret_issuer = verify_find_signer(store, certificate, false);
+    *ret_issuer = verify_find_signer(store, (X509 *)(uintptr_t)certificate, false);
     return *ret_issuer != nullptr;
 }
 

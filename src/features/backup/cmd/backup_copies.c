@@ -151,12 +151,12 @@ int backup_choose_copy(const char **folder, char *sentence)
     else if (count > 0)
         error = copies_read(&choice, *folder, ".", sentence);
     for (int i = 0; i < count; i++) {
-        if (error == 0)
+        if (error == 0 && choice.copies != NULL)
             error = copies_read(&choice, *folder, entries[i]->d_name, sentence);
         free(entries[i]);
     }
     free(entries);
-    if (error == 0)
+    if (error == 0 && choice.copies != NULL)
         error = copies_choose(&choice, folder, sentence);
     for (size_t i = 0; i < choice.count; i++)
         backup_moments_release(&choice.copies[i].moments);
