@@ -5,7 +5,8 @@ import decimal
 import enum
 import fractions
 import os
-import shutil
+import subprocess
+import sys
 import time
 import uuid
 
@@ -53,11 +54,15 @@ class Bank:
 
 def test_a_change_after_a_kill_rewrites_nothing(tmp_path, monkeypatch):
     monkeypatch.setenv("BANK_FEE", "1")
-    with decree.Replicated(Bank(), data_dir=tmp_path / "a", code="ignored", compare_states=False) as bank:
-        assert [bank.book(), bank.book()] == [99, 198]
-        killed = shutil.copytree(tmp_path / "a", tmp_path / "b")
+    program = ("import decree, os, sys, test_changes\n"
+               "bank = decree.Replicated(test_changes.Bank(), data_dir=sys.argv[1], code='ignored', compare_states=False)\n"
+               "print(bank.book(), bank.book(), flush=True)\n"
+               "os.kill(os.getpid(), 9)")
+    done = subprocess.run([sys.executable, "-B", "-c", program, tmp_path], stdout=subprocess.PIPE, timeout=120,
+                          env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)})
+    assert (done.returncode, done.stdout) == (-9, b"99 198\n")
     monkeypatch.setenv("BANK_FEE", "7")
-    with decree.Replicated(Bank(), data_dir=killed) as bank:
+    with decree.Replicated(Bank(), data_dir=tmp_path) as bank:
         assert (bank.balance, bank.book()) == (198, 291)
 
 
