@@ -147,7 +147,7 @@ def take_chart(kubernetes):
     kubernetes.kubectl("create --validate=strict -f -", job)
     helm("upgrade restored --reuse-values --set restoreFile=,recoverPod=")
     wait_until(lambda: "pod/restored-2" in kubernetes.kubectl("-n chart get pods -o name"), SECONDS, "the members start", pause=1)
-    assert "--data=/var/lib/decree/data" not in kubernetes.kubectl("-n chart get jobs -o yaml")
+    assert "/backups/x.db" not in kubernetes.kubectl("-n chart get jobs -o yaml")
     assert "component=member" in kubernetes.kubectl("-n chart get pvc data-restored-0 --show-labels")
 
 
