@@ -264,8 +264,8 @@ static void restore_arguments_parse(struct restore_arguments *arguments, int arg
 struct restoring {
     const char *file, *to;
     int64_t bump;
-    bool
-        awaits_leap; /* The command line names no bump, so the cluster leaps when it begins (kv.h). */
+    /* The command line names no bump, so the cluster leaps when it begins (kv.h). */
+    bool awaits_leap;
     bool is_of_etcd, may_lack_auth;
     bool salvages; /* The argument is the folder of a damaged member. */
     struct etcd_snapshot etcd;

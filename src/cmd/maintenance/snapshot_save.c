@@ -328,7 +328,7 @@ static int snapshot_series_make_room(const char *file, const char *pattern,
 
 /* ---- replacing a file ---- */
 
-/* What the server has said of its store's past; see SnapshotResponse in rpc.proto. */
+/* The origin of the server's store, from its SnapshotResponse (rpc.proto). */
 struct save_ancestry {
     uint64_t restored_sum, former;
     int64_t leapt_from;
