@@ -99,7 +99,11 @@ static int load(void *context, const void *data, size_t size)
     return 0;
 }
 
-DECREE_MACHINE(empty_machine, apply, save, load)
+static struct decree_machine empty_machine(void *context)
+{
+    return (struct decree_machine){
+        .context = context, .apply = apply, .save = save, .load = load, .without_digest = true};
+}
 
 /* Counts a completed command, and proposes the next. A failed command is proposed again.
  * Commands fail when their member loads a checkpoint, because it then loses their results. */
@@ -146,8 +150,7 @@ static void *open_some(void *context)
         int error;
 
         (void)snprintf(name, sizeof(name), "shard-%u", i);
-        error = decree_group_open(&openers->shards[i].node, openers->groups, name, &options, NULL,
-                                  &why);
+        error = decree_group_open(&openers->shards[i].node, openers->groups, name, &options, &why);
         check(error, why);
     }
     return NULL;
@@ -156,11 +159,8 @@ static void *open_some(void *context)
 static struct decree_groups *open_all(struct shard *shards, const char *name, const char *cluster,
                                       const char *folder)
 {
-    struct decree_groups_options process = {.struct_size = sizeof(process),
-                                            .name = name,
-                                            .cluster = cluster,
-                                            .data_dir = folder,
-                                            .log_level = DECREE_LOG_ERROR};
+    struct decree_groups_options process = {
+        .name = name, .cluster = cluster, .data_dir = folder, .log_level = DECREE_LOG_ERROR};
     struct decree_node_options options = {
         .name = name, .cluster = cluster, .data_dir = folder, .machine = empty_machine(NULL)};
     struct openers openers = {.shards = shards};
@@ -225,7 +225,7 @@ static void run_process(int index, const char *cluster, const char *root)
 {
     unsigned count = group_count == 0 ? 1 : group_count;
     struct shard *shards = calloc(count, sizeof(*shards));
-    struct decree_groups_metrics metrics = {.struct_size = sizeof(metrics)};
+    struct decree_groups_metrics metrics = {0};
     char name[16], folder[4096];
     struct decree_groups *groups;
 
@@ -246,8 +246,10 @@ static void run_process(int index, const char *cluster, const char *root)
         for (unsigned i = 0; i < count; i++)
             sum += atomic_load_explicit(&shards[i].done, memory_order_relaxed);
         board->done[index] = sum;
-        if (groups != NULL && decree_groups_measure(groups, &metrics) == 0)
+        if (groups != NULL) {
+            decree_groups_measure(groups, &metrics);
             board->awake[index] = (unsigned)metrics.awake;
+        }
         if (index == 0 && metrics.journal_bytes > board->journal_bytes)
             board->journal_bytes = (unsigned long)metrics.journal_bytes;
         if (index == 1 && board->has_killed && !board->is_led_again)

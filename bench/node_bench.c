@@ -47,8 +47,10 @@ static void propose(double *started_at)
 static void child(int index, const char *folder, const int ports[3], struct three_load *child_load)
 {
     char cluster[128], name[16];
-    struct decree_node_options options = {
-        .name = name, .cluster = cluster, .data_dir = folder, .machine.apply = apply};
+    struct decree_node_options options = {.name = name,
+                                          .cluster = cluster,
+                                          .data_dir = folder,
+                                          .machine = {.apply = apply, .without_digest = true}};
     struct decree_status status = {0};
     char *why = NULL;
 

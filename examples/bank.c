@@ -112,13 +112,6 @@ static int bank_load(void *context, const void *data, size_t size)
 }
 
 /* With a digest, the node checks each replay, and compares its state with its peers. */
-static uint64_t bank_digest(void *bank)
-{
-    return decree_buffer_digest(bank, bank_save);
-}
-
-DECREE_MACHINE(bank_machine, bank_apply, bank_save, bank_load)
-
 #if RELEASE >= 2
 static void bank_enter(void *context, uint32_t version)
 {
@@ -138,7 +131,6 @@ static int bank_convert(void *context, uint32_t from, uint32_t to,
 }
 
 static const struct decree_machine_versions bank_versions = {
-    .struct_size = sizeof(bank_versions),
     .oldest = 1,
     .newest = 2,
     .enter = bank_enter,
@@ -196,19 +188,22 @@ int main(int argc, char **argv)
     struct bank bank = {.version = 1};
     char data_dir[80], line[64], *why = NULL;
     struct decree_node *node;
-    struct decree_node_extras extras = {.struct_size = sizeof(extras), .digest = bank_digest};
     struct decree_node_options options = {
         .name = argc == 3 ? argv[1] : "n1",
         .cluster = argc == 3 ? argv[2] : "n1",
         .data_dir = data_dir,
-        .machine = bank_machine(&bank),
+        .machine = {.context = &bank,
+                    .apply = bank_apply,
+                    .save = bank_save,
+                    .load = bank_load,
+                    .digest_saved_bytes = true},
     };
 
 #if RELEASE >= 2
-    extras.versions = &bank_versions;
+    options.machine.versions = bank_versions;
 #endif
     snprintf(data_dir, sizeof(data_dir), "bank-%s", options.name);
-    if (decree_node_open_with(&node, &options, &extras, &why) != 0) {
+    if (decree_node_open(&node, &options, &why) != 0) {
         fprintf(stderr, "bank: %s\n", why);
         free(why);
         return 1;

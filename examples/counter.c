@@ -125,7 +125,6 @@ int main(int argc, char **argv)
     int64_t sum = 0;
     struct answer answer = {.sum = &sum};
     struct decree_node *node;
-    struct decree_node_extras extras = {.struct_size = sizeof(extras), .digest = counter_digest};
     struct decree_node_options options = {
         .name = argc == 3 ? argv[1] : "n1",
         .cluster = argc == 3 ? argv[2] : "n1",
@@ -137,12 +136,13 @@ int main(int argc, char **argv)
                     .save_end = counter_save_end,
                     .load_begin = counter_load_begin,
                     .load_next = counter_load_next,
-                    .load_end = counter_load_end},
+                    .load_end = counter_load_end,
+                    .digest = counter_digest},
     };
 
     snprintf(data_dir, sizeof(data_dir), "counter-%s", options.name);
     sem_init(&answer.ready, 0, 0);
-    if (decree_node_open_with(&node, &options, &extras, &why) != 0) {
+    if (decree_node_open(&node, &options, &why) != 0) {
         fprintf(stderr, "counter: %s\n", why);
         free(why);
         return 1;

@@ -70,8 +70,7 @@ static void close_storage(void *context, struct decree_storage *storage)
 
 int main(int argc, char **argv)
 {
-    struct decree_storage_trial trial = {
-        .struct_size = sizeof(trial), .open = open_storage, .close = close_storage};
+    struct decree_storage_trial trial = {.open = open_storage, .close = close_storage};
     char *why = NULL;
     int error;
 

@@ -56,8 +56,6 @@ static uint64_t digest(void *context)
     return 2 * sum + 1;
 }
 
-DECREE_MACHINE(counter_machine, apply, save, load)
-
 static void done(void *argument, int error, decree_slot slot, void *result)
 {
     (void)argument, (void)slot, (void)result;
@@ -111,18 +109,18 @@ static bool read_input(struct decree_node *node)
 int main(int argc, char **argv)
 {
     char folder[80], *why;
-    struct decree_node_options options = {.name = argc > 1 ? argv[1] : "n1",
-                                          .cluster = argc > 2 ? argv[2] : "n1",
-                                          .data_dir = folder,
-                                          .machine = counter_machine(NULL)};
-    struct decree_node_extras extras = {
-        .struct_size = sizeof(extras), .leader_changed = leader_changed, .digest = digest};
+    struct decree_node_options options = {
+        .name = argc > 1 ? argv[1] : "n1",
+        .cluster = argc > 2 ? argv[2] : "n1",
+        .data_dir = folder,
+        .machine = {.apply = apply, .save = save, .load = load, .digest = digest},
+        .leader_changed = leader_changed};
     struct pollfd events[] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.events = POLLIN}};
     struct decree_node *node;
     int timeout_ms = 0;
 
     snprintf(folder, sizeof(folder), "poll-%s", options.name);
-    if (decree_member_open(&node, &options, &extras, &why) != 0) {
+    if (decree_member_open(&node, &options, &why) != 0) {
         fprintf(stderr, "%s\n", why != NULL ? why : "out of memory");
         free(why);
         return 1;

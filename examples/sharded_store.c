@@ -56,13 +56,6 @@ static int shard_load(void *context, const void *data, size_t size)
     return 0;
 }
 
-static uint64_t shard_digest(void *shard)
-{
-    return decree_buffer_digest(shard, shard_save);
-}
-
-DECREE_MACHINE(shard_machine, shard_apply, shard_save, shard_load)
-
 static struct shard shards[SHARDS];
 static struct decree_node *nodes[SHARDS];
 
@@ -116,8 +109,7 @@ static int serve(char *line)
 
 int main(int argc, char **argv)
 {
-    struct decree_groups_options process = {.struct_size = sizeof(process),
-                                            .name = argc == 3 ? argv[1] : "n1",
+    struct decree_groups_options process = {.name = argc == 3 ? argv[1] : "n1",
                                             .cluster = argc == 3 ? argv[2] : NULL,
                                             .data_dir = argc == 3 ? argv[1] : "n1"};
     struct decree_groups *groups = NULL;
@@ -126,11 +118,14 @@ int main(int argc, char **argv)
     int error = decree_groups_open(&groups, &process, &why);
 
     for (unsigned i = 0; i < SHARDS && error == 0; i++) {
-        struct decree_node_options options = {.machine = shard_machine(&shards[i])};
-        struct decree_node_extras extras = {.struct_size = sizeof(extras), .digest = shard_digest};
+        struct decree_node_options options = {.machine = {.context = &shards[i],
+                                                          .apply = shard_apply,
+                                                          .save = shard_save,
+                                                          .load = shard_load,
+                                                          .digest_saved_bytes = true}};
 
         (void)snprintf(name, sizeof(name), "shard-%u", i);
-        error = decree_group_open(&nodes[i], groups, name, &options, &extras, &why);
+        error = decree_group_open(&nodes[i], groups, name, &options, &why);
     }
     while (error == 0 && getline(&line, &room, stdin) >= 0) {
         error = serve(line);

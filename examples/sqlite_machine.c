@@ -455,27 +455,28 @@ static int machine_convert(void *context, uint32_t from, uint32_t to,
     return store_position(context, "", position);
 }
 
-const struct decree_machine_versions database_versions = {.struct_size = sizeof(database_versions),
-                                                          .newest = 2,
-                                                          .switches_by_itself = true,
-                                                          .enter = machine_enter,
-                                                          .convert = machine_convert};
+static const struct decree_disk_machine database_files = {.open = machine_open,
+                                                          .close = machine_close,
+                                                          .apply = machine_apply,
+                                                          .sync = machine_sync,
+                                                          .save_begin = machine_save_begin,
+                                                          .save_next = machine_save_next,
+                                                          .save_end = machine_save_end,
+                                                          .load_begin = machine_load_begin,
+                                                          .load_next = machine_load_next,
+                                                          .load_end = machine_load_end,
+                                                          .explain = explain};
 
-struct decree_disk_machine database_machine(struct database *database)
+struct decree_machine database_machine(struct database *database)
 {
-    return (struct decree_disk_machine){.struct_size = sizeof(struct decree_disk_machine),
-                                        .context = database,
-                                        .open = machine_open,
-                                        .close = machine_close,
-                                        .apply = machine_apply,
-                                        .sync = machine_sync,
-                                        .save_begin = machine_save_begin,
-                                        .save_next = machine_save_next,
-                                        .save_end = machine_save_end,
-                                        .load_begin = machine_load_begin,
-                                        .load_next = machine_load_next,
-                                        .load_end = machine_load_end,
-                                        .explain = explain};
+    return (struct decree_machine){.context = database,
+                                   .digest = database_digest,
+                                   .digest_version = 1,
+                                   .versions = {.newest = 2,
+                                                .switches_by_itself = true,
+                                                .enter = machine_enter,
+                                                .convert = machine_convert},
+                                   .disk = &database_files};
 }
 
 struct database *database_new(const char *folder)

@@ -31,14 +31,13 @@ struct database;
 struct database *database_new(const char *folder);
 void database_free(struct database *database);
 
-/* The result of a command is an answer with its rows, or with the reason for its error. */
-struct decree_disk_machine database_machine(struct database *database);
-
-/* The versions of this machine. When version 2 is in force, all members understand
+/* The result of a command is an answer with its rows, or with the reason for its error.
+ *
+ * When version 2 is in force, all members understand
  * SQL_MARK_KEYS_ON and SQL_MARK_KEYS_OFF. Under version 1, some members may ignore these marks.
  * So a command may then have a mark only if the mark makes no difference: foreign keys must be
  * on, and the SQL must use no pragma. */
-extern const struct decree_machine_versions database_versions;
+struct decree_machine database_machine(struct database *database);
 
 /* Returns a checksum of the schema and of all rows. */
 uint64_t database_digest(void *context);

@@ -332,12 +332,6 @@ int main(int argc, char **argv)
 {
     char folder[128], data_dir[160], *why = NULL;
     struct shell shell = {.bails = !isatty(STDIN_FILENO)};
-    struct decree_disk_machine machine;
-    struct decree_node_extras extras = {.struct_size = sizeof(extras),
-                                        .disk_machine = &machine,
-                                        .versions = &database_versions,
-                                        .digest_version = 1,
-                                        .digest = database_digest};
     /* A checkpoint costs only a sync of the database, so the journal can be short. */
     struct decree_node_options options = {.data_dir = data_dir,
                                           .journal_bytes = 4 << 20,
@@ -362,8 +356,8 @@ int main(int argc, char **argv)
     }
     sqlite3_db_config(shell.parser, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
     sqlite3_set_authorizer(shell.parser, note_verb, &shell);
-    machine = database_machine(shell.database);
-    if (decree_node_open_with(&shell.node, &options, &extras, &why) == 0)
+    options.machine = database_machine(shell.database);
+    if (decree_node_open(&shell.node, &options, &why) == 0)
         read_input(&shell);
     else
         fprintf(stderr, "sqlite_shell: %s\n", why);

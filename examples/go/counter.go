@@ -56,8 +56,8 @@ func open(name, cluster string) *C.struct_decree_node {
 
 	options.name, options.cluster, options.data_dir = C.CString(name), C.CString(cluster), C.CString("counter-"+name)
 	options.machine.apply = (*[0]byte)(C.counterApply)
-	extras := C.struct_decree_node_extras{struct_size: C.sizeof_struct_decree_node_extras, digest: (*C.decree_digest)(C.counterDigest)}
-	if C.decree_node_open_with(&node, &options, &extras, &why) != 0 {
+	options.machine.digest = (*[0]byte)(C.counterDigest)
+	if C.decree_node_open(&node, &options, &why) != 0 {
 		log.Fatal(C.GoString(why))
 	}
 	for _, text := range []*C.char{options.name, options.cluster, options.data_dir} {

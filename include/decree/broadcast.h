@@ -28,8 +28,8 @@
  * it broadcast in that run.
  *
  * With a data_dir, a restarted member delivers all messages again, from the first on, so that the
- * program can rebuild its state. Without one, a member must not come back under its name while the
- * others run.
+ * program can rebuild its state. With without_data_dir, a member must not come back under its name
+ * while the others run.
  *
  * A program whose state is large or old can save and load it instead (the optional functions of the
  * options). A restarted member then loads the last saved state, and delivers only the messages
@@ -76,11 +76,6 @@ struct decree_broadcast_options {
  * ret_error_text are those of decree_node_open(). */
 int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
                           const struct decree_broadcast_options *options, char **ret_error_text);
-
-/* The same with further options of the node; extras may be NULL. */
-int decree_broadcast_open_with(struct decree_broadcast **ret_broadcast,
-                               const struct decree_broadcast_options *options,
-                               const struct decree_node_extras *extras, char **ret_error_text);
 
 /* Broadcasts a message, which it copies. delivered may be NULL. Any thread may call this; messages
  * of one thread keep their order. After an error, delivered is not called:

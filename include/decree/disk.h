@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* disk.h -- a state machine that keeps its state in files of its own, such as a database.
  *
- *     struct decree_disk_machine machine = {
- *         .struct_size = sizeof(machine), .context = &queue,
- *         .open = queue_open, .apply = queue_apply, .sync = queue_sync, ...
- *     };
- *     struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
- *     decree_node_open_with(&node, &options, &extras, NULL);
+ *     static const struct decree_disk_machine queue_files = {.open = queue_open, .apply = queue_apply, .sync = queue_sync, ...};
  *
- * options.data_dir is required, and options.machine stays empty. Keep the machine's files outside of data_dir.
+ *     options.machine = (struct decree_machine){.context = &queue, .digest = queue_digest, .disk = &queue_files};
+ *     decree_node_open(&node, &options, NULL);
+ *
+ * options.data_dir is required. Keep the machine's files outside of it.
  *
  * ONE RULE. Each command comes with a position. The machine must store the position of its last command together
  * with its state, in one atomic step, and return that position from open. The node then passes it only later
@@ -18,7 +16,7 @@
  * THREADS. The node makes one call at a time, on a separate thread, so a call may take long. Only the calls
  * while the node opens and closes come from another thread. Completions run on the loop thread, between two
  * calls. So they may read the machine without a lock, but must not block. A node of member.h makes all calls on
- * its owner's thread, unless extras.disk_threads is set.
+ * its owner's thread, unless options.disk_threads is set.
  *
  * ERRORS. Functions return 0 or a code of error.h, such as DECREE_IO. Unlike the functions of storage.h, they
  * must not return a negative errno: the numbers overlap, so -EIO would be reported as DECREE_QUORUM. Return the
@@ -59,10 +57,8 @@ struct decree_entry { /* a decided command; the struct never grows */
     void *result;
 };
 
+/* The functions get the context of struct decree_machine, which also has the digest and the versions. */
 struct decree_disk_machine {
-    size_t struct_size;
-    void *context;
-
     /* Opens or creates the files, cleans up after a crash, and sets the position of the state that it finds.
      * ret_position is all zero at first. The node has locked its data directory. */
     int (*open)(void *context, struct decree_position *ret_position);

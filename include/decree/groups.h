@@ -2,15 +2,14 @@
 /* groups.h -- many clusters in one process, on one port, one set of threads and shared syncs.
  *
  *     struct decree_groups_options process = {
- *         .struct_size = sizeof(process),
  *         .name = "n1",
  *         .cluster = "n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003",
  *         .data_dir = "./n1",
  *     };
  *     decree_groups_open(&groups, &process, NULL);
  *
- *     struct decree_node_options options = {.machine = {.context = &shard, .apply = apply}};
- *     decree_group_open(&node, groups, "shard-7", &options, NULL, NULL);
+ *     struct decree_node_options options = {.machine = {.context = &shard, .apply = apply, .digest = digest}};
+ *     decree_group_open(&node, groups, "shard-7", &options, NULL);
  *     decree_node_propose(node, "+1", 2, done, NULL);
  *
  * A group is a node of node.h, with its own members, leader, log and machine. All functions of node.h
@@ -29,7 +28,7 @@
  * members fails. After such a failure, and after an open, idle groups wake in batches of about 100.
  *
  * LEADERS spread evenly over the processes by themselves. But a leader that you have chosen, with
- * decree_node_hand_over() or with extras.lead, stays until it fails or its group is closed.
+ * decree_node_hand_over() or with the option lead, stays until it fails or its group is closed.
  *
  * FATES. A group that has ended must be closed with decree_node_close(). The next step depends on its fate:
  *
@@ -53,7 +52,6 @@ extern "C" {
 struct decree_groups;
 
 struct decree_groups_options { /* strings and structs are copied; 0 and NULL mean the default */
-    size_t struct_size;
     /* The name of this process, and of its member in each group. The default is the first name in
      * cluster. */
     const char *name;
@@ -64,7 +62,7 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
     const char *cluster_token; /* processes with another token are refused; default "decree" */
     const char *data_dir;      /* required; created if missing */
     const char *network;       /* "tcp", "http" or "grpc"; default tcp */
-    const char *listen;        /* the address to listen on; see decree_node_extras */
+    const char *listen;        /* the address to listen on; see decree_node_options */
     struct decree_hub *hub;    /* a network in memory, instead of sockets */
     const struct decree_tls_options *tls;
     /* These times apply to all groups, and must be the same at all processes. The defaults are 100
@@ -73,7 +71,7 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
     enum decree_log_level log_level; /* default: WARN */
     /* Receives log lines, on any thread; NULL: standard error. Those of a group have its name. */
     void (*log)(void *context, enum decree_log_level level, const char *line);
-    void *log_context;
+    void *context; /* of log */
 };
 
 /* Locks the data directory, listens, and starts the threads. No group runs yet. ret_error_text and the
@@ -97,7 +95,7 @@ int decree_groups_open(struct decree_groups **ret_groups,
  *     journal_bytes   Defaults to 8 MiB, or to the size of the state if that is more.
  *
  * Leave these options empty, because they belong to the process: name, data_dir, network, hub, transport, tls,
- * heartbeat_ms, election_ms, extras.listen and extras.storage. extras may be NULL.
+ * heartbeat_ms, election_ms, listen and storage.
  *
  * To join a group after a change has added this process, set members.join. Also set cluster_token, if the group has
  * its own. options.cluster then only says whom to ask: list this process and at least one running member, in any
@@ -109,8 +107,7 @@ int decree_groups_open(struct decree_groups **ret_groups,
  * another, was last open; try again when there is room.
  */
 int decree_group_open(struct decree_node **ret_node, struct decree_groups *groups, const char *name,
-                      const struct decree_node_options *options,
-                      const struct decree_node_extras *extras, char **ret_error_text);
+                      const struct decree_node_options *options, char **ret_error_text);
 
 /* Deletes the data of a closed group from this process. To end a group, do that at all its
  * members. To leave a group that continues, first remove this member with decree_node_change().
@@ -136,15 +133,14 @@ int decree_groups_list(struct decree_groups *groups, int (*each)(void *context, 
                        void *context);
 
 struct decree_groups_metrics {
-    size_t struct_size;
     /* The numbers of groups that are open now, and that are not asleep. */
     uint64_t open, awake;
     /* The syncs of the shared journal since the open, and its size. Both may be a heartbeat old. */
     uint64_t syncs, journal_bytes;
 };
 
-/* Fills in the metrics; set their struct_size first. Any thread may call this. Errors: INVALID. */
-int decree_groups_measure(struct decree_groups *groups, struct decree_groups_metrics *ret_metrics);
+/* Fills in the metrics. Any thread may call this. */
+void decree_groups_measure(struct decree_groups *groups, struct decree_groups_metrics *ret_metrics);
 
 /* Closes the groups that are still open, as decree_node_close() does, and frees all. Do not call this from
  * a callback. The caller ensures that no other call for these groups runs at the same time or later. NULL is

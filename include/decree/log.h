@@ -88,10 +88,6 @@ struct decree_log_options {
 int decree_log_open(struct decree_log **ret_log, const struct decree_log_options *options,
                     char **ret_error_text);
 
-/* The same with further options of the node; extras may be NULL. */
-int decree_log_open_with(struct decree_log **ret_log, const struct decree_log_options *options,
-                         const struct decree_node_extras *extras, char **ret_error_text);
-
 /* Ends the subscriptions, completes open requests with LOST, closes the node and frees the memory.
  * Do not call this from a completion or from the callback of a subscription. No other call may run
  * at the same time or later. NULL is allowed. */

@@ -7,20 +7,18 @@
  *     static void bank_enter(void *bank, uint32_t version) { ((struct bank *)bank)->version = version; }
  *     ... in apply: if (bank->version >= 2) charge_fee(bank); ...
  *
- *     struct decree_machine_versions versions = {
- *         .struct_size = sizeof(versions), .oldest = 1, .newest = 2, .enter = bank_enter, .convert = bank_convert,
- *     };
- *     struct decree_node_extras extras = {.struct_size = sizeof(extras), .versions = &versions};
- *     decree_node_open_with(&node, &options, &extras, NULL);
+ *     options.machine.versions = (struct decree_machine_versions){.newest = 2, .enter = bank_enter, .convert = bank_convert};
+ *     decree_node_open(&node, &options, NULL);
  *     ... when all members run this program, and it has proved itself: ...
  *     decree_node_switch_wait(node, 2, 10000, NULL);
  *
  * One version is in force at each slot. Each command is applied under the version of its slot, at every member and in
- * every replay. A machine that names no versions has version 1, as have all programs for release 0.3.0 and earlier.
+ * every replay. A machine that names no versions has version 1. node.h has
+ * struct decree_machine_versions.
  *
  * Until the switch, every member can go back to the old program. So under version 1 the new program must do what the
  * old one does: it applies commands alike, also those that it would refuse, saves bytes that the old one can load, and
- * has the same digest; a node with extras.digest notices a mistake in that. After the switch there is no
+ * has the same digest; a node with a digest notices a mistake in that. After the switch there is no
  * way back, because versions only rise.
  *
  * A member whose program cannot run the version in force changes no data. Its open fails with VERSION, or it ends
@@ -40,49 +38,6 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
-
-#define DECREE_MACHINE_VERSION_MAX 65535
-
-/* The functions get the machine's context. They are called like apply: on its thread, and between its other calls. */
-struct decree_machine_versions {
-    size_t struct_size;
-
-    /* The program can run all versions from oldest to newest; 0 means 1. A new cluster begins
-     * with the version in `oldest`. Raise `oldest` to N only after every member has saved its
-     * state under version N or later; see decree_node_save(). */
-    uint32_t oldest, newest;
-
-    /* If this is set, the cluster switches by itself as soon as all members can run a later version. That saves a step,
-     * but the way back ends when the last member is upgraded. By default the cluster waits for decree_node_switch(). */
-    bool switches_by_itself;
-
-    /* Required. Tells the machine which version its state has from now on. Later calls of apply,
-     * of the save functions and of the digest must follow that version. The node calls enter
-     * before it first calls any of these, and again after each convert and each load. The
-     * machine only needs to remember the number, and need not save it. */
-    void (*enter)(void *context, uint32_t version);
-
-    /* Converts the state from one version to another, at the slot of a switch. A switch may skip
-     * versions. Like apply, convert must have the same outcome at all members, and a replay
-     * calls it again. The node first ends any save that is under way. Returns 0, or an error if
-     * this member cannot go on: the node then ends with DECREE_FATE_FAILED, or its open fails.
-     *
-     * A machine in memory gets NULL as position, and needs no convert if its state keeps its
-     * form. A machine on disk always needs convert. It must store the position together with the
-     * converted state in one atomic step, as in apply.
-     *
-     * If `oldest` is above 1, the initial state of a new cluster already has that version.
-     * convert may still be called, with `from` equal to `oldest`, and `to` may be the same
-     * number. Members may differ in `oldest`, so converting an initial state must give exactly
-     * the initial state of the later version.
-     */
-    int (*convert)(void *context, uint32_t from, uint32_t to,
-                   const struct decree_position *position);
-
-    /* May be NULL. Called just before load_begin, with the version under which the coming bytes were saved. The present
-     * state keeps its own version until enter is called. */
-    void (*loading)(void *context, uint32_t version);
-};
 
 /* Returns the version in force at the last slot that this node has applied. A node that is behind may still return an
  * earlier one than its peers. Any thread may call this. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* member.h -- a whole member without a thread, driven by your own event loop.
  *
- *     decree_member_open(&node, &options, NULL, &why);
+ *     decree_member_open(&node, &options, &why);
  *     struct pollfd events[] = {{decree_member_fd(node), POLLIN}, ... your own ...};
  *
  *     for (;;) {
@@ -21,7 +21,7 @@
  *
  * Disk: the files in data_dir, or your own storage (storage.h). The member writes and syncs within
  * decree_member_run(), with one sync for all commands since the last call. If your loop must never wait for the disk,
- * set extras.disk_threads: the journal and a machine of disk.h then have threads, and everything else stays on yours.
+ * set options.disk_threads: the journal and a machine of disk.h then have threads, and everything else stays on yours.
  *
  * Beyond that, only TLS and the lookup of a host name start threads, which end with their task.
  */
@@ -34,7 +34,7 @@
 extern "C" {
 #endif
 
-/* Works like decree_node_open_with(), but starts no thread. It blocks while it replays the
+/* Works like decree_node_open(), but starts no thread. It blocks while it replays the
  * journal.
  *
  * If the data directory is new and the cluster has addresses, it also asks the peers about the
@@ -44,7 +44,7 @@ extern "C" {
  * Close the node with decree_node_close(), which also runs the remaining completions.
  */
 int decree_member_open(struct decree_node **ret_node, const struct decree_node_options *options,
-                       const struct decree_node_extras *extras, char **ret_error_text);
+                       char **ret_error_text);
 
 /* Returns a descriptor that is readable while the member has work: a message, a request of any thread, the end of a
  * write. It stays the same until the node closes. Wait for it with poll(), select(), epoll or kqueue, but not

@@ -5,7 +5,7 @@
  *         .name = "n1",
  *         .cluster = "n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003",
  *         .data_dir = "./n1",
- *         .machine = {.context = &counter, .apply = counter_apply},
+ *         .machine = {.context = &counter, .apply = apply, .save = save, .load = load, .digest_saved_bytes = true},
  *     };
  *     decree_node_open(&node, &options, NULL);
  *     decree_node_propose(node, "+1", 2, done, NULL);
@@ -20,9 +20,6 @@
  * the options of a member stay as they are. A damaged directory is repaired from the other members. A
  * member whose directory is lost must be replaced.
  *
- * A member without data_dir forgets its votes when it is closed, so it must be replaced too. If it is
- * opened again while its cluster runs, it logs the reason and ends with DECREE_FATE_EMPTIED.
- *
  * If the disk fails a sync, the node logs the reason and ends with DECREE_FATE_FAILED. It acknowledges
  * nothing more, and the process continues. A full disk only makes the node wait.
  */
@@ -36,19 +33,59 @@
 extern "C" {
 #endif
 
+/* The functions of a machine that keeps its state in files of its own, see disk.h. */
+struct decree_disk_machine;
+struct decree_position;
+
+#define DECREE_MACHINE_VERSION_MAX 65535
+
+/* The versions of a machine's code, see machine.h. All zero: the machine has only version 1. The functions get the
+ * machine's context. They are called like apply: on its thread, and between its other calls. */
+struct decree_machine_versions {
+    /* The program can run all versions from oldest to newest; 0 means 1. A new cluster begins
+     * with the version in `oldest`. Raise `oldest` to N only after every member has saved its
+     * state under version N or later; see decree_node_save(). */
+    uint32_t oldest, newest;
+
+    /* If this is set, the cluster switches by itself as soon as all members can run a later version. That saves a step,
+     * but the way back ends when the last member is upgraded. By default the cluster waits for decree_node_switch(). */
+    bool switches_by_itself;
+
+    /* Required with versions. Tells the machine which version its state has from now on. Later calls of apply,
+     * of the save functions and of the digest must follow that version. The node calls enter
+     * before it first calls any of these, and again after each convert and each load. The
+     * machine only needs to remember the number, and need not save it. */
+    void (*enter)(void *context, uint32_t version);
+
+    /* Converts the state from one version to another, at the slot of a switch. A switch may skip
+     * versions. Like apply, convert must have the same outcome at all members, and a replay
+     * calls it again. The node first ends any save that is under way. Returns 0, or an error if
+     * this member cannot go on: the node then ends with DECREE_FATE_FAILED, or its open fails.
+     *
+     * A machine in memory gets NULL as position, and needs no convert if its state keeps its
+     * form. A machine on disk always needs convert. It must store the position together with the
+     * converted state in one atomic step, as in apply.
+     *
+     * If `oldest` is above 1, the initial state of a new cluster already has that version.
+     * convert may still be called, with `from` equal to `oldest`, and `to` may be the same
+     * number. Members may differ in `oldest`, so converting an initial state must give exactly
+     * the initial state of the later version.
+     */
+    int (*convert)(void *context, uint32_t from, uint32_t to,
+                   const struct decree_position *position);
+
+    /* May be NULL. Called just before load_begin, with the version under which the coming bytes were saved. The present
+     * state keeps its own version until enter is called. */
+    void (*loading)(void *context, uint32_t version);
+};
+
 /* The replicated program: a deterministic state machine. A start applies old commands again, so read machine.h
  * before you change what apply does.
  *
- * The functions after apply are optional, all or none. With them, the node writes the state to a
- * file from time to time, and deletes the part of the journal that the file replaces. So the disk,
- * the memory and the time of a restart depend on the size of the state, not on its history, and a
- * member that was away for long receives the state instead of all commands. Without them, the
- * journal is kept, and a restart applies all commands again.
- *
- * All are called on the loop thread and delay everything else there, so each call should take at
+ * All functions are called on the loop thread and delay everything else there, so each call should take at
  * most a millisecond. */
 struct decree_machine {
-    void *context;
+    void *context; /* the first argument of all functions */
     /* Called once for each decided command, in the order of slots, on the loop thread; not for
      * no-ops and the cluster's own entries, so slots have gaps.
      * The outcome must depend on the commands alone, not on a clock or random numbers. data
@@ -57,7 +94,19 @@ struct decree_machine {
      * otherwise; it may be NULL. */
     void *(*apply)(void *context, decree_slot slot, const uint8_t *data, uint32_t size);
 
-    /* Begins to save the state as it is now. apply is called between the next calls, and its changes
+    /* Optional, both or none. With them, the node writes the state to a file from time to time and when it closes,
+     * and deletes the part of the journal that the file replaces. A member that was away for long receives the state
+     * instead of all commands. Without them, the journal is kept, and each start applies all commands again.
+     *
+     * save returns the whole state in memory from malloc(), which the node frees; after an error, the node tries again
+     * later. load replaces the whole state. It returns an error, such as CORRUPT, only if it has changed nothing. Both
+     * return 0 otherwise. */
+    int (*save)(void *context, void **ret_data, size_t *ret_size);
+    int (*load)(void *context, const void *data, size_t size);
+
+    /* A state of more than some MiB takes the next six functions instead, which work in slices.
+     *
+     * Begins to save the state as it is now. apply is called between the next calls, and its changes
      * must not appear in what save_next returns. Returns a pointer for these calls, or NULL if the
      * state cannot be saved now: the node tries again later. */
     void *(*save_begin)(void *context);
@@ -83,59 +132,30 @@ struct decree_machine {
      * their disk space back also if nothing is written after that. While it grows as fast as the
      * journal, the node waits for the end of a burst of commands before it saves. Must be quick. */
     uint64_t (*save_size)(void *context);
+
+    /* Returns a number that is equal for equal states, also after a load and in later releases of the program; or 0 if
+     * it has none at the moment. With it, a node checks two things:
+     *
+     *   - It notes digests in its journal. If a replay contradicts a note, the open fails with VERSION.
+     *   - It compares its state with its peers' at equal slots. If it differs from a majority of the voters, it ends with
+     *     DECREE_FATE_DIVERGED. Without a majority, the nodes log the error members_differ and go on.
+     *
+     * It is called like apply, between commands; also during a save, the open and the close. A busy node spends about
+     * 1 % of its time on it, so a slow digest is called less often, and a crash leaves more commands without a note.
+     *
+     * A node with data_dir or storage needs one of digest, digest_saved_bytes and without_digest. */
+    uint64_t (*digest)(void *context);
+    /* Only digests of equal versions are compared, so raise this number when the digest changes. */
+    uint32_t digest_version;
+    /* The digest is a checksum of what save returns. Equal states must then have equal bytes. */
+    bool digest_saved_bytes;
+    bool without_digest; /* nothing notices a changed apply, or members that differ */
+
+    struct decree_machine_versions versions;
+
+    /* For a state in files of its own: these functions replace apply, and those that save and load. */
+    const struct decree_disk_machine *disk;
 };
-
-/* A state that fits into one buffer needs only these two functions. save returns the whole state in memory from
- * malloc(), which the node frees; after an error, the node tries again later. load replaces the whole state. It
- * returns an error, such as CORRUPT, only if it has changed nothing. Both return 0 otherwise. They run on the loop
- * thread, which suits states of up to some MiB. */
-typedef int decree_save(void *context, void **ret_data, size_t *ret_size);
-typedef int decree_load(void *context, const void *data, size_t size);
-
-/* Defines the function `static struct decree_machine name(void *context)` from apply and these two:
- *
- *     DECREE_MACHINE(counter_machine, apply, save, load)
- *     ...
- *     options.machine = counter_machine(&counter);
- */
-#define DECREE_MACHINE(name, apply, save, load)                                           \
-    static void *name##_save_begin(void *context)                                         \
-    {                                                                                     \
-        return decree_buffer_save(context, save);                                         \
-    }                                                                                     \
-    static int name##_load_end(void *context, void *buffer, bool accept)                  \
-    {                                                                                     \
-        return decree_buffer_load(context, buffer, accept, load);                         \
-    }                                                                                     \
-    static struct decree_machine name(void *context)                                      \
-    {                                                                                     \
-        return decree_buffer_machine(context, apply, name##_save_begin, name##_load_end); \
-    }
-
-/* The parts of DECREE_MACHINE(), for languages without macros. */
-void *decree_buffer_save(void *context, decree_save *save);
-int decree_buffer_load(void *context, void *buffer, bool accept, decree_load *load);
-struct decree_machine decree_buffer_machine(
-    void *context,
-    void *(*apply)(void *context, decree_slot slot, const uint8_t *data, uint32_t size),
-    void *(*save_begin)(void *context), int (*load_end)(void *context, void *buffer, bool accept));
-
-/* Gets the machine's context, and returns a number that is equal for equal states, also after a load and in later
- * releases of the program; or 0 if it has none at the moment. With a digest in decree_node_extras, a node checks two things:
- *
- *   - It notes digests in its journal. If a replay contradicts a note, the open fails with VERSION.
- *   - It compares its state with its peers' at equal slots. If it differs from a majority of the voters, it ends with
- *     DECREE_FATE_DIVERGED. Without a majority, the nodes log the error members_differ and go on.
- *
- * The digest is called like apply, between commands; also during a save, the open and the close. A busy node spends
- * about 1 % of its time on it, so a slow digest is called less often, and a crash leaves more commands without a note. */
-typedef uint64_t decree_digest(void *context);
-
-/* Returns a digest of the bytes that save returns, or 0 if it fails. Equal states must have equal bytes.
- *
- *     static uint64_t digest(void *context) { return decree_buffer_digest(context, save); }
- */
-uint64_t decree_buffer_digest(void *context, decree_save *save);
 
 enum decree_log_level { DECREE_LOG_DEBUG = 1, DECREE_LOG_INFO, DECREE_LOG_WARN, DECREE_LOG_ERROR };
 
@@ -147,12 +167,6 @@ struct decree_transport;
 
 /* A storage of your own, see storage.h. */
 struct decree_storage;
-
-/* A state machine with files of its own, see disk.h. */
-struct decree_disk_machine;
-
-/* The versions of a machine's code, see machine.h. */
-struct decree_machine_versions;
 
 enum decree_role {
     DECREE_ROLE_VOTER = 1,
@@ -203,7 +217,7 @@ enum decree_fate {
     DECREE_FATE_OUTDATED,   /* the directory has lost records; the next open repairs it */
     DECREE_FATE_FAILED, /* the disk has failed a sync, or memory has run out; see decree_node_fate() */
     /* The node has applied other commands than a majority of the voters, or has another state (see
-     * decree_digest). Drop the machine's state. The next open repairs the node. */
+     * decree_machine.digest). Drop the machine's state. The next open repairs the node. */
     DECREE_FATE_DIVERGED,
     /* This program cannot run the machine's version in force (machine.h), or its state contradicts a note. */
     DECREE_FATE_UNFIT
@@ -216,14 +230,13 @@ struct decree_member_options {
     /* The same on a hub or your own transport: the id that the change gave to this node. cluster and
      * the quorums are those of the founders, and name is required. Give it at every start. */
     decree_node_id join_as;
-    /* Both may be NULL. They are called on the loop thread, possibly before decree_node_open() has
-     * returned, and must not block. Their arguments are valid during the call.
+    /* Both may be NULL. They get decree_node_options.context, are called on the loop thread, possibly before
+     * decree_node_open() has returned, and must not block. Their arguments are valid during the call.
      * changed: with the members at the start, and when anything but their progress has changed. */
     void (*changed)(void *context, const struct decree_member_list *list);
     /* Called once; text says why, and what to do. Open requests end with LOST, and new ones fail
      * with CLOSED. Close the node from another thread. */
     void (*ended)(void *context, enum decree_fate fate, const char *text);
-    void *context;
 };
 
 /* TLS between the members; all zero: none. Both sides of each connection show a certificate of the CA, and
@@ -241,11 +254,13 @@ struct decree_tls_options {
     bool allow_plaintext;
 };
 
+struct decree_node;
+
 struct decree_node_options {   /* strings and structs are copied; 0 and NULL mean the default */
     const char *name;          /* this node's name in cluster; default: the first */
     const char *cluster;       /* "name=host:port,...", the same on all; ids are 1, 2, ... */
     const char *cluster_token; /* nodes with another token are refused; default "decree" */
-    const char *data_dir;      /* created if missing; NULL: the member cannot return */
+    const char *data_dir;      /* created if missing; required for a member with an address */
     const char *network;       /* between the members: "tcp", "http" or "grpc"; default tcp */
     struct decree_hub *hub;    /* a network in memory instead */
     struct decree_transport *transport;   /* your own network instead */
@@ -259,13 +274,29 @@ struct decree_node_options {   /* strings and structs are copied; 0 and NULL mea
     enum decree_log_level log_level;      /* default: WARN */
     /* Receives log lines, on any of the node's threads; NULL: standard error. */
     void (*log)(void *context, enum decree_log_level level, const char *line);
-    void *log_context;
+    /* Called on the loop thread when the node learns of another leader, possibly before the open has returned. leader
+     * is 0 while none is known, and decree_node_self(node) while this node leads. It is a hint: briefly, two nodes
+     * may both believe that they lead. */
+    void (*leader_changed)(void *context, struct decree_node *node, decree_node_id leader);
+    void *context;          /* of log, leader_changed and the functions in members */
     uint64_t journal_bytes; /* a saved state replaces a larger journal; default 64 to 512 MiB */
     struct decree_member_options members;
     struct decree_tls_options tls;
+    /* "host:port" on which the node listens, such as "0.0.0.0:7001" in a container or behind NAT. The others still
+     * call the address in cluster, which is the default. */
+    const char *listen;
+    /* "first": this member leads whenever it is well. "last": only while no other can. The default is "normal". */
+    const char *lead;
+    const struct decree_storage *storage; /* instead of the files in data_dir */
+    /* A member with an address may lack data_dir. It forgets its votes when it is closed, so it must be replaced. If it
+     * is opened again while its cluster runs, it ends with DECREE_FATE_EMPTIED. */
+    bool without_data_dir;
+    /* A new cluster gives its ids in the order of the names, so founders may list each other in any order. Set it at
+     * all founders. Without it, a new founder takes the order of one that runs already, or else its own. Not for a hub
+     * or your own transport. */
+    bool ids_by_name;
+    bool disk_threads; /* for decree_member_open(), see there */
 };
-
-struct decree_node;
 
 /* Opens the data directory, replays it into the machine, starts the threads and returns. Elections
  * follow later. A node with a new directory first asks its peers whether the cluster runs
@@ -274,40 +305,6 @@ struct decree_node;
  * frees with free(). Errors: INVALID, QUORUM, NOMEM, LOCKED, IDENTITY, CORRUPT, VERSION, IO. */
 int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
                      char **ret_error_text);
-
-/* Further options of a node. Like every struct that begins with struct_size, it grows at its end in later
- * releases, and old programs keep working:
- *
- *     struct decree_node_extras extras = {.struct_size = sizeof(extras), .listen = "0.0.0.0:7001"};
- */
-struct decree_node_extras { /* strings and structs are copied; 0 and NULL mean the default */
-    size_t struct_size;
-    /* "host:port" on which the node listens, such as "0.0.0.0:7001" in a container or behind NAT. The others still
-     * call the address in cluster, which is the default. */
-    const char *listen;
-    /* A new cluster gives its ids in the order of the names, so founders may list each other in any order. Set it at
-     * all founders. Without it, a new founder takes the order of one that runs already, or else its own. Not for a hub
-     * or your own transport. */
-    bool ids_by_name;
-    bool disk_threads; /* for decree_member_open(), see there */
-    /* Called on the loop thread when the node learns of another leader, possibly before the open has returned. leader
-     * is 0 while none is known, and decree_node_self(node) while this node leads. It is a hint: briefly, two nodes
-     * may both believe that they lead. */
-    void (*leader_changed)(void *context, struct decree_node *node, decree_node_id leader);
-    void *context;
-    const struct decree_storage *storage;           /* instead of the files in data_dir */
-    const struct decree_disk_machine *disk_machine; /* instead of options.machine */
-    /* "first": this member leads whenever it is well. "last": only while no other can. The default is "normal". */
-    const char *lead;
-    const struct decree_machine_versions *versions; /* of either kind of machine; default: only 1 */
-    /* Only digests of equal versions are compared, so raise the version when the function changes. */
-    uint32_t digest_version;
-    decree_digest *digest; /* of either kind of machine; default: no state is checked */
-};
-
-/* decree_node_open() with further options; extras may be NULL. */
-int decree_node_open_with(struct decree_node **ret_node, const struct decree_node_options *options,
-                          const struct decree_node_extras *extras, char **ret_error_text);
 
 /* Called once, on the loop thread. error is 0, or LOST if the outcome is unknown. That happens when
  * the node closes or ends first, or catches up by loading a peer's state, or to a state that a voter
@@ -363,11 +360,10 @@ int decree_node_register(struct decree_node *node, const struct decree_register_
 /* Copies the core's status after the last turn of the loop. Any thread may call this. */
 void decree_node_status(struct decree_node *node, struct decree_status *ret_status);
 
-struct decree_metrics { /* counts since the node was opened, unless they say "now" */
-    size_t struct_size;
-    uint64_t leader;                    /* now; 0: none is known */
-    uint64_t members, members_heard;    /* now; heard within an election timeout, with this node */
-    uint64_t applied;                   /* now: every slot up to this one */
+struct decree_metrics {              /* counts since the node was opened, unless they say "now" */
+    uint64_t leader;                 /* now; 0: none is known */
+    uint64_t members, members_heard; /* now; heard within an election timeout, with this node */
+    uint64_t applied;                /* now: every slot up to this one */
     uint64_t leader_changes, elections; /* new leaders that it has seen; its own attempts to lead */
     uint64_t proposals, reads, register_requests; /* of this node's program */
     uint64_t messages_sent, messages_received;    /* of the log */
@@ -378,9 +374,9 @@ struct decree_metrics { /* counts since the node was opened, unless they say "no
     uint64_t turns, turn_ns; /* of the loop, and their total time, which includes that of apply */
 };
 
-/* Fills in the metrics; set their struct_size first. Any thread may call this. It waits for the loop thread, but at most
- * for 100 ms, and then returns the earlier values. Errors: INVALID. */
-int decree_node_metrics(struct decree_node *node, struct decree_metrics *ret_metrics);
+/* Fills in the metrics. Any thread may call this. It waits for the loop thread, but at most for 100 ms, and then returns
+ * the earlier values. */
+void decree_node_metrics(struct decree_node *node, struct decree_metrics *ret_metrics);
 
 /* Returns why the node has ended, or 0 while it takes part; it is set before members.ended is called. After
  * DECREE_FATE_FAILED, *ret_errno is the errno of the failure; else 0. *ret_text is the text that members.ended
@@ -392,11 +388,6 @@ enum decree_fate decree_node_fate(struct decree_node *node, int *ret_errno, cons
  * a fast network. The default, 0, switches it off. Any thread may call this. Errors: INVALID above 10,000;
  * MISUSE for a node of member.h or groups.h. */
 int decree_node_spin(struct decree_node *node, uint32_t spin_us);
-
-/* Names the digest after the open; extras.digest is better. The replay is over by now, so it is checked only if
- * the last command has a note, as it has after a close. A node that fails this check ends with DECREE_FATE_UNFIT,
- * and answers no request that was made after this call. Any thread may call this. */
-void decree_node_compare_states(struct decree_node *node, decree_digest *digest, uint32_t version);
 
 /* Copies the members as this node knows them. Any thread may call this. */
 void decree_node_members(struct decree_node *node, struct decree_member_list *ret_list);

@@ -13,8 +13,23 @@
  * change, and states are saved, loaded and sent to peers. A run depends only on its seed and options.
  *
  * A run fails if two machines have different states after the same commands, if a save or a load
- * breaks a rule of struct decree_machine, or if your code calls decree_sim_fail(). decree_sim_run_disk()
- * tests a machine of disk.h. With the option versions, each run also upgrades the nodes, rolls some back, and switches.
+ * breaks a rule of struct decree_machine, or if your code calls decree_sim_fail(). The simulator compares
+ * the machines' digests, or else their saved bytes.
+ *
+ * VERSIONS. With a machine that has versions (machine.h), the nodes begin with the old program. They are then restarted
+ * with either program, before, during and after a switch. The states of both programs are compared, and each loads what
+ * the other has saved. open calls decree_sim_is_old() to learn which program to make. Both must have the same `oldest`.
+ * If open makes only one program, that also plays the old one, with only its oldest version.
+ *
+ * DISK. A machine of disk.h needs a digest. It uses real files in decree_sim_folder(), through any library. A simulated
+ * power cut can happen at any time, even during a call of the machine. It may lose any part of the data that were not
+ * synced. So the simulator must see all syncs, and your test must define:
+ *
+ *     int fsync(int descriptor) { return decree_sim_fsync(descriptor); }
+ *     int fdatasync(int descriptor) { return decree_sim_fsync(descriptor); }
+ *
+ * A run also fails if a function of such a machine returns an error, or if the state that it opens does not match its
+ * position, or is older than the last sync.
  *
  * Two environment variables override the options, so a failure can be repeated without a new build:
  *
@@ -93,10 +108,6 @@ struct decree_sim_options {
     size_t (*command)(void *context, struct decree_sim *sim, uint32_t client, uint8_t *data,
                       size_t size);
 
-    /* Returns a number that is equal for equal states. Default: the saved bytes are compared. So a
-     * machine needs a digest if it has no save functions, or if equal states can have different bytes,
-     * as with most hash tables. */
-    uint64_t (*digest)(void *context, void *state);
     /* Checks your invariants, after each apply and each load of a node. slot is that of the last
      * command in the state. */
     void (*check)(void *context, struct decree_sim *sim, uint32_t node, decree_slot slot,
@@ -130,17 +141,6 @@ struct decree_sim_options {
     uint32_t command_bytes_max; /* default 4096, at most 65536 */
     uint32_t without;           /* a sum of enum decree_sim_faults to leave out */
     uint32_t trace;             /* an enum decree_sim_trace; default: none */
-
-    /* Set these to test an upgrade. `versions` has the machine versions (machine.h) of the new
-     * program, and `old_versions` those of the old one. NULL stands for a program without
-     * versions. Both must have the same `oldest`.
-     *
-     * If the new program has more versions, the nodes begin with the old program. They are then
-     * restarted with either program, before, during and after a switch. The callbacks open and
-     * make call decree_sim_is_old() to learn which program to build. The states of both programs
-     * are compared, and each loads what the other has saved.
-     */
-    const struct decree_machine_versions *versions, *old_versions;
 };
 
 struct decree_sim_result {
@@ -171,59 +171,21 @@ struct decree_sim_result {
     uint64_t refusals;    /* times that the old program was refused, or has ended as unfit */
 };
 
-/* Works like decree_sim_run(), for bindings, which pass the sizes of their structs. The structs
- * grow only at their ends. An option that this library does not know must be 0, and a count that it
- * does not know is 0. */
-int decree_sim_run_sized(const struct decree_sim_options *options, size_t options_size,
-                         struct decree_sim_result *ret_result, size_t result_size);
-
 /* Runs the seeds in turn, until one fails. Always fills ret_result; if it is NULL, the text goes to
  * log instead. Returns 0 if all have passed, CONFLICT if one has failed, or INVALID for wrong options.
  * The simulator aborts the process if it runs out of memory. */
-static inline int decree_sim_run(const struct decree_sim_options *options,
-                                 struct decree_sim_result *ret_result)
-{
-    return decree_sim_run_sized(options, sizeof(*options), ret_result, sizeof(*ret_result));
-}
+int decree_sim_run(const struct decree_sim_options *options, struct decree_sim_result *ret_result);
 
-/* Makes the context of a machine on disk, for each start of a node. Returning NULL fails the
- * run. The machine must keep its files in `folder`, without subfolders. The string `folder`
- * stays valid until decree_sim_options.close is called, which must free the context. */
-typedef void *decree_sim_make(void *context, struct decree_sim *sim, uint32_t node,
-                              const char *folder);
-
-/* Works like decree_sim_run_disk(), for bindings, which pass the sizes of their structs. */
-int decree_sim_run_disk_sized(const struct decree_sim_options *options, size_t options_size,
-                              const struct decree_disk_machine *machine, decree_sim_make *make,
-                              struct decree_sim_result *ret_result, size_t result_size);
-
-/* Works like decree_sim_run(), for a machine on disk. The options command and digest are required, and open must be
- * NULL. machine->context is ignored. The machine uses real files in TMPDIR, through any library.
- *
- * A simulated power cut can happen at any time, even during a call of the machine. It may lose any part of the data
- * that were not synced. So the simulator must see all syncs, and your test must define:
- *
- *     int fsync(int descriptor) { return decree_sim_fsync(descriptor); }
- *     int fdatasync(int descriptor) { return decree_sim_fsync(descriptor); }
- *
- * A run also fails if a function of the machine returns an error. It fails as well if the state that the machine opens
- * does not match its position, or is older than the last sync.
- */
-static inline int decree_sim_run_disk(const struct decree_sim_options *options,
-                                      const struct decree_disk_machine *machine,
-                                      decree_sim_make *make, struct decree_sim_result *ret_result)
-{
-    return decree_sim_run_disk_sized(options, sizeof(*options), machine, make, ret_result,
-                                     sizeof(*ret_result));
-}
+/* Returns the folder in TMPDIR for the files of the new machine, which must make no subfolders. Call it in open. The
+ * string stays valid until close. */
+const char *decree_sim_folder(struct decree_sim *sim);
 
 /* Reports to the simulator that a file or folder is durable now. Its result is like that of fsync().
  * It never syncs the real disk, not even outside of a run, so use it only in tests. The
  * simulator does not notice O_SYNC or msync(). */
 int decree_sim_fsync(int descriptor);
 
-/* Returns true if the new machine belongs to the old program; see the option versions. Call it in open or
- * make. */
+/* Returns true if the new machine belongs to the old program. Call it in open. */
 bool decree_sim_is_old(struct decree_sim *sim);
 
 /* Returns the run's next random number below bound; with bound 0, any 64 bits. */

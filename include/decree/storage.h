@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* storage.h -- a storage of your own for a node's journal, and a test for it.
  *
- *     struct decree_storage storage = {.struct_size = sizeof(storage), .context = db, .create = create, ...};
- *     struct decree_node_extras extras = {.struct_size = sizeof(extras), .storage = &storage};
- *     decree_node_open_with(&node, &options, &extras, &why);           or decree_member_open()
+ *     struct decree_storage storage = {.context = db, .create = create, ...};
+ *     options.storage = &storage;
+ *     decree_node_open(&node, &options, &why);           or decree_member_open()
  *
  * A storage is a set of files: arrays of bytes with names. They may live in a database, an encrypted container or on a
  * raw device. decree still handles formats, checksums and repairs, so the storage needs to know nothing about Paxos.
@@ -40,7 +40,6 @@ extern "C" {
  * DECREE_FATE_FAILED.
  */
 struct decree_storage { /* the node copies this struct */
-    size_t struct_size;
     void *context;
     /* Makes an empty file. The name is not in use. */
     int (*create)(void *context, const char *name);
@@ -72,7 +71,6 @@ int decree_storage_recover(const struct decree_storage *storage,
  *   - Otherwise, implement cut_power.
  */
 struct decree_storage_trial {
-    size_t struct_size;
     uint64_t seed; /* the same seed makes the same calls */
     /* The number of rounds; default 500. Each ends with a restart, most with a power cut. */
     uint32_t rounds;
@@ -81,7 +79,7 @@ struct decree_storage_trial {
     bool without_power_cuts;
     void *context;
     /* Opens the storage with the data that it has, as a start of your program would. At first it must be empty.
-     * ret_storage has its struct_size already. Returns 0, or an error after freeing all. */
+     * ret_storage is all zero. Returns 0, or an error after freeing all. */
     int (*open)(void *context, const struct decree_storage *disk,
                 struct decree_storage *ret_storage);
     /* Frees the open storage as the end of a process would: it must save nothing. */

@@ -45,9 +45,18 @@ class decree_status(Structure):
                 ("held", c_uint64), ("dropped_messages", c_uint64)]
 
 
+class decree_machine_versions(Structure):
+    _fields_ = [("oldest", c_uint32), ("newest", c_uint32), ("switches_by_itself", c_bool),
+                ("enter", CFUNCTYPE(None, c_void_p, c_uint32)),
+                ("convert", CFUNCTYPE(c_int, c_void_p, c_uint32, c_uint32, c_void_p)),
+                ("loading", CFUNCTYPE(None, c_void_p, c_uint32))]
+
+
 class decree_machine(Structure):
     _fields_ = [("context", c_void_p), ("apply", CFUNCTYPE(c_void_p, c_void_p, c_uint64, c_void_p, c_uint32)),
-                *STATE_FUNCTIONS, ("save_size", CFUNCTYPE(c_uint64, c_void_p))]
+                ("save", c_void_p), ("load", c_void_p), *STATE_FUNCTIONS, ("save_size", CFUNCTYPE(c_uint64, c_void_p)),
+                ("digest", CFUNCTYPE(c_uint64, c_void_p)), ("digest_version", c_uint32), ("digest_saved_bytes", c_bool),
+                ("without_digest", c_bool), ("versions", decree_machine_versions), ("disk", c_void_p)]
 
 
 class decree_member(Structure):
@@ -62,7 +71,7 @@ class decree_member_list(Structure):
 
 class decree_member_options(Structure):
     _fields_ = [("join", c_bool), ("join_as", c_uint32), ("changed", CFUNCTYPE(None, c_void_p, POINTER(decree_member_list))),
-                ("ended", CFUNCTYPE(None, c_void_p, c_enum, c_char_p)), ("context", c_void_p)]
+                ("ended", CFUNCTYPE(None, c_void_p, c_enum, c_char_p))]
 
 
 class decree_tls_options(Structure):
@@ -76,29 +85,18 @@ class decree_node_options(Structure):
                 ("network", c_char_p), ("hub", c_void_p), ("transport", c_void_p), ("machine", decree_machine),
                 ("prepare_quorum", c_uint32), ("vote_quorum", c_uint32), ("heartbeat_ms", c_uint32), ("election_ms", c_uint32),
                 ("value_bytes_max", c_uint32), ("without_registers", c_bool), ("register_versions", c_uint64),
-                ("log_level", c_enum), ("log", CFUNCTYPE(None, c_void_p, c_enum, c_char_p)), ("log_context", c_void_p),
-                ("journal_bytes", c_uint64), ("members", decree_member_options), ("tls", decree_tls_options)]
-
-
-class decree_machine_versions(Structure):
-    _fields_ = [("struct_size", c_size_t), ("oldest", c_uint32), ("newest", c_uint32), ("switches_by_itself", c_bool),
-                ("enter", CFUNCTYPE(None, c_void_p, c_uint32)),
-                ("convert", CFUNCTYPE(c_int, c_void_p, c_uint32, c_uint32, c_void_p)),
-                ("loading", CFUNCTYPE(None, c_void_p, c_uint32))]
-
-
-class decree_node_extras(Structure):
-    _fields_ = [("struct_size", c_size_t), ("listen", c_char_p), ("ids_by_name", c_bool), ("disk_threads", c_bool),
-                ("leader_changed", CFUNCTYPE(None, c_void_p, c_void_p, c_uint32)), ("context", c_void_p), ("storage", c_void_p),
-                ("disk_machine", c_void_p), ("lead", c_char_p), ("versions", POINTER(decree_machine_versions)),
-                ("digest_version", c_uint32), ("digest", CFUNCTYPE(c_uint64, c_void_p))]
+                ("log_level", c_enum), ("log", CFUNCTYPE(None, c_void_p, c_enum, c_char_p)),
+                ("leader_changed", CFUNCTYPE(None, c_void_p, c_void_p, c_uint32)), ("context", c_void_p),
+                ("journal_bytes", c_uint64), ("members", decree_member_options), ("tls", decree_tls_options),
+                ("listen", c_char_p), ("lead", c_char_p), ("storage", c_void_p), ("without_data_dir", c_bool),
+                ("ids_by_name", c_bool), ("disk_threads", c_bool)]
 
 
 class decree_metrics(Structure):
-    _fields_ = [("struct_size", c_size_t), *((name, c_uint64) for name in (
+    _fields_ = [(name, c_uint64) for name in (
         "leader", "members", "members_heard", "applied", "leader_changes", "elections", "proposals", "reads", "register_requests",
         "messages_sent", "messages_received", "bytes_sent", "bytes_received", "syncs", "sync_ns", "journal_bytes",
-        "checkpoint_bytes", "checkpoints", "transfers", "turns", "turn_ns"))]
+        "checkpoint_bytes", "checkpoints", "transfers", "turns", "turn_ns")]
 
 
 class decree_change(Structure):
@@ -161,7 +159,6 @@ class decree_sim_options(Structure):
                 ("open", CFUNCTYPE(c_int, c_void_p, c_void_p, c_uint32, POINTER(decree_machine))),
                 ("close", CFUNCTYPE(None, c_void_p, c_void_p)),
                 ("command", CFUNCTYPE(c_size_t, c_void_p, c_void_p, c_uint32, c_void_p, c_size_t)),
-                ("digest", CFUNCTYPE(c_uint64, c_void_p, c_void_p)),
                 ("check", CFUNCTYPE(None, c_void_p, c_void_p, c_uint32, c_uint64, c_void_p)),
                 ("query", CFUNCTYPE(c_size_t, c_void_p, c_void_p, c_uint32, c_void_p, c_size_t)),
                 ("done", CFUNCTYPE(None, c_void_p, c_void_p, POINTER(decree_sim_outcome))),
@@ -170,8 +167,7 @@ class decree_sim_options(Structure):
                 ("describe", CFUNCTYPE(None, c_void_p, c_void_p, c_size_t, c_void_p, c_size_t)),
                 ("log", CFUNCTYPE(None, c_void_p, c_char_p)),
                 ("seed", c_uint64), ("seeds", c_uint64), ("nodes", c_uint32), ("clients", c_uint32), ("requests", c_uint32),
-                ("command_bytes_max", c_uint32), ("without", c_uint32), ("trace", c_uint32),
-                ("versions", c_void_p), ("old_versions", c_void_p)]
+                ("command_bytes_max", c_uint32), ("without", c_uint32), ("trace", c_uint32)]
 
 
 class decree_sim_result(Structure):
@@ -185,7 +181,6 @@ class decree_sim_result(Structure):
 
 decree_done = CFUNCTYPE(None, c_void_p, c_int, c_uint64, c_void_p)
 decree_register_done = CFUNCTYPE(None, c_void_p, POINTER(decree_register_answer))
-decree_digest = CFUNCTYPE(c_uint64, c_void_p)
 decree_change_done = CFUNCTYPE(None, c_void_p, c_int, c_uint32, c_char_p)
 decree_machine_done = CFUNCTYPE(None, c_void_p, c_int, c_char_p)
 decree_log_done = CFUNCTYPE(None, c_void_p, c_int, c_uint64)
@@ -196,8 +191,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_error_text": (c_char_p, c_int),
     "decree_hub_new": (c_int, POINTER(c_void_p)),
     "decree_hub_free": (None, c_void_p),
-    "decree_node_open_with": (c_int, POINTER(c_void_p), POINTER(decree_node_options), POINTER(decree_node_extras),
-                              POINTER(c_char_p)),
+    "decree_node_open": (c_int, POINTER(c_void_p), POINTER(decree_node_options), POINTER(c_char_p)),
     "decree_node_close": (None, c_void_p),
     "decree_node_propose": (c_int, c_void_p, c_void_p, c_size_t, decree_done, c_void_p),
     "decree_node_read": (c_int, c_void_p, decree_done, c_void_p),
@@ -206,7 +200,6 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_node_status": (None, c_void_p, POINTER(decree_status)),
     "decree_node_fate": (c_enum, c_void_p, POINTER(c_int), POINTER(c_char_p)),
     "decree_node_spin": (c_int, c_void_p, c_uint32),
-    "decree_node_compare_states": (None, c_void_p, decree_digest, c_uint32),
     "decree_node_members": (None, c_void_p, POINTER(decree_member_list)),
     "decree_node_change": (c_int, c_void_p, POINTER(decree_change), decree_change_done, c_void_p),
     "decree_node_hand_over": (c_int, c_void_p, c_uint32, c_uint64, decree_change_done, c_void_p),
@@ -214,10 +207,9 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_node_switch": (c_int, c_void_p, c_uint32, c_uint64, decree_machine_done, c_void_p),
     "decree_node_save": (c_int, c_void_p, c_uint64, decree_machine_done, c_void_p),
     "decree_node_save_wait": (c_int, c_void_p, c_uint64, POINTER(c_char_p)),
-    "decree_node_metrics": (c_int, c_void_p, POINTER(decree_metrics)),
+    "decree_node_metrics": (None, c_void_p, POINTER(decree_metrics)),
     "decree_node_recover": (c_int, c_char_p, POINTER(decree_recovery), POINTER(c_char_p)),
-    "decree_log_open_with": (c_int, POINTER(c_void_p), POINTER(decree_log_options), POINTER(decree_node_extras),
-                             POINTER(c_char_p)),
+    "decree_log_open": (c_int, POINTER(c_void_p), POINTER(decree_log_options), POINTER(c_char_p)),
     "decree_log_close": (None, c_void_p),
     "decree_log_node": (c_void_p, c_void_p),
     "decree_log_multi_propose": (c_int, c_void_p, c_uint64, POINTER(decree_log_value), c_uint32, decree_log_done, c_void_p),
@@ -228,12 +220,11 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_log_last": (c_uint64, c_void_p),
     "decree_log_find": (c_uint64, c_void_p, c_uint64),
     "decree_log_wait": (c_int, c_void_p, c_uint64, c_uint64),
-    "decree_broadcast_open_with": (c_int, POINTER(c_void_p), POINTER(decree_broadcast_options), POINTER(decree_node_extras),
-                                   POINTER(c_char_p)),
+    "decree_broadcast_open": (c_int, POINTER(c_void_p), POINTER(decree_broadcast_options), POINTER(c_char_p)),
     "decree_broadcast_close": (None, c_void_p),
     "decree_broadcast_node": (c_void_p, c_void_p),
     "decree_broadcast_send": (c_int, c_void_p, c_void_p, c_size_t, decree_delivered, c_void_p),
     "decree_broadcast_read": (c_int, c_void_p, decree_done, c_void_p),
-    "decree_sim_run_sized": (c_int, POINTER(decree_sim_options), c_size_t, POINTER(decree_sim_result), c_size_t),
+    "decree_sim_run": (c_int, POINTER(decree_sim_options), POINTER(decree_sim_result)),
     "decree_sim_fail": (None, c_void_p, c_char_p),  # The arguments of the format follow these two.
 }

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: MIT
 """A replicated state machine."""
-import ctypes
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
@@ -29,7 +28,10 @@ class Node(Replica, Generic[M_co]):
     versions            the range of versions that the machine can run; a new cluster begins with the first. The node keeps
                         the one in force in machine.version. At a switch it calls machine.convert(old, new), if that exists
     switches_by_itself  as soon as all members can run a later version; by default the cluster waits for switch()
-    digest, digest_version   as for compare_states(). The constructor raises VersionError if a replay gives another digest
+    digest              digest(machine) returns a value whose repr() is equal for equal states. It runs on the node's thread, and
+                        less often if it is slow. The constructor raises VersionError if a replay gives another digest, and
+                        a member that differs from a majority ends as DIVERGED
+    digest_version      only digests of equal versions are compared
     """
 
     machine: M_co
@@ -46,22 +48,13 @@ class Node(Replica, Generic[M_co]):
         self._adapter.attach_apply(options.machine)
         if self.versions is not None:
             by_itself = to_flag("switches_by_itself", self.switches_by_itself)
-            session.extras.versions = ctypes.pointer(self._adapter.versions_struct(self.versions, by_itself))
+            options.machine.versions = self._adapter.versions_struct(self.versions, by_itself)
+        options.machine.without_digest = self.digest is None
         if self.digest is not None:
-            session.extras.digest = self._adapter.wrap_digest(type(session.extras.digest), self.digest)
-            session.extras.digest_version = to_integer("digest_version", self.digest_version, highest=U32_MAX)
+            options.machine.digest = self._adapter.wrap_digest(type(options.machine.digest), self.digest)
+            options.machine.digest_version = to_integer("digest_version", self.digest_version, highest=U32_MAX)
         session.claim = self._adapter.claim()
         self._open(options)
-
-    def compare_states(self, digest: Callable[[M_co], object], *, version: int = 0) -> None:
-        """Makes the members compare their states all the time. A member that differs from a majority ends as DIVERGED.
-
-        digest(machine) returns a value whose repr() is equal for equal states. It runs on the node's thread, and less often if
-        it is slow. Only members with equal versions compare. The option digest does the same, and also checks each replay.
-        """
-        function: Any = library().decree_node_compare_states
-        number = to_integer("version", version, highest=U32_MAX)
-        self._session.call(function, self._session.node, self._adapter.wrap_digest(function.argtypes[1], digest), number)
 
     @property
     def machine_version(self) -> int:

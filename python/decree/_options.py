@@ -109,7 +109,7 @@ def attach_events(struct: _abi.decree_node_options, session: Session, on_members
     session.callbacks.attach(struct.members, "ended", on_ended)
 
 
-def fill_extras(options: Options, session: Session) -> None:
+def fill_listen_and_lead(struct: _abi.decree_node_options, options: Options, session: Session) -> None:
     def on_leader_changed(_context: int, node: int, leader: int) -> None:
         if on_leader is not None:
             on_leader(leader or None, leader == library().decree_node_self(node))
@@ -117,11 +117,11 @@ def fill_extras(options: Options, session: Session) -> None:
     on_leader = options.on_leader  # The callback refers only to on_leader, so that it does not keep the node alive.
     if on_leader is not None:
         check_function("on_leader", on_leader, 2)
-        session.callbacks.attach(session.extras, "leader_changed", on_leader_changed)
+        session.callbacks.attach(struct, "leader_changed", on_leader_changed)
     if options.listen is not None:
-        session.extras.listen = to_text("listen", options.listen)
-    session.extras.lead = to_text("lead", options.lead)
-    session.extras.ids_by_name = to_flag("ids_by_name", options.ids_by_name)
+        struct.listen = to_text("listen", options.listen)
+    struct.lead = to_text("lead", options.lead)
+    struct.ids_by_name = to_flag("ids_by_name", options.ids_by_name)
 
 
 def options_struct(options: Options, session: Session) -> _abi.decree_node_options:
@@ -152,5 +152,5 @@ def options_struct(options: Options, session: Session) -> _abi.decree_node_optio
     elif options.data_dir is None and b"=" in (struct.cluster or b""):
         raise InvalidError("a member with an address needs a data_dir, since it must remember its votes after a restart")
     attach_events(struct, session, options.on_members)
-    fill_extras(options, session)
+    fill_listen_and_lead(struct, options, session)
     return struct

@@ -102,9 +102,9 @@ class Replica(Options):
 
     def metrics(self) -> dict[str, int]:
         """Returns counts since the node was opened, and some present values; decree/node.h explains each."""
-        metrics = _abi.decree_metrics(struct_size=ctypes.sizeof(_abi.decree_metrics))
-        check(self._session.call(library().decree_node_metrics, self._session.node, metrics))
-        return {field[0]: getattr(metrics, field[0]) for field in metrics._fields_[1:]}
+        metrics = _abi.decree_metrics()
+        self._session.call(library().decree_node_metrics, self._session.node, metrics)
+        return {field[0]: getattr(metrics, field[0]) for field in metrics._fields_}
 
     def _hand_over(self, to: int | None, timeout: float | None) -> Request[int | None]:
         return timed_request(library().decree_node_hand_over, self._session.node, to_optional("to", to, U32_MAX),

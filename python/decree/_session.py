@@ -74,7 +74,6 @@ class Session:
         self.id = 0
         self.handle = ctypes.c_void_p()  # Use handle and node only through call().
         self.node = ctypes.c_void_p()
-        self.extras = _abi.decree_node_extras(struct_size=ctypes.sizeof(_abi.decree_node_extras))
         self.callbacks = Callbacks(self._on_failure)
         # The keeper thread holds this context from open to close. It reserves the user's machine for this node.
         self.claim: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
@@ -116,7 +115,7 @@ class Session:
         if exiting.is_set():
             raise ClosedError("a node cannot be opened while the interpreter exits")
         self.cleanups.enter_context(self.claim)
-        call_explained(getattr(library(), f"decree_{self.kind}_open_with"), ctypes.byref(self.handle), options, self.extras)
+        call_explained(getattr(library(), f"decree_{self.kind}_open"), ctypes.byref(self.handle), options)
         is_node = self.kind == "node"
         self.node.value = self.handle.value if is_node else getattr(library(), f"decree_{self.kind}_node")(self.handle)
         self.id = library().decree_node_self(self.node)

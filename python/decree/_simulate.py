@@ -109,18 +109,18 @@ class Simulator:
         self._machines: dict[int, tuple[Adapter, Callbacks]] = {}
         self._states = itertools.count(1)
         self._queries: dict[int, Callable[[Any], object]] = {}  # each client's pending query
-        for name in {"open", "close", "begin", "end", *functions} - {"machine"}:
+        for name in {"open", "close", "begin", "end", *functions} - {"machine", "digest"}:
             self.callbacks.attach(options, name, getattr(self, f"_{name}"), FAILED if name == "open" else 0)
 
     def run(self, result: _abi.decree_sim_result) -> int:
         def run_seeds() -> None:
-            code = function(self._options, ctypes.sizeof(self._options), result, ctypes.sizeof(result))
+            code = function(self._options, result)
             self.callbacks.release()
             outcome.set_result(code)
 
-        if not hasattr(library(), "decree_sim_run_sized"):
+        if not hasattr(library(), "decree_sim_run"):
             raise LibraryError("decree's C library was built without the part 'simulator'; use a build that has it")
-        function = library().decree_sim_run_sized
+        function = library().decree_sim_run
         outcome: Outcome[int] = Outcome()
         try:
             threading.Thread(target=run_seeds, name="decree-simulate", daemon=False).start()
@@ -158,6 +158,8 @@ class Simulator:
         adapter.attach_apply(ret_machine.contents)
         if not ret_machine.contents.save_begin and "digest" not in self._functions:
             raise TypeError("states cannot be compared; give the machine save and load, or pass digest")
+        if "digest" in self._functions:
+            callbacks.attach(ret_machine.contents, "digest", self._digest, 0)
         ret_machine.contents.context = state = next(self._states)
         self._machines[state] = adapter, callbacks
         return 0
@@ -178,7 +180,7 @@ class Simulator:
         self._queries[client] = self._functions["query"](self._random, client)
         return 0
 
-    def _digest(self, _context: int, state: int) -> int:
+    def _digest(self, state: int) -> int:
         return digest_number(self._functions["digest"](self._machine(state)))
 
     def _check(self, _context: int, _sim: int, _node: int, _slot: int, state: int) -> None:

@@ -51,8 +51,9 @@ struct decree_broadcast {
     decree_deliver *deliver;
     void *context;
     struct decree_member_options members; /* a copy of the program's options */
-    struct holdback holdback;             /* Only the loop thread uses this field and the next. */
-    bool lacks_message;                   /* A message was lost for lack of memory. */
+    void *members_context;
+    struct holdback holdback; /* Only the loop thread uses this field and the next. */
+    bool lacks_message;       /* A message was lost for lack of memory. */
     uv_mutex_t lock;
     /* The lock guards the following fields. */
     struct sender sender;
@@ -134,7 +135,7 @@ static void broadcast_on_changed(void *context, const struct decree_member_list 
     const struct decree_broadcast *broadcast = context;
 
     if (broadcast->members.changed != NULL)
-        broadcast->members.changed(broadcast->members.context, list);
+        broadcast->members.changed(broadcast->members_context, list);
 }
 
 static void broadcast_on_ended(void *context, enum decree_fate fate, const char *text)
@@ -143,7 +144,7 @@ static void broadcast_on_ended(void *context, enum decree_fate fate, const char 
 
     lose_waiting(broadcast);
     if (broadcast->members.ended != NULL)
-        broadcast->members.ended(broadcast->members.context, fate, text);
+        broadcast->members.ended(broadcast->members_context, fate, text);
 }
 
 /* ---- the state ---- */
@@ -379,13 +380,6 @@ static void broadcast_release(struct decree_broadcast *broadcast)
 int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
                           const struct decree_broadcast_options *options, char **ret_error_text)
 {
-    return decree_broadcast_open_with(ret_broadcast, options, NULL, ret_error_text);
-}
-
-int decree_broadcast_open_with(struct decree_broadcast **ret_broadcast,
-                               const struct decree_broadcast_options *options,
-                               const struct decree_node_extras *extras, char **ret_error_text)
-{
     struct decree_broadcast *broadcast;
     struct decree_node_options node;
     int error;
@@ -407,7 +401,7 @@ int decree_broadcast_open_with(struct decree_broadcast **ret_broadcast,
     node = options->node;
     node.members.changed = broadcast_on_changed;
     node.members.ended = broadcast_on_ended;
-    node.members.context = broadcast;
+    broadcast->members_context = node.context;
     add_machines(broadcast, options);
     if (!machines_is_complete(&broadcast->machines.by_byte[PROGRAM_MACHINE])) {
         if (ret_error_text != NULL)
@@ -416,7 +410,8 @@ int decree_broadcast_open_with(struct decree_broadcast **ret_broadcast,
         return DECREE_INVALID;
     }
     node.machine = machines_all(&broadcast->machines);
-    error = decree_node_open_with(&broadcast->node, &node, extras, ret_error_text);
+    node.machine.without_digest = true;
+    error = node_open_for(&broadcast->node, &node, broadcast, ret_error_text);
     if (error != 0) {
         broadcast_release(broadcast);
         return error;

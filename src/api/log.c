@@ -248,6 +248,7 @@ struct decree_log {
     bool lacks_item; /* An item was lost for lack of memory. */
     struct log_subscriptions subscriptions;
     struct decree_member_options members; /* a copy of the program's options */
+    void *members_context;
 };
 
 struct proposal { /* This holds a proposal until it is completed. */
@@ -362,7 +363,7 @@ static void log_on_changed(void *context, const struct decree_member_list *list)
     const struct decree_log *log = context;
 
     if (log->members.changed != NULL)
-        log->members.changed(log->members.context, list);
+        log->members.changed(log->members_context, list);
 }
 
 static void log_on_ended(void *context, enum decree_fate fate, const char *text)
@@ -371,7 +372,7 @@ static void log_on_ended(void *context, enum decree_fate fate, const char *text)
 
     log_board_end(&log->board);
     if (log->members.ended != NULL)
-        log->members.ended(log->members.context, fate, text);
+        log->members.ended(log->members_context, fate, text);
 }
 
 static void proposed(void *argument, int error, decree_slot slot, void *result)
@@ -712,12 +713,6 @@ static int propose_limits(struct decree_log *log, const struct decree_log_option
 int decree_log_open(struct decree_log **ret_log, const struct decree_log_options *options,
                     char **ret_error_text)
 {
-    return decree_log_open_with(ret_log, options, NULL, ret_error_text);
-}
-
-int decree_log_open_with(struct decree_log **ret_log, const struct decree_log_options *options,
-                         const struct decree_node_extras *extras, char **ret_error_text)
-{
     struct decree_log *log;
     struct decree_node_options node;
     int error;
@@ -746,8 +741,9 @@ int decree_log_open_with(struct decree_log **ret_log, const struct decree_log_op
     log->members = node.members;
     node.members.changed = log_on_changed;
     node.members.ended = log_on_ended;
-    node.members.context = log;
-    error = decree_node_open_with(&log->node, &node, extras, ret_error_text);
+    log->members_context = node.context;
+    node.machine.without_digest = true;
+    error = node_open_for(&log->node, &node, log, ret_error_text);
     if (error != 0) {
         release(log);
         return error;

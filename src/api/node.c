@@ -20,6 +20,7 @@
 
 #include <decree/member.h>
 
+#include "buffer_machine.h"
 #include "engine_machine.h"
 #include "fork_guard.h"
 #include "host.h"
@@ -29,7 +30,6 @@
 #include "loop_init.h"
 #include "loop_part.h"
 #include "machine_threads.h"
-#include "machines.h"
 #include "member_forms.h"
 #include "node_files.h"
 #include "node_inside.h"
@@ -37,7 +37,6 @@
 #include "node_watch.h"
 #include "peer_certificates.h"
 #include "pipe_signal.h"
-#include "sized.h"
 #include "spinner.h"
 #include "system_pages.h"
 #include "user_transport.h"
@@ -67,11 +66,9 @@ struct decree_node {
     /* This identifies the loop thread. It is the address of that thread's thread-local variable
      * node_of_thread. */
     _Atomic(const void *) loop_thread;
-    /* The pointers in this struct and the next two are valid only while the node opens. */
+    /* The strings and structs that these two point to are valid only while the node opens. */
+    struct decree_node_options given;
     struct host_options options;
-    struct decree_tls_options tls;
-    struct decree_node_extras extras;
-    struct decree_disk_machine disk_machine;
     char listen_host[CLUSTER_HOST_BYTES];
     /* This is held while a thread runs a node of decree/member.h, or reads its metrics. */
     pthread_mutex_t driving;
@@ -81,7 +78,6 @@ struct decree_node {
     char sentence[SENTENCE_BYTES];
     struct logger_stderr stderr_logger;
     struct logger user_logger;
-    void (*log)(void *context, enum decree_log_level level, const char *line);
     void *log_context;
     void (*on_closing)(void *context); /* may be NULL; see node_close_with() */
     void *closing_context;
@@ -96,7 +92,7 @@ static void log_to_user(void *context, enum decree_log_level level, const char *
     char line[LOG_LINE_BYTES];
 
     snprintf(line, sizeof(line), "%s%s%s", event, details[0] == '\0' ? "" : " ", details);
-    node->log(node->log_context, level, line);
+    node->given.log(node->log_context, level, line);
 }
 
 static const struct logger *init_logger(struct decree_node *node,
@@ -108,8 +104,6 @@ static const struct logger *init_logger(struct decree_node *node,
         logger_stderr_init(&node->stderr_logger, level, LOG_FORMAT_TEXT);
         return &node->stderr_logger.logger;
     }
-    node->log = options->log;
-    node->log_context = options->log_context;
     node->user_logger = (struct logger){.context = node, .level = level, .write = log_to_user};
     return &node->user_logger;
 }
@@ -174,11 +168,6 @@ static void after_turn(void *context)
     node_watch_turn(&node->watch);
 }
 
-static void before_requests(void *context)
-{
-    node_members_pass_checks(&((struct decree_node *)context)->members);
-}
-
 static uint64_t digest_clock_ns(void *)
 {
     return uv_hrtime();
@@ -186,36 +175,31 @@ static uint64_t digest_clock_ns(void *)
 
 /* The kind of a program's digest is its version with bit 32 set. So it differs from the kinds of
  * decree's own machines, which are below 2^32. */
-static struct engine_checks checks_of_digest(const struct decree_node *node, decree_digest *digest,
-                                             uint32_t version)
-{
-    return (struct engine_checks){.context = node->options.machine.context,
-                                  .kind = UINT64_C(1) << 32 | version,
-                                  .digest = digest,
-                                  .clock_ns = digest_clock_ns};
-}
-
 static void set_host_callbacks(struct decree_node *node)
 {
-    node->options.before_requests = before_requests;
+    const struct decree_machine *machine = &node->options.machine;
+
     node->options.after_turn = after_turn;
     node->options.after_turn_context = node;
-    if (node->extras.digest != NULL)
-        node->options.checks = checks_of_digest(node, node->extras.digest,
-                                                node->extras.digest_version);
+    if (machine->digest != NULL)
+        node->options.checks = (struct engine_checks){.context = machine->context,
+                                                      .kind = UINT64_C(1) << 32 |
+                                                              machine->digest_version,
+                                                      .digest = machine->digest,
+                                                      .clock_ns = digest_clock_ns};
 }
 
 static void open_on_loop(struct decree_node *node)
 {
     set_host_callbacks(node);
-    node->error = peer_certificates_open(&node->certificates, &node->loop, &node->tls,
+    node->error = peer_certificates_open(&node->certificates, &node->loop, &node->given.tls,
                                          node->options.logger, node->sentence);
     node->options.tls = node->certificates.policy;
     if (node->error == 0)
         node->error = host_open(&node->host, &node->loop, &node->options, node->sentence);
     if (node->error == 0) {
         node->self = host_self(node->host);
-        node_watch_start(&node->watch, &node->loop, node->host, &node->options, &node->extras);
+        node_watch_start(&node->watch, &node->loop, node->host, &node->options, &node->given);
         node_members_start(&node->members, &node->loop, node->host);
         if (node->lacks_memory)
             node_fail_for_memory();
@@ -256,7 +240,7 @@ struct node_members *node_members_of(struct decree_node *node)
 
 void *node_machine_context(const struct decree_node *node)
 {
-    return node->options.machine.context;
+    return node->given.machine.context;
 }
 
 /* ---- nodes that the program's own thread runs (decree/member.h) ---- */
@@ -393,16 +377,12 @@ static int read_options(struct decree_node *node, const struct decree_node_optio
         return sentence_fail(
             node->sentence, DECREE_INVALID,
             "TLS cannot protect a hub or your own transport; leave the option tls empty");
-    if (!machines_is_complete(&options->machine))
-        return sentence_fail(node->sentence, DECREE_INVALID, MACHINES_INCOMPLETE);
-    node->tls = options->tls;
     host->cluster_token = options->cluster_token;
     host->data_dir = options->data_dir;
     if (read_network(node, options) != 0)
         return DECREE_INVALID;
     host->hub = options->hub;
     host->transport = options->transport;
-    host->machine = options->machine;
     host->prepare_quorum = options->prepare_quorum;
     host->vote_quorum = options->vote_quorum;
     host->heartbeat_ms = options->heartbeat_ms;
@@ -415,53 +395,72 @@ static int read_options(struct decree_node *node, const struct decree_node_optio
     return 0;
 }
 
-static int read_extras(struct decree_node *node, const struct decree_node_extras *given)
+static int read_listen_and_lead(struct decree_node *node)
 {
-    struct decree_node_extras *extras = &node->extras;
+    const struct decree_node_options *given = &node->given;
     struct host_options *host = &node->options;
 
-    if (sized_copy_in(extras, sizeof(*extras), given, "decree_node_extras", node->sentence) != 0)
-        return DECREE_INVALID;
-    if (engine_copy_versions(&host->versions, extras->versions, extras->disk_machine != NULL,
-                             node->sentence) != 0)
-        return DECREE_INVALID;
-    if (extras->listen != NULL) {
-        if (cluster_address_parse(node->listen_host, &host->listen_port, extras->listen, false,
+    if (given->listen != NULL) {
+        if (cluster_address_parse(node->listen_host, &host->listen_port, given->listen, false,
                                   node->sentence) != 0)
             return DECREE_INVALID;
         host->listen_host = node->listen_host;
     }
-    if (extras->lead == NULL || strcmp(extras->lead, "normal") == 0)
+    if (given->lead == NULL || strcmp(given->lead, "normal") == 0)
         return 0;
-    if (strcmp(extras->lead, "first") != 0 && strcmp(extras->lead, "last") != 0)
+    if (strcmp(given->lead, "first") != 0 && strcmp(given->lead, "last") != 0)
         return sentence_fail(node->sentence, DECREE_INVALID,
-                             "invalid lead '%.64s'; it must be first, normal or last",
-                             extras->lead);
-    host->members.rank = strcmp(extras->lead, "first") == 0 ? ENGINE_RANK_FIRST : ENGINE_RANK_LAST;
+                             "invalid lead '%.64s'; it must be first, normal or last", given->lead);
+    host->members.rank = strcmp(given->lead, "first") == 0 ? ENGINE_RANK_FIRST : ENGINE_RANK_LAST;
     return 0;
 }
 
-/* Checks and applies the fields of decree_node_extras that concern the disk and the network. Call
- * it after the options and the extras have been read. */
 static int choose_disk_and_network(struct decree_node *node)
 {
-    const struct decree_node_extras *extras = &node->extras;
+    const struct decree_node_options *given = &node->given;
     struct host_options *host = &node->options;
     bool has_own_network = host->hub != NULL || host->transport != NULL;
 
-    if (has_own_network && (extras->listen != NULL || extras->ids_by_name))
+    if (has_own_network && (given->listen != NULL || given->ids_by_name))
         return sentence_fail(node->sentence, DECREE_INVALID,
                              "listen and ids_by_name are not for a hub or your own transport");
-    if (extras->listen != NULL && host->cluster.members[0].port == 0)
+    if (given->listen != NULL && host->cluster.members[0].port == 0)
         return sentence_fail(node->sentence, DECREE_INVALID,
                              "listen needs a cluster with addresses; write name=host:port");
     node->has_sockets = !has_own_network;
     host->members.adopts_order = host->waits_for_name = node->has_sockets;
-    host->members.sorts_founders = extras->ids_by_name;
-    host->writes_on_loop = node->is_driven && !extras->disk_threads;
-    if (extras->storage != NULL && host->data_dir == NULL)
+    host->members.sorts_founders = given->ids_by_name;
+    host->writes_on_loop = node->is_driven && !given->disk_threads;
+    if (given->storage != NULL && host->data_dir == NULL)
         host->data_dir = NODE_FILES_STORAGE_NAME;
-    return node_files_open(&node->files, extras->storage, node->sentence);
+    if (node->has_sockets && host->cluster.members[0].port != 0 && host->data_dir == NULL &&
+        !given->without_data_dir)
+        return sentence_fail(
+            node->sentence, DECREE_INVALID,
+            "a member with an address needs a data_dir, since it must remember its votes after a restart; for one that never returns, set without_data_dir");
+    return node_files_open(&node->files, given->storage, node->sentence);
+}
+
+static int read_machine(struct decree_node *node)
+{
+    struct decree_machine *machine = &node->given.machine;
+    struct host_options *host = &node->options;
+
+    if (machine->disk != NULL && !LIBRARY_HAS_DISK)
+        return sentence_fail(node->sentence, DECREE_INVALID, LIBRARY_LACKS("disk"));
+    if (engine_check_machine(machine, node->sentence) != 0)
+        return DECREE_INVALID;
+    if (host->data_dir != NULL && machine->digest == NULL && !machine->digest_saved_bytes &&
+        !machine->without_digest)
+        return sentence_fail(
+            node->sentence, DECREE_INVALID,
+            "a machine whose commands are stored needs a digest, or a changed program could replay them differently without notice; set %s, or else machine.without_digest = true",
+            machine->save != NULL
+                ? "machine.digest_saved_bytes = true if equal states have equal bytes, or the function machine.digest"
+                : "the function machine.digest");
+    host->machine = buffer_machine_streamed(machine);
+    host->versions.machine = host->machine.versions;
+    return 0;
 }
 
 /* Sets up the machine of decree/disk.h, if the node has one. The machine gets its own thread,
@@ -472,19 +471,27 @@ static int choose_disk_machine(struct decree_node *node)
     struct host_options *host = &node->options;
     int error;
 
-    if (node->extras.disk_machine == NULL)
+    if (!LIBRARY_HAS_DISK || host->machine.disk == NULL)
         return 0;
-    if (!LIBRARY_HAS_DISK)
-        return sentence_fail(node->sentence, DECREE_INVALID, LIBRARY_LACKS("disk"));
-    if (engine_copy_machine(&node->disk_machine, node->extras.disk_machine, node->sentence) != 0)
-        return DECREE_INVALID;
-    host->disk_machine = &node->disk_machine;
-    host->machine.context = node->disk_machine.context;
+    host->disk_machine = host->machine.disk;
     error = host->writes_on_loop || node->group != NULL
                 ? 0
                 : machine_threads_open(&host->machine_threads, 1);
     return error == 0 ? 0
                       : sentence_fail(node->sentence, error, "cannot start the machine's thread");
+}
+
+static int read_all(struct decree_node *node)
+{
+    int error = read_options(node, &node->given);
+
+    if (error == 0)
+        error = read_listen_and_lead(node);
+    if (error == 0)
+        error = choose_disk_and_network(node);
+    if (error == 0)
+        error = read_machine(node);
+    return error == 0 ? choose_disk_machine(node) : error;
 }
 
 static int init_loop(struct decree_node *node)
@@ -534,8 +541,11 @@ static struct decree_node *node_new(const struct decree_node_options *options,
 {
     struct decree_node *node = pages_take(pages, sizeof(*node));
 
-    if (node != NULL)
+    if (node != NULL) {
         node->pages = pages;
+        node->given = *options;
+        node->log_context = options->context;
+    }
     if (node != NULL && node_members_init(&node->members, options, &node->options) == 0) {
         if (node_watch_init(&node->watch, node) == 0)
             return node;
@@ -567,13 +577,12 @@ static void add_own_process(char sentence[SENTENCE_BYTES])
 }
 
 static int open_node(struct decree_node **ret_node, const struct decree_node_options *options,
-                     const struct decree_node_extras *extras, bool is_driven, char **ret_error_text)
+                     void *members_context, bool is_driven, char **ret_error_text)
 {
     struct decree_node *node;
     int error;
 
     assert(ret_node != NULL);
-    assert(options != NULL);
     node = node_new(options, NULL);
     if (node == NULL) {
         if (ret_error_text != NULL)
@@ -581,13 +590,8 @@ static int open_node(struct decree_node **ret_node, const struct decree_node_opt
         return DECREE_NOMEM;
     }
     node->is_driven = is_driven;
-    error = read_extras(node, extras);
-    if (error == 0)
-        error = read_options(node, options);
-    if (error == 0)
-        error = choose_disk_and_network(node);
-    if (error == 0)
-        error = choose_disk_machine(node);
+    node->members.context = members_context;
+    error = read_all(node);
     if (error == 0)
         error = init_loop(node);
     if (error == 0)
@@ -608,19 +612,19 @@ static int open_node(struct decree_node **ret_node, const struct decree_node_opt
 int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
                      char **ret_error_text)
 {
-    return open_node(ret_node, options, NULL, false, ret_error_text);
+    return open_node(ret_node, options, options->context, false, ret_error_text);
 }
 
-int decree_node_open_with(struct decree_node **ret_node, const struct decree_node_options *options,
-                          const struct decree_node_extras *extras, char **ret_error_text)
+int node_open_for(struct decree_node **ret_node, const struct decree_node_options *options,
+                  void *members_context, char **ret_error_text)
 {
-    return open_node(ret_node, options, extras, false, ret_error_text);
+    return open_node(ret_node, options, members_context, false, ret_error_text);
 }
 
 int decree_member_open(struct decree_node **ret_node, const struct decree_node_options *options,
-                       const struct decree_node_extras *extras, char **ret_error_text)
+                       char **ret_error_text)
 {
-    return open_node(ret_node, options, extras, true, ret_error_text);
+    return open_node(ret_node, options, options->context, true, ret_error_text);
 }
 
 void decree_node_close(struct decree_node *node)
@@ -694,7 +698,7 @@ static int open_in_group(struct decree_node *node)
     if (error == 0) {
         pages_trim(node->pages, node, sizeof(*node));
         node->self = host_self(node->host);
-        node_watch_start(&node->watch, NULL, node->host, &node->options, &node->extras);
+        node_watch_start(&node->watch, NULL, node->host, &node->options, &node->given);
         node_members_start(&node->members, NULL, node->host);
         if (node->lacks_memory)
             node_fail_for_memory();
@@ -706,13 +710,13 @@ static int open_in_group(struct decree_node *node)
 
 int node_open_in_group(struct decree_node **ret_node, const struct node_carrier *carrier,
                        void *group, const struct cluster_spec *known,
-                       const struct decree_node_options *options,
-                       const struct decree_node_extras *extras, char **ret_error_text)
+                       const struct decree_node_options *options, void *log_context,
+                       char **ret_error_text)
 {
     struct decree_node *node = node_new(options, pages_system());
-    int error = node == NULL ? DECREE_NOMEM : read_extras(node, extras);
+    int error = node == NULL ? DECREE_NOMEM : 0;
 
-    if (error == 0 && (node->extras.listen != NULL || node->extras.storage != NULL))
+    if (error == 0 && (options->listen != NULL || options->storage != NULL))
         error = sentence_fail(node->sentence, DECREE_INVALID,
                               "a group has neither listen nor storage of its own");
     if (error == 0) {
@@ -720,12 +724,9 @@ int node_open_in_group(struct decree_node **ret_node, const struct node_carrier 
         node->group = group;
         node->members.known = known;
         node->options.members.wording = REFUSAL_IN_GROUP;
-        error = read_options(node, options);
+        node->log_context = log_context;
+        error = read_all(node);
     }
-    if (error == 0)
-        error = choose_disk_and_network(node);
-    if (error == 0)
-        error = choose_disk_machine(node);
     if (error == 0)
         error = open_in_group(node);
     if (error == 0) {
@@ -797,14 +798,13 @@ void decree_node_status(struct decree_node *node, struct decree_status *ret_stat
 /* Normally the loop thread collects the metrics. The caller collects them itself only if the
  * node cannot run meanwhile. That is so in a callback of the node, and for a node of
  * decree/member.h if the caller gets the lock `driving`. */
-int decree_node_metrics(struct decree_node *node, struct decree_metrics *ret_metrics)
+void decree_node_metrics(struct decree_node *node, struct decree_metrics *ret_metrics)
 {
     bool rests = node->is_driven && pthread_mutex_trylock(&node->driving) == 0;
-    int error = node_watch_metrics(&node->watch, rests || node_of_thread == node, ret_metrics);
 
+    node_watch_metrics(&node->watch, rests || node_of_thread == node, ret_metrics);
     if (rests)
         pthread_mutex_unlock(&node->driving);
-    return error;
 }
 
 enum decree_fate decree_node_fate(struct decree_node *node, int *ret_errno, const char **ret_text)
@@ -868,11 +868,6 @@ int decree_node_save(struct decree_node *node, uint64_t timeout_ms, decree_machi
 }
 
 /* ---- members ---- */
-
-void decree_node_compare_states(struct decree_node *node, decree_digest *digest, uint32_t version)
-{
-    node_members_compare(&node->members, checks_of_digest(node, digest, version));
-}
 
 void decree_node_members(struct decree_node *node, struct decree_member_list *ret_list)
 {

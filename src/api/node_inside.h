@@ -26,6 +26,11 @@ void node_publish_version(struct decree_node *node);
 
 struct node_members *node_members_of(struct decree_node *node);
 
+/* Works like decree_node_open(), but the functions in options->members get their own context. */
+[[nodiscard]] int node_open_for(struct decree_node **ret_node,
+                                const struct decree_node_options *options, void *members_context,
+                                char **ret_error_text);
+
 /* Works like decree_node_close(), but not for a group. It calls on_closing on the loop thread, when
  * the node refuses new requests but still exists. */
 void node_close_with(struct decree_node *node, void (*on_closing)(void *context), void *context);
@@ -46,15 +51,14 @@ struct node_carrier {
     void (*close)(void *group);
 };
 
-/* Works like decree_node_open_with(), for a group. The caller ensures that no other thread opens
+/* Works like decree_node_open(), for a group. The caller ensures that no other thread opens
  * the same group. `options` already includes the options of the process. The node takes
  * ownership of `group`, and closes it even if the open fails. `known` is the parsed
- * decree_groups_options.cluster, and must outlive the node. */
+ * decree_groups_options.cluster, and must outlive the node. options->log gets log_context. */
 [[nodiscard]] int node_open_in_group(struct decree_node **ret_node,
                                      const struct node_carrier *carrier, void *group,
                                      const struct cluster_spec *known,
-                                     const struct decree_node_options *options,
-                                     const struct decree_node_extras *extras,
+                                     const struct decree_node_options *options, void *log_context,
                                      char **ret_error_text);
 
 #endif

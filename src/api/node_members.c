@@ -70,7 +70,7 @@ void node_members_publish(void *context)
     uv_mutex_unlock(&members->waits.lock);
     node_waits_wake(&members->waits);
     if (members->options.changed != NULL)
-        members->options.changed(members->options.context, &list);
+        members->options.changed(members->context, &list);
 }
 
 static void node_members_note_versions(struct node_members *members)
@@ -108,31 +108,6 @@ void node_members_turn(struct node_members *members)
     uv_mutex_lock(&members->lock);
     member_list_note_progress(&members->list, members->host);
     node_members_note_versions(members);
-    uv_mutex_unlock(&members->lock);
-}
-
-/* The engine may call the digest or the log at once, so the lock is released first. */
-void node_members_pass_checks(struct node_members *members)
-{
-    struct engine_checks checks;
-
-    if (!members->has_new_checks || members->host == NULL || host_engine(members->host) == NULL)
-        return;
-    uv_mutex_lock(&members->lock);
-    checks = members->checks;
-    members->has_new_checks = false;
-    uv_mutex_unlock(&members->lock);
-    engine_set_checks(host_engine(members->host), &checks);
-}
-
-void node_members_compare(struct node_members *members, struct engine_checks checks)
-{
-    uv_mutex_lock(&members->lock);
-    members->checks = checks;
-    members->has_new_checks = true;
-    /* A node in a group (groups.c) may be asleep, and must be woken. */
-    if (members->carrier != NULL)
-        members->carrier->wake(members->carrier, false, true);
     uv_mutex_unlock(&members->lock);
 }
 
@@ -322,7 +297,7 @@ static void node_members_on_fate(void *context, enum engine_fate fate, const cha
     atomic_store(&members->fate, fates[fate]);
     node_members_end(members);
     if (members->options.ended != NULL)
-        members->options.ended(members->options.context, fates[fate], text);
+        members->options.ended(members->context, fates[fate], text);
 }
 
 /* ---- lifetime ---- */
@@ -330,7 +305,8 @@ static void node_members_on_fate(void *context, enum engine_fate fate, const cha
 int node_members_init(struct node_members *members, const struct decree_node_options *options,
                       struct host_options *host_options)
 {
-    *members = (struct node_members){.options = options->members, .transport = options->transport};
+    *members = (struct node_members){
+        .options = options->members, .context = options->context, .transport = options->transport};
     host_options->members.can_change = true;
     host_options->members.saves_slots = true;
     host_options->members.wording = REFUSAL_IN_LIBRARY;

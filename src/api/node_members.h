@@ -31,6 +31,7 @@ struct node_waits {
 
 struct node_members {
     struct decree_member_options options;
+    void *context;                      /* of the functions in `options` */
     struct decree_transport *transport; /* the program's own transport, or NULL */
     /* For a node in a group (groups.c), this is the parsed decree_groups_options.cluster. Otherwise
      * it is NULL. */
@@ -63,8 +64,6 @@ struct node_members {
     } versions[DECREE_MEMBERS_MAX];
     /* These requests to change the members are not completed yet. The oldest is first. */
     struct node_change *changes;
-    struct engine_checks checks;
-    atomic_bool has_new_checks; /* may be read without the lock */
 };
 
 /* Initialises the struct, and sets the callbacks for members in host_options. Errors: NOMEM. */
@@ -89,15 +88,10 @@ void node_waits_wake(struct node_waits *waits);
  * request has woken it. */
 void node_members_on_call(struct node_members *members);
 
-/* Gives the engine the digest of node_members_compare(), if it is new. The loop thread calls this
- * before it passes requests on, so none is answered from a replay that could have been checked. */
-void node_members_pass_checks(struct node_members *members);
-
 /* Implements decree_node_member_version(). */
 uint32_t node_members_version(struct node_members *members, decree_node_id id);
 
-/* These implement decree_node_compare_states(), decree_node_members() and decree_node_change(). */
-void node_members_compare(struct node_members *members, struct engine_checks checks);
+/* These implement decree_node_members() and decree_node_change(). */
 void node_members_copy(struct node_members *members, struct decree_member_list *ret_list);
 [[nodiscard]] int node_members_change(struct node_members *members,
                                       const struct decree_change *given, decree_change_done *done,

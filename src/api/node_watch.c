@@ -12,7 +12,6 @@
 #include "host_carrier.h"
 #include "host_metrics.h"
 #include "sentence.h"
-#include "sized.h"
 #include "time_units.h"
 
 /* ---- orders to switch or save the machine ---- */
@@ -454,11 +453,9 @@ static void watch_measure(struct node_watch *watch)
     uv_mutex_unlock(&watch->lock);
 }
 
-int node_watch_metrics(struct node_watch *watch, bool is_on_loop,
-                       struct decree_metrics *ret_metrics)
+void node_watch_metrics(struct node_watch *watch, bool is_on_loop,
+                        struct decree_metrics *ret_metrics)
 {
-    int error;
-
     if (is_on_loop && watch->host != NULL)
         watch_measure(watch);
     uv_mutex_lock(&watch->lock);
@@ -471,9 +468,8 @@ int node_watch_metrics(struct node_watch *watch, bool is_on_loop,
                uv_cond_timedwait(&watch->measured, &watch->lock, METRICS_WAIT_NS) == 0)
             continue;
     }
-    error = sized_copy_out(ret_metrics, &watch->metrics, sizeof(watch->metrics));
+    *ret_metrics = watch->metrics;
     uv_mutex_unlock(&watch->lock);
-    return error;
 }
 
 /* ---- turns and lifetime ---- */
@@ -541,14 +537,14 @@ void node_watch_release(struct node_watch *watch)
 /* Starts the watch. It also wakes the loop, so that a leader that was found during the open is
  * reported at once. */
 void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *host,
-                      const struct host_options *options, const struct decree_node_extras *extras)
+                      const struct host_options *options, const struct decree_node_options *given)
 {
     int error = loop == NULL ? 0 : uv_async_init(loop, &watch->wake, watch_on_wake);
 
     assert(error == 0);
     watch->wake.data = watch;
-    watch->leader_changed = extras->leader_changed;
-    watch->context = extras->context;
+    watch->leader_changed = given->leader_changed;
+    watch->context = given->context;
     watch->logger = options->logger;
     watch->patience_ms = 2 * (uint64_t)options->election_ms;
     if (watch->patience_ms < PATIENCE_MS_MIN)

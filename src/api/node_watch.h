@@ -68,7 +68,7 @@ void node_watch_release(struct node_watch *watch);
 /* The loop thread calls the first function after host_open(), the second after each turn, and the
  * third before host_close(). */
 void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *host,
-                      const struct host_options *options, const struct decree_node_extras *extras);
+                      const struct host_options *options, const struct decree_node_options *given);
 void node_watch_turn(struct node_watch *watch);
 void node_watch_stop(struct node_watch *watch);
 
@@ -80,8 +80,8 @@ void node_watch_on_call(struct node_watch *watch, bool is_awake);
 [[nodiscard]] int node_watch_hand_over(struct node_watch *watch, decree_node_id to,
                                        uint64_t timeout_ms, decree_change_done *done,
                                        void *argument);
-[[nodiscard]] int node_watch_metrics(struct node_watch *watch, bool is_on_loop,
-                                     struct decree_metrics *ret_metrics);
+void node_watch_metrics(struct node_watch *watch, bool is_on_loop,
+                        struct decree_metrics *ret_metrics);
 
 /* Queues an order to switch to this version, or with 0 to save, and wakes the loop. Errors: FULL,
  * CLOSED, NOMEM. */

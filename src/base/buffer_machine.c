@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* buffer_machine.c -- saves and loads a machine whose state fits into one buffer. DECREE_MACHINE()
- * uses the functions of this file. */
-#include <decree/node.h>
+/* buffer_machine.c -- see buffer_machine.h. The context of each function is the given machine. */
+#include "buffer_machine.h"
 
 #include "byte_buffer.h"
 #include "checksum.h"
@@ -11,11 +10,12 @@ struct saved_buffer {
     size_t size, given;
 };
 
-void *decree_buffer_save(void *context, decree_save *save)
+static void *buffer_save_begin(void *context)
 {
+    const struct decree_machine *given = context;
     struct saved_buffer *saved = calloc(1, sizeof(*saved));
 
-    if (saved != NULL && save(context, &saved->data, &saved->size) == 0 &&
+    if (saved != NULL && given->save(given->context, &saved->data, &saved->size) == 0 &&
         (saved->data != NULL || saved->size == 0))
         return saved;
     free(saved);
@@ -43,9 +43,9 @@ static void buffer_save_end(void *, void *save)
 }
 
 /* Journals have these digests, so the function must never change. */
-uint64_t decree_buffer_digest(void *context, decree_save *save)
+static uint64_t buffer_digest_saved(void *context)
 {
-    struct saved_buffer *saved = decree_buffer_save(context, save);
+    struct saved_buffer *saved = buffer_save_begin(context);
     uint64_t digest;
 
     if (saved == NULL)
@@ -68,29 +68,85 @@ static int buffer_load_next(void *, void *load, const uint8_t *data, size_t size
     return bytes->failed ? DECREE_NOMEM : 0;
 }
 
-int decree_buffer_load(void *context, void *buffer, bool accept, decree_load *load)
+static int buffer_load_end(void *context, void *buffer, bool accept)
 {
+    const struct decree_machine *given = context;
     struct byte_buffer *bytes = buffer;
-    int error = accept
-                    ? load(context, bytes->size > 0 ? (const void *)bytes->data : "", bytes->size)
-                    : 0;
+    int error = accept ? given->load(given->context,
+                                     bytes->size > 0 ? (const void *)bytes->data : "", bytes->size)
+                       : 0;
 
     byte_buffer_release(bytes);
     free(bytes);
     return error > 0 ? DECREE_CORRUPT : error;
 }
 
-struct decree_machine decree_buffer_machine(
-    void *context,
-    void *(*apply)(void *context, decree_slot slot, const uint8_t *data, uint32_t size),
-    void *(*save_begin)(void *context), int (*load_end)(void *context, void *buffer, bool accept))
+static void *buffer_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
-    return (struct decree_machine){.context = context,
-                                   .apply = apply,
-                                   .save_begin = save_begin,
-                                   .save_next = buffer_save_next,
-                                   .save_end = buffer_save_end,
-                                   .load_begin = buffer_load_begin,
-                                   .load_next = buffer_load_next,
-                                   .load_end = load_end};
+    const struct decree_machine *given = context;
+
+    return given->apply(given->context, slot, data, size);
+}
+
+static uint64_t buffer_save_size(void *context)
+{
+    const struct decree_machine *given = context;
+
+    return given->save_size(given->context);
+}
+
+static uint64_t buffer_digest(void *context)
+{
+    const struct decree_machine *given = context;
+
+    return given->digest(given->context);
+}
+
+static void buffer_enter(void *context, uint32_t version)
+{
+    const struct decree_machine *given = context;
+
+    given->versions.enter(given->context, version);
+}
+
+static int buffer_convert(void *context, uint32_t from, uint32_t to,
+                          const struct decree_position *position)
+{
+    const struct decree_machine *given = context;
+
+    return given->versions.convert(given->context, from, to, position);
+}
+
+static void buffer_loading(void *context, uint32_t version)
+{
+    const struct decree_machine *given = context;
+
+    given->versions.loading(given->context, version);
+}
+
+struct decree_machine buffer_machine_streamed(struct decree_machine *given)
+{
+    struct decree_machine streamed = *given;
+
+    if (given->save == nullptr)
+        return streamed;
+    streamed.context = given;
+    streamed.apply = buffer_apply;
+    streamed.save = nullptr;
+    streamed.load = nullptr;
+    streamed.save_begin = buffer_save_begin;
+    streamed.save_next = buffer_save_next;
+    streamed.save_end = buffer_save_end;
+    streamed.load_begin = buffer_load_begin;
+    streamed.load_next = buffer_load_next;
+    streamed.load_end = buffer_load_end;
+    streamed.save_size = given->save_size != nullptr ? buffer_save_size : nullptr;
+    streamed.digest = given->digest_saved_bytes  ? buffer_digest_saved
+                      : given->digest != nullptr ? buffer_digest
+                                                 : nullptr;
+    streamed.digest_saved_bytes = false;
+    streamed.versions.enter = given->versions.enter != nullptr ? buffer_enter : nullptr;
+    streamed.versions.convert = given->versions.convert != nullptr ? buffer_convert : nullptr;
+    streamed.versions.loading = given->versions.loading != nullptr ? buffer_loading : nullptr;
+    return streamed;
 }

@@ -4,7 +4,7 @@ xxhash_parts = declare_dependency(dependencies: xxhash_dep.partial_dependency(co
 base_sources = [
   'array.c', 'ballot.c', 'base64.c', 'buffer_machine.c', 'deadline_wheel.c', 'error.c',
   'hash_table.c', 'host_port.c', 'id_table.c', 'log_details.c', 'logger.c', 'member_event.c', 'membership.c', 'refusal_log.c', 'sentence.c',
-  'sized.c', 'state_stream.c', 'tasks.c', 'text_decoder.c', 'value.c', 'version.c',
+  'state_stream.c', 'tasks.c', 'text_decoder.c', 'value.c', 'version.c',
 ]
 # Each of these configures xxHash in its own way, so they share no unit.
 checksum_sources = ['checksum.c', 'checksum_avx2.c', 'quick_checksum.c']

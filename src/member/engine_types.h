@@ -110,6 +110,7 @@ struct engine_event {
 
 struct engine_disk {                           /* a machine on disk; see engine_machine.h */
     const struct decree_disk_machine *machine; /* copied; NULL: the machine is in memory */
+    void *context;
     struct machine_runner runner;
     /* These limit the commands in the queue, and in one call of apply. 0 selects the default. */
     uint32_t queue_max, batch_max;

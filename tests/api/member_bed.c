@@ -145,16 +145,24 @@ struct decree_node_options bed_options(int at)
         .hub = bed.hub,
         .tls = bed.tls,
         .transport = place->transport,
-        .machine = {.context = place, .apply = sum_apply},
+        .machine = {.context = place, .apply = sum_apply, .without_digest = true},
         .heartbeat_ms = HEARTBEAT_MS,
         .election_ms = 300,
         .journal_bytes = 1u << 20,
-        .members = {.changed = bed_on_changed, .ended = bed_on_ended, .context = place}};
+        .members = {.changed = bed_on_changed, .ended = bed_on_ended},
+        .context = place,
+        .without_data_dir = bed.is_volatile};
 
     if (bed.kind.program == BED_SAVING)
-        options.machine = (struct decree_machine){place,         sum_apply,    sum_begin,
-                                                  sum_save_next, sum_save_end, sum_begin,
-                                                  sum_load_next, sum_load_end, NULL};
+        options.machine = (struct decree_machine){.context = place,
+                                                  .apply = sum_apply,
+                                                  .save_begin = sum_begin,
+                                                  .save_next = sum_save_next,
+                                                  .save_end = sum_save_end,
+                                                  .load_begin = sum_begin,
+                                                  .load_next = sum_load_next,
+                                                  .load_end = sum_load_end,
+                                                  .without_digest = true};
     return options;
 }
 

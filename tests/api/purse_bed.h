@@ -51,7 +51,7 @@ static struct bed {
     struct decree_hub *hub;
     bool switches_by_itself;
     enum purse_flaw flaw;
-    decree_digest *digest;
+    uint64_t (*digest)(void *context);
     uint32_t digest_version;
     uint64_t sum; /* the sum that every member's machine must reach */
     uint32_t version;
@@ -75,15 +75,14 @@ static inline void on_log(void *context, enum decree_log_level level, const char
 static inline struct decree_groups *open_process(int at)
 {
     struct place *place = &places[at];
-    struct decree_groups_options process = {.struct_size = sizeof(process),
-                                            .name = place->name,
+    struct decree_groups_options process = {.name = place->name,
                                             .cluster = bed.cluster,
                                             .data_dir = place->data_dir,
                                             .hub = bed.hub,
                                             .heartbeat_ms = HEARTBEAT_MS,
                                             .election_ms = ELECTION_MS,
                                             .log = on_log,
-                                            .log_context = place};
+                                            .context = place};
 
     if (place->groups == NULL)
         assert_int_equal(decree_groups_open(&place->groups, &process, NULL), 0);
@@ -95,12 +94,7 @@ static inline struct decree_groups *open_process(int at)
 static inline int try_open(int at, uint32_t oldest, uint32_t newest)
 {
     struct place *place = &places[at];
-    struct decree_disk_machine machine = purse_on_disk;
     struct decree_machine_versions versions = purse_versions;
-    struct decree_node_extras extras = {.struct_size = sizeof(extras),
-                                        .versions = newest != 0 ? &versions : NULL,
-                                        .digest_version = bed.digest_version,
-                                        .digest = bed.digest};
     struct decree_node_options options = {.members.join_as = place->join_as};
 
     place->unchecked = 0;
@@ -110,16 +104,18 @@ static inline int try_open(int at, uint32_t oldest, uint32_t newest)
     place->purse.folder = place->folder;
     versions.oldest = oldest;
     versions.switches_by_itself = bed.switches_by_itself;
-    machine.context = &place->purse;
-    if (bed.kind.is_on_disk)
-        extras.disk_machine = &machine;
-    else
-        options.machine = purse_in_memory(&place->purse);
+    options.machine = bed.kind.is_on_disk ? (struct decree_machine){.context = &place->purse,
+                                                                    .disk = &purse_on_disk}
+                                          : purse_in_memory(&place->purse);
+    if (newest != 0)
+        options.machine.versions = versions;
+    options.machine.digest = bed.digest;
+    options.machine.digest_version = bed.digest_version;
+    options.machine.without_digest = bed.digest == NULL;
     free(bed.why);
     bed.why = NULL;
     if (bed.kind.is_group)
-        return decree_group_open(&place->node, open_process(at), "bank", &options, &extras,
-                                 &bed.why);
+        return decree_group_open(&place->node, open_process(at), "bank", &options, &bed.why);
     options.name = place->name;
     options.cluster = bed.cluster;
     options.data_dir = bed.kind.is_volatile ? NULL : place->data_dir;
@@ -127,8 +123,8 @@ static inline int try_open(int at, uint32_t oldest, uint32_t newest)
     options.heartbeat_ms = HEARTBEAT_MS;
     options.election_ms = ELECTION_MS;
     options.log = on_log;
-    options.log_context = place;
-    return decree_node_open_with(&place->node, &options, &extras, &bed.why);
+    options.context = place;
+    return decree_node_open(&place->node, &options, &bed.why);
 }
 
 static inline void stop(int at)
@@ -239,8 +235,8 @@ static inline uint64_t digest_with_version(void *context)
 
 static inline void start_comparing(int at, uint32_t oldest, uint32_t newest)
 {
+    bed.digest = digest_with_version;
     start(at, oldest, newest);
-    decree_node_compare_states(places[at].node, digest_with_version, 1);
 }
 
 static inline int set_up(void **state)

@@ -70,16 +70,16 @@ static void close_all(void)
 /* Returns false if threads are lacking. */
 static bool open_all(enum decree_log_level level)
 {
-    struct decree_groups_options process = {
-        .struct_size = sizeof(process), .data_dir = folder, .log_level = level};
-    struct decree_node_options options = {
-        .machine = {.apply = apply}, .log_level = level, .data_dir = is_group ? NULL : folder};
+    struct decree_groups_options process = {.data_dir = folder, .log_level = level};
+    struct decree_node_options options = {.machine = {.apply = apply, .without_digest = true},
+                                          .log_level = level,
+                                          .data_dir = is_group ? NULL : folder};
     char *text = NULL;
     int error = is_group ? decree_groups_open(&groups, &process, &text)
                          : decree_node_open(&node, &options, &text);
 
     if (error == 0 && is_group)
-        error = decree_group_open(&node, groups, "one", &options, NULL, &text);
+        error = decree_group_open(&node, groups, "one", &options, &text);
     if (error != 0) {
         assert(strstr(text, "thread") != NULL);
         free(text);

@@ -42,7 +42,7 @@ static struct place {
     pthread_t thread;     /* the thread that has last called apply */
     atomic_uint applied, loads, waiting, syncs, failing_sync;
     atomic_bool fails, errs;
-    decree_digest *digest;
+    uint64_t (*digest)(void *context);
 } places[PLACES];
 
 static char directory[32], *why;
@@ -108,7 +108,6 @@ static int open_with(int at, bool has_loop_thread)
 {
     struct place *place = &places[at];
     struct decree_disk_machine machine = ledger_machine;
-    struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
     struct decree_node_options options = {.name = place->name,
                                           .cluster = cluster,
                                           .data_dir = place->data_dir,
@@ -118,18 +117,19 @@ static int open_with(int at, bool has_loop_thread)
                                           .journal_bytes = 1u << 20,
                                           .log = on_line};
 
-    machine.context = place;
     machine.apply = apply;
     machine.load_end = load_end;
     machine.save_next = save_next;
     machine.sync = sync_files;
     machine.explain = explain;
-    extras.digest = place->digest;
+    options.machine = (struct decree_machine){.context = place,
+                                              .digest = place->digest,
+                                              .without_digest = place->digest == NULL,
+                                              .disk = &machine};
     place->applied = 0;
     free(why);
     why = NULL;
-    return (has_loop_thread ? decree_node_open_with : decree_member_open)(&place->node, &options,
-                                                                          &extras, &why);
+    return (has_loop_thread ? decree_node_open : decree_member_open)(&place->node, &options, &why);
 }
 
 static void open_node(int at)
@@ -245,9 +245,9 @@ static struct ledger read_ledger(int at)
 
 static struct decree_metrics metrics(int at)
 {
-    struct decree_metrics now = {.struct_size = sizeof(now)};
+    struct decree_metrics now = {0};
 
-    assert_int_equal(decree_node_metrics(places[at].node, &now), 0);
+    decree_node_metrics(places[at].node, &now);
     return now;
 }
 
@@ -365,7 +365,14 @@ static int load_anything(void *context, const void *data, size_t size)
     return 0;
 }
 
-DECREE_MACHINE(trusting_machine, apply_nothing, save_a_word, load_anything)
+static struct decree_machine trusting_machine(void *context)
+{
+    return (struct decree_machine){.context = context,
+                                   .apply = apply_nothing,
+                                   .save = save_a_word,
+                                   .load = load_anything,
+                                   .without_digest = true};
+}
 
 static int open_in_memory(int at)
 {
@@ -432,20 +439,16 @@ static void a_member_without_threads_applies_on_its_loop(void **)
 
 static void a_group_may_have_a_machine_on_disk(void **)
 {
-    struct decree_disk_machine machine = ledger_machine;
-    struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
-    struct decree_node_options options = {.journal_bytes = 1u << 20};
-    struct decree_groups_options process = {.struct_size = sizeof(process),
-                                            .name = "n1",
-                                            .cluster = cluster,
-                                            .data_dir = places[0].data_dir,
-                                            .hub = hub};
+    struct decree_node_options options = {
+        .machine = {.context = &places[0], .without_digest = true, .disk = &ledger_machine},
+        .journal_bytes = 1u << 20};
+    struct decree_groups_options process = {
+        .name = "n1", .cluster = cluster, .data_dir = places[0].data_dir, .hub = hub};
     struct decree_groups *groups;
 
-    machine.context = &places[0];
     for (uint64_t start = 0; start < 2; start++) {
         assert_int_equal(decree_groups_open(&groups, &process, NULL), 0);
-        if (decree_group_open(&places[0].node, groups, "g", &options, &extras, &why) != 0)
+        if (decree_group_open(&places[0].node, groups, "g", &options, &why) != 0)
             fail_msg("%s", why);
         for (int i = 0; i < 3; i++) /* a group writes its own journal when 2 MiB wait */
             (void)propose(0, 300000);
@@ -494,6 +497,8 @@ static void lost_and_wrong_states_are_replaced(void **)
 {
     struct ledger right;
 
+    for (int at = 0; at < PLACES; at++)
+        places[at].digest = ledger_digest;
     open_three();
     cut_journal(2);
     close_node(2);
@@ -502,8 +507,6 @@ static void lost_and_wrong_states_are_replaced(void **)
     assert_int_equal(read_ledger(2).sum, read_ledger(0).sum);
     assert_int_equal(places[2].loads, 1);
 
-    for (int at = 0; at < PLACES; at++)
-        decree_node_compare_states(places[at].node, ledger_digest, 1);
     places[2].errs = true;
     (void)propose(0, 1);
     (void)await_fate(2, DECREE_FATE_DIVERGED);

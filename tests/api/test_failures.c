@@ -184,9 +184,10 @@ static int set_up(void **)
     assert_int_equal(uv_sem_init(&program.ended, 0), 0);
     program.options = (struct decree_node_options){
         .data_dir = program.folder,
-        .machine = {.apply = apply},
+        .machine = {.apply = apply, .without_digest = true},
         .log = on_line,
-        .members = {.ended = on_ended, .context = &program}};
+        .members = {.ended = on_ended},
+        .context = &program};
     return 0;
 }
 

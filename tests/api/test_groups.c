@@ -106,8 +106,7 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
 static void open_process(int at)
 {
     char name[16], folder[64];
-    struct decree_groups_options options = {.struct_size = sizeof(options),
-                                            .name = name,
+    struct decree_groups_options options = {.name = name,
                                             .cluster = cluster,
                                             .data_dir = folder,
                                             .heartbeat_ms = 30,
@@ -127,15 +126,16 @@ static void close_process(int at)
 
 static int try_open(int at, struct shard *shard, const char *name, const char *members, bool join)
 {
-    struct decree_node_options options = {.cluster = members,
-                                          .cluster_token = shard->token,
-                                          .machine = {.context = shard, .apply = apply},
-                                          .members.join = join};
+    struct decree_node_options options = {
+        .cluster = members,
+        .cluster_token = shard->token,
+        .machine = {.context = shard, .apply = apply, .without_digest = true},
+        .members.join = join};
     char *why = NULL;
     int error;
 
     shard->count = 0;
-    error = decree_group_open(&shard->node, processes[at], name, &options, NULL, &why);
+    error = decree_group_open(&shard->node, processes[at], name, &options, &why);
     if (error != 0)
         print_message("%s\n", why);
     free(why);
@@ -161,9 +161,9 @@ static uint64_t read_count(struct shard *shard)
 
 static uint64_t awake(int at)
 {
-    struct decree_groups_metrics metrics = {.struct_size = sizeof(metrics)};
+    struct decree_groups_metrics metrics = {0};
 
-    assert_int_equal(decree_groups_measure(processes[at], &metrics), 0);
+    decree_groups_measure(processes[at], &metrics);
     return metrics.awake;
 }
 
@@ -493,9 +493,7 @@ static int stored_load_end(void *context, const struct decree_position *position
 
 static void open_stored(int at, struct shard *shard, const char *name)
 {
-    struct decree_disk_machine machine = {.struct_size = sizeof(machine),
-                                          .context = shard,
-                                          .open = stored_open,
+    struct decree_disk_machine machine = {.open = stored_open,
                                           .apply = stored_apply,
                                           .save_begin = stored_save_begin,
                                           .save_next = stored_save_next,
@@ -503,11 +501,10 @@ static void open_stored(int at, struct shard *shard, const char *name)
                                           .load_begin = stored_load_begin,
                                           .load_next = stored_load_next,
                                           .load_end = stored_load_end};
-    struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
-    struct decree_node_options options = {.cluster = NULL};
+    struct decree_node_options options = {
+        .machine = {.context = shard, .without_digest = true, .disk = &machine}};
 
-    assert_int_equal(decree_group_open(&shard->node, processes[at], name, &options, &extras, NULL),
-                     0);
+    assert_int_equal(decree_group_open(&shard->node, processes[at], name, &options, NULL), 0);
 }
 
 /* A half-created group does not know its members yet. If it were listed, a program that opens
@@ -709,12 +706,12 @@ static void test_a_process_needs_its_notes(void **)
  * To wait, it asks for the metrics, which the thread collects only in a later turn. */
 static void fail_group_a(void)
 {
-    struct decree_metrics metrics = {.struct_size = sizeof(metrics)};
+    struct decree_metrics metrics = {0};
 
     syncs_fail = true;
     decree_node_close(bs[0].node);
     WAIT_UNTIL(decree_node_fate(as[0].node, NULL, NULL) == DECREE_FATE_FAILED);
-    (void)decree_node_metrics(as[0].node, &metrics);
+    decree_node_metrics(as[0].node, &metrics);
 }
 
 static void note_outcome(void *argument, int error, const char *)
@@ -804,7 +801,14 @@ static int load_large(void *context, const void *data, size_t size)
     return 0;
 }
 
-DECREE_MACHINE(large_machine, apply, save_large, load_large)
+static struct decree_machine large_machine(void *context)
+{
+    return (struct decree_machine){.context = context,
+                                   .apply = apply,
+                                   .save = save_large,
+                                   .load = load_large,
+                                   .without_digest = true};
+}
 
 static void open_large(int at)
 {
@@ -812,7 +816,7 @@ static void open_large(int at)
 
     as[at].count = 0;
     as[at].has_loaded = false;
-    assert_int_equal(decree_group_open(&as[at].node, processes[at], "a", &options, NULL, NULL), 0);
+    assert_int_equal(decree_group_open(&as[at].node, processes[at], "a", &options, NULL), 0);
 }
 
 /* The commands fill the window of a link several times, and the state is more than a checkpoint

@@ -130,14 +130,13 @@ static void open_process(int at)
 {
     struct process *process = &processes[at];
     char name[16];
-    struct decree_groups_options options = {.struct_size = sizeof(options),
-                                            .name = name,
+    struct decree_groups_options options = {.name = name,
                                             .cluster = cluster,
                                             .data_dir = process->folder,
                                             .heartbeat_ms = heartbeat_ms,
                                             .election_ms = 10 * heartbeat_ms,
                                             .log = keep_line,
-                                            .log_context = process};
+                                            .context = process};
 
     (void)snprintf(name, sizeof(name), "n%d", at + 1);
     (void)snprintf(process->folder, sizeof(process->folder), "%s/%s", root, name);
@@ -174,12 +173,14 @@ static int try_open(int at, int group, const char *members, bool join)
 {
     struct shard *shard = &processes[at].shards[group];
     struct decree_node_options options = {
-        .cluster = members, .machine = {.context = shard, .apply = apply}, .members.join = join};
+        .cluster = members,
+        .machine = {.context = shard, .apply = apply, .without_digest = true},
+        .members.join = join};
     char name[16];
 
     (void)snprintf(name, sizeof(name), "g%d", group);
     shard->count = 0;
-    return decree_group_open(&shard->node, processes[at].groups, name, &options, NULL, NULL);
+    return decree_group_open(&shard->node, processes[at].groups, name, &options, NULL);
 }
 
 static void open_group(int at, int group)
@@ -214,9 +215,9 @@ static uint64_t read_count(int at, int group)
 
 static bool sleeps(int at)
 {
-    struct decree_groups_metrics metrics = {.struct_size = sizeof(metrics)};
+    struct decree_groups_metrics metrics = {0};
 
-    assert_int_equal(decree_groups_measure(processes[at].groups, &metrics), 0);
+    decree_groups_measure(processes[at].groups, &metrics);
     return metrics.awake == 0;
 }
 
@@ -586,9 +587,9 @@ static void propose_for_ever(void *argument)
 
 static uint64_t count_proposals(void)
 {
-    struct decree_metrics metrics = {.struct_size = sizeof(metrics)};
+    struct decree_metrics metrics = {0};
 
-    assert_int_equal(decree_node_metrics(node(0, 0), &metrics), 0);
+    decree_node_metrics(node(0, 0), &metrics);
     return metrics.proposals;
 }
 

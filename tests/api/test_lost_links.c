@@ -135,10 +135,8 @@ static void open_place(unsigned at)
     const struct place *first = &places[at - at % MEMBERS];
     struct place *place = &places[at];
     char cluster[64], address[32], folder[64];
-    struct decree_node_options options = {.machine = {.apply = apply}};
-    struct decree_node_extras extras = {.struct_size = sizeof(extras), .listen = address};
-    struct decree_groups_options groups = {.struct_size = sizeof(groups),
-                                           .name = name,
+    struct decree_node_options options = {.machine = {.apply = apply, .without_digest = true}};
+    struct decree_groups_options groups = {.name = name,
                                            .cluster = cluster,
                                            .data_dir = folder,
                                            .network = network,
@@ -151,16 +149,17 @@ static void open_place(unsigned at)
     (void)snprintf(folder, sizeof(folder), "%s/%u", root, at);
     if (at < PLACES / 2) {
         assert_int_equal(decree_groups_open(&place->groups, &groups, NULL), 0);
-        assert_int_equal(
-            decree_group_open(&place->node, place->groups, "group", &options, NULL, NULL), 0);
+        assert_int_equal(decree_group_open(&place->node, place->groups, "group", &options, NULL),
+                         0);
         return;
     }
     options.name = name;
     options.cluster = cluster;
     options.data_dir = folder;
+    options.listen = address;
     options.network = network;
     options.log_level = DECREE_LOG_ERROR;
-    assert_int_equal(decree_node_open_with(&place->node, &options, &extras, NULL), 0);
+    assert_int_equal(decree_node_open(&place->node, &options, NULL), 0);
 }
 
 static void propose_everywhere(void)

@@ -36,12 +36,11 @@ struct decree_node {
 
 static struct decree_node *newest;
 
-int decree_node_open_with(struct decree_node **ret_node, const struct decree_node_options *options,
-                          const struct decree_node_extras *extras, char **ret_error_text)
+int node_open_for(struct decree_node **ret_node, const struct decree_node_options *options, void *,
+                  char **ret_error_text)
 {
     struct decree_node *node = calloc(1, sizeof(*node));
 
-    assert_null(extras);
     assert_true(ret_error_text == NULL || *ret_error_text == NULL);
     node->machine = options->machine;
     *ret_node = newest = node;

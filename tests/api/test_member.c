@@ -72,7 +72,11 @@ static int load(void *context, const void *data, size_t size)
     return 0;
 }
 
-DECREE_MACHINE(counting, apply, save, load)
+static struct decree_machine counting(void *context)
+{
+    return (struct decree_machine){
+        .context = context, .apply = apply, .save = save, .load = load, .without_digest = true};
+}
 
 static void on_leader(void *context, struct decree_node *node, decree_node_id leader)
 {
@@ -101,15 +105,14 @@ static void open_member(int at, const char *cluster, decree_node_id join_as)
                                           .election_ms = 1000,
                                           .journal_bytes = 1 << 20,
                                           .log = on_line,
-                                          .members.join_as = join_as};
-    struct decree_node_extras extras = {.struct_size = sizeof(extras),
-                                        .leader_changed = on_leader,
-                                        .context = place,
-                                        .storage = &storage};
+                                          .members.join_as = join_as,
+                                          .leader_changed = on_leader,
+                                          .context = place,
+                                          .storage = &storage};
     char *why = NULL;
 
     place->count = place->leader = 0;
-    if (decree_member_open(&place->node, &options, &extras, &why) != 0)
+    if (decree_member_open(&place->node, &options, &why) != 0)
         fail_msg("%s", why);
 }
 
@@ -177,9 +180,9 @@ static uint64_t count_at(int at)
 
 static struct decree_metrics metrics_of(int at)
 {
-    struct decree_metrics metrics = {.struct_size = sizeof(metrics)};
+    struct decree_metrics metrics = {0};
 
-    assert_int_equal(decree_node_metrics(places[at].node, &metrics), 0);
+    decree_node_metrics(places[at].node, &metrics);
     return metrics;
 }
 

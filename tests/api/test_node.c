@@ -138,7 +138,8 @@ static void start(struct cluster *cluster, int index)
         .data_dir = cluster->keep ? cluster->data_dirs[index] : NULL,
         .hub = cluster->hub,
         .network = cluster->network,
-        .machine = {.context = &cluster->machines[index], .apply = apply},
+        .machine = {.context = &cluster->machines[index], .apply = apply, .without_digest = true},
+        .without_data_dir = !cluster->keep,
         .value_bytes_max = cluster->value_bytes_max,
         .heartbeat_ms = cluster->heartbeat_ms,
         .election_ms = 10 * cluster->heartbeat_ms,
@@ -358,11 +359,13 @@ static struct machine alone;
 static int open_alone(struct decree_node **ret_node, const char *data_dir, const char *cluster,
                       char **ret_why)
 {
-    struct decree_node_options options = {.cluster = cluster,
-                                          .data_dir = data_dir,
-                                          .machine = {.context = &alone, .apply = apply},
-                                          .value_bytes_max = 1000,
-                                          .log = silent};
+    struct decree_node_options options = {
+        .cluster = cluster,
+        .data_dir = data_dir,
+        .without_data_dir = data_dir == NULL,
+        .machine = {.context = &alone, .apply = apply, .without_digest = true},
+        .value_bytes_max = 1000,
+        .log = silent};
 
     alone = (struct machine){0};
     return decree_node_open(ret_node, &options, ret_why);
@@ -442,9 +445,10 @@ static void closing_completes_what_is_open_with_lost(void **state)
 
     (void)state;
     /* Alone of three: nothing can be decided. More than the core takes waits in the queue. */
-    struct decree_node_options options = {.cluster = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3",
-                                          .machine = {.context = &alone, .apply = apply},
-                                          .log = silent};
+    struct decree_node_options options = {
+        .cluster = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3",
+        .machine = {.context = &alone, .apply = apply, .without_digest = true},
+        .log = silent};
 
     assert_int_equal(decree_hub_new(&options.hub), 0);
     assert_int_equal(decree_node_open(&losses.node, &options, NULL), 0);
@@ -465,7 +469,9 @@ static void the_queue_is_bounded(void **state)
 
     (void)state;
     struct decree_node_options options = {
-        .cluster = "n1,n2,n3", .machine = {.context = &alone, .apply = apply}, .log = silent};
+        .cluster = "n1,n2,n3",
+        .machine = {.context = &alone, .apply = apply, .without_digest = true},
+        .log = silent};
 
     assert_int_equal(decree_hub_new(&options.hub), 0);
     assert_int_equal(decree_node_open(&losses.node, &options, NULL), 0);
@@ -524,7 +530,10 @@ static void checks_its_options(void **state)
 {
     struct decree_node *node;
     struct decree_node_options options = {
-        .name = "n4", .cluster = "n1=h:1,n2=h:2", .machine = {.context = &alone, .apply = apply}};
+        .without_data_dir = true,
+        .name = "n4",
+        .cluster = "n1=h:1,n2=h:2",
+        .machine = {.context = &alone, .apply = apply, .without_digest = true}};
     char *why = NULL;
 
     (void)state;

@@ -50,7 +50,7 @@ static struct decree_node *open_node(const struct cluster *cluster, unsigned ind
         .name = names[index],
         .cluster = "n1,n2,n3",
         .hub = cluster->hub,
-        .machine = {.apply = apply},
+        .machine = {.apply = apply, .without_digest = true},
         .without_registers = !registers,
         .log_level = DECREE_LOG_ERROR,
     };

@@ -101,19 +101,19 @@ static void prepare(const char *network)
 
         assert_true(!is_own || decree_transport_new(&member->transport, &how) == 0);
         (void)snprintf(member->folder, sizeof(member->folder), "%s/n%u", bed.folder, id);
-        member->options = (struct decree_node_options){.name = names[id],
-                                                       .cluster = is_hub || is_own ? "n1,n2,n3"
-                                                                                   : bed.cluster,
-                                                       .data_dir = member->folder,
-                                                       .network = is_hub || is_own ? NULL : network,
-                                                       .hub = bed.hub,
-                                                       .transport = member->transport,
-                                                       .machine = {.apply = apply},
-                                                       .heartbeat_ms = 20,
-                                                       .election_ms = 300,
-                                                       .log_level = DECREE_LOG_INFO,
-                                                       .log = log_line,
-                                                       .log_context = member};
+        member->options = (struct decree_node_options){
+            .name = names[id],
+            .cluster = is_hub || is_own ? "n1,n2,n3" : bed.cluster,
+            .data_dir = member->folder,
+            .network = is_hub || is_own ? NULL : network,
+            .hub = bed.hub,
+            .transport = member->transport,
+            .machine = {.apply = apply, .without_digest = true},
+            .heartbeat_ms = 20,
+            .election_ms = 300,
+            .log_level = DECREE_LOG_INFO,
+            .log = log_line,
+            .context = member};
     }
 }
 
@@ -240,6 +240,7 @@ static void test_no_command_is_too_large_for_the_network(void **state)
         if (bed.members[id].options.network == NULL)
             bed.members[id].options.cluster = "n1,n2";
         bed.members[id].options.data_dir = NULL;
+        bed.members[id].options.without_data_dir = true;
         bed.members[id].options.heartbeat_ms = 200;
         bed.members[id].options.election_ms = 600000;
     }
@@ -337,7 +338,8 @@ static void let_save(uint32_t id)
                                                               .save_end = save_end,
                                                               .load_begin = begin,
                                                               .load_next = load_next,
-                                                              .load_end = load_end};
+                                                              .load_end = load_end,
+                                                              .without_digest = true};
 }
 
 static bool has_first_segment(uint32_t id)

@@ -42,25 +42,6 @@ static void a_changed_apply_is_refused_at_all_members(void **)
     expect_all();
 }
 
-static void a_changed_apply_is_noticed_by_a_digest_after_the_open(void **)
-{
-    const char *text;
-
-    bed.cluster = "n1";
-    bed.digest = NULL;
-    start_comparing(0, 0, 0);
-    pay(0);
-    stop_for_replay(0);
-    bed.flaw = PURSE_APPLIES_AS_NEWEST;
-    start_comparing(0, 1, 2);
-    assert_int_not_equal(decree_node_read_wait(places[0].node, TIMEOUT_MS, NULL, NULL), 0);
-    WAIT_UNTIL(decree_node_fate(places[0].node, NULL, &text) == DECREE_FATE_UNFIT);
-    expect_words(text, CONTRADICTION);
-    stop_for_replay(0);
-    start_comparing(0, 0, 0);
-    expect_state(0);
-}
-
 static void a_changed_apply_is_accepted_with_another_version_of_the_digest(void **)
 {
     bed.cluster = "n1";
@@ -177,7 +158,7 @@ static uint64_t no_digest(void *)
 static void a_member_that_has_lagged_serves_if_nothing_can_be_compared(void **)
 {
     static const struct {
-        decree_digest *peers, *own;
+        uint64_t (*peers)(void *), (*own)(void *);
         uint32_t version;
     } cases[] = {{NULL, digest_with_version, 0},
                  {no_digest, digest_with_version, 0},
@@ -426,7 +407,6 @@ int main(void)
                                disk_group = {.is_on_disk = true, .is_group = true};
     const struct CMUnitTest tests[] = {
         ALL(a_changed_apply_is_refused_at_all_members),
-        ALL(a_changed_apply_is_noticed_by_a_digest_after_the_open),
         ALL(a_changed_apply_is_accepted_with_another_version_of_the_digest),
         NODES(a_changed_apply_ends_a_member_that_catches_up),
         ALL(a_changed_apply_serves_nobody_beside_one_peer),

@@ -31,21 +31,21 @@ static void a_log_and_a_broadcast_take_extras(void **)
     struct decree_broadcast_options options = {.node.log_level = DECREE_LOG_ERROR,
                                                .deliver = deliver};
     sem_t leads;
-    struct decree_node_extras extras = {
-        .struct_size = sizeof(extras), .leader_changed = post_if_leader, .context = &leads};
     struct decree_broadcast *broadcast;
     struct decree_status status;
     struct decree_log *log;
 
+    log_options.node.leader_changed = options.node.leader_changed = post_if_leader;
+    log_options.node.context = options.node.context = &leads;
     assert_int_equal(sem_init(&leads, 0, 0), 0);
-    assert_int_equal(decree_log_open_with(&log, &log_options, &extras, nullptr), 0);
+    assert_int_equal(decree_log_open(&log, &log_options, nullptr), 0);
     await_post(&leads);
     do
         decree_log_status(log, &status);
     while (status.leader == 0);
     assert_int_equal(status.leader, decree_log_self(log));
     decree_log_close(log);
-    assert_int_equal(decree_broadcast_open_with(&broadcast, &options, &extras, nullptr), 0);
+    assert_int_equal(decree_broadcast_open(&broadcast, &options, nullptr), 0);
     await_post(&leads);
     decree_broadcast_close(broadcast);
     sem_destroy(&leads);

@@ -124,7 +124,6 @@ static void expect(struct decree_storage_trial trial, int error, const char *wor
     char *why = NULL;
     int result;
 
-    trial.struct_size = sizeof(trial);
     trial.open = open_flawed;
     trial.close = close_flawed;
     result = decree_storage_check(&trial, &why);

@@ -289,18 +289,16 @@ static void the_highest_version_outlasts_a_restart(void **)
 
 static void wrong_options_and_impossible_saves_are_refused(void **)
 {
-    struct decree_machine_versions versions = {.struct_size = sizeof(versions), .newest = 2};
-    struct decree_node_extras extras = {.struct_size = sizeof(extras), .versions = &versions};
     struct decree_node_options options = {.machine = purse_in_memory(&places[0].purse)};
 
     assert_int_equal(try_open(0, 3, 2), DECREE_INVALID);
     assert_int_equal(try_open(0, 1, DECREE_MACHINE_VERSION_MAX + 1), DECREE_INVALID);
     expect_words(bed.why, "invalid versions 1 to 65536");
-    assert_int_equal(decree_node_open_with(&places[0].node, &options, &extras, NULL),
-                     DECREE_INVALID);
-    versions = purse_versions;
-    versions.newest = places[0].purse.newest = DECREE_MACHINE_VERSION_MAX;
-    assert_int_equal(decree_node_open_with(&places[0].node, &options, &extras, NULL), 0);
+    options.machine.versions.newest = 2;
+    assert_int_equal(decree_node_open(&places[0].node, &options, NULL), DECREE_INVALID);
+    options.machine.versions = purse_versions;
+    options.machine.versions.newest = places[0].purse.newest = DECREE_MACHINE_VERSION_MAX;
+    assert_int_equal(decree_node_open(&places[0].node, &options, NULL), 0);
     assert_int_equal(decree_node_save_wait(places[0].node, TIMEOUT_MS, NULL), DECREE_REFUSED);
     switch_to(0, DECREE_MACHINE_VERSION_MAX);
     pay(0);

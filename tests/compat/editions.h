@@ -59,8 +59,7 @@ static inline void edition_loading(void *context, uint32_t version)
 
 static inline struct decree_machine_versions edition_versions(void)
 {
-    return (struct decree_machine_versions){.struct_size = sizeof(struct decree_machine_versions),
-                                            .oldest = 1,
+    return (struct decree_machine_versions){.oldest = 1,
                                             .newest = 2,
                                             .enter = edition_enter,
                                             .convert = edition_convert,

@@ -15,8 +15,6 @@
 
 #define TIMEOUT_MS 60000
 
-DECREE_MACHINE(in_memory, edition_apply, notes_save, notes_load)
-
 static struct member {
     struct edition edition;
     struct decree_groups *groups;
@@ -38,11 +36,13 @@ static void open_in_group(const char *folder, const char *name)
 {
     char path[4096];
     struct member *member = &members[member_count++];
-    struct decree_machine_versions versions = edition_versions();
-    struct decree_node_extras extras = {.struct_size = sizeof(extras), .versions = &versions};
-    struct decree_node_options options = {.machine = in_memory(&member->edition)};
-    struct decree_groups_options process = {.struct_size = sizeof(process),
-                                            .name = name,
+    struct decree_node_options options = {.machine = {.context = &member->edition,
+                                                      .apply = edition_apply,
+                                                      .save = notes_save,
+                                                      .load = notes_load,
+                                                      .without_digest = true,
+                                                      .versions = edition_versions()}};
+    struct decree_groups_options process = {.name = name,
                                             .cluster = "n1,n2",
                                             .data_dir = path,
                                             .hub = hub,
@@ -51,23 +51,24 @@ static void open_in_group(const char *folder, const char *name)
 
     (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
     require(decree_groups_open(&member->groups, &process, &why));
-    require(decree_group_open(&member->node, member->groups, "shared", &options, &extras, &why));
+    require(decree_group_open(&member->node, member->groups, "shared", &options, &why));
 }
 
 static void open_on_disk(const char *folder)
 {
     char path[4096];
     struct member *member = &members[member_count++];
-    struct decree_disk_machine machine = notes_on_disk(&member->edition.notes);
-    struct decree_machine_versions versions = edition_versions();
-    struct decree_node_extras extras = {
-        .struct_size = sizeof(extras), .disk_machine = &machine, .versions = &versions};
-    struct decree_node_options options = {.data_dir = path};
+    struct decree_disk_machine machine = notes_on_disk();
+    struct decree_node_options options = {.data_dir = path,
+                                          .machine = {.context = &member->edition.notes,
+                                                      .without_digest = true,
+                                                      .versions = edition_versions(),
+                                                      .disk = &machine}};
 
     (void)snprintf(path, sizeof(path), "%s/journal", folder);
     machine.apply = edition_apply_entries;
     member->edition.notes.folder = folder;
-    require(decree_node_open_with(&member->node, &options, &extras, &why));
+    require(decree_node_open(&member->node, &options, &why));
 }
 
 static void print_state(void *argument, void *result)

@@ -23,8 +23,6 @@ struct book {
     struct decree_node *node;
 };
 
-DECREE_MACHINE(in_memory, notes_apply, notes_save, notes_load)
-
 static struct book books[BOOKS_MAX];
 static struct decree_groups *groups; /* NULL: the first book is a machine on disk */
 static char *why;
@@ -39,7 +37,7 @@ static void require(int error)
 
 static void open_groups(const char *folder)
 {
-    struct decree_groups_options options = {.struct_size = sizeof(options), .data_dir = folder};
+    struct decree_groups_options options = {.data_dir = folder};
 
     require(decree_groups_open(&groups, &options, &why));
 }
@@ -47,13 +45,15 @@ static void open_groups(const char *folder)
 static void open_disk_machine(const char *folder)
 {
     char journal[4096];
-    struct decree_disk_machine machine = notes_on_disk(&books[0].notes);
-    struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
-    struct decree_node_options options = {.data_dir = journal, .journal_bytes = JOURNAL_BYTES};
+    struct decree_disk_machine machine = notes_on_disk();
+    struct decree_node_options options = {
+        .data_dir = journal,
+        .machine = {.context = &books[0].notes, .without_digest = true, .disk = &machine},
+        .journal_bytes = JOURNAL_BYTES};
 
     (void)snprintf(journal, sizeof(journal), "%s/journal", folder);
     books[0].notes.folder = folder;
-    require(decree_node_open_with(&books[0].node, &options, &extras, &why));
+    require(decree_node_open(&books[0].node, &options, &why));
 }
 
 /* Opens a group at its first use. */
@@ -66,12 +66,16 @@ static struct book *book_of(const char *name)
     while (book->name[0] != '\0' && strcmp(book->name, name) != 0)
         require(++book == books + BOOKS_MAX ? DECREE_FULL : 0);
     if (book->node == NULL) {
-        struct decree_node_options options = {.machine = in_memory(&book->notes),
+        struct decree_node_options options = {.machine = {.context = &book->notes,
+                                                          .apply = notes_apply,
+                                                          .save = notes_save,
+                                                          .load = notes_load,
+                                                          .without_digest = true},
                                               .journal_bytes = JOURNAL_BYTES};
 
         *book = (struct book){.node = NULL};
         (void)snprintf(book->name, sizeof(book->name), "%s", name);
-        require(decree_group_open(&book->node, groups, name, &options, NULL, &why));
+        require(decree_group_open(&book->node, groups, name, &options, &why));
     }
     return book;
 }

@@ -159,11 +159,9 @@ static inline int notes_load_end(void *context, const struct decree_position *po
     return notes_load(notes, notes->moving, notes->moved);
 }
 
-static inline struct decree_disk_machine notes_on_disk(struct notes *notes)
+static inline struct decree_disk_machine notes_on_disk(void)
 {
-    return (struct decree_disk_machine){.struct_size = sizeof(struct decree_disk_machine),
-                                        .context = notes,
-                                        .open = notes_open,
+    return (struct decree_disk_machine){.open = notes_open,
                                         .apply = notes_apply_entries,
                                         .sync = notes_sync,
                                         .save_begin = notes_save_begin,

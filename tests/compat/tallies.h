@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tallies.h -- a machine with a digest, for the programs of release 0.5.0 and later ones. */
+/* tallies.h -- a machine with a digest of its saved bytes. */
 #ifndef DECREE_TESTS_TALLIES_H
 #define DECREE_TESTS_TALLIES_H
 
@@ -34,9 +34,15 @@ static int tally_save(void *context, void **ret_data, size_t *ret_size)
     return 0;
 }
 
-static uint64_t tally_digest(void *context)
+/* The right program has the step 3. A changed one also misreads a saved state. */
+static int tally_load(void *context, const void *data, size_t size)
 {
-    return decree_buffer_digest(context, tally_save);
+    struct tally *tally = context;
+
+    if (size != 1)
+        return DECREE_CORRUPT;
+    tally->sum = (uint8_t)(*(const uint8_t *)data / 3 * tally->step);
+    return 0;
 }
 
 static void tally_take(void *sum, void *result)
@@ -45,18 +51,21 @@ static void tally_take(void *sum, void *result)
 }
 
 /* Opens the folder, adds one step, and closes it. Returns the new sum, or a negative error. */
-static int tally_add(const char *folder, uint8_t step, struct decree_node_extras *extras)
+static int tally_add(const char *folder, uint8_t step)
 {
     struct tally tally = {.step = step};
     struct decree_node_options options = {.data_dir = folder,
-                                          .machine = {.context = &tally, .apply = tally_apply},
+                                          .machine = {.context = &tally,
+                                                      .apply = tally_apply,
+                                                      .save = tally_save,
+                                                      .load = tally_load,
+                                                      .digest_version = 7,
+                                                      .digest_saved_bytes = true},
                                           .log_level = DECREE_LOG_ERROR};
     struct decree_node *node;
     int sum = 0, r;
 
-    extras->struct_size = sizeof(*extras);
-    extras->digest = tally_digest;
-    r = decree_node_open_with(&node, &options, extras, NULL);
+    r = decree_node_open(&node, &options, NULL);
     if (r < 0)
         return r;
     r = decree_node_propose_wait(node, "+", 1, 60000, tally_take, &sum);

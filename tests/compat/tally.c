@@ -7,12 +7,11 @@
 
 int main(int argc, char **argv)
 {
-    struct decree_node_extras extras = {.digest_version = 7};
     int sum;
 
     if (argc != 3)
         return 64;
-    sum = tally_add(argv[1], (uint8_t)(argv[2][0] - '0'), &extras);
+    sum = tally_add(argv[1], (uint8_t)(argv[2][0] - '0'));
     if (sum == DECREE_VERSION)
         puts("refused");
     else

@@ -54,7 +54,7 @@ def test_each_header_has_a_page_with_all_its_words():
 
 def test_each_function_is_found_by_its_name():
     symbols = subprocess.run(["nm", "-D", "--defined-only", BUILD / "libdecree.so"], capture_output=True, text=True, check=True)
-    functions = set(re.findall(r" T (decree_\w+?)(?:_v\d+)?\b", symbols.stdout)) | {"decree_sim_run"}
+    functions = set(re.findall(r" T (decree_\w+?)(?:_v\d+)?\b", symbols.stdout))
     assert len(functions) > 50
     assert [name for name in functions if not (MANUAL / "man3" / f"{name}.3").exists()] == []
     assert "Proposes a command" in shown("man3/decree_node_propose.3")

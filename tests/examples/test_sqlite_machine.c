@@ -22,12 +22,6 @@ int fdatasync(int descriptor)
     return decree_sim_fsync(descriptor);
 }
 
-static void *make(void *context, struct decree_sim *sim, uint32_t node, const char *folder)
-{
-    (void)context, (void)sim, (void)node;
-    return database_new(folder);
-}
-
 static void release(void *, void *state)
 {
     database_free(state);
@@ -62,7 +56,7 @@ static size_t command(void *context, struct decree_sim *sim, uint32_t client, ui
                mark, statements[is_endless ? 11 : decree_sim_random(sim, 11)]);
 }
 
-static uint64_t digest(void *, void *state)
+static uint64_t digest(void *state)
 {
     char *rows = database_query(state, "SELECT * FROM t");
     uint64_t sum = checksum(rows, strlen(rows), 0) ^ database_digest(state);
@@ -71,16 +65,24 @@ static uint64_t digest(void *, void *state)
     return sum;
 }
 
+static int open_database(void *, struct decree_sim *sim, uint32_t,
+                         struct decree_machine *ret_machine)
+{
+    *ret_machine = database_machine(database_new(decree_sim_folder(sim)));
+    ret_machine->digest = digest;
+    ret_machine->versions = (struct decree_machine_versions){};
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
     struct decree_sim_options options = {.command = command,
-                                         .digest = digest,
+                                         .open = open_database,
                                          .close = release,
                                          .nodes = 3,
                                          .requests = 40,
                                          .command_bytes_max = 300,
                                          .seeds = argc > 1 ? strtoull(argv[1], NULL, 10) : 2};
-    struct decree_disk_machine machine = database_machine(NULL);
 
-    return decree_sim_run_disk(&options, &machine, make, NULL) != 0;
+    return decree_sim_run(&options, NULL) != 0;
 }

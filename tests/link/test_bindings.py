@@ -11,11 +11,8 @@ from linking import BUILD, HEADERS, SOURCE, ask, run
 from ports import free_ports
 
 
-def test_the_page_names_each_function_whose_symbol_differs():
-    headers = "".join(path.read_text() for path in HEADERS)
-    differing = re.findall(r"^static inline .*?(\w+)\(", headers, re.M)
-    page = (SOURCE / "docs/embedding/bindings.md").read_text()
-    assert "decree_sim_run" in differing and [name for name in differing if f"`{name}()`" not in page] == []
+def test_each_function_of_the_headers_is_a_symbol():
+    assert [path.name for path in HEADERS if re.search(r"^static ", path.read_text(), re.M)] == []
 
 
 @pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed (golang-go)")

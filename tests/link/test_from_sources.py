@@ -17,7 +17,7 @@ MEMBER = HERE / "parent/member.c"
 def inner_names(*objects):
     """Returns the global symbols that could collide with those of a program."""
     names = re.findall(r"^\S+ [B-Z] (\w+)", run("nm", "-g", "--defined-only", *objects), re.MULTILINE)
-    assert "decree_node_open_with" in names
+    assert "decree_node_open" in names
     return [name for name in names if not name.startswith(("decree_", "libdecree_"))]
 
 

@@ -39,18 +39,18 @@ static int set_register(struct decree_node *node)
 int main(int argc, char **argv)
 {
     const char *part = argv[argc - 1];
-    struct decree_storage storage = {.struct_size = sizeof(storage)};
-    struct decree_disk_machine disk = {.struct_size = sizeof(disk)};
-    struct decree_node_options options = {.data_dir = "data", .machine.apply = apply};
-    struct decree_node_extras extras = {.struct_size = sizeof(extras)};
+    struct decree_storage storage = {0};
+    struct decree_disk_machine disk = {0};
+    struct decree_node_options options = {.data_dir = "data",
+                                          .machine = {.apply = apply, .without_digest = true}};
     struct decree_node *node;
     char *why;
     int error;
 
     options.without_registers = strcmp(part, "without_registers") == 0;
-    extras.storage = strcmp(part, "storage") == 0 ? &storage : NULL;
-    extras.disk_machine = strcmp(part, "disk") == 0 ? &disk : NULL;
-    if (decree_node_open_with(&node, &options, &extras, &why) != 0) {
+    options.storage = strcmp(part, "storage") == 0 ? &storage : NULL;
+    options.machine.disk = strcmp(part, "disk") == 0 ? &disk : NULL;
+    if (decree_node_open(&node, &options, &why) != 0) {
         puts(why);
         free(why);
         return 1;

@@ -49,9 +49,7 @@ def test_a_restart_loads_the_saved_state(kind, method, tmp_path, monkeypatch):
 
 def test_a_node_with_another_state_ends_and_its_next_open_repairs_it(on_hub, tmp_path):
     def open_node(name):
-        node = decree.Node(Counter(), name=name, data_dir=tmp_path / name, **on_hub)
-        node.compare_states(lambda counter: counter.value)
-        return node
+        return decree.Node(Counter(), name=name, data_dir=tmp_path / name, digest=lambda counter: counter.value, **on_hub)
 
     nodes = [open_node(name) for name in NAMES]
     nodes[0].propose(b"1", timeout=WAIT)

@@ -175,6 +175,14 @@ static int flawed_load_end(void *state, void *loading, bool accept)
     return complete ? 0 : DECREE_CORRUPT;
 }
 
+static uint64_t flawed_digest(void *context)
+{
+    const struct machine *machine = context;
+
+    count_call(machine->test);
+    return checksum(machine->cells, sizeof(machine->cells), 0);
+}
+
 /* ---- the callbacks of the options ---- */
 
 static int flawed_open(void *context, struct decree_sim *sim, uint32_t node,
@@ -194,6 +202,7 @@ static int flawed_open(void *context, struct decree_sim *sim, uint32_t node,
     *machine = (struct machine){.test = test, .node = node};
     machine->cells[1] = HAS(machine, FLAW_FIRST_STATE) ? test->calls : 0;
     ret_machine->context = machine;
+    ret_machine->digest = test->has_digest ? flawed_digest : NULL;
     ret_machine->apply = HAS(machine, FLAW_NO_APPLY) ? NULL : flawed_apply;
     if (HAS(machine, QUIRK_NO_SAVES) || (HAS(machine, FLAW_UNLIKE_MACHINES) && node != 0))
         return 0;
@@ -252,14 +261,6 @@ static void flawed_done(void *context, struct decree_sim *sim,
     machine->cells[1] += HAS(machine, FLAW_READ_CHANGES) && outcome->is_query;
 }
 
-static uint64_t flawed_digest(void *context, void *state)
-{
-    const struct machine *machine = state;
-
-    count_call(context);
-    return checksum(machine->cells, sizeof(machine->cells), 0);
-}
-
 static void flawed_check(void *context, struct decree_sim *sim, uint32_t node, decree_slot slot,
                          void *state)
 {
@@ -309,11 +310,12 @@ static void flawed_log(void *context, const char *line)
 
 struct decree_sim_options flawed_options(struct flawed_test *test, bool with_digest)
 {
+    test->has_digest = with_digest;
     return (struct decree_sim_options){.context = test,
                                        .open = flawed_open,
                                        .close = object_free,
                                        .command = flawed_request,
-                                       .digest = with_digest ? flawed_digest : NULL,
+
                                        .check = flawed_check,
                                        .query = flawed_request,
                                        .done = flawed_done,

@@ -48,6 +48,7 @@ enum flaw {
 
 struct flawed_test {
     enum flaw flaw;
+    bool has_digest;
     uint64_t fail_at; /* the callback with this number fails the run; 0: none */
     uint64_t calls, checks, begun, ended;
     int64_t objects; /* machines, saves and loads that are not freed */

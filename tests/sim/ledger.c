@@ -175,8 +175,7 @@ uint64_t ledger_digest(void *context)
     return ((struct ledger *)context)->sum | 1u << 31;
 }
 
-const struct decree_disk_machine ledger_machine = {.struct_size = sizeof(ledger_machine),
-                                                   .open = ledger_open,
+const struct decree_disk_machine ledger_machine = {.open = ledger_open,
                                                    .close = ledger_close,
                                                    .apply = ledger_apply,
                                                    .sync = ledger_sync,

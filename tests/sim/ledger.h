@@ -33,7 +33,7 @@ struct ledger {
     uint64_t count, sum;
 };
 
-extern const struct decree_disk_machine ledger_machine; /* the user sets its context */
+extern const struct decree_disk_machine ledger_machine;
 
 uint64_t ledger_digest(void *context);
 

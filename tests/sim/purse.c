@@ -116,7 +116,7 @@ static int convert(void *context, uint32_t from, uint32_t to,
 }
 
 const struct decree_machine_versions purse_versions = {
-    .struct_size = sizeof(purse_versions), .enter = enter, .convert = convert, .loading = loading};
+    .enter = enter, .convert = convert, .loading = loading};
 
 /* ---- in memory ---- */
 
@@ -143,11 +143,10 @@ static int memory_load(void *context, const void *data, size_t size)
     return decode(context, data, size);
 }
 
-DECREE_MACHINE(memory_machine, memory_apply, memory_save, memory_load)
-
 struct decree_machine purse_in_memory(struct purse *purse)
 {
-    return memory_machine(purse);
+    return (struct decree_machine){
+        .context = purse, .apply = memory_apply, .save = memory_save, .load = memory_load};
 }
 
 /* ---- on disk ---- */
@@ -225,8 +224,7 @@ static int disk_load_end(void *context, const struct decree_position *position)
     return position == NULL || error != 0 ? error : store(purse, position);
 }
 
-const struct decree_disk_machine purse_on_disk = {.struct_size = sizeof(purse_on_disk),
-                                                  .open = disk_open,
+const struct decree_disk_machine purse_on_disk = {.open = disk_open,
                                                   .apply = disk_apply,
                                                   .sync = disk_sync,
                                                   .save_begin = disk_save_begin,

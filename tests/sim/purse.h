@@ -33,7 +33,7 @@ struct purse {
 };
 
 struct decree_machine purse_in_memory(struct purse *purse);
-extern const struct decree_disk_machine purse_on_disk; /* the user sets its context */
+extern const struct decree_disk_machine purse_on_disk;
 /* the user sets `oldest` and `newest` */
 extern const struct decree_machine_versions purse_versions;
 

@@ -66,7 +66,7 @@ static void unusual_machines_pass(void **)
     attempt_init(&attempt, QUIRK_NO_SAVES, false, 1);
     attempt_expect(&attempt, 0, "No states were compared");
     attempt_init(&attempt, QUIRK_ANY_ORDER, false, 1);
-    attempt_expect(&attempt, DECREE_CONFLICT, "as in a hash table, set the option digest");
+    attempt_expect(&attempt, DECREE_CONFLICT, "as in a hash table, set the machine's digest");
 }
 
 static const struct {
@@ -91,8 +91,8 @@ static const struct {
     {FLAW_OPEN_FAILS, "open returns -11 (IO)"},
     {FLAW_REOPEN_FAILS, "open returns -11 (IO)"},
     {FLAW_SHARED_STATE, "two machines the same context"},
-    {FLAW_NO_APPLY, "without apply"},
-    {FLAW_SOME_FUNCTIONS, "set all or none"},
+    {FLAW_NO_APPLY, "needs the function apply"},
+    {FLAW_SOME_FUNCTIONS, "and load_end, or none"},
     {FLAW_UNLIKE_MACHINES, "with and without save functions"},
     {FLAW_COMMAND_SIZE, "returns 4097 bytes, but has room for 4096"},
     {FLAW_NEVER_SAVES, "refuses to save"},
@@ -229,29 +229,6 @@ static void wrong_options_are_named(void **)
     }
 }
 
-static void structs_of_other_versions_work(void **)
-{
-    struct flawed_test test = {.flaw = FLAW_NONE};
-    struct {
-        struct decree_sim_options options;
-        uint64_t added;
-    } newer = {flawed_options(&test, true), 0};
-    struct decree_sim_result result = {.commands = 77};
-    size_t older = offsetof(struct decree_sim_result, commands);
-
-    newer.options.seeds = 1;
-    assert_int_equal(decree_sim_run_sized(&newer.options, sizeof(newer), &result, older), 0);
-    assert_true(result.seeds == 1 && result.commands == 77);
-    newer.added = 1;
-    assert_int_equal(decree_sim_run_sized(&newer.options, sizeof(newer), &result, older),
-                     DECREE_INVALID);
-    newer.options.nodes = UINT32_MAX;
-    assert_int_equal(decree_sim_run_sized(&newer.options,
-                                          offsetof(struct decree_sim_options, nodes), &result,
-                                          older),
-                     0);
-}
-
 static void log_expects_seed(void *context, const char *line)
 {
     struct attempt *attempt = context;
@@ -289,7 +266,6 @@ int main(void)
         cmocka_unit_test_setup(a_seed_has_one_trace_on_any_thread, clear_variables),
         cmocka_unit_test_setup(faults_can_be_left_out, clear_variables),
         cmocka_unit_test_setup(wrong_options_are_named, clear_variables),
-        cmocka_unit_test_setup(structs_of_other_versions_work, clear_variables),
         cmocka_unit_test_setup(the_seed_is_known_before_its_run, clear_variables),
     };
 

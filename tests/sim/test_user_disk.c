@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_user_disk.c -- decree_sim_run_disk() passes a sound machine, and names each typical mistake. */
+/* test_user_disk.c -- the simulator passes a sound machine, and names each typical mistake. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -24,13 +24,15 @@ int fsync(int descriptor)
 static struct decree_sim_result result;
 static unsigned lines_of_lost_files;
 
-static void *make(void *context, struct decree_sim *sim, uint32_t node, const char *folder)
+static int open_ledger(void *context, struct decree_sim *sim, uint32_t,
+                       struct decree_machine *ret_machine)
 {
     struct ledger *ledger = calloc(1, sizeof(*ledger));
 
-    (void)sim, (void)node;
-    *ledger = (struct ledger){.path = folder, .flaw = *(enum ledger_flaw *)context};
-    return ledger;
+    *ledger = (struct ledger){.path = decree_sim_folder(sim), .flaw = *(enum ledger_flaw *)context};
+    *ret_machine = (struct decree_machine){
+        .context = ledger, .digest = ledger_digest, .disk = &ledger_machine};
+    return 0;
 }
 
 static void release(void *, void *state)
@@ -43,11 +45,6 @@ static size_t command(void *context, struct decree_sim *sim, uint32_t client, ui
 {
     (void)context, (void)client;
     return (size_t)snprintf((char *)data, size, "%u", (unsigned)decree_sim_random(sim, 1000));
-}
-
-static uint64_t digest(void *, void *state)
-{
-    return ledger_digest(state);
 }
 
 static void done(void *, struct decree_sim *sim, const struct decree_sim_outcome *outcome)
@@ -67,10 +64,10 @@ static int run(enum ledger_flaw flaw, struct decree_sim_options options)
     options.context = &flaw;
     options.close = release;
     options.command = options.query = command;
-    options.digest = digest;
+    options.open = open_ledger;
     options.done = done;
     options.command_bytes_max = 16;
-    return decree_sim_run_disk(&options, &ledger_machine, make, &result);
+    return decree_sim_run(&options, &result);
 }
 
 static void a_sound_machine_passes(void **)
@@ -198,40 +195,59 @@ static void each_mistake_is_named(void **)
 
 static char first_folder[600];
 
-static void *make_with_subfolder(void *context, struct decree_sim *sim, uint32_t node,
-                                 const char *folder)
+static int open_with_subfolder(void *context, struct decree_sim *sim, uint32_t node,
+                               struct decree_machine *ret_machine)
 {
+    const char *folder = decree_sim_folder(sim);
     static char paths[DECREE_SIM_NODES_MAX + 1][600];
 
     if (first_folder[0] == '\0')
         (void)snprintf(first_folder, sizeof(first_folder), "%s", folder);
     (void)snprintf(paths[node], sizeof(paths[node]), "%s/sub", folder);
     (void)mkdir(paths[node], 0700);
-    return make(context, sim, node, paths[node]);
+    (void)open_ledger(context, sim, node, ret_machine);
+    ((struct ledger *)ret_machine->context)->path = paths[node];
+    return 0;
 }
 
 static void a_subfolder_is_named_and_deleted(void **)
 {
     enum ledger_flaw flaw = LEDGER_SOUND;
     struct decree_sim_options options = {
-        .context = &flaw, .close = release, .command = command, .digest = digest};
+        .context = &flaw, .close = release, .command = command, .open = open_with_subfolder};
 
-    assert_int_equal(decree_sim_run_disk(&options, &ledger_machine, make_with_subfolder, &result),
-                     DECREE_CONFLICT);
+    assert_int_equal(decree_sim_run(&options, &result), DECREE_CONFLICT);
     assert_non_null(strstr(result.text, "has a subfolder"));
     assert_int_not_equal(access(first_folder, F_OK), 0);
 }
 
+static int open_given(void *context, struct decree_sim *sim, uint32_t,
+                      struct decree_machine *ret_machine)
+{
+    *ret_machine = *(struct decree_machine *)context;
+    if (ret_machine->digest == nullptr)
+        (void)decree_sim_folder(sim);
+    return 0;
+}
+
+static void expect_mistake(struct decree_machine machine, const char *words)
+{
+    struct decree_sim_options options = {
+        .context = &machine, .open = open_given, .command = command};
+
+    assert_int_equal(decree_sim_run(&options, &result), DECREE_CONFLICT);
+    assert_non_null(strstr(result.text, words));
+}
+
 static void wrong_options_are_explained(void **)
 {
-    struct decree_sim_options options = {.command = command};
-    struct decree_disk_machine machine = ledger_machine;
+    struct decree_disk_machine files = ledger_machine;
 
-    assert_int_equal(decree_sim_run_disk(&options, &machine, make, &result), DECREE_INVALID);
-    assert_non_null(strstr(result.text, "needs the options command and digest"));
-    machine.load_end = NULL;
-    assert_int_equal(decree_sim_run_disk(&options, &machine, make, &result), DECREE_INVALID);
-    assert_non_null(strstr(result.text, "load_end"));
+    expect_mistake((struct decree_machine){.disk = &files}, "needs a digest");
+    expect_mistake((struct decree_machine){.digest = ledger_digest, .disk = &files},
+                   "decree_sim_folder()");
+    files.load_end = NULL;
+    expect_mistake((struct decree_machine){.disk = &files}, "load_end");
 }
 
 int main(void)

@@ -23,21 +23,31 @@ struct plan {
 
 static struct decree_sim_result result;
 
-static void *make(void *context, struct decree_sim *sim, uint32_t, const char *folder)
+static uint64_t digest(void *state)
+{
+    return 2 * ((struct purse *)state)->sum + 1;
+}
+
+static int open_purse(void *context, struct decree_sim *sim, uint32_t,
+                      struct decree_machine *ret_machine)
 {
     const struct plan *plan = context;
     struct purse *purse = calloc(1, sizeof(*purse));
+    bool is_old = decree_sim_is_old(sim);
 
-    purse->folder = folder;
-    purse->newest = decree_sim_is_old(sim) ? plan->old_newest : plan->newest;
-    purse->flaw = decree_sim_is_old(sim) ? PURSE_SOUND : plan->flaw;
-    return purse;
-}
-
-static int open_purse(void *context, struct decree_sim *sim, uint32_t node,
-                      struct decree_machine *ret_machine)
-{
-    *ret_machine = purse_in_memory(make(context, sim, node, NULL));
+    purse->folder = plan->is_on_disk ? decree_sim_folder(sim) : NULL;
+    purse->newest = is_old ? plan->old_newest : plan->newest;
+    purse->flaw = is_old ? PURSE_SOUND : plan->flaw;
+    *ret_machine = plan->is_on_disk
+                       ? (struct decree_machine){.context = purse, .disk = &purse_on_disk}
+                       : purse_in_memory(purse);
+    ret_machine->digest = digest;
+    if (purse->newest != 0) {
+        ret_machine->versions = purse_versions;
+        ret_machine->versions.oldest = plan->oldest;
+        ret_machine->versions.newest = purse->newest;
+        ret_machine->versions.switches_by_itself = plan->switches_by_itself && !is_old;
+    }
     return 0;
 }
 
@@ -54,33 +64,20 @@ static size_t command(void *context, struct decree_sim *sim, uint32_t client, ui
     return 1;
 }
 
-static uint64_t digest(void *, void *state)
-{
-    return ((struct purse *)state)->sum;
-}
-
 static int run(struct plan plan)
 {
-    struct decree_machine_versions versions = purse_versions, old = purse_versions;
     struct decree_sim_options options = {.context = &plan,
-                                         .open = plan.is_on_disk ? NULL : open_purse,
+                                         .open = open_purse,
                                          .close = release,
                                          .command = command,
                                          .query = command,
-                                         .digest = digest,
+
                                          .seed = plan.seed,
                                          .seeds = plan.seeds,
                                          .requests = 100,
-                                         .command_bytes_max = 16,
-                                         .versions = &versions,
-                                         .old_versions = plan.old_newest != 0 ? &old : NULL};
+                                         .command_bytes_max = 16};
 
-    versions.oldest = old.oldest = plan.oldest;
-    versions.newest = plan.newest;
-    versions.switches_by_itself = plan.switches_by_itself;
-    old.newest = plan.old_newest;
-    return plan.is_on_disk ? decree_sim_run_disk(&options, &purse_on_disk, make, &result)
-                           : decree_sim_run(&options, &result);
+    return decree_sim_run(&options, &result);
 }
 
 static void expect_pass(struct plan plan)
@@ -122,6 +119,11 @@ static void a_sound_machine_without_version_1_switches_by_itself(void **)
     expect_pass(plan);
 }
 
+static void one_program_also_plays_the_old_one(void **)
+{
+    expect_pass((struct plan){.old_newest = 2, .newest = 2, .seed = 1, .seeds = 8});
+}
+
 static void each_mistake_is_named(void **)
 {
     static const struct {
@@ -146,7 +148,7 @@ static void each_mistake_is_named(void **)
 
 static void programs_without_a_common_beginning_are_refused(void **)
 {
-    assert_int_equal(run((struct plan){.oldest = 2, .newest = 3}), DECREE_INVALID);
+    assert_int_equal(run((struct plan){.oldest = 2, .newest = 3}), DECREE_CONFLICT);
     assert_non_null(strstr(result.text, "the same oldest"));
 }
 
@@ -156,6 +158,7 @@ int main(void)
         cmocka_unit_test(a_sound_machine_passes_in_memory),
         cmocka_unit_test(a_sound_machine_passes_on_disk),
         cmocka_unit_test(a_sound_machine_without_version_1_switches_by_itself),
+        cmocka_unit_test(one_program_also_plays_the_old_one),
         cmocka_unit_test(each_mistake_is_named),
         cmocka_unit_test(programs_without_a_common_beginning_are_refused),
     };

@@ -276,8 +276,7 @@ static int disk_list(void *context, void (*each)(void *argument, const char *nam
 
 struct decree_storage power_disk_storage(struct power_disk *disk)
 {
-    return (struct decree_storage){.struct_size = sizeof(struct decree_storage),
-                                   .context = disk,
+    return (struct decree_storage){.context = disk,
                                    .create = disk_create,
                                    .size = disk_size,
                                    .read = disk_read,

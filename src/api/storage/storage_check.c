@@ -18,7 +18,6 @@
 #include "byte_buffer.h"
 #include "power_disk.h"
 #include "sentence.h"
-#include "sized.h"
 #include "storage_fs.h"
 
 #define ROUNDS_DEFAULT 500u
@@ -280,7 +279,7 @@ static void check_close(struct check *check)
 
 static void check_open(struct check *check)
 {
-    struct decree_storage given = {.struct_size = sizeof(given)};
+    struct decree_storage given = {};
     char why[SENTENCE_BYTES];
 
     check->is_open = check_result(
@@ -493,8 +492,7 @@ int decree_storage_check(const struct decree_storage_trial *trial, char **ret_er
             *ret_error_text = NULL;
         return DECREE_NOMEM;
     }
-    check->error = sized_copy_in(&check->trial, sizeof(check->trial), trial, "decree_storage_trial",
-                                 check->text);
+    check->trial = *trial;
     if (check->trial.open == NULL || check->trial.close == NULL)
         check_fail(check, DECREE_INVALID, "the trial needs open and close");
     if (check->error == 0)

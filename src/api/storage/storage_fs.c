@@ -14,7 +14,6 @@
 #include "byte_buffer.h"
 #include "random_seed.h"
 #include "sentence.h"
-#include "sized.h"
 
 #define FILES_MAX 64
 /* A dummy descriptor that stands for the lock on the data directory. No file has this number. */
@@ -323,8 +322,7 @@ static uint64_t storage_random(struct fs *)
 int storage_copy_in(struct decree_storage *ret_own, const struct decree_storage *given,
                     char *sentence)
 {
-    if (sized_copy_in(ret_own, sizeof(*ret_own), given, "decree_storage", sentence) != 0)
-        return DECREE_INVALID;
+    *ret_own = *given;
     if (ret_own->create != NULL && ret_own->size != NULL && ret_own->read != NULL &&
         ret_own->write != NULL && ret_own->sync != NULL && ret_own->rename != NULL &&
         ret_own->remove != NULL && ret_own->list != NULL)

@@ -42,8 +42,6 @@ static bool feed(struct host *host)
     struct request *request;
     uint32_t moved = 0;
 
-    if (host->before_requests != NULL)
-        host->before_requests(host->after_turn_context);
     while (moved < REQUESTS_PER_ROUND_MAX &&
            (request = request_queue_first(&host->requests)) != NULL) {
         int error = ask(host->engine, request);

@@ -120,8 +120,6 @@ struct host_options {
     /* Called after the completions of a turn; may be NULL. It may give the engine more work, and
      * another turn then follows. */
     void (*after_turn)(void *context);
-    /* Called with the same context before the engine gets requests; may be NULL. */
-    void (*before_requests)(void *context);
     void *after_turn_context;
     /* Lets the loop poll briefly before it sleeps (spinner.h). Only this host may use it. It is
      * borrowed, and may be NULL. */

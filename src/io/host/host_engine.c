@@ -178,6 +178,7 @@ static int open_engine(struct host *host, const struct host_options *options,
         config.core.log_slots_max = options->carrier->log_slots_max;
     config.versions = options->versions;
     config.disk.machine = options->disk_machine;
+    config.disk.context = options->machine.context;
     if (options->machine_threads != NULL)
         config.disk.runner = machine_lane_init(&host->lane, options->machine_threads,
                                                host_common_wake, &host->common);

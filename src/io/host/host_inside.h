@@ -109,7 +109,6 @@ struct host {
     struct decree_ballot last_leader; /* the ballot of the last leader that this node has seen */
     bool is_reconfigured;             /* The members have changed since that ballot began. */
     void (*after_turn)(void *context);
-    void (*before_requests)(void *context);
     void *after_turn_context;
     struct spinner *spinner; /* NULL if the loop never polls before it sleeps */
 };

@@ -129,9 +129,6 @@ static int check_options(const struct host_options *options, char *sentence)
         return sentence_fail(sentence, DECREE_INVALID,
                              "value_bytes_max is too large for the journal; set at most %u MiB",
                              VALUE_MIB_LIMIT - 1);
-    if (options->disk_machine != NULL && options->machine.apply != NULL)
-        return sentence_fail(sentence, DECREE_INVALID,
-                             "a node needs either machine or disk_machine, not both");
     if (options->disk_machine != NULL && options->data_dir == NULL)
         return sentence_fail(sentence, DECREE_INVALID, "a machine on disk needs a data_dir");
     if (options->machine.apply == NULL && options->disk_machine == NULL)
@@ -255,7 +252,6 @@ static struct host *new_host(const struct host_options *options)
     host->outlives_files = options->watch != NULL;
     host->logger = options->logger;
     host->after_turn = options->after_turn;
-    host->before_requests = options->before_requests;
     host->after_turn_context = options->after_turn_context;
     host->spinner = options->spinner;
     atomic_init(&host->closing, false);

@@ -689,7 +689,7 @@ void applier_open(struct applier *applier, const struct engine_disk *config,
     applier->config.machine = &applier->job.machine;
     applier->config.queue_max = config->queue_max != 0 ? config->queue_max : QUEUE_MAX_DEFAULT;
     applier->config.batch_max = config->batch_max != 0 ? config->batch_max : BATCH_MAX_DEFAULT;
-    machine_job_init(&applier->job, config->machine, versions);
+    machine_job_init(&applier->job, config->machine, config->context, versions);
     applier->job.kind = JOB_OPEN;
     applier_run_here(applier);
     if (applier->has_failed)

@@ -17,7 +17,7 @@ static int job_save_next(struct machine_job *job)
     job->size = 0;
     for (size_t size = 1; more == 1 && size > 0 && JOB_BUFFER_BYTES - job->size >= SAVE_ROOM_MIN;) {
         size = 0;
-        more = job->machine.save_next(job->machine.context, job->buffer + job->size,
+        more = job->machine.save_next(job->context, job->buffer + job->size,
                                       JOB_BUFFER_BYTES - job->size, &size);
         if (more >= 0 && size > JOB_BUFFER_BYTES - job->size)
             return DECREE_MISUSE;
@@ -29,19 +29,19 @@ static int job_save_next(struct machine_job *job)
 
 static int job_sync(const struct machine_job *job)
 {
-    return job->machine.sync == NULL ? 0 : job->machine.sync(job->machine.context);
+    return job->machine.sync == NULL ? 0 : job->machine.sync(job->context);
 }
 
 static void job_enter(const struct machine_job *job)
 {
     if (job->versions.enter != NULL)
-        job->versions.enter(job->machine.context, job->version);
+        job->versions.enter(job->context, job->version);
 }
 
 static void job_end_save(struct machine_job *job)
 {
     if (job->has_save)
-        job->machine.save_end(job->machine.context);
+        job->machine.save_end(job->context);
     job->has_save = false;
 }
 
@@ -50,7 +50,7 @@ static int job_convert(struct machine_job *job)
     int error;
 
     job_end_save(job);
-    error = job->versions.convert(job->machine.context, job->from, job->version, &job->position);
+    error = job->versions.convert(job->context, job->from, job->version, &job->position);
     if (error == 0)
         job_enter(job);
     return error;
@@ -64,7 +64,7 @@ static int job_load_end(struct machine_job *job)
 
     assert(job->has_load);
     job->has_load = false;
-    error = job->machine.load_end(job->machine.context, &job->position);
+    error = job->machine.load_end(job->context, &job->position);
     if (error == 0)
         job_enter(job);
     if (error == 0 && (error = job_sync(job)) != 0)
@@ -80,11 +80,11 @@ static int job_call(struct machine_job *job)
     assert(job->has_open == (job->kind != JOB_OPEN));
     switch (job->kind) {
     case JOB_OPEN:
-        error = machine->open(machine->context, &job->position);
+        error = machine->open(job->context, &job->position);
         job->has_open = error == 0;
         break;
     case JOB_APPLY:
-        return machine->apply(machine->context, job->entries, job->count);
+        return machine->apply(job->context, job->entries, job->count);
     case JOB_SYNC:
         return job_sync(job);
     case JOB_DIGEST:
@@ -93,7 +93,7 @@ static int job_call(struct machine_job *job)
         break;
     case JOB_SAVE_BEGIN:
         assert(!job->has_save && !job->has_load);
-        error = machine->save_begin(machine->context, &job->number);
+        error = machine->save_begin(job->context, &job->number);
         job->has_save = error == 0;
         break;
     case JOB_SAVE_NEXT:
@@ -109,20 +109,20 @@ static int job_call(struct machine_job *job)
     case JOB_LOAD_BEGIN:
         assert(!job->has_save && !job->has_load);
         if (job->versions.loading != NULL)
-            job->versions.loading(machine->context, job->version);
-        error = machine->load_begin(machine->context);
+            job->versions.loading(job->context, job->version);
+        error = machine->load_begin(job->context);
         job->has_load = error == 0;
         break;
     case JOB_LOAD_NEXT:
         assert(job->has_load);
         assert(job->size > 0 && job->size <= JOB_BUFFER_BYTES);
-        return machine->load_next(machine->context, job->buffer, job->size);
+        return machine->load_next(job->context, job->buffer, job->size);
     case JOB_LOAD_END:
         return job_load_end(job);
     case JOB_LOAD_DROP:
         assert(job->has_load);
         job->has_load = false;
-        return machine->load_end(machine->context, NULL);
+        return machine->load_end(job->context, NULL);
     }
     return error;
 }
@@ -136,7 +136,7 @@ static void job_explain(struct machine_job *job)
         [JOB_LOAD_NEXT] = "load_next", [JOB_LOAD_END] = "load_end",
         [JOB_LOAD_DROP] = "load_end",  [JOB_CONVERT] = "convert"};
     const struct decree_disk_machine *machine = &job->machine;
-    const char *reason = machine->explain == NULL ? NULL : machine->explain(machine->context);
+    const char *reason = machine->explain == NULL ? NULL : machine->explain(job->context);
 
     if (job->error > 0) {
         reason = "it has returned a positive number instead of 0 or an error";
@@ -165,10 +165,10 @@ static void job_run_base(struct runner_job *base)
 }
 
 void machine_job_init(struct machine_job *job, const struct decree_disk_machine *machine,
-                      const struct decree_machine_versions *versions)
+                      void *context, const struct decree_machine_versions *versions)
 {
     *job = (struct machine_job){
-        .base.run = job_run_base, .machine = *machine, .versions = *versions};
+        .base.run = job_run_base, .machine = *machine, .context = context, .versions = *versions};
 }
 
 void machine_job_close(struct machine_job *job)
@@ -177,8 +177,8 @@ void machine_job_close(struct machine_job *job)
 
     job_end_save(job);
     if (job->has_load)
-        (void)machine->load_end(machine->context, NULL);
+        (void)machine->load_end(job->context, NULL);
     if (job->has_open && machine->close != NULL)
-        machine->close(machine->context);
+        machine->close(job->context);
     job->has_open = job->has_save = job->has_load = false;
 }

@@ -33,6 +33,7 @@ enum job_kind {
 struct machine_job {
     struct runner_job base;
     struct decree_disk_machine machine;
+    void *context;
     struct decree_machine_versions versions; /* its functions may be NULL */
     /* These are true while the machine is open, while it is saving, and while it is loading. */
     bool has_open, has_save, has_load;
@@ -59,7 +60,7 @@ struct machine_job {
 };
 
 void machine_job_init(struct machine_job *job, const struct decree_disk_machine *machine,
-                      const struct decree_machine_versions *versions);
+                      void *context, const struct decree_machine_versions *versions);
 void machine_job_run(struct machine_job *job);
 
 /* Ends the machine's open save and load, and closes it. */

@@ -10,50 +10,61 @@
 #include "engine_inside.h"
 #include "repair.h"
 #include "sentence.h"
-#include "sized.h"
 
-int engine_copy_machine(struct decree_disk_machine *ret_machine,
-                        const struct decree_disk_machine *given, char *sentence)
+static const char *machine_mistake_in_functions(const struct decree_machine *machine)
 {
-    const struct decree_disk_machine *machine = ret_machine;
+    const struct decree_disk_machine *disk = machine->disk;
+    int whole = (machine->save != nullptr) + (machine->load != nullptr);
+    int sliced = (machine->save_begin != nullptr) + (machine->save_next != nullptr) +
+                 (machine->save_end != nullptr) + (machine->load_begin != nullptr) +
+                 (machine->load_next != nullptr) + (machine->load_end != nullptr);
 
-    if (sized_copy_in(ret_machine, sizeof(*ret_machine), given, "decree_disk_machine", sentence) !=
-        0)
-        return DECREE_INVALID;
-    if (machine->open == NULL || machine->apply == NULL || machine->save_begin == NULL ||
-        machine->save_next == NULL || machine->save_end == NULL || machine->load_begin == NULL ||
-        machine->load_next == NULL || machine->load_end == NULL)
-        return sentence_fail(
-            sentence, DECREE_INVALID,
-            "a machine on disk needs open, apply, save_begin, save_next, save_end, "
-            "load_begin, load_next and load_end");
-    return 0;
+    if (disk != nullptr && (machine->apply != nullptr || whole + sliced > 0))
+        return "a machine on disk has its functions in machine.disk; leave the machine's own apply, save and load functions empty";
+    if (disk != nullptr &&
+        (disk->open == nullptr || disk->apply == nullptr || disk->save_begin == nullptr ||
+         disk->save_next == nullptr || disk->save_end == nullptr || disk->load_begin == nullptr ||
+         disk->load_next == nullptr || disk->load_end == nullptr))
+        return "a machine on disk needs open, apply, save_begin, save_next, save_end, load_begin, load_next and load_end";
+    if (disk == nullptr && machine->apply == nullptr)
+        return "the machine needs the function apply";
+    if (whole == 1)
+        return "set both save and load, or none";
+    if (whole > 0 && sliced > 0)
+        return "set either save and load, or the six functions from save_begin to load_end, not both";
+    if (sliced != 0 && sliced != 6)
+        return "set all of save_begin, save_next, save_end, load_begin, load_next and load_end, or none";
+    return nullptr;
 }
 
-int engine_copy_versions(struct engine_versions *ret_versions,
-                         const struct decree_machine_versions *given, bool is_on_disk,
-                         char *sentence)
+static const char *machine_mistake(const struct decree_machine *machine)
 {
-    struct decree_machine_versions *machine = &ret_versions->machine;
-    struct version_range range;
+    const struct decree_machine_versions *versions = &machine->versions;
 
-    ret_versions->is_stand_in = false;
-    if (sized_copy_in(machine, sizeof(*machine), given, "decree_machine_versions", sentence) != 0)
-        return DECREE_INVALID;
-    range = versions_range(ret_versions);
+    if ((machine->digest != nullptr) + machine->digest_saved_bytes + machine->without_digest > 1)
+        return "set only one of digest, digest_saved_bytes and without_digest";
+    if (machine->digest_saved_bytes && machine->save == nullptr)
+        return "digest_saved_bytes needs the functions save and load; any other machine sets the function digest";
+    if (versions->enter == nullptr &&
+        (versions->newest > 1 || versions->convert != nullptr || versions->loading != nullptr))
+        return "a machine with versions needs the function enter";
+    if (machine->disk != nullptr && versions->newest > 1 && versions->convert == nullptr)
+        return "a machine on disk with versions needs the function convert, which stores the position of a switch";
+    return machine_mistake_in_functions(machine);
+}
+
+int engine_check_machine(const struct decree_machine *machine, char *sentence)
+{
+    struct version_range range = versions_range(
+        &(struct engine_versions){.machine = machine->versions});
+    const char *mistake = machine_mistake(machine);
+
     if (range.oldest > range.newest || range.newest > DECREE_MACHINE_VERSION_MAX)
         return sentence_fail(
             sentence, DECREE_INVALID,
             "invalid versions %u to %u; oldest must not be above newest, nor newest above %u",
             range.oldest, range.newest, DECREE_MACHINE_VERSION_MAX);
-    if (given != NULL && machine->enter == NULL)
-        return sentence_fail(sentence, DECREE_INVALID,
-                             "a machine with versions needs the function enter");
-    if (is_on_disk && range.newest > 1 && machine->convert == NULL)
-        return sentence_fail(
-            sentence, DECREE_INVALID,
-            "a machine on disk with versions needs the function convert, which stores the position of a switch");
-    return 0;
+    return mistake == nullptr ? 0 : sentence_fail(sentence, DECREE_INVALID, "%s", mistake);
 }
 
 /* If a start finds damaged files, it begins again with a second engine, which inherits the first

@@ -17,10 +17,9 @@
 
 struct engine;
 
-/* Copies and checks the struct with which a program describes its machine. After an error,
- * `sentence` has the reason; it needs room for SENTENCE_BYTES. Errors: INVALID. */
-[[nodiscard]] int engine_copy_machine(struct decree_disk_machine *ret_machine,
-                                      const struct decree_disk_machine *given, char *sentence);
+/* Checks the struct with which a program describes its machine. After an error, `sentence` has the
+ * reason; it needs room for SENTENCE_BYTES. Errors: INVALID. */
+[[nodiscard]] int engine_check_machine(const struct decree_machine *machine, char *sentence);
 
 /* Returns the error that has ended the machine, even before engine_start(). If there is none, it
  * returns the problem that the last ENGINE_EVENT_MACHINE has reported. The kind is 0 if there was
@@ -41,11 +40,6 @@ bool engine_lacks_state(const struct engine *engine);
  * no vote, or if it is for a no-op or a change of members. The command is borrowed until the
  * engine's next step. */
 const struct decree_value *engine_voted_command(const struct engine *engine, decree_slot slot);
-
-/* Copies and checks a program's versions, like engine_copy_machine(). `given` may be NULL. */
-[[nodiscard]] int engine_copy_versions(struct engine_versions *ret_versions,
-                                       const struct decree_machine_versions *given, bool is_on_disk,
-                                       char *sentence);
 
 /* Returns the version of the machine that is in force at the applied slot. */
 uint32_t engine_version(const struct engine *engine);

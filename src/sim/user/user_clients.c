@@ -89,7 +89,7 @@ void user_client_outcome(void *context, unsigned client, unsigned node, int erro
         outcome.slot = slot;
         outcome.result = request->is_query ? NULL : outcome_result(&sim->nodes[node], slot);
         outcome.state = machine->state;
-        if (sim->disk != NULL && machine->step < request->least_step)
+        if (sim->is_on_disk && machine->step < request->least_step)
             user_fail(sim, USER_CAUSE_DECREE,
                       "a client sees an older state than an earlier client");
         if (sim->seen_step < machine->step)

@@ -23,15 +23,14 @@ static uint64_t fingerprint_unordered(const struct byte_buffer *bytes)
  * a load only a digest can be used, because a real node never begins a save then. */
 static struct user_fingerprint fingerprint_take(struct user_machine *machine)
 {
-    const struct decree_sim_options *options = machine->sim->options;
     struct user_fingerprint fingerprint = {.known = false};
     struct byte_buffer bytes = {0};
 
     if (user_failed(machine->sim))
         return fingerprint;
-    if (options->digest != NULL) {
-        fingerprint.known = true;
-        fingerprint.value = options->digest(options->context, machine->state);
+    if (machine->given.digest != NULL) {
+        fingerprint.value = machine->given.digest(machine->state);
+        fingerprint.known = fingerprint.value != 0;
     } else if (user_machine_can_save(machine) && machine->save == NULL && machine->load == NULL &&
                user_machine_save(machine, &bytes)) {
         fingerprint.known = true;
@@ -65,13 +64,13 @@ static struct user_fingerprint reference_fingerprint(struct decree_sim *sim)
 
     if (!fingerprints_differ(first, fingerprint_take(&sim->reference)))
         return first;
-    if (sim->options->digest != NULL)
+    if (sim->reference.given.digest != NULL)
         user_fail(sim, "digest changes the state, or depends on more than the state",
                   "two digests in a row differ");
     else
         user_fail(
             sim,
-            "saving changes the state, or writes a time or uninitialised padding. If the bytes may differ, set the option digest",
+            "saving changes the state, or writes a time or uninitialised padding. If the bytes may differ, set the machine's digest",
             "two saves in a row differ");
     return first;
 }
@@ -80,8 +79,13 @@ void user_reference_open(struct decree_sim *sim)
 {
     struct user_step *step = reference_add_step(sim);
 
-    step->version = sim->programs->oldest;
-    user_machine_open(&sim->reference, sim, 0);
+    sim->reference = (struct user_machine){.sim = sim};
+    if (user_machine_obtain(&sim->reference)) {
+        sim->is_on_disk = sim->reference.given.disk != NULL;
+        user_programs_read(sim);
+        step->version = sim->programs.oldest;
+        user_machine_begin(&sim->reference);
+    }
     step->fingerprint = reference_fingerprint(sim);
 }
 
@@ -163,7 +167,7 @@ void user_compare(struct user_machine *machine, const char *when, const char *ca
     struct decree_sim *sim = machine->sim;
     struct user_fingerprint found = fingerprint_take(machine);
     struct user_fingerprint expected = sim->steps[machine->step].fingerprint;
-    bool by_digest = sim->options->digest != NULL;
+    bool by_digest = sim->reference.given.digest != NULL;
     char text[USER_TEXT_BYTES];
 
     sim->result->comparisons += found.known && expected.known;
@@ -172,7 +176,7 @@ void user_compare(struct user_machine *machine, const char *when, const char *ca
     snprintf(text, sizeof(text), "%s%s",
              !by_digest && found.unordered == expected.unordered
                  ? "the same bytes are saved in another order. If the order means nothing, as in a "
-                   "hash table, set the option digest. Otherwise, "
+                   "hash table, set the machine's digest. Otherwise, "
                  : "",
              compare_blame(machine, cause));
     user_fail(sim, text, "%s, the %s of a machine that has applied the same commands", when,

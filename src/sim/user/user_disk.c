@@ -22,7 +22,7 @@ struct decree_position user_disk_position(const struct user_machine *machine, si
 static const struct decree_disk_machine *disk_enter(const struct user_machine *machine)
 {
     user_folder_enter(machine->folder);
-    return machine->sim->disk;
+    return machine->given.disk;
 }
 
 /* Ends a call of the user's machine, and fails the run on an error. Returns 0, or CLOSED if the run
@@ -30,8 +30,8 @@ static const struct decree_disk_machine *disk_enter(const struct user_machine *m
 static int disk_leave(const struct user_machine *machine, const char *call, int error)
 {
     struct decree_sim *sim = machine->sim;
-    const char *reason = error != 0 && sim->disk->explain != NULL
-                             ? sim->disk->explain(machine->state)
+    const char *reason = error != 0 && machine->given.disk->explain != NULL
+                             ? machine->given.disk->explain(machine->state)
                              : NULL;
 
     user_folder_enter(NULL);
@@ -85,7 +85,7 @@ int user_disk_open(struct user_machine *machine, struct decree_position *ret_pos
 void user_disk_close(struct user_machine *machine)
 {
     if (machine->has_files && disk_enter(machine)->close != NULL)
-        machine->sim->disk->close(machine->state);
+        machine->given.disk->close(machine->state);
     user_folder_enter(NULL);
     machine->has_files = false;
 }
@@ -119,16 +119,16 @@ int user_disk_convert(struct user_machine *machine, uint32_t from, uint32_t to)
 
     (void)disk_enter(machine);
     return disk_leave(machine, "convert",
-                      user_machine_versions(machine)->convert(machine->state, from, to, &position));
+                      machine->given.versions.convert(machine->state, from, to, &position));
 }
 
 int user_disk_sync(struct user_machine *machine)
 {
     if (user_failed(machine->sim))
         return DECREE_CLOSED;
-    return disk_leave(machine, "sync",
-                      disk_enter(machine)->sync == NULL ? 0
-                                                        : machine->sim->disk->sync(machine->state));
+    return disk_leave(
+        machine, "sync",
+        disk_enter(machine)->sync == NULL ? 0 : machine->given.disk->sync(machine->state));
 }
 
 /* ---- as a machine in memory; the context is the struct user_machine ---- */
@@ -187,11 +187,8 @@ static int disk_load_end(void *context, void *load, bool accept)
     return error;
 }
 
-void user_disk_make(struct user_machine *machine, struct user_folder *folder)
+void user_disk_wrap(struct user_machine *machine)
 {
-    struct decree_sim *sim = machine->sim;
-
-    machine->folder = folder;
     machine->owner = SPARE_OWNER;
     machine->when = "";
     machine->calls = (struct decree_machine){.context = machine,
@@ -201,11 +198,11 @@ void user_disk_make(struct user_machine *machine, struct user_folder *folder)
                                              .load_begin = disk_load_begin,
                                              .load_next = disk_load_next,
                                              .load_end = disk_load_end};
-    if (disk_leave(machine, "make", 0) != 0)
-        return;
-    sim->upgrade.opens_old = machine->is_old;
-    machine->state = sim->make(sim->options->context, sim, machine->node, folder->path);
-    machine->is_open = machine->state != NULL;
-    if (machine->state == NULL)
-        user_fail(sim, NULL, "make returns NULL");
+}
+
+void user_disk_make(struct user_machine *machine, struct user_folder *folder)
+{
+    machine->folder = folder;
+    if (disk_leave(machine, "open", 0) == 0)
+        (void)user_machine_obtain(machine);
 }

@@ -430,9 +430,7 @@ static void guest_configure(void *context, struct sim_node *node, struct engine_
 
     sim_state_release(&node->history);
     sim_witness_load(node);
-    guest->disk.calls = (struct decree_disk_machine){sizeof(guest->disk.calls),
-                                                     guest,
-                                                     guest_open,
+    guest->disk.calls = (struct decree_disk_machine){guest_open,
                                                      guest_close,
                                                      disk_guest_apply,
                                                      guest_sync,
@@ -445,6 +443,7 @@ static void guest_configure(void *context, struct sim_node *node, struct engine_
                                                      NULL};
     config->hooks.on_decision = guest_on_decision;
     config->disk.machine = &guest->disk.calls;
+    config->disk.context = guest;
     config->disk.queue_max = (uint32_t)random_magnitude(&sim->prng, 4, 256);
     config->disk.batch_max = (uint32_t)random_magnitude(&sim->prng, 1, 32);
     if (prng_below(&sim->prng, 4) != 0)

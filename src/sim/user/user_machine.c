@@ -2,7 +2,10 @@
 /* user_machine.c -- makes all calls to a user's state machine. A wrong answer fails the run. */
 #include "user_run.h"
 
+#include "buffer_machine.h"
+#include "engine_machine.h"
 #include "random_range.h"
+#include "sentence.h"
 
 #define SAVE_BYTES_MAX (16u << 20)
 #define SAVE_CALLS_MAX 1000000u
@@ -14,16 +17,16 @@ bool user_machine_can_save(const struct user_machine *machine)
 
 static const char *machine_find_mistake(const struct user_machine *machine)
 {
-    const struct decree_machine *calls = &machine->calls;
-    int count = (calls->save_begin != NULL) + (calls->save_next != NULL) +
-                (calls->save_end != NULL) + (calls->load_begin != NULL) +
-                (calls->load_next != NULL) + (calls->load_end != NULL);
+    const struct user_machine *reference = &machine->sim->reference;
+    bool is_on_disk = machine->given.disk != NULL;
 
-    if (calls->apply == NULL)
-        return "open makes a machine without apply";
-    if (count != 0 && count != 6)
-        return "open sets only some of the six save and load functions; set all or none";
-    if (user_machine_can_save(machine) != user_machine_can_save(&machine->sim->reference))
+    if (is_on_disk != (reference->given.disk != NULL))
+        return "open makes machines in memory and on disk; make all alike";
+    if (is_on_disk != (machine->folder != NULL))
+        return "open must call decree_sim_folder() exactly for a machine on disk, which keeps its files there";
+    if (is_on_disk && machine->given.digest == NULL)
+        return "a machine on disk needs a digest";
+    if (user_machine_can_save(machine) != user_machine_can_save(reference))
         return "open makes machines with and without save functions; make all alike";
     return NULL;
 }
@@ -32,25 +35,77 @@ static bool machine_shares_state(const struct user_machine *machine)
 {
     const struct decree_sim *sim = machine->sim;
 
-    for (unsigned id = 0; id <= SIM_NODES_MAX && machine->calls.context != NULL; id++) {
+    for (unsigned id = 0; id <= SIM_NODES_MAX && machine->state != NULL; id++) {
         const struct user_machine *other = id == 0 ? &sim->reference : &sim->nodes[id].machine;
 
-        if (other->is_open && other->calls.context == machine->calls.context)
+        if (other->is_open && other->state == machine->state)
             return true;
     }
     return false;
 }
 
-static void machine_open_on_disk(struct user_machine *machine)
+const char *decree_sim_folder(struct decree_sim *sim)
 {
-    struct user_folder *folder = malloc(sizeof(*folder));
+    struct user_machine *machine = sim->opening;
+
+    if (machine == NULL) {
+        user_fail(sim, NULL, "decree_sim_folder() is called outside of open");
+        return "";
+    }
+    if (machine->folder == NULL) {
+        machine->folder = malloc(sizeof(*machine->folder));
+        assert(machine->folder != NULL);
+        user_folder_open(machine->folder);
+        machine->owns_folder = true;
+    }
+    if (machine->folder->mistake != NULL)
+        user_fail(sim, NULL, "%s", machine->folder->mistake);
+    return machine->folder->path;
+}
+
+bool user_machine_obtain(struct user_machine *machine)
+{
+    struct decree_sim *sim = machine->sim;
+    char sentence[SENTENCE_BYTES];
+    int error;
+
+    if (user_failed(sim))
+        return false;
+    sim->opening = machine;
+    error = sim->options->open(sim->options->context, sim, machine->node, &machine->given);
+    sim->opening = NULL;
+    machine->state = machine->given.context;
+    if (error != 0) {
+        user_fail(sim, NULL, "open returns %d (%s)", error, decree_error_name(error));
+        return false;
+    }
+    if (machine_shares_state(machine)) {
+        user_fail(sim, "the state is a global or local variable; allocate one in each call",
+                  "open gives two machines the same context");
+        return false;
+    }
+    machine->is_open = true;
+    if (engine_check_machine(&machine->given, sentence) != 0) {
+        user_fail(sim, NULL, "open makes an invalid machine: %s", sentence);
+        return false;
+    }
+    if (machine->given.disk != NULL)
+        user_disk_wrap(machine);
+    else
+        machine->calls = buffer_machine_streamed(&machine->given);
+    if (machine_find_mistake(machine) != NULL)
+        user_fail(sim, NULL, "%s", machine_find_mistake(machine));
+    return !user_failed(sim);
+}
+
+void user_machine_begin(struct user_machine *machine)
+{
     struct decree_position position;
 
-    assert(folder != NULL);
-    user_folder_open(folder);
-    machine->owns_folder = true;
-    user_disk_make(machine, folder);
-    (void)user_disk_open(machine, &position);
+    if (machine->given.disk != NULL)
+        (void)user_disk_open(machine, &position);
+    else
+        user_machine_name_version(machine);
 }
 
 void user_machine_open(struct user_machine *machine, struct decree_sim *sim, uint32_t node)
@@ -61,33 +116,8 @@ void user_machine_open(struct user_machine *machine, struct decree_sim *sim, uin
 
 void user_machine_make(struct user_machine *machine)
 {
-    struct decree_sim *sim = machine->sim;
-    const char *mistake;
-    int error;
-
-    if (user_failed(sim))
-        return;
-    if (sim->disk != NULL) {
-        machine_open_on_disk(machine);
-        return;
-    }
-    sim->upgrade.opens_old = machine->is_old;
-    error = sim->options->open(sim->options->context, sim, machine->node, &machine->calls);
-    machine->state = machine->calls.context;
-    if (error != 0) {
-        user_fail(sim, NULL, "open returns %d (%s)", error, decree_error_name(error));
-        return;
-    }
-    if (machine_shares_state(machine)) {
-        user_fail(sim, "the state is a global or local variable; allocate one in each call",
-                  "open gives two machines the same context");
-        return;
-    }
-    machine->is_open = true;
-    mistake = machine_find_mistake(machine);
-    if (mistake != NULL)
-        user_fail(sim, NULL, "%s", mistake);
-    user_machine_name_version(machine);
+    if (user_machine_obtain(machine))
+        user_machine_begin(machine);
 }
 
 void user_machine_close(struct user_machine *machine)
@@ -112,11 +142,11 @@ void user_machine_enter(const struct user_machine *machine)
 
 static void machine_convert(struct user_machine *machine)
 {
-    const struct decree_machine_versions *versions = user_machine_versions(machine);
+    const struct decree_machine_versions *versions = &machine->given.versions;
     const struct user_step *step = &machine->sim->steps[++machine->step];
     int error = 0;
 
-    if (machine->sim->disk != NULL)
+    if (machine->sim->is_on_disk)
         (void)user_disk_convert(machine, step[-1].version, step->version);
     else if (versions->convert != NULL)
         error = versions->convert(machine->state, step[-1].version, step->version, NULL);
@@ -139,7 +169,7 @@ void *user_machine_apply(struct user_machine *machine)
         machine_convert(machine);
         return NULL;
     }
-    if (machine->sim->disk != NULL)
+    if (machine->sim->is_on_disk)
         return user_disk_apply(machine, &entry, 1) == 0 ? entry.result : NULL;
     step = &machine->sim->steps[++machine->step];
     copy = user_lend(step->command->data, step->command->size);
@@ -224,8 +254,8 @@ void user_machine_load_begin(struct user_machine *machine)
     if (user_failed(machine->sim))
         return;
     assert(machine->save == NULL && machine->load == NULL);
-    if (user_machine_versions(machine)->loading != NULL)
-        user_machine_versions(machine)->loading(machine->state, machine->loading);
+    if (machine->given.versions.loading != NULL)
+        machine->given.versions.loading(machine->state, machine->loading);
     machine->load = machine->calls.load_begin(machine->calls.context);
     if (machine->load == NULL)
         user_fail(machine->sim, NULL, "load_begin returns NULL, which means that it has no memory");
@@ -258,7 +288,7 @@ int user_machine_load_end(struct user_machine *machine, bool accept, size_t step
     if (machine->load == NULL)
         return DECREE_CLOSED;
     machine->load_step = step;
-    if (accept && machine->sim->programs->newest > 1 &&
+    if (accept && machine->sim->programs.newest > 1 &&
         machine->loading != machine->sim->steps[step].version)
         user_fail(machine->sim, USER_CAUSE_DECREE,
                   "a state of version %u is loaded as one of version %u",

@@ -49,13 +49,10 @@ static bool options_read_trace(struct decree_sim_options *options, const char *t
     return options->trace != 0;
 }
 
-static const char *options_find_mistake(const struct decree_sim_options *options, bool is_on_disk)
+static const char *options_find_mistake(const struct decree_sim_options *options)
 {
-    if (!is_on_disk && (options->open == NULL || options->command == NULL))
+    if (options->open == NULL || options->command == NULL)
         return "the options open and command are required";
-    if (is_on_disk &&
-        (options->open != NULL || options->command == NULL || options->digest == NULL))
-        return "a machine on disk needs the options command and digest, and make in place of open";
     if (options->seeds - 1 > UINT64_MAX - options->seed)
         return "seed + seeds must be at most 2^64";
     if (options->nodes > SIM_NODES_MAX)
@@ -73,7 +70,7 @@ static const char *options_find_mistake(const struct decree_sim_options *options
     return NULL;
 }
 
-const char *user_options_complete(struct decree_sim_options *options, bool is_on_disk)
+const char *user_options_complete(struct decree_sim_options *options)
 {
     const char *seeds = getenv("DECREE_SIM_SEED"), *trace = getenv("DECREE_SIM_TRACE");
 
@@ -89,7 +86,7 @@ const char *user_options_complete(struct decree_sim_options *options, bool is_on
         options->requests = REQUESTS_DEFAULT;
     if (options->command_bytes_max == 0)
         options->command_bytes_max = COMMAND_BYTES_DEFAULT;
-    return options_find_mistake(options, is_on_disk);
+    return options_find_mistake(options);
 }
 
 /* ---- the knobs of a seed ---- */

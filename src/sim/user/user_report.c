@@ -223,5 +223,5 @@ void user_summarize(struct decree_sim_result *result)
                    result->switches, result->rollbacks, result->refusals);
     if (result->comparisons == 0)
         report_add(text, size,
-                   "\n  No states were compared: set the option digest, or add save functions.");
+                   "\n  No states were compared: give the machine a digest, or save functions.");
 }

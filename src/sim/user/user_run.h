@@ -65,7 +65,9 @@ struct user_step {
 
 struct user_machine {
     struct decree_sim *sim;
-    struct decree_machine calls;
+    /* `given` is what the user's open has made. `calls` saves and loads in slices, whatever the kind of the
+     * machine. It may point into this struct, which therefore must not be moved. */
+    struct decree_machine given, calls;
     void *state; /* the user's context */
     uint32_t node;
     size_t step; /* the number of commands and version switches that its state includes */
@@ -117,11 +119,10 @@ struct user_node {
     struct user_disk_node disk;
 };
 
-/* The versions of the state machine that the user's new and old programs support, copied from the
- * user's options. They are all zero for a program that names no versions. */
+/* The versions of the state machine that the user's new and old programs support. */
 struct user_programs {
-    struct decree_machine_versions latest, old;
     uint32_t oldest, newest, old_newest;
+    bool switches_by_itself, old_switches_by_itself;
 };
 
 /* Which programs a node has run during an upgrade. The struct outlives a crash. */
@@ -149,7 +150,6 @@ struct user_upgrade {
     uint64_t begins_ns, asks_ns;
     /* The operator has asked for the switch to the new version, so it may be under way. */
     bool is_asked;
-    bool opens_old; /* The machine that is being opened or made belongs to the old program. */
     struct user_host hosts[SIM_NODES_MAX + 1];
 };
 
@@ -170,7 +170,8 @@ struct user_place {
 struct decree_sim {
     /* These are the user's options, with the defaults filled in. */
     const struct decree_sim_options *options;
-    const struct user_programs *programs;
+    struct user_programs programs;
+    struct user_machine *opening; /* the machine that the user's open is making */
     struct user_upgrade upgrade;
     struct decree_sim_result *result;
     struct sim_cluster *cluster; /* NULL before the first start and after the last stop */
@@ -187,9 +188,8 @@ struct decree_sim {
     uint8_t *portion; /* a buffer of USER_PORTION_BYTES for save_next */
     size_t seen_step; /* the latest step that a client has seen */
 
-    /* If this is NULL, the machine is in memory, and the following fields are unused. */
-    const struct decree_disk_machine *disk;
-    decree_sim_make *make;
+    /* If this is false, the following fields are unused. */
+    bool is_on_disk;
     struct sim_state log; /* all decisions */
     /* The version of the user's machine that the log has last switched to, or 0 if it has not. */
     uint32_t version_in_log;
@@ -203,7 +203,7 @@ struct decree_sim {
 
 /* Completes the options from the environment and the defaults. Returns NULL, or the text of an
  * error. */
-const char *user_options_complete(struct decree_sim_options *options, bool is_on_disk);
+const char *user_options_complete(struct decree_sim_options *options);
 void user_options_draw(const struct decree_sim_options *options, uint64_t seed,
                        struct sim_options *ret_knobs);
 
@@ -245,6 +245,11 @@ struct decree_machine user_node_machine(void *context, struct sim_node *node);
 /* ---- user_machine.c; after a failure, these return CLOSED, false or NULL ---- */
 
 void user_machine_open(struct user_machine *machine, struct decree_sim *sim, uint32_t node);
+/* Calls the user's open, and checks the machine, but calls none of its functions. The fields sim, node and is_old must
+ * be set, and may be `folder`. Returns false if the run has failed. */
+bool user_machine_obtain(struct user_machine *machine);
+/* Prepares an obtained machine for its first command. */
+void user_machine_begin(struct user_machine *machine);
 /* Works like user_machine_open(), but the caller has prepared the struct: `sim`, `node` and
  * is_old are set, and all other fields are zero. */
 void user_machine_make(struct user_machine *machine);
@@ -298,6 +303,9 @@ static inline void user_take_back(uint8_t *copy, size_t size)
  * must not be moved. */
 void user_disk_make(struct user_machine *machine, struct user_folder *folder);
 
+/* Fills in machine->calls of a machine on disk. */
+void user_disk_wrap(struct user_machine *machine);
+
 /* Calls the machine's open, and sets machine->step from the position that it reports. */
 [[nodiscard]] int user_disk_open(struct user_machine *machine,
                                  struct decree_position *ret_position);
@@ -344,16 +352,8 @@ void user_compare(struct user_machine *machine, const char *when, const char *ca
 
 /* ---- user_upgrade.c ---- */
 
-/* Copies and checks the versions of the new and the old program from the options. `sentence` holds
- * SENTENCE_BYTES. Errors: INVALID. */
-[[nodiscard]] int user_programs_read(struct user_programs *ret_programs,
-                                     const struct decree_sim_options *options, bool is_on_disk,
-                                     char *sentence);
-
-/* A test of an upgrade has an old and a new release of the user's program. This returns the
- * versions that the machine's release supports, and its callbacks such as `enter` and `convert`.
- * The callbacks may be NULL. */
-const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine);
+/* Sets sim->programs from the reference machine, which has been obtained, and from a machine of the old program. */
+void user_programs_read(struct decree_sim *sim);
 
 /* Calls the user's `enter`, if any, with the version that is in force for the machine's state. */
 void user_machine_name_version(struct user_machine *machine);

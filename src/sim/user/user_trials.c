@@ -91,9 +91,9 @@ static bool trial_is_due(const struct trial *trial, const struct user_machine *m
     const struct decree_sim *sim = machine->sim;
 
     if (trial->is_old)
-        return sim->programs->old_newest < sim->programs->newest &&
-               sim->steps[machine->step].version <= sim->programs->old_newest;
-    return !trial->cut || sim->disk == NULL;
+        return sim->programs.old_newest < sim->programs.newest &&
+               sim->steps[machine->step].version <= sim->programs.old_newest;
+    return !trial->cut || !sim->is_on_disk;
 }
 
 void user_try_state(struct user_machine *machine)

@@ -15,7 +15,6 @@
 
 #include "engine_machine.h"
 #include "random_range.h"
-#include "sentence.h"
 #include "sim_node_inside.h"
 #include "versions.h"
 
@@ -26,41 +25,42 @@
 
 static bool upgrade_is_planned(const struct decree_sim *sim)
 {
-    return sim->programs->newest > sim->programs->old_newest;
+    return sim->programs.newest > sim->programs.old_newest;
 }
 
-int user_programs_read(struct user_programs *ret_programs, const struct decree_sim_options *options,
-                       bool is_on_disk, char *sentence)
+static struct version_range programs_range(const struct user_machine *machine)
 {
-    struct engine_versions latest, old;
+    return versions_range(&(struct engine_versions){.machine = machine->given.versions});
+}
 
-    if (engine_copy_versions(&latest, options->versions, is_on_disk, sentence) != 0 ||
-        engine_copy_versions(&old, options->old_versions, is_on_disk, sentence) != 0)
-        return DECREE_INVALID;
-    if (versions_range(&old).oldest != versions_range(&latest).oldest ||
-        versions_range(&old).newest > versions_range(&latest).newest)
-        return sentence_fail(
-            sentence, DECREE_INVALID,
-            "old_versions must have the same oldest as versions, and no higher newest; NULL stands for version 1");
-    *ret_programs = (struct user_programs){
-        latest.machine, old.machine, versions_range(&latest).oldest, versions_range(&latest).newest,
-        versions_range(&old).newest};
-    return 0;
+void user_programs_read(struct decree_sim *sim)
+{
+    struct version_range latest = programs_range(&sim->reference), older = latest;
+    struct user_machine old = {.sim = sim, .is_old = true};
+
+    if (latest.newest > latest.oldest && user_machine_obtain(&old))
+        older = programs_range(&old);
+    if (older.oldest != latest.oldest || older.newest > latest.newest)
+        user_fail(
+            sim, NULL,
+            "the old program must have the same oldest version as the new one, and no higher newest");
+    sim->programs = (struct user_programs){
+        .oldest = latest.oldest,
+        .newest = latest.newest,
+        .old_newest = older.newest < latest.newest ? older.newest : latest.oldest,
+        .switches_by_itself = sim->reference.given.versions.switches_by_itself,
+        .old_switches_by_itself = old.given.versions.switches_by_itself};
+    user_machine_close(&old);
 }
 
 bool decree_sim_is_old(struct decree_sim *sim)
 {
-    return sim->upgrade.opens_old;
-}
-
-const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine)
-{
-    return machine->is_old ? &machine->sim->programs->old : &machine->sim->programs->latest;
+    return sim->opening != NULL && sim->opening->is_old;
 }
 
 void user_machine_name_version(struct user_machine *machine)
 {
-    const struct decree_machine_versions *versions = user_machine_versions(machine);
+    const struct decree_machine_versions *versions = &machine->given.versions;
 
     if (versions->enter != NULL && !user_failed(machine->sim))
         versions->enter(machine->state, machine->sim->steps[machine->step].version);
@@ -124,8 +124,8 @@ static void upgrade_tend(struct decree_sim *sim, struct sim_node *node)
                           sim->cluster->node_count *
                               (roster->next_version != 0 ? 3 : heartbeats / 4 + 1)) == 0) {
         upgrade_restart(sim, node, true);
-    } else if (upgrade->is_asked && !sim->programs->latest.switches_by_itself) {
-        engine_await(node->engine, !has_faults || upgrade_asks(upgrade) ? sim->programs->newest : 0,
+    } else if (upgrade->is_asked && !sim->programs.switches_by_itself) {
+        engine_await(node->engine, !has_faults || upgrade_asks(upgrade) ? sim->programs.newest : 0,
                      false);
         sim_node_turn_soon(node);
     }
@@ -163,7 +163,7 @@ static void upgrade_begin(struct decree_sim *sim)
     upgrade->begins_ns = world->now_ns + random_between(&upgrade->prng, 1, quarter_ns + 1);
     upgrade->asks_ns = upgrade->begins_ns;
     upgrade->is_patient = prng_below(&upgrade->prng, 3) != 0;
-    if (!sim->programs->latest.switches_by_itself)
+    if (!sim->programs.switches_by_itself)
         upgrade->asks_ns += random_between(&upgrade->prng, 0, quarter_ns);
     world_at(world, upgrade->begins_ns, upgrade_tick, sim, 0, NULL);
 }
@@ -200,7 +200,7 @@ static void guest_loading(void *context, uint32_t version)
 bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
                         int (*convert)(void *, uint32_t, uint32_t, const struct decree_position *))
 {
-    const struct user_programs *programs = sim->programs;
+    const struct user_programs *programs = &sim->programs;
     struct user_host *host = &sim->upgrade.hosts[node->id];
 
     if (upgrade_is_planned(sim) && !sim->upgrade.has_begun)
@@ -215,8 +215,8 @@ bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
     node->versions.machine = (struct decree_machine_versions){
         .oldest = programs->oldest,
         .newest = host->runs_old ? programs->old_newest : programs->newest,
-        .switches_by_itself =
-            (host->runs_old ? &programs->old : &programs->latest)->switches_by_itself,
+        .switches_by_itself = host->runs_old ? programs->old_switches_by_itself
+                                             : programs->switches_by_itself,
         .enter = guest_enter,
         .convert = convert,
         .loading = guest_loading};
@@ -254,7 +254,7 @@ void user_upgrade_on_switch(struct decree_sim *sim, const struct sim_node *node,
     const struct roster *roster = engine_roster(node->engine);
 
     user_trace(sim, node->id, "the cluster switches to version %" PRIu32, version);
-    if (version <= sim->programs->old_newest)
+    if (version <= sim->programs.old_newest)
         return;
     sim->result->switches++;
     if (!sim->upgrade.is_asked)
@@ -276,7 +276,7 @@ void user_expect_version(const struct user_node *guest)
     struct decree_sim *sim = guest->machine.sim;
     uint32_t in_force = sim->steps[guest->machine.step].version;
 
-    if (sim->programs->newest > 1 && guest->entered != in_force)
+    if (sim->programs.newest > 1 && guest->entered != in_force)
         user_fail(sim, USER_CAUSE_DECREE,
                   "the machine runs under version %" PRIu32 ", but version %" PRIu32 " is in force",
                   guest->entered, in_force);

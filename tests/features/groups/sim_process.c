@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "arithmetic.h"
+#include "buffer_machine.h"
 #include "checksum.h"
 #include "housekeeping.h"
 #include "shared_replay.h"
@@ -135,7 +136,12 @@ static int tally_load(void *context, const void *data, size_t size)
     return 0;
 }
 
-DECREE_MACHINE(tally_machine, tally_apply, tally_save, tally_load)
+static struct decree_machine tally_machine(struct sim_group *member)
+{
+    member->machine = (struct decree_machine){
+        .context = member, .apply = tally_apply, .save = tally_save, .load = tally_load};
+    return buffer_machine_streamed(&member->machine);
+}
 
 /* ---- the start of a group ---- */
 

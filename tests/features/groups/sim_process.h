@@ -26,6 +26,7 @@ struct tally { /* the state machine */
 };
 
 struct sim_group {
+    struct decree_machine machine;
     struct group group; /* must be the first field */
     struct group_journal journal;
     struct parked_fs fs;

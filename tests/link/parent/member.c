@@ -74,7 +74,10 @@ static int member_answer(struct decree_node *node, char *line, sem_t *answered)
 int main(int argc, char **argv)
 {
     struct decree_node_options options = {
-        .name = argv[1], .cluster = argv[2], .data_dir = argv[1], .machine.apply = member_apply};
+        .name = argv[1],
+        .cluster = argv[2],
+        .data_dir = argv[1],
+        .machine = {.apply = member_apply, .without_digest = true}};
     struct decree_node *node;
     char line[128], *why = NULL;
     sem_t answered;

@@ -14,7 +14,6 @@
 #include "member_forms.h"
 #include "node_files.h"
 #include "node_inside.h"
-#include "sized.h"
 #include "start.h"
 #include "system_pages.h"
 
@@ -47,7 +46,7 @@ static void log_to_program(void *context, enum decree_log_level level, const cha
     char line[LOG_LINE_BYTES];
 
     (void)snprintf(line, sizeof(line), "%s%s%s", event, details[0] == '\0' ? "" : " ", details);
-    options->log(options->log_context, level, line);
+    options->log(options->context, level, line);
 }
 
 static int check_process(const struct decree_groups_options *options, char *sentence)
@@ -80,8 +79,7 @@ static int read_process(struct decree_groups *groups, const struct decree_groups
     const char *cluster;
     decree_node_id self;
 
-    if (sized_copy_in(options, sizeof(*options), given, "decree_groups_options", sentence) != 0)
-        return DECREE_INVALID;
+    *options = *given;
     cluster = options->cluster != NULL ? options->cluster
               : options->name != NULL  ? options->name
                                        : "n1";
@@ -199,7 +197,7 @@ int decree_groups_list(struct decree_groups *groups, int (*each)(void *context, 
     return result;
 }
 
-int decree_groups_measure(struct decree_groups *groups, struct decree_groups_metrics *ret_metrics)
+void decree_groups_measure(struct decree_groups *groups, struct decree_groups_metrics *ret_metrics)
 {
     struct groups_host *host = &groups->host;
     struct decree_groups_metrics metrics = {.awake = atomic_load(&host->awake)};
@@ -209,7 +207,7 @@ int decree_groups_measure(struct decree_groups *groups, struct decree_groups_met
     metrics.syncs = host->syncs;
     metrics.journal_bytes = host->journal_bytes;
     pool_unlock(&host->pool);
-    return sized_copy_out(ret_metrics, &metrics, sizeof(metrics));
+    *ret_metrics = metrics;
 }
 
 /* ---- the members of a group ---- */
@@ -355,10 +353,8 @@ static int plan_group(struct group_plan *plan, const struct decree_groups *group
     options->heartbeat_ms = process->heartbeat_ms;
     options->election_ms = process->election_ms;
     options->log_level = options->log_level != 0 ? options->log_level : process->log_level;
-    if (options->log == NULL) {
+    if (options->log == NULL)
         options->log = process->log;
-        options->log_context = process->log_context;
-    }
     is_stored = start_read_standing(groups->host.folders.fs, path, &plan->standing, &ignored) == 0;
     if (plan_take_token(plan, groups, is_stored, sentence) != 0)
         return DECREE_IDENTITY;
@@ -415,8 +411,7 @@ static int groups_claim(struct decree_groups *groups, const char *name, char *se
 }
 
 int decree_group_open(struct decree_node **ret_node, struct decree_groups *groups, const char *name,
-                      const struct decree_node_options *options,
-                      const struct decree_node_extras *extras, char **ret_error_text)
+                      const struct decree_node_options *options, char **ret_error_text)
 {
     char sentence[SENTENCE_BYTES] = "";
     struct hosted_group *group;
@@ -431,12 +426,13 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
         plan->options = *options;
     error = plan == NULL ? DECREE_NOMEM
                          : plan_group(plan, groups, hosted_group_path(group), sentence);
-    if (options->log == NULL || (options->log == groups->options.log &&
-                                 options->log_context == groups->options.log_context))
+    if (options->log == NULL ||
+        (options->log == groups->options.log && options->context == groups->options.context))
         hosted_group_share_log(group);
     if (report(error, sentence, ret_error_text) == 0)
-        error = node_open_in_group(ret_node, &CARRIER, group, &groups->cluster, &plan->options,
-                                   extras, ret_error_text);
+        error = node_open_in_group(
+            ret_node, &CARRIER, group, &groups->cluster, &plan->options,
+            options->log != NULL ? options->context : groups->options.context, ret_error_text);
     else
         hosted_group_close(group);
     pages_give(pages_system(), plan, sizeof(*plan));
