@@ -4,6 +4,8 @@
 A block after the line <!-- tested --> is run: ```sh in a shell, all of one page in one folder and one after the other;
 ```c is compiled against the library and run. A ```text block right after it is what must be printed.
 A block after <!-- file NAME --> is saved in that folder first; pkg-config finds the library of the build.
+A command after <!-- terminal N --> is typed into that terminal, after Ctrl-C for the one before, and keeps running. The lines of
+a ```text block must then appear there, in their order. That block may also stand alone. <!-- terminal N stops --> is only Ctrl-C.
 Blocks after <!-- recipe --> need several machines, and test_recipes.py runs them.
 """
 import contextlib
@@ -31,12 +33,13 @@ PREDECESSORS = {"docs/embedding/testing.md": "docs/embedding/tutorial.md"}
 # `make test` has other tests of what these pages show.
 LONG_PAGES = {"docs/embedding/python.md", "docs/reference/replicated.md", "docs/internals/simulator.md", "docs/migrating.md"}
 RECIPE = re.compile(r"^<!-- recipe -->\n```sh\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
-BLOCK = re.compile(r"^<!-- (?:tested|file (\S+)) -->\n```(\w+)\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
+BLOCK = re.compile(r"^<!-- (?:tested|file (?P<file>\S+)|terminal (?P<terminal>\d)) -->\n```(?P<language>\w+)\n(?P<text>.*?)^```\n"
+                   r"(?:\n```text\n(?P<expected>.*?)^```\n)?|^<!-- terminal (?P<stopped>\d) stops -->\n", re.MULTILINE | re.DOTALL)
 
 
 @functools.cache
 def blocks(page):
-    return BLOCK.findall(text_of(page))
+    return list(BLOCK.finditer(text_of(page)))
 
 
 def cases(pages):
@@ -115,9 +118,43 @@ def run_shell(start_shell, text, folder):
     return output.read_text()
 
 
-def with_first_ballot(printed):
-    """A ballot of `decree synod` can time out. So the speed of the disk decides the ballots after the first prepare."""
-    return re.sub(r"(?m)^((?:promise|accept|vote) +ballot )\d+", r"\g<1>1", printed)
+def steady_lines(printed):
+    """The speed of the machine decides the times and the ballots of `decree synod`. A trace ends with empty columns."""
+    return [re.sub(r"^ +\d+\.\d+  |(?<=ballot )\d+|[ |]+$", "", line) for line in printed.splitlines()]
+
+
+class Terminals:
+    def __init__(self, start_shell, folder):
+        self.start_shell, self.folder, self.shells = start_shell, folder, {}
+
+    def stop(self, number):
+        if number in self.shells:
+            end_session(self.shells.pop(number).pid)
+
+    def type(self, number, command):
+        self.stop(number)
+        with open(self.folder / f"terminal-{number}", "wb") as screen:
+            self.shells[number] = self.start_shell(command, "-uo", screen)
+
+    def expect(self, number, expected):
+        screen = self.folder / f"terminal-{number}"
+
+        def has_appeared():
+            lines = iter(steady_lines(screen.read_text()))
+            return all(line in lines for line in steady_lines(expected))
+        try:
+            wait_until(has_appeared, SECONDS, f"terminal {number} shows\n{expected}")
+        finally:
+            print(screen.read_text())
+
+    def follow(self, block):
+        if block["stopped"]:
+            self.stop(block["stopped"])
+        elif block["language"] == "text":
+            self.expect(block["terminal"], block["text"])
+        else:
+            self.type(block["terminal"], block["text"])
+            self.expect(block["terminal"], block["expected"] or "")
 
 
 def run_c(text, folder):
@@ -129,7 +166,12 @@ def run_c(text, folder):
 
 @pytest.mark.parametrize("page", cases(page for page in PAGES if blocks(page) and page not in PREDECESSORS.values()))
 def test_page(page, start_shell, tmp_path):
-    for name, language, text, expected in (blocks(PREDECESSORS[page]) if page in PREDECESSORS else []) + blocks(page):
+    terminals = Terminals(start_shell, tmp_path)
+    for block in (blocks(PREDECESSORS[page]) if page in PREDECESSORS else []) + blocks(page):
+        if block["terminal"] or block["stopped"]:
+            terminals.follow(block)
+            continue
+        name, language, text, expected = block.group("file", "language", "text", "expected")
         if name:
             for client in PACKAGES.keys() & re.findall(r"^from (\w+)", text, re.MULTILINE):
                 importlib.import_module(client)  # a missing client skips the test
@@ -137,7 +179,7 @@ def test_page(page, start_shell, tmp_path):
             continue
         printed = run_c(text, tmp_path) if language == "c" else run_shell(start_shell, text, tmp_path)
         if expected:
-            assert with_first_ballot(printed) == expected, text
+            assert printed == expected, text
 
 
 def test_the_ports_of_a_page_are_free_after_it(start_shell):
@@ -168,5 +210,5 @@ def test_pages_have_tested_blocks():
                       *("embedding/" + name for name in ("tutorial", "testing", "linking", "python")),
                       *("learning/" + name for name in ("paxos", "simulator", "origins"))}
     assert all(blocks(page) for page in PREDECESSORS) and LONG_PAGES <= set(PAGES)
-    assert [language for _, language, _, _ in blocks("README.md")].count("sh") >= 2
-    assert ("", "c") in [(name, language) for name, language, _, _ in blocks("docs/learning/origins.md")]
+    assert [block["language"] for block in blocks("README.md")].count("sh") >= 2
+    assert (None, "c") in [block.group("file", "language") for block in blocks("docs/learning/origins.md")]
